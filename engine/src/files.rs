@@ -361,6 +361,10 @@ impl FileTable for InPlace {
         self.0.with_first_tags(&self.1.stopped()).map_err(|error| self.1.failed(error))
     }
 
+    fn searching(&self, sources: &[usize]) -> Option<Arc<dyn FileTable>> {
+        Some(Arc::new(Self(Arc::new(self.0.searching(sources)), self.1.clone())))
+    }
+
     fn with_scanned_tags(&self, keys: &[genomdb_genome::alignment::tag::TagKey]) -> Option<Arc<TableEntry>> {
         self.0.with_scanned_tags(keys)
     }

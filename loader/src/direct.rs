@@ -53,6 +53,15 @@ pub struct FileOptions {
     pub check: Option<PathCheck>,
 }
 
+impl FileOptions {
+    /// Returns the settings with which a file is read. The header of a remote one may name no local file.
+    fn settings(&self, storage: &Storage, config: &Config, place: &Place) -> LoadSettings {
+        let check =
+            matches!(place, Place::Here(_)).then(|| self.check.clone().unwrap_or_else(|| Arc::new(|_| true)));
+        LoadSettings::to_read(storage, config, self.read.clone(), check)
+    }
+}
+
 /// Files of one kind as a table.
 #[derive(Debug)]
 pub struct FileTable {
@@ -61,6 +70,8 @@ pub struct FileTable {
     /// The same with the tags of all alignments, once they were looked for.
     surveyed: OnceLock<Arc<TableEntry>>,
     files: Vec<Arc<DataFile>>,
+    /// Those that are searched for tags.
+    searched: Vec<Arc<DataFile>>,
     /// The column that is added to those of tabular files.
     source: Option<FieldRef>,
 }
@@ -98,9 +109,7 @@ impl FileTable {
         let (mut table, mut files) = (None::<TableEntry>, Vec::with_capacity(locations.len()));
         for location in locations {
             let schema = table.as_ref().filter(|table| table.kind == TableKind::Rows);
-            let check = matches!(location, Place::Here(_))
-                .then(|| options.check.clone().unwrap_or_else(|| Arc::new(|_| true)));
-            let settings = LoadSettings::to_read(storage, config, options.read.clone(), check);
+            let settings = options.settings(storage, config, &location);
             let mut file =
                 DataFile::open(location, settings, stopped, schema.map(|table| table.schema.clone()))?;
             let entry = table.get_or_insert_with(|| TableEntry::new(TableId(0), "", name, file.kind()));
@@ -130,14 +139,26 @@ impl FileTable {
         files.iter_mut().for_each(|file| file.adopt(&entry.schema));
         let names = distinct_names(&files.iter().map(DataFile::name).collect::<Vec<_>>());
         entry.sources.iter_mut().zip(names).for_each(|(source, name)| source.name = name);
-        let files = files.into_iter().map(Arc::new).collect();
+        let files = Vec::from_iter(files.into_iter().map(Arc::new));
         let lacks_source = entry.kind == TableKind::Rows && entry.schema.index_of("source").is_err();
         let source = (options.has_source && lacks_source)
             .then(|| Arc::new(arrow_schema::Field::new("source", DataType::Utf8, false)));
         if let Some(source) = &source {
             entry.schema = Arc::new(with_field(&entry.schema, source));
         }
-        Ok(Self { entry: Arc::new(entry), surveyed: OnceLock::new(), files, source })
+        Ok(Self { entry: Arc::new(entry), surveyed: OnceLock::new(), searched: files.clone(), files, source })
+    }
+
+    /// Returns the same table, but one that searches only the files at some positions for tags.
+    #[must_use]
+    pub fn searching(&self, sources: &[usize]) -> Self {
+        Self {
+            entry: Arc::clone(&self.entry),
+            surveyed: OnceLock::new(),
+            files: self.files.clone(),
+            searched: sources.iter().filter_map(|source| self.files.get(*source).cloned()).collect(),
+            source: self.source.clone(),
+        }
     }
 
     /// Returns the table, and whether all of its columns are known: the tags of alignments stand in no header.
@@ -172,7 +193,7 @@ impl FileTable {
             return Ok(Arc::clone(entry));
         }
         let mut entry = TableEntry::clone(&self.entry);
-        for file in &self.files {
+        for file in &self.searched {
             entry.merge_tags(file.tags(regions, stopped)?);
         }
         let entry = Arc::new(entry);
@@ -190,7 +211,7 @@ impl FileTable {
     /// As [`FileTable::surveyed`].
     pub fn with_first_tags(&self, stopped: &Stopped) -> Result<Arc<TableEntry>, LoadError> {
         let mut entry = TableEntry::clone(&self.entry);
-        for file in &self.files {
+        for file in &self.searched {
             entry.merge_tags(file.first_tags(stopped)?);
         }
         Ok(Arc::new(entry))
@@ -199,7 +220,7 @@ impl FileTable {
     /// Returns the table with all types of some tags, if scans have found these.
     pub fn with_scanned_tags(&self, keys: &[TagKey]) -> Option<Arc<TableEntry>> {
         let mut entry = TableEntry::clone(&self.entry);
-        for file in &self.files {
+        for file in &self.searched {
             entry.merge_tags(file.tags.scanned(keys)?);
         }
         Some(Arc::new(entry))

@@ -82,7 +82,17 @@ fn only_the_files_of_a_query_are_opened_and_checked() {
     fs::copy(lab.path("a.bam"), lab.path("whole.bam")).unwrap();
     fs::write(lab.path("a.bam"), [&whole[..whole.len() / 2], &whole[whole.len() - 28..]].concat()).unwrap();
     lab.refuses("owner", &["query", "SELECT count(*) FROM '@*.bam'"], "a.bam");
-    assert_ne!(lab.query("owner", "SELECT count(*) FROM '@*.bam' WHERE source = 'whole.bam'"), "0");
+    for values in ["count(*)", "sum(tags.NM)", "count(tags)", "max(tags.MD), count(DISTINCT pos)"] {
+        assert_eq!(
+            lab.query("owner", &format!("SELECT {values} FROM '@*.bam' WHERE source = 'whole.bam'")),
+            lab.query("owner", &format!("SELECT {values} FROM '@whole.bam'"))
+        );
+    }
+    // A tag that only another file has is known all the same.
+    for (file, tag) in [("x.sam", "XX"), ("y.sam", "YY")] {
+        fs::write(lab.path(file), format!("r\t4\t*\t0\t0\t*\t*\t0\t0\t*\t*\t{tag}:i:7\n")).unwrap();
+    }
+    assert_eq!(lab.query("owner", "SELECT tags.XX, tags.YY FROM '@*.sam' WHERE source = 'x.sam'"), "7,");
 
     fs::remove_file(lab.path("a.bam")).unwrap();
     lab.refuses(
@@ -113,4 +123,50 @@ fn tags_that_the_first_records_lack_are_not_lost_silently() {
     assert_eq!(lab.query("linked", "SELECT sum(tags.NM) FROM reads"), "6000");
     lab.refuses("linked", &["query", "SELECT sum(tags.XS) FROM reads"], "XS has another type");
     assert!(lab.run("linked", &["view", "reads", "c:7999-8000"]).contains("XS:A:+\tZZ:i:1"));
+}
+
+#[test]
+fn a_table_without_known_tags_warns_of_later_ones() {
+    let lab = Lab::new();
+    let cigar = "1M1D".repeat(300);
+    let read = |pos| {
+        let tags = if pos == 3000 { "\tZZ:i:1" } else { "" };
+        format!("r\t0\tc\t{pos}\t9\t{cigar}1M\t*\t0\t0\t*\t*{tags}\n")
+    };
+    let reads: String = (1..=3000).map(read).collect();
+    fs::write(lab.path("t.sam"), format!("@HD\tVN:1.6\tSO:coordinate\n@SQ\tSN:c\tLN:99999\n{reads}"))
+        .unwrap();
+    lab.query("owner", "COPY (FROM '@t.sam') TO '@t.bam'");
+    lab.run("linked", &["load", "--link", "@t.bam"]);
+    let (_, _, warnings) = lab.attempt("linked", &["query", "SELECT pos, tags FROM reads WHERE pos = 3000"]);
+    assert!(warnings.contains("`tags` lacks ZZ"), "{warnings}");
+}
+
+#[test]
+fn another_version_of_a_file_never_counts_beside_the_first() {
+    let lab = Lab::new();
+    let write = |file: &str, mapq: u8| {
+        fs::create_dir_all(lab.path(file).parent().unwrap()).unwrap();
+        lab.query("owner", &format!("COPY (FROM reads WHERE mapq > {mapq}) TO '@{file}'"));
+        lab.query("owner", &format!("SELECT count(*) FROM '@{file}'"))
+    };
+    let (_, newer, _) = (write("old/a.bam", 0), write("new/a.bam", 30), write("b.bam", 50));
+    lab.run("linked", &["load", "--link", "@old/a.bam"]);
+    lab.refuses("linked", &["load", "--link", "@new/a.bam"], "has the name of");
+    lab.refuses("linked", &["load", "--link", "--replace", "--sample", "x", "@new/a.bam"], "other samples");
+    lab.run("linked", &["load", "--link", "--replace", "@new/a.bam"]);
+    assert_eq!(lab.query("linked", "SELECT count(*) FROM reads"), newer);
+
+    lab.run("linked", &["load", "--link", "@b.bam"]);
+    for extension in ["bam", "bam.bai"] {
+        fs::copy(lab.path(&format!("new/a.{extension}")), lab.path(&format!("b.{extension}"))).unwrap();
+    }
+    lab.refuses("linked", &["load", "--link", "--replace", "@b.bam"], "seems to be a copy of");
+
+    for version in ["old", "new"] {
+        lab.run("unused", &["pack", &format!("@{version}/a.bam"), &format!("@{version}.gdb")]);
+    }
+    lab.run("gathered", &["adopt", "@old.gdb"]);
+    lab.refuses("gathered", &["adopt", "@new.gdb"], "DROP SOURCE 'a.bam' FROM reads");
+    assert!(lab.run("gathered", &["adopt", "@old.gdb", "@new.gdb"]).starts_with("adopted 1 source"));
 }

@@ -15,7 +15,7 @@ use genomdb_genome::{Contig, ContigId, Contigs, alignment::Records};
 use genomdb_layout::{
     block::{AlignmentBlockBuilder, BlockConfig, EncodedBlock},
     catalog::{
-        Catalog, JournalEntry, ReadGroupEntry, SourceEntry, SourceSummary, StoredCatalog, TableKind,
+        Catalog, JournalEntry, Link, ReadGroupEntry, SourceEntry, SourceSummary, StoredCatalog, TableKind,
         TokenEntry, ViewEntry,
     },
     history::HistoryEntry,
@@ -177,7 +177,9 @@ fn changed_payloads_of_a_source_entry() {
     let contigs = (0..90).map(|number| ContigId(number ^ 5)).collect();
     let entry =
         SourceEntry { header: b"@HD\tVN:1.6\n".repeat(9), contigs, names: vec![(ContigId(1), "1".into())] };
-    let payloads = [payload(&entry.to_bytes())];
+    let link = Link::new("/data/a.cram".into(), "17".into(), Some("/data/genome.fa".into()), 99);
+    let payloads = [payload(&entry.to_bytes()), payload(&entry.to_bytes_of_link(&link))];
+    assert!(matches!(SourceEntry::with_link(&targets::sealed(&payloads[1])), Ok((_, Some(_)))));
     check(500, targets::source_entry, |random| mutated(&payloads, random));
 }
 

@@ -130,6 +130,9 @@ pub(crate) fn source_entry(payload: &[u8]) {
     if let Ok(entry) = SourceEntry::from_bytes(&sealed(payload)) {
         assert_eq!(SourceEntry::from_bytes(&entry.to_bytes()), Ok(entry));
     }
+    if let Ok((entry, Some(link))) = SourceEntry::with_link(&sealed(payload)) {
+        assert_eq!(SourceEntry::with_link(&entry.to_bytes_of_link(&link)), Ok((entry, Some(link))));
+    }
 }
 
 /// Checks that an index page or root that can be read can be written, read again, and asked.

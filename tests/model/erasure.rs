@@ -121,7 +121,7 @@ impl World {
         places.extend(
             self.backups.iter().any(|backups| !backups.retained.is_empty()).then(|| "backups".to_owned()),
         );
-        // A restored database does not know the publications of the lost one.
+        // The backup of a restored database may be older than a publication.
         let mut since_restore = self.log.iter().rev().take_while(|line| !line.starts_with("rm -r data"));
         places
             .extend(since_restore.any(|line| line.starts_with("publish")).then(|| "publication".to_owned()));

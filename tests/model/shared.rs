@@ -1,9 +1,9 @@
-//! Publications and source files, each with its effect on the model.
+//! Publications, source files and linked files, each with its effect on the model.
 
 use std::fs;
 
 use genomdb_engine::CancelToken;
-use genomdb_loader::{read_catalog, write_source_file};
+use genomdb_loader::{LinkRequest, read_catalog, write_source_file};
 
 use crate::model::{
     Outcome,
@@ -43,6 +43,29 @@ impl World {
             }
             Ok(())
         })
+    }
+
+    /// Links a new file twice, and drops its table; the file must stay. The history keeps a link without a file.
+    pub(crate) fn link(&mut self, step: Step) -> Outcome {
+        let name = self.table_where(step, |table| [Kind::Alignments, Kind::Variants].contains(&table.kind));
+        let Some(name) = name else { return Ok(()) };
+        let ((text, source), table) =
+            (self.new_file(&name, step.value)?, self.state.tables.get(&name).unwrap().clone());
+        let file = text.with_extension(if table.kind == Kind::Variants { "vcf.gz" } else { "bam" });
+        let (text, address) = (text.display(), [file.display().to_string()]);
+        self.with_other(|_, job| {
+            job.run(&format!("COPY t FROM '{text}'"))?;
+            job.run(&format!("COPY t TO '{}'", address[0])).map(drop)
+        })?;
+        self.log.push(format!("load --link {} --into linked", address[0]));
+        let mut request = LinkRequest::default();
+        (request.dataset, request.table) = ("main".to_owned(), Some("linked".to_owned()));
+        for _ in 0..2 {
+            self.database.node().link(&address, request.clone(), unwatched())?;
+        }
+        self.database.expect(&table.query("linked"), source.rows.iter().map(|row| table.line(row)))?;
+        self.run("DROP TABLE linked".to_owned())?;
+        Ok(fs::remove_file(file)?)
     }
 
     /// Converts a new file in another database, and adopts it twice.

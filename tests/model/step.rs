@@ -44,9 +44,10 @@ pub(crate) enum Action {
     Erase,
     Publish,
     Adopt,
+    Link,
 }
 
-const WEIGHTS: [(Action, u32); 40] = [
+const WEIGHTS: [(Action, u32); 41] = [
     (Action::Create, 6),
     (Action::CreateAs, 2),
     (Action::Load, 6),
@@ -87,6 +88,7 @@ const WEIGHTS: [(Action, u32); 40] = [
     (Action::Erase, 8),
     (Action::Publish, 6),
     (Action::Adopt, 4),
+    (Action::Link, 3),
 ];
 
 #[derive(Clone, Copy, Debug)]

@@ -150,6 +150,7 @@ impl World {
             Action::Erase => self.erase(step),
             Action::Publish => self.publish(step),
             Action::Adopt => self.adopt(step),
+            Action::Link => self.link(step),
             Action::Create => self.create(step),
             Action::CreateAs => self.create_as(step),
             Action::Load => self.load(step),

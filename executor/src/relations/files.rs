@@ -92,6 +92,11 @@ pub trait FileTable: fmt::Debug + Send + Sync {
         self.surveyed(None)
     }
 
+    /// Returns the same table, but one that searches only some of its files for tags, if it can.
+    fn searching(&self, _: &[usize]) -> Option<Arc<dyn FileTable>> {
+        None
+    }
+
     /// Returns the table with all types of some tags, if a scan after [`FileTable::with_first_tags`] has found these.
     fn with_scanned_tags(&self, _: &[TagKey]) -> Option<Arc<TableEntry>> {
         None
@@ -253,18 +258,18 @@ impl<'a> QueryFiles<'a> {
         has_raw_tags: bool,
         assumed: Option<&AssumedTags>,
     ) -> Result<bool> {
-        let mut wanted: BTreeMap<String, Option<RegionSet>> = BTreeMap::new();
+        let mut wanted: BTreeMap<String, Searched> = BTreeMap::new();
         let mut opened = self.opened.lock();
         match plan {
-            None => wanted.extend(opened.keys().map(|address| (address.clone(), None))),
+            None => wanted.extend(opened.keys().map(|address| (address.clone(), Searched::default()))),
             Some(plan) => {
                 plan.apply_with_subqueries(|node| {
                     if let LogicalPlan::TableScan(scan) = node
-                        && let Some((address, regions)) = tags_read_by(scan)?
+                        && let Some((address, part)) = tags_read_by(scan)?
                     {
                         // Of several scans of a file, one may need the tags that another does not.
-                        let regions = if wanted.contains_key(&address) { None } else { regions };
-                        wanted.insert(address, regions);
+                        let part = if wanted.contains_key(&address) { Searched::default() } else { part };
+                        wanted.insert(address, part);
                     }
                     Ok(TreeNodeRecursion::Continue)
                 })?;
@@ -274,20 +279,38 @@ impl<'a> QueryFiles<'a> {
         for (address, opened) in opened.iter_mut().filter(|(_, opened)| opened.is_guess) {
             opened.is_guess = false;
             let is_enough = plan.is_some() && has_raw_tags && opened.entry.tags.is_empty();
-            let Some(regions) = wanted.get(address).filter(|_| !is_enough) else { continue };
-            let first = match plan.zip(assumed).filter(|_| regions.is_none()) {
-                Some((plan, assumed)) => assumed.assume(plan, opened)?,
-                None => None,
+            let Some(Searched { regions, sources }) = wanted.get(address).filter(|_| !is_enough) else {
+                continue;
             };
-            opened.entry = first.map_or_else(|| opened.table.surveyed(regions.as_ref()), Ok)?;
+            let search = |file: &OpenedFile| {
+                let first = match plan.zip(assumed).filter(|_| regions.is_none()) {
+                    Some((plan, assumed)) => assumed.assume(plan, file)?,
+                    None => None,
+                };
+                first.map_or_else(|| file.table.surveyed(regions.as_ref()), Ok)
+            };
+            let narrow = sources.as_ref().and_then(|sources| opened.table.searching(sources));
+            let found = narrow.map(|table| search(&OpenedFile { table, ..opened.clone() })).transpose()?;
+            // A tag that only the other files have is NULL, not unknown.
+            let has_named = |found: &Arc<TableEntry>| {
+                opened.entry.tags.iter().all(|(key, _)| found.tags.iter().any(|(own, _)| own == key))
+            };
+            opened.entry = found.filter(has_named).map_or_else(|| search(opened), Ok)?;
             is_new = true;
         }
         Ok(is_new)
     }
 }
 
-/// Returns the address of the files that a scan reads, and its regions, if it reads tags of alignments there.
-fn tags_read_by(scan: &TableScan) -> Result<Option<(String, Option<RegionSet>)>> {
+/// The part of some files whose tags a query needs; by default all.
+#[derive(Default)]
+struct Searched {
+    regions: Option<RegionSet>,
+    sources: Option<Arc<[usize]>>,
+}
+
+/// Returns the address of the files that a scan reads, and its part of them, if it reads tags of alignments there.
+fn tags_read_by(scan: &TableScan) -> Result<Option<(String, Searched)>> {
     let provider = source_as_provider(&scan.source)?;
     let Some((address, table)) = provider.downcast_ref::<StoredTable>().and_then(StoredTable::files) else {
         return Ok(None);
@@ -304,7 +327,8 @@ fn tags_read_by(scan: &TableScan) -> Result<Option<(String, Option<RegionSet>)>>
     if !of_output && !of_filter() {
         return Ok(None);
     }
-    Ok(Some((address.to_owned(), table.pruning(&scan.filters)?.regions)))
+    let (regions, sources) = (table.pruning(&scan.filters)?.regions, table.passing_sources(&scan.filters)?);
+    Ok(Some((address.to_owned(), Searched { regions, sources })))
 }
 
 /// Returns the tags that a text names, as `tags.NM` or `tags['NM']`, with their usual types.

@@ -10,7 +10,11 @@ use datafusion::{
         tree_node::TreeNode,
     },
     datasource::{provider_as_source, source_as_provider},
-    logical_expr::{Expr, TableProviderFilterPushDown, TableSource, TableType},
+    logical_expr::{
+        Expr, TableProviderFilterPushDown, TableSource, TableType, execution_props::ExecutionProps,
+        expr_rewriter::unnormalize_cols, physical_planning_context::PhysicalPlanningContext,
+    },
+    physical_expr::create_physical_expr,
     physical_plan::ExecutionPlan,
 };
 use futures::future::BoxFuture;
@@ -95,6 +99,21 @@ impl StoredTable {
                 self.pruning(filters).is_ok_and(|pruning| pruning.regions.is_none()),
             )
         })
+    }
+
+    /// Returns the sources in which a row may pass some filters, unless these are all.
+    pub(crate) fn passing_sources(&self, filters: &[Expr]) -> Result<Option<Arc<[usize]>>> {
+        let schema = DFSchema::try_from(Arc::clone(&self.dataset.columns.schema))?;
+        let filters = unnormalize_cols(filters.iter().cloned());
+        let safe = filters.iter().filter(|filter| self.pushdown && !can_fail(filter, &schema));
+        let (properties, context) = (ExecutionProps::new(), PhysicalPlanningContext::default());
+        // One that needs a session, or a parameter, leaves all sources.
+        let safe = Vec::from_iter(
+            safe.filter_map(|filter| create_physical_expr(filter, &schema, &properties, &context).ok()),
+        );
+        let all = Selection::new(Arc::clone(&self.dataset), Pruning::default());
+        let (sources, _) = all.filtered(&safe, safe.len())?.names();
+        Ok((sources.len() < self.dataset.entry.sources.len()).then_some(sources))
     }
 
     /// Reads from filters what need not be read.

@@ -19,7 +19,7 @@ use genomdb_layout::block::Field;
 use genomdb_planner::Warnings;
 
 use super::{
-    TableScanExec,
+    ReadColumns, TableScanExec,
     read::BlockRows,
     read_metrics::ReadMetrics,
     stream::{UnitRows, joined, limited},
@@ -79,7 +79,11 @@ pub(super) fn execute(
 /// Begins to read. This happens at the first poll, when a join above has set its regions.
 async fn begin(scan: TableScanExec, files: Arc<dyn FileTable>, warnings: Warnings) -> Result<Work> {
     let regions = scan.dynamic.as_ref().and_then(|regions| regions.regions(&scan.dataset.entry.contigs));
-    let mut fields = scan.read_columns()?.fields;
+    let ReadColumns { mut fields, schema, .. } = scan.read_columns()?;
+    let entry = &scan.dataset.entry;
+    if entry.is_linked() && entry.tags.is_empty() && schema.index_of("tags").is_ok() {
+        fields.insert(Field::NO_TAG);
+    }
     if regions.is_some() {
         fields.extend([Field::Start, Field::End]);
     }

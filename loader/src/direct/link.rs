@@ -1,10 +1,11 @@
 //! Registers indexed files as the sources of a table, without their records.
 
+mod known;
+
 use std::{
     collections::{HashMap, HashSet},
     io::{Read as _, Seek as _, SeekFrom},
     path::PathBuf,
-    thread,
 };
 
 use genomdb_formats::Format;
@@ -15,25 +16,25 @@ use genomdb_genome::{
 };
 use genomdb_layout::{
     block::cut,
-    catalog::{Catalog, Link, SourceEntry, SourceSummary, TableEntry, TableKind},
-    key::{SourceId, TableId},
+    catalog::{Link, SourceEntry, SourceSummary, TableEntry, TableKind},
+    key::SourceId,
 };
 use genomdb_storage::{Storage, Transaction};
 
+use self::known::{Known, Met, OldSource};
 use super::{Place, Stopped, data_file::unreadable, distinct_names, linked};
 use crate::{
     Config, LoadError, StoredHeader, Warned, Watch,
-    catalog::{change_together, policy::expect_own_dataset, upgrade::expect_layout_16},
-    lifecycle::erasures,
+    catalog::{change_together, policy::expect_own_dataset, settled, upgrade::expect_layout_16},
+    lifecycle::{erasures, packs::requested},
     load::{
         publish::{free_name, now_ms, samples},
         reserve::Destination,
     },
-    read::stored::source_link,
     read_catalog, redacted,
 };
 
-/// The files that are opened at a time.
+/// The files that are opened before their headers are counted.
 const OPENED_AT_ONCE: usize = 8;
 /// The bytes of headers from which the files so far are committed.
 const HEADER_BYTES_MAX: usize = 8 << 20;
@@ -73,7 +74,10 @@ pub struct Linked {
 /// All that the store keeps of a file.
 struct Described {
     link: Link,
+    /// The size of the file.
+    bytes: u64,
     kind: TableKind,
+    /// Its source, without a number and the size of its entry.
     summary: SourceSummary,
     header: Vec<u8>,
     contigs: Contigs,
@@ -95,18 +99,11 @@ pub fn link(
     expect_layout_16(storage, "linked files")?;
     let names = distinct_names(&Vec::from_iter(files.iter().map(|(_, place)| place.address())));
     let (mut linked, mut warnings, mut pending) = (Linked::default(), Vec::new(), Vec::new());
-    for (files_now, names) in files.chunks(OPENED_AT_ONCE).zip(names.chunks(OPENED_AT_ONCE)) {
+    for some in Vec::from_iter(files.iter().zip(&names)).chunks(OPENED_AT_ONCE) {
         watch.cancel.check()?;
-        thread::scope(|scope| {
-            let threads = Vec::from_iter(files_now.iter().zip(names).map(|(file, name)| {
-                scope.spawn(move || Described::of(storage, file, name, (request, config)))
-            }));
-            threads.into_iter().try_for_each(|own| {
-                own.join()
-                    .unwrap_or_else(|panic| std::panic::resume_unwind(panic))
-                    .map(|own| pending.push(own))
-            })
-        })?;
+        pending.extend(requested(some, false, |(file, name)| {
+            Described::of(storage, file, name, (request, config))
+        })?);
         let is_last = linked.sources + linked.skipped + pending.len() == files.len();
         if is_last || pending.iter().map(|own| own.header.len()).sum::<usize>() >= HEADER_BYTES_MAX {
             warnings.extend(commit(storage, std::mem::take(&mut pending), request, &mut linked)?);
@@ -134,98 +131,72 @@ fn commit(
         let replaced = match known.meet(&file, request)? {
             Met::Again => continue,
             Met::First => None,
-            Met::Instead(old) => Some(file.follow(storage, old, request)?),
+            Met::Successor(old) => Some(file.follow(old, request)),
         };
         let header = || StoredHeader::of_text(file.header.clone(), file.kind, &file.summary);
         let erased = erasures::warning(storage, &catalog, &file.summary, header)?;
-        warnings.extend(erased.map(|slip| format!("{address}: {}", slip.reason)));
+        warnings.extend(erased.map(|warning| format!("{address}: {}", warning.reason)));
         new.push((file, replaced));
     }
     if !new.is_empty() {
-        change_together(storage, |catalog, transaction| {
-            expect_own_dataset(catalog, &request.dataset)?;
-            let name = (request.dataset.as_str(), linked.table.as_str());
-            new.iter().try_for_each(|(file, replaced)| file.add_to(name, *replaced, catalog, transaction))
-        })?;
+        add(storage, (&request.dataset, &linked.table), &new)?;
     }
     (linked.sources, linked.skipped) = (linked.sources + new.len(), linked.skipped + count - new.len());
     Ok(warnings)
 }
 
-/// The relation of a file to the linked ones.
-enum Met<'c> {
-    First,
-    Again,
-    /// It takes the place of a source.
-    Instead(OldSource<'c>),
-}
-
-type OldSource<'c> = (TableId, &'c SourceSummary);
-
-/// The files that are linked already, with their sources, or are about to be.
-#[derive(Default)]
-struct Known<'c> {
-    by_address: HashMap<String, (Link, u64, Option<OldSource<'c>>)>,
-    /// The address of each size and fingerprint.
-    by_content: HashMap<(u64, u64), String>,
-}
-
-impl<'c> Known<'c> {
-    /// Reads the links of those sources that some files may equal or replace.
-    fn of(storage: &Storage, table: Option<&'c TableEntry>, files: &[Described]) -> Result<Self, LoadError> {
-        let marks = |source: &SourceSummary| [source.address_hash(), source.data_bytes()];
-        let (wanted, mut known) =
-            (HashSet::<_>::from_iter(files.iter().flat_map(|file| marks(&file.summary))), Self::default());
-        let sources = table.iter().flat_map(|table| table.sources.iter().map(|source| (table.id, source)));
-        for old @ (table, source) in
-            sources.filter(|own| marks(own.1).iter().any(|mark| wanted.contains(mark)))
-        {
-            known.insert(source_link(storage, table, source)?.1, source.data_bytes(), Some(old));
-        }
-        Ok(known)
-    }
-
-    fn insert(&mut self, link: Link, bytes: u64, source: Option<OldSource<'c>>) {
-        self.by_content.insert((bytes, link.fingerprint), link.address.clone());
-        self.by_address.insert(link.address.clone(), (link, bytes, source));
-    }
-
-    /// Adds a file, unless it may repeat records or replace them without the user's wish.
-    fn meet(&mut self, file: &Described, request: &LinkRequest) -> Result<Met<'c>, LoadError> {
-        let (link, bytes) = (&file.link, file.summary.data_bytes());
-        let twin = self.by_content.get(&(bytes, link.fingerprint)).filter(|_| !request.force);
-        let met = match self.by_address.get(&link.address).or_else(|| self.by_address.get(twin?)) {
-            None => Met::First,
-            Some((old, old_bytes, _)) if (old, *old_bytes) == (link, bytes) => return Ok(Met::Again),
-            Some((.., Some(source))) if request.replace => Met::Instead(*source),
-            Some((old, ..)) => {
-                let fault = match old.address == link.address {
-                    true => "or its reference has changed since it was linked; add --replace".to_owned(),
-                    false => format!(
-                        "seems to be a copy of {}; --replace links a moved file again, and --force links both",
-                        redacted(&old.address)
-                    ),
-                };
-                return Err(LoadError::refused(format!("{} {fault}", redacted(&link.address))));
+/// Adds files to a table, each in the place of a source or none.
+fn add(
+    storage: &Storage,
+    (dataset, name): (&str, &str),
+    files: &[(Described, Option<SourceId>)],
+) -> Result<(), LoadError> {
+    let changed = || LoadError::TableChanged { dataset: dataset.to_owned(), table: name.to_owned() };
+    let mut last = None;
+    let added = change_together(storage, |catalog, transaction| {
+        expect_own_dataset(catalog, dataset)?;
+        let sources = catalog.table(dataset, name).map_or(&[][..], |table| &table.sources);
+        let mut names = HashSet::<_>::from_iter(sources.iter().map(|source| source.name.clone()));
+        let by_address = sources.iter().filter(|source| source.is_linked());
+        let by_address = HashMap::<_, _>::from_iter(by_address.map(|own| (own.address_hash(), own.id)));
+        for (file, replaced) in files {
+            let shown = redacted(&file.link.address);
+            let to = Destination { dataset, table: name, file: &shown, kind: file.kind };
+            let id = *last.insert(catalog.take_source_id());
+            let table = match to.find(catalog)? {
+                Some(_) => catalog.table_mut(dataset, name).ok_or_else(changed)?,
+                None => catalog.add_table(dataset, name, file.kind),
+            };
+            // Another command may have linked the file, or dropped its source, meanwhile.
+            let present = by_address.get(&file.summary.address_hash());
+            if replaced.is_some_and(|old| !table.remove_source(old))
+                || present.is_some_and(|id| table.sources.iter().any(|source| source.id == *id))
+            {
+                return Err(changed());
             }
-        };
-        self.insert(link.clone(), bytes, None);
-        Ok(met)
-    }
+            let name = match &file.summary.name {
+                own if names.contains(own) => free_name(table, own),
+                own => own.clone(),
+            };
+            names.insert(name.clone());
+            file.add_to(table, to, (id, name), transaction)?;
+        }
+        Ok(())
+    });
+    let is_last = |source: &SourceSummary| {
+        Some(source.id) == last && files.last().is_some_and(|own| own.0.summary.checksum == source.checksum)
+    };
+    settled(storage, added, |catalog| catalog.table(dataset, name)?.sources.iter().any(is_last).then_some(()))
+        .map(drop)
 }
 
 impl Described {
     /// Takes the names that the source which it replaces has for itself and its samples; returns the number of that.
-    fn follow(
-        &mut self,
-        storage: &Storage,
-        (table, old): OldSource<'_>,
-        request: &LinkRequest,
-    ) -> Result<SourceId, LoadError> {
+    fn follow(&mut self, (old, header): OldSource<'_>, request: &LinkRequest) -> SourceId {
         let SourceSummary { name, samples, read_groups, .. } = &mut self.summary;
         name.clone_from(&old.name);
         if request.sample.is_none() {
-            let header = StoredHeader::of_text(source_link(storage, table, old)?.0.header, self.kind, old);
+            let header = StoredHeader::of_text(header, self.kind, old);
             let names = HashMap::<_, _>::from_iter(header.samples().iter().zip(&old.samples));
             for sample in
                 samples.iter_mut().chain(read_groups.iter_mut().filter_map(|group| group.sample.as_mut()))
@@ -236,7 +207,7 @@ impl Described {
                 samples.clone_from(&old.samples);
             }
         }
-        Ok(old.id)
+        old.id
     }
 
     fn of(
@@ -278,14 +249,14 @@ impl Described {
             loaded_at_ms: now_ms(),
             checksum: link.checksum(bytes),
             index_root_bytes: 0,
-            // Any size marks it as linked, until the entry is written.
-            entry_bytes: 1,
+            entry_bytes: 0,
             samples,
             read_groups,
         };
         let header = file.header;
         Ok(Self {
             link,
+            bytes,
             kind,
             summary,
             header: header.text,
@@ -295,41 +266,19 @@ impl Described {
         })
     }
 
+    /// Adds the source to a table, and its entry to a transaction.
     fn add_to(
         &self,
-        (dataset, name): (&str, &str),
-        replaced: Option<SourceId>,
-        catalog: &mut Catalog,
+        table: &mut TableEntry,
+        to: Destination<'_>,
+        (id, name): (SourceId, String),
         transaction: &mut Transaction,
     ) -> Result<(), LoadError> {
-        let file = redacted(&self.link.address);
-        let to = Destination { dataset, table: name, file: &file, kind: self.kind };
-        if to.find(catalog)?.is_none() {
-            catalog
-                .tables
-                .push(TableEntry::new(TableId(catalog.next_table), dataset, name, self.kind).into());
-            catalog.next_table += 1;
-        }
-        let (id, changed) = (catalog.take_source_id(), || LoadError::TableChanged {
-            dataset: dataset.to_owned(),
-            table: name.to_owned(),
-        });
-        let table = catalog.table_mut(dataset, name).ok_or_else(changed)?;
-        let is_known =
-            |own: &SourceSummary| own.is_linked() && own.address_hash() == self.summary.address_hash();
-        if replaced.is_some_and(|old| !table.remove_source(old)) || table.sources.iter().any(is_known) {
-            return Err(changed());
-        }
         let merged = to.reconcile(Some(table), &self.contigs)?;
         let entry = SourceEntry { header: self.header.clone(), contigs: merged.ids, names: Vec::new() };
         let entry = entry.to_bytes_of_link(&self.link);
         let entry_bytes = u32::try_from(entry.len()).unwrap_or(u32::MAX);
-        let source = SourceSummary {
-            id,
-            name: free_name(table, &self.summary.name),
-            entry_bytes,
-            ..self.summary.clone()
-        };
+        let source = SourceSummary { id, name, entry_bytes, ..self.summary.clone() };
         for (key, piece) in source.entry_keys(table.id).into_iter().zip(cut(entry.into())) {
             transaction.batch.put(key.to_bytes(), piece);
         }

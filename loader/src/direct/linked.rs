@@ -2,7 +2,6 @@
 
 use std::{collections::BTreeSet, fmt, sync::Arc, time::UNIX_EPOCH};
 
-use genomdb_formats::ReadOptions;
 use genomdb_genome::RegionSet;
 use genomdb_layout::{
     block::Field,
@@ -10,8 +9,8 @@ use genomdb_layout::{
 };
 use genomdb_storage::Storage;
 
-use super::{FileParts, OnWarning, Place, Stopped, data_file::DataFile, parts};
-use crate::{Config, LoadError, PathCheck, load::LoadSettings, read::stored::source_link, redacted};
+use super::{FileOptions, FileParts, OnWarning, Place, Stopped, data_file::DataFile, parts};
+use crate::{Config, LoadError, read::stored::source_link, redacted};
 
 /// Finds the file of an address.
 pub type FindFile = Arc<dyn Fn(&str) -> Result<Place, LoadError> + Send + Sync>;
@@ -45,8 +44,7 @@ pub(super) fn open(
     place: Place,
     reference: Option<&str>,
 ) -> Result<DataFile, LoadError> {
-    let check = matches!(place, Place::Here(_)).then(|| Arc::new(|_: &_| true) as PathCheck);
-    let mut settings = LoadSettings::to_read(storage, config, ReadOptions::default(), check);
+    let mut settings = FileOptions::default().settings(storage, config, &place);
     settings.options.reference = reference.map(Into::into);
     DataFile::open(place, settings, &(Arc::new(|| false) as Stopped), None)
 }

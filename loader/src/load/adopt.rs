@@ -1,6 +1,9 @@
 //! Source files become sources of one table, in one transaction. Their blocks are copied as they are.
 
-use std::{collections::HashMap, path::PathBuf};
+use std::{
+    collections::{HashMap, HashSet},
+    path::PathBuf,
+};
 
 use genomdb_genome::{
     ContigId, Contigs,
@@ -116,9 +119,13 @@ pub fn adopt(
 fn new_files(files: Vec<SourceFile>, table: &TableEntry) -> Result<Vec<SourceFile>, LoadError> {
     let mut known: HashMap<_, _> =
         table.sources.iter().map(|source| (source.checksum, source.name.clone())).collect();
+    // Such a source may be an earlier version of a file.
+    let given = HashSet::<_>::from_iter(files.iter().map(|file| file.source.checksum));
+    let absent = table.sources.iter().filter(|source| !given.contains(&source.checksum));
+    let absent = HashSet::<_>::from_iter(absent.map(|source| (&source.name, &source.samples)));
     let mut new = Vec::new();
     for file in files {
-        let (SourceSummary { name, checksum, .. }, kind) = (&file.source, file.table.kind);
+        let (SourceSummary { name, checksum, samples, .. }, kind) = (&file.source, file.table.kind);
         let reason = match known.get(checksum) {
             _ if kind != table.kind => {
                 format!("it holds {}, and the table {}", kind.name(), table.kind.name())
@@ -126,6 +133,11 @@ fn new_files(files: Vec<SourceFile>, table: &TableEntry) -> Result<Vec<SourceFil
             // A source whose name was taken has got a number.
             Some(other) if other == name || other.starts_with(&format!("{name}#")) => continue,
             Some(other) => format!("source `{other}` has the same content; leave one of them out"),
+            None if absent.contains(&(name, samples)) => format!(
+                "source `{name}` has the same name and samples, but other content; remove it with DROP SOURCE '{name}' \
+                 FROM {}, or keep both with `genomdb pack --name`",
+                table.name
+            ),
             None => {
                 known.insert(*checksum, name.clone());
                 new.push(file);
@@ -196,17 +208,17 @@ impl SourceFile {
         catalog: &Catalog,
         table: &TableEntry,
     ) -> Result<Vec<String>, LoadError> {
-        let mut slips =
+        let mut found =
             Vec::from_iter(conflicts::contig_lengths(catalog, &table.dataset, &self.table.contigs));
         if table.kind == TableKind::Variants && !table.sources.is_empty() {
-            slips.extend(conflicts::field_types(table, &self.fields()));
+            found.extend(conflicts::field_types(table, &self.fields()));
         }
         if table.kind != TableKind::Rows {
             let text = self.stored(storage).entry(&self.source)?.header;
             let header = || StoredHeader::of_text(text, table.kind, &self.source);
-            slips.extend(erasures::warning(storage, catalog, &self.source, header)?);
+            found.extend(erasures::warning(storage, catalog, &self.source, header)?);
         }
-        Ok(slips.into_iter().map(|slip| format!("{}: {}", self.path, slip.reason)).collect())
+        Ok(found.into_iter().map(|warning| format!("{}: {}", self.path, warning.reason)).collect())
     }
 
     /// Writes the values of the source for a table, which the transaction will have changed or created by then.

@@ -15,7 +15,7 @@ use crate::error::StorageError;
 
 const CLAIM: &str = "HOST";
 
-/// Returns the name of this machine; empty if it is unknown.
+/// Returns the name of this host; empty if it is unknown.
 pub fn host_name() -> &'static str {
     static NAME: LazyLock<String> = LazyLock::new(|| {
         let of_uname = || String::from_utf8(Command::new("uname").arg("-n").output().ok()?.stdout).ok();
@@ -25,7 +25,7 @@ pub fn host_name() -> &'static str {
     &NAME
 }
 
-/// Whether a name is that of another machine.
+/// Whether a name is that of another host.
 pub(super) fn is_other(host: &str) -> bool {
     !host.is_empty() && host != host_name()
 }
@@ -73,7 +73,7 @@ fn claim_for(folder: &Path, host: &str) -> Result<(), StorageError> {
     }
 }
 
-/// Whether a path lies on a shared file system whose `flock` holds only within a host.
+/// Whether a path is on a shared file system whose `flock` holds only within a host.
 fn has_local_locks(mounts: &str, path: &Path) -> bool {
     let mounts = mounts.lines().filter_map(|line| {
         let mut fields = line.split(' ').skip(1);

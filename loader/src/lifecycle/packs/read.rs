@@ -208,11 +208,11 @@ impl PackReader {
 }
 
 /// Reads something for each item: in turn if that `is_local`, and otherwise several at a time.
-pub(crate) fn requested<I: Sync, T: Send>(
+pub(crate) fn requested<I: Sync, T: Send, E: Send>(
     items: &[I],
     is_local: bool,
-    read: impl Fn(&I) -> Result<T, StorageError> + Sync,
-) -> Result<Vec<T>, StorageError> {
+    read: impl Fn(&I) -> Result<T, E> + Sync,
+) -> Result<Vec<T>, E> {
     items
         .chunks(if is_local { 1 } else { REQUESTS_MAX })
         .flat_map(|items| in_parallel(items, &read))
