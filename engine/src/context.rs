@@ -16,7 +16,7 @@ use genomdb_storage::Storage;
 use crate::{
     Identity, IngestRequest, LoadRequest, Node, Observer, QueryError, Registration, Role, Session, Silent,
     Statement,
-    accounts::{quota, rights::has_granted_view},
+    accounts::{quota, rights::hides_samples},
     admission::Lane,
     bind::{self, BoundStatement},
     blocking::off_reactor,
@@ -142,8 +142,8 @@ impl<'a> Context<'a> {
         let heavy = self.node.heavy().filter(|_| lane == Lane::Heavy);
         // The views of a restricted user do this themselves.
         let catalog = pin.catalog();
-        let hides_others = self.session.is_publishing()
-            || catalog.unrestricted.is_none() && has_granted_view(catalog, || self.bound.reads(catalog));
+        let hides_others = catalog.unrestricted.is_none()
+            && hides_samples(self.session, catalog, || self.bound.reads(catalog));
         let started = |pin: Pin, rows| {
             let rows = if hides_others { without_unused_values(rows) } else { rows };
             Ok(Started { rows: pin.until_the_end_of(rows), permit, options })

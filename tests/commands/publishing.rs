@@ -299,3 +299,46 @@ fn adopted_source_files_give_the_tables_of_a_load() {
         assert_eq!(lab.query("gathered", query), lab.query("owner", query), "{query}");
     }
 }
+
+#[test]
+fn a_view_without_rows_names_no_file_and_no_sample() {
+    let lab = Lab::new();
+    lab.run("owner", &["load", VCF]);
+    lab.query(
+        "owner",
+        "CREATE TABLE consent (name TEXT);
+         CREATE VIEW r AS FROM reads WHERE sample IN (FROM consent);
+         CREATE VIEW v AS FROM variants WHERE source IN (FROM consent)",
+    );
+    lab.run("owner", &["publish", "@out", "--table", "r", "v"]);
+    let sources = lab.query("reader", "ATTACH '@out' AS p; SHOW SOURCES");
+    let headers = ["p.r", "p.v"].map(|table| lab.run("reader", &["view", table])).concat();
+    assert!(headers.contains("@SQ") && headers.contains("##FORMAT=<ID=GT"), "{headers}");
+    for name in ["NA12878", "HG00096", "CYP2D6"] {
+        assert!(!sources.contains(name) && !headers.contains(name), "{sources}\n{headers}");
+    }
+    assert_eq!(lab.query("reader", "SELECT count(format.GT) FROM p.v_calls"), "0");
+}
+
+#[test]
+fn a_redirect_out_of_the_location_is_not_followed() {
+    let lab = Lab::new();
+    lab.run("owner", &["publish", "@private", "--table", "reads"]);
+    let root = lab.0.path().to_owned();
+    let server = MockServer::start(move |request| match request.path.strip_prefix("/out/") {
+        Some(file) => Response::new(302, "").with("Location", format!("/private/{file}")),
+        None => Response::range(request, &fs::read(root.join(&request.path[1..])).unwrap()),
+    });
+    lab.refuses("reader", &["query", &format!("ATTACH '{}/out' AS p", server.url)], "it redirects to");
+    assert!(server.take_log().iter().all(|(request, _)| request.path.starts_with("/out/")));
+}
+
+#[test]
+fn a_restored_database_knows_its_publications() {
+    let lab = Lab::new();
+    lab.run("owner", &["publish", "@published-here", "--table", "reads"]);
+    lab.run("owner", &["backup", "@backups"]);
+    lab.run("restored", &["restore", "@backups"]);
+    let report = lab.query("restored", "ERASE SAMPLE 'NA12878'");
+    assert!(report.contains("published-here"), "{report}");
+}

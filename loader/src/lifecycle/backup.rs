@@ -4,7 +4,7 @@
 //! backups/<name>          the catalogs and the list of their packs, written last
 //! packs/<content>.pack    shared by all backups that have this content
 //! sources/<identity>/     the packs of backups before layout 14, which later ones use where they are
-//! items/<checksum>        tokens, the keys of clients, the audit log, erasures and origins of tables
+//! items/<checksum>        tokens, the keys of clients, the audit log, erasures, origins of tables, targets of publications
 //! keys/<id>               the key of all files, if they are encrypted
 //! locks/                  keep a prune and a backup apart
 //! ```

@@ -110,7 +110,12 @@ impl Records {
             && (self.is_by_source
                 || files.len() <= 1
                 || files.iter().all(|file| seen.sources.has(&file.summary.name)))
-            && (seen.rows > 0 || !changes("genotypes"))
+            && (seen.rows > 0 || !changes("genotypes") && !self.names_no_file(seen))
+    }
+
+    /// Whether this is a copy of a view without rows, which must not tell of any file or sample of its tables.
+    const fn names_no_file(&self, seen: &Seen) -> bool {
+        self.hides_others && self.is_for_table && seen.rows == 0
     }
 
     /// Returns the format of the file, if it is GFF3 or GTF and rows may have the links of the other.
@@ -139,6 +144,9 @@ impl Records {
 
     /// Keeps the files of which rows were seen, and learns the contigs that none of them has.
     pub(super) fn settle(&mut self, seen: &Seen) -> Result<(), QueryError> {
+        if self.names_no_file(seen) {
+            self.origins.keep_only_definitions();
+        }
         let is_known = self.is_by_source || self.origins.narrow(|source| seen.sources.has(&source.name));
         let are_foreign = !is_known && self.plan.tables.is_empty() && !seen.sources.in_order.is_empty();
         // Features of a plain table do not get the format of a table that they are joined with.
@@ -256,7 +264,7 @@ impl Records {
     /// Returns the samples of a file of variants.
     fn samples(&self, files: &[&Origin], seen: &Seen, value: Option<&str>) -> Vec<String> {
         let mut samples = Distinct::default();
-        if self.plan.unchanged.contains("genotypes") {
+        if self.plan.unchanged.contains("genotypes") || self.names_no_file(seen) {
             samples.add(files.iter().flat_map(|file| &file.summary.samples).map(String::as_str));
         } else if let Some(own) =
             seen.samples_by_source.as_ref().zip(value).and_then(|(all, source)| all.get(source))

@@ -55,6 +55,15 @@ impl Origin {
     pub(super) fn is_bed(&self) -> bool {
         self.feature_format().is_some_and(FeatureFormat::is_bed)
     }
+
+    fn keep_lines(&mut self, is_kept: impl Fn(&[u8]) -> bool) {
+        let lines = self.header.split_inclusive(|byte| *byte == b'\n');
+        self.header = lines.filter(|line| is_kept(line)).flatten().copied().collect();
+    }
+}
+
+fn starts_with_any(line: &[u8], keys: &[&str]) -> bool {
+    keys.iter().any(|key| line.starts_with(key.as_bytes()))
 }
 
 /// Returns the fields of files whose records were not read.
@@ -174,19 +183,31 @@ impl Origins {
             "@SQ",
             "browser position",
         ];
-        let is_kept = |line: &&[u8]| {
-            !KEYS.iter().any(|key| line.starts_with(key.as_bytes())) && Note::Circular.of(line).is_none()
-        };
         self.contigs = Contigs::default();
         for file in &mut self.files {
-            file.header = file
-                .header
-                .split_inclusive(|byte| *byte == b'\n')
-                .filter(is_kept)
-                .flatten()
-                .copied()
-                .collect();
+            file.keep_lines(|line| !starts_with_any(line, &KEYS) && Note::Circular.of(line).is_none());
             (file.contigs, file.listed) = Default::default();
+        }
+    }
+
+    /// Leaves one file that has neither the name nor the samples of any, but the definitions of the first.
+    pub(super) fn keep_only_definitions(&mut self) {
+        const KEYS: [&str; 9] = [
+            "@HD",
+            "@SQ",
+            "##fileformat=",
+            "##contig=",
+            "##INFO=",
+            "##FORMAT=",
+            "##FILTER=",
+            "##ALT=",
+            "##gff-version",
+        ];
+        self.files.truncate(1);
+        for file in &mut self.files {
+            file.keep_lines(|line| starts_with_any(line, &KEYS));
+            let SourceSummary { name, samples, read_groups, .. } = &mut file.summary;
+            (*name, *samples, *read_groups) = ("empty".to_owned(), Vec::new(), Vec::new());
         }
     }
 

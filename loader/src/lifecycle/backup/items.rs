@@ -7,7 +7,7 @@ use bytes::Bytes;
 use genomdb_layout::{
     LayoutError,
     access::{AuditEntry, SampleSet},
-    erasure::{Erasure, Lineage},
+    erasure::{BackupTarget, Erasure, Lineage},
     key::{client_prefix, tokens_prefix},
     pack::ClientItem,
 };
@@ -133,7 +133,9 @@ pub(super) fn save(
         cancel.check()?;
     }
     files.flush()?;
-    for prefix in [AuditEntry::prefix(), SampleSet::prefix(), Erasure::prefix(), Lineage::prefix()] {
+    let published = BackupTarget::prefix_of_publications();
+    for prefix in [AuditEntry::prefix(), SampleSet::prefix(), Erasure::prefix(), Lineage::prefix(), published]
+    {
         push_values(&mut files, prefix)?;
         files.flush()?;
     }
