@@ -61,8 +61,9 @@ pub enum FileNameError {
     /// The ending is unknown, or that of a format that is only read.
     #[error(
         "`{file}`: a result cannot be written as `.{ending}`; the supported file extensions are {}, or name \
-         a format",
-        endings()
+         a format{}",
+        endings(),
+        of_plink(.ending)
     )]
     Ending {
         /// The file.
@@ -100,6 +101,15 @@ impl FileFormat {
             return Err(FileNameError::Compressed { file: file() });
         }
         Ok(Self { format, is_compressed })
+    }
+}
+
+fn of_plink(ending: &str) -> &'static str {
+    match ending {
+        "pgen" | "pvar" | "psam" | "bim" | "fam" => {
+            "; COPY … TO 'name.bed' (FORMAT plink) writes files for plink2"
+        }
+        _ => "",
     }
 }
 

@@ -1,6 +1,6 @@
 //! Finds the field of a file that an expression shows, under whatever name subqueries and views have given it.
 
-use arrow::datatypes::DataType;
+use arrow::datatypes::{DataType, Field};
 use datafusion::logical_expr::{Expr, LogicalPlan};
 
 use crate::{expressions::string_literal, record_plan::descend};
@@ -61,7 +61,17 @@ impl<'a> FileValue<'a> {
             && fields.find(self.name()).is_some_and(|own| *own.1.data_type() == DataType::Boolean)
     }
 
+    /// Whether it comes straight from a table or a file.
+    pub(super) const fn is_scanned(&self) -> bool {
+        matches!(self.table, Some(LogicalPlan::TableScan(_)))
+    }
+
+    /// Returns another column of its table.
+    pub(super) fn beside(&self, column: &str) -> Option<&'a Field> {
+        self.table?.schema().inner().field_with_name(column).ok()
+    }
+
     fn type_of(&self, column: &str) -> Option<&'a DataType> {
-        Some(self.table?.schema().inner().field_with_name(column).ok()?.data_type())
+        Some(self.beside(column)?.data_type())
     }
 }

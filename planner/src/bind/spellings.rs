@@ -35,7 +35,7 @@ impl Binder {
         }
         let check = |test: &Expr, node: &LogicalPlan| {
             if let Some(subject) = subject(test)
-                && let Some(warning) = of_test(test, node)
+                && let Some(warning) = of_test(test, node).or_else(|| self.of_source(test, node))
             {
                 self.warnings.report(
                     warning.at(self.warnings.watched(WarningCode::FileSpelling, &subject).flatten()),
@@ -47,19 +47,35 @@ impl Binder {
         plan.apply_with_subqueries(|node| node.apply_expressions(|expr| expr.apply(|test| check(test, node))))
             .map(drop)
     }
+
+    /// GTF and GFF3 call their second column "source".
+    fn of_source(&self, test: &Expr, node: &LogicalPlan) -> Option<Warning> {
+        let (value, names) = compared_strings(test)?;
+        let value = FileValue::of(value, node).filter(|value| value.column == "source")?;
+        let chrom = value.beside("feature_source").and(value.beside("chrom"))?;
+        let metadata = self.metadata_of_field(chrom)?;
+        // The rows of a copy or of a UNION may name other sources.
+        let sources = &metadata.contigs().filter(|own| !own.is_copy() && value.is_scanned())?.table().sources;
+        let unknown = names.into_iter().find(|name| sources.iter().all(|source| source.name != *name))?;
+        Some(warning(
+            format!("`source` is the name of the loaded file, and none is called '{unknown}'"),
+            "write feature_source for the second column of a GTF or GFF3",
+        ))
+    }
 }
 
 /// Identifies a comparison that may need a warning, however its columns are qualified.
 fn subject(test: &Expr) -> Option<String> {
+    let mut columns = Vec::from_iter(test.column_refs().into_iter().map(|column| column.name.as_str()));
+    columns.sort_unstable();
+    let is_suspect = |all: &String| all.contains(['*', '.', '=', '/']) || columns == ["source"];
     let strings = match (compared_strings(test), test) {
-        (Some((_, strings)), _) => Some(strings.concat()).filter(|all| all.contains(['*', '.', '=', '/']))?,
+        (Some((_, strings)), _) => Some(strings.concat()).filter(is_suspect)?,
         (None, Expr::BinaryExpr(test)) if matches!(test.op, Operator::Eq | Operator::NotEq) => {
             test.right.as_literal().is_none().then(|| test.op.to_string())?
         }
         _ => return None,
     };
-    let mut columns = Vec::from_iter(test.column_refs().into_iter().map(|column| column.name.as_str()));
-    columns.sort_unstable();
     Some(strings + &columns.concat())
 }
 
@@ -112,9 +128,12 @@ fn of_phase(genotypes: &[&str]) -> Option<Warning> {
         _ if unphased.split_once('/').is_some_and(|(first, second)| first == second) => "is_hom_alt",
         _ => "is_het",
     };
+    let reversed = Vec::from_iter(unphased.rsplit('/')).join("/");
+    let or_reversed =
+        if genotypes.contains(&&*reversed) { String::new() } else { format!(", or '{reversed}'") };
     Some(warning(
         format!(
-            "a genotype is compared as a string, so '{unphased}' does not equal a phased '{}'",
+            "a genotype is compared as a string, so '{unphased}' does not equal a phased '{}'{or_reversed}",
             unphased.replace('/', "|")
         ),
         format!("write {function}(…), or list the phased spellings too"),

@@ -1,9 +1,9 @@
 //! `quantile_cont` with exact interpolation. DataFusion keeps the values, but would cut the weight to six digits.
 
 use arrow::{
-    array::{ArrayRef, AsArray as _, BooleanArray, Float64Array},
+    array::{ArrayRef, ArrowNativeTypeOp, ArrowPrimitiveType, AsArray as _, BooleanArray, PrimitiveArray},
     compute::cast,
-    datatypes::{DataType, FieldRef, Float64Type},
+    datatypes::{DECIMAL128_MAX_PRECISION, DataType, Decimal128Type, FieldRef, Float64Type},
 };
 use datafusion::{
     common::{Result, ScalarValue, exec_err, internal_err},
@@ -44,7 +44,7 @@ impl AggregateUDFImpl for Percentile {
 
     fn accumulator(&self, args: AccumulatorArgs<'_>) -> Result<Box<dyn Accumulator>> {
         let values = self.0.accumulator(args.clone())?;
-        Ok(if args.return_type().is_floating() { Box::new(Exact::new(values, &args)) } else { values })
+        Ok(if is_exact(args.return_type()) { Box::new(Exact::new(values, &args)) } else { values })
     }
 
     fn groups_accumulator_supported(&self, args: AccumulatorArgs<'_>) -> bool {
@@ -53,7 +53,7 @@ impl AggregateUDFImpl for Percentile {
 
     fn create_groups_accumulator(&self, args: AccumulatorArgs<'_>) -> Result<Box<dyn GroupsAccumulator>> {
         let values = self.0.create_groups_accumulator(args.clone())?;
-        Ok(if args.return_type().is_floating() { Box::new(Exact::new(values, &args)) } else { values })
+        Ok(if is_exact(args.return_type()) { Box::new(Exact::new(values, &args)) } else { values })
     }
 
     fn simplify(&self) -> Option<AggregateFunctionSimplification> {
@@ -67,6 +67,10 @@ impl AggregateUDFImpl for Percentile {
     fn documentation(&self) -> Option<&Documentation> {
         self.0.documentation()
     }
+}
+
+fn is_exact(kind: &DataType) -> bool {
+    kind.is_floating() || kind.is_decimal() && !matches!(kind, DataType::Decimal256(..))
 }
 
 /// Computes quantiles from the state of an accumulator: the lists of values, and their fractions.
@@ -85,34 +89,67 @@ impl<A> Exact<A> {
 
     fn quantiles(&self, state: &[ArrayRef]) -> Result<ArrayRef> {
         let [lists, fractions] = state else { return internal_err!("the state of a quantile is incomplete") };
+        match lists.as_list::<i32>().value_type() {
+            DataType::Decimal32(_, scale)
+            | DataType::Decimal64(_, scale)
+            | DataType::Decimal128(_, scale) => {
+                let wide = DataType::Decimal128(DECIMAL128_MAX_PRECISION, scale);
+                self.computed_as::<Decimal128Type>(wide, (lists, fractions), between_decimals)
+            }
+            _ => self.computed_as::<Float64Type>(
+                DataType::Float64,
+                (lists, fractions),
+                |lower, upper, weight| lower + (upper - lower) * weight,
+            ),
+        }
+    }
+
+    fn computed_as<T: ArrowPrimitiveType>(
+        &self,
+        wide: DataType,
+        (lists, fractions): (&ArrayRef, &ArrayRef),
+        between: fn(T::Native, T::Native, f64) -> T::Native,
+    ) -> Result<ArrayRef> {
         let (lists, mut own) = (lists.as_list::<i32>(), Vec::new());
-        let all = cast(lists.values(), &DataType::Float64)?;
+        let all = cast(lists.values(), &wide)?;
         let (all, mut fractions) =
-            (all.as_primitive::<Float64Type>().values(), fractions.as_primitive::<Float64Type>().iter());
+            (all.as_primitive::<T>().values(), fractions.as_primitive::<Float64Type>().iter());
         let quantiles = lists.offsets().array_windows().map(|[start, end]| {
             own.clear();
             own.extend_from_slice(all.get(*start as usize..*end as usize).unwrap_or_default());
             match fractions.next().flatten() {
                 _ if own.is_empty() => Ok(None),
                 Some(part) => {
-                    Ok(Some(quantile(&mut own, if self.is_descending { 1.0 - part } else { part })))
+                    Ok(Some(quantile(&mut own, if self.is_descending { 1.0 - part } else { part }, between)))
                 }
                 None => exec_err!("the fraction of a quantile is NULL"),
             }
         });
-        Ok(cast(&quantiles.collect::<Result<Float64Array>>()?, &lists.value_type())?)
+        let quantiles = quantiles.collect::<Result<PrimitiveArray<T>>>()?.with_data_type(wide);
+        Ok(cast(&quantiles, &lists.value_type())?)
     }
 }
 
 /// Interpolates between two of some values, of which there is at least one.
-fn quantile(values: &mut [f64], fraction: f64) -> f64 {
+fn quantile<N: ArrowNativeTypeOp>(values: &mut [N], fraction: f64, between: fn(N, N, f64) -> N) -> N {
     let rank = fraction * (values.len() - 1) as f64;
-    let (_, &mut lower, above) = values.select_nth_unstable_by(rank as usize, f64::total_cmp);
-    let upper = above.iter().copied().min_by(f64::total_cmp);
-    match upper.filter(|upper| rank.fract() > 0.0 && upper.total_cmp(&lower).is_ne()) {
-        Some(upper) => lower + (upper - lower) * rank.fract(),
+    let (_, &mut lower, above) =
+        values.select_nth_unstable_by(rank as usize, |one, other| one.compare(*other));
+    let upper = above.iter().copied().min_by(|one, other| one.compare(*other));
+    match upper.filter(|upper| rank.fract() > 0.0 && upper.compare(lower).is_ne()) {
+        Some(upper) => between(lower, upper, rank.fract()),
         None => lower,
     }
+}
+
+/// Interpolates in integers, since a float has too few digits, and rounds down.
+fn between_decimals(lower: i128, upper: i128, weight: f64) -> i128 {
+    /// The weight counts in such parts.
+    const PARTS: u128 = 1_000_000_000_000_000;
+    let (gap, parts) = (upper.abs_diff(lower), (weight * PARTS as f64).round() as u128);
+    // A weight such as a third is slightly too small, which must not cost a whole unit.
+    let rest = (gap % PARTS * parts + PARTS / 1000) / PARTS;
+    lower.saturating_add_unsigned(gap / PARTS * parts + rest)
 }
 
 impl Accumulator for Exact<Box<dyn Accumulator>> {

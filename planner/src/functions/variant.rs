@@ -16,6 +16,9 @@ use genomdb_genome::{
 use super::{Arguments, Function, Parameter};
 use crate::{Warning, WarningCode};
 
+/// The watch of a query that counts the ALTs of records, and so has thought of those with several.
+pub(crate) const COUNTED_ALTS: &str = "counted ALTs";
+
 const FORMS: &[&[Parameter]] = &[&[Parameter::Ref, Parameter::Alt]];
 
 pub(super) const FUNCTIONS: &[Function] = &[
@@ -134,17 +137,29 @@ impl Alleles {
 }
 
 fn all(arguments: &Arguments<'_>, test: fn(&str, &str) -> bool) -> Result<ArrayRef> {
-    let alleles = Alleles::of(arguments, 0)?;
+    let (alleles, mut has_mixed) = (Alleles::of(arguments, 0)?, false);
     let tested = alleles.rows().map(|row| {
         let (reference, alleles) = row?;
         // `<NON_REF>`, `<*>` and `*` stand for no change at this site.
         let is_change = |allele: &&str| {
             !matches!(AlleleKind::of(reference, allele), AlleleKind::Reference | AlleleKind::Overlapping)
         };
-        let mut changes = alleles.into_iter().filter(is_change).peekable();
-        Some(changes.peek().is_some() && changes.all(|allele| test(reference, allele)))
+        let tests = alleles.into_iter().filter(is_change).map(|allele| test(reference, allele));
+        let (any, every) = tests.fold((false, true), |(any, every), passes| (any || passes, every && passes));
+        has_mixed |= any && !every;
+        Some(any && every)
     });
-    Ok(Arc::new(tested.collect::<BooleanArray>()))
+    let tested = tested.collect::<BooleanArray>();
+    if has_mixed && arguments.warnings.watched(WarningCode::OtherAllele, COUNTED_ALTS).is_none() {
+        let warning = Warning::new(
+            WarningCode::OtherAllele,
+            "`is_snv`, `is_indel` and `is_transition` are false for a record of which only some ALTs are of that kind",
+        );
+        let hint = "variant_type(ref, alt) LIKE '%snv%' finds these too, as bcftools view -v snps does, and = 'snv' \
+                    does not; split_multiallelic(…) gives each ALT a row";
+        arguments.warnings.report(warning.with_hint(hint))?;
+    }
+    Ok(Arc::new(tested))
 }
 
 const fn name(kind: AlleleKind) -> &'static str {

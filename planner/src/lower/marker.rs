@@ -123,8 +123,7 @@ impl Lower<'_> {
             {
                 Site::Cast
             }
-            (ExprKind::Unary(UnaryOperator::Not, operand), _) if !matches!(&operand.kind, ExprKind::Function(call) if call.name.folded() != ["is_hom_ref"]) =>
-            {
+            (ExprKind::Unary(UnaryOperator::Not, _), _) => {
                 self.watch(WarningCode::NegatedField, span);
                 return lowered;
             }
