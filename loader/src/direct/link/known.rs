@@ -12,7 +12,7 @@ use crate::{LoadError, read::stored::source_link, redacted};
 pub(super) enum Met<'c> {
     First,
     Again,
-    /// It is the changed or moved file of a source, and replaces that.
+    /// A changed or moved file, with the source that it replaces.
     Successor(OldSource<'c>),
 }
 
