@@ -28,7 +28,10 @@ pub use source::{JournalEntry, SourceEntry};
 pub use stored::{CatalogChange, CatalogReader, StoredCatalog};
 pub use token::TokenEntry;
 
-use std::{collections::BTreeMap, sync::Arc};
+use std::{
+    collections::{BTreeMap, BTreeSet},
+    sync::Arc,
+};
 
 use arrow_schema::{Schema, SchemaRef};
 use genomdb_genome::{
@@ -370,13 +373,20 @@ impl TableEntry {
 
     /// Removes a source; returns whether the table had it.
     pub fn remove_source(&mut self, source: SourceId) -> bool {
+        self.remove_sources(&[source].into()) > 0
+    }
+
+    /// Removes some sources; returns how many of them the table had.
+    pub fn remove_sources(&mut self, sources: &BTreeSet<SourceId>) -> usize {
         let before = self.sources.len();
-        self.sources.retain(|known| known.id != source);
+        self.sources.retain(|known| !sources.contains(&known.id));
         if self.kind == TableKind::Variants {
             let remaining: Vec<u32> = self.sources.iter().map(|known| known.id.0).collect();
-            self.schema = SchemaRef::new(variant::without_source(&self.schema, source.0, &remaining));
+            for source in sources {
+                self.schema = SchemaRef::new(variant::without_source(&self.schema, source.0, &remaining));
+            }
         }
-        self.sources.len() < before
+        before - self.sources.len()
     }
 
     /// Adds the tags that a load saw: types that are new to the table come behind those that it knows.

@@ -18,6 +18,9 @@ use crate::{
     rows::{put_schema, read_schema},
 };
 
+/// The sources of a table from which its list is allocated at once.
+const MANY_SOURCES: usize = 512;
+
 /// A part of a catalog. Contigs and sources belong to the table before them.
 #[derive(Clone, Copy, Debug)]
 pub(super) enum Part<'c> {
@@ -83,8 +86,13 @@ fn read_part(cursor: &mut Cursor<'_>, catalog: &mut Catalog) -> Result<(), Layou
             table.contigs.extend_distinct(read_list(cursor, read_contig)?);
         }
         SOURCE => {
-            let table = catalog.tables.last_mut().ok_or(lost)?;
-            Arc::make_mut(table).sources.push(read_source(cursor)?);
+            let sources = &mut Arc::make_mut(catalog.tables.last_mut().ok_or(lost)?).sources;
+            let source = read_source(cursor)?;
+            if sources.len() == MANY_SOURCES {
+                // The counter bounds the rest, and growing step by step would touch three times the memory.
+                sources.reserve(catalog.next_source.saturating_sub(source.id.0).min(1 << 14) as usize);
+            }
+            sources.push(source);
         }
         REFERENCE => {
             let table = Arc::make_mut(catalog.tables.last_mut().ok_or(lost)?);
@@ -292,7 +300,12 @@ pub(crate) fn read_list<'a, T>(
     mut read: impl FnMut(&mut Cursor<'a>) -> Result<T, LayoutError>,
 ) -> Result<Vec<T>, LayoutError> {
     let count = cursor.count(1)?;
-    (0..count).map(|_| read(cursor)).collect()
+    // A damaged count must not allocate much.
+    let mut items = Vec::with_capacity(count.min(1024));
+    for _ in 0..count {
+        items.push(read(cursor)?);
+    }
+    Ok(items)
 }
 
 fn put_option<T>(out: &mut Vec<u8>, item: Option<&T>, put: impl FnOnce(&mut Vec<u8>, &T)) {
