@@ -170,3 +170,23 @@ fn another_version_of_a_file_never_counts_beside_the_first() {
     lab.refuses("gathered", &["adopt", "@new.gdb"], "DROP SOURCE 'a.bam' FROM reads");
     assert!(lab.run("gathered", &["adopt", "@old.gdb", "@new.gdb"]).starts_with("adopted 1 source"));
 }
+
+#[test]
+fn a_moved_file_keeps_its_name_beside_a_new_file_of_that_name() {
+    for order in [["@moved.bam", "@new/a.bam"], ["@new/a.bam", "@moved.bam"]] {
+        let lab = Lab::new();
+        fs::create_dir(lab.path("new")).unwrap();
+        lab.query("owner", "COPY reads TO '@a.bam'; COPY (FROM reads WHERE chrom = '20') TO '@new/a.bam'");
+        lab.run("linked", &["load", "--link", "@a.bam"]);
+        lab.run("linked", &["backup", "@backups"]);
+        for extension in ["bam", "bam.bai"] {
+            fs::rename(lab.path(&format!("a.{extension}")), lab.path(&format!("moved.{extension}"))).unwrap();
+        }
+        lab.query("linked", "ALTER TABLE reads RENAME TO aligned");
+        lab.run("linked", &[&["load", "--link", "--replace", "--into", "aligned"][..], &order].concat());
+        lab.run("linked", &["backup", "@backups"]);
+        lab.run("restored", &["restore", "@backups"]);
+        let contigs = "SELECT source, count(DISTINCT chrom) FROM aligned GROUP BY 1 ORDER BY 1";
+        assert_eq!(lab.query("restored", contigs), "a.bam,2\na.bam#2,1");
+    }
+}

@@ -3,7 +3,7 @@
 mod known;
 
 use std::{
-    collections::{HashMap, HashSet},
+    collections::{BTreeSet, HashMap, HashSet},
     io::{Read as _, Seek as _, SeekFrom},
     path::PathBuf,
 };
@@ -16,16 +16,18 @@ use genomdb_genome::{
 };
 use genomdb_layout::{
     block::cut,
-    catalog::{Link, SourceEntry, SourceSummary, TableEntry, TableKind},
+    catalog::{Catalog, Link, SourceEntry, SourceSummary, TableEntry, TableKind},
     key::SourceId,
 };
 use genomdb_storage::{Storage, Transaction};
 
-use self::known::{Known, Met, OldSource};
+use self::known::{Met, OldSource, meet_all};
 use super::{Place, Stopped, data_file::unreadable, distinct_names, linked};
 use crate::{
     Config, LoadError, StoredHeader, Warned, Watch,
-    catalog::{change_together, policy::expect_own_dataset, settled, upgrade::expect_layout_16},
+    catalog::{
+        change_together, policy::expect_own_dataset, settled, source_numbered, upgrade::expect_layout_16,
+    },
     lifecycle::{erasures, packs::requested},
     load::{
         publish::{free_name, now_ms, samples},
@@ -125,10 +127,10 @@ fn commit(
     }
     let (catalog, count) = (read_catalog(storage)?, files.len());
     let table = catalog.table(&request.dataset, &linked.table).filter(|table| table.is_linked());
-    let (mut known, mut new, mut warnings) = (Known::of(storage, table, &files)?, Vec::new(), Vec::new());
-    for mut file in files {
+    let (met, mut new, mut warnings) = (meet_all(storage, table, &files, request)?, Vec::new(), Vec::new());
+    for (mut file, met) in files.into_iter().zip(met) {
         let address = redacted(&file.link.address);
-        let replaced = match known.meet(&file, request)? {
+        let replaced = match met {
             Met::Again => continue,
             Met::First => None,
             Met::Successor(old) => Some(file.follow(old, request)),
@@ -139,6 +141,8 @@ fn commit(
         new.push((file, replaced));
     }
     if !new.is_empty() {
+        // Successors come first, and so keep their names.
+        new.sort_by_key(|(_, replaced)| replaced.is_none());
         add(storage, (&request.dataset, &linked.table), &new)?;
     }
     (linked.sources, linked.skipped) = (linked.sources + new.len(), linked.skipped + count - new.len());
@@ -155,39 +159,41 @@ fn add(
     let mut last = None;
     let added = change_together(storage, |catalog, transaction| {
         expect_own_dataset(catalog, dataset)?;
+        let old = BTreeSet::from_iter(files.iter().filter_map(|(_, old)| *old));
+        // Another command may have dropped a source, or linked a file, meanwhile.
+        if catalog.table_mut(dataset, name).map_or(0, |table| table.remove_sources(&old)) < old.len() {
+            return Err(changed());
+        }
         let sources = catalog.table(dataset, name).map_or(&[][..], |table| &table.sources);
+        let present = sources.iter().filter(|source| source.is_linked()).map(SourceSummary::address_hash);
+        let present = HashSet::<_>::from_iter(present);
+        if files.iter().any(|(file, _)| present.contains(&file.summary.address_hash())) {
+            return Err(changed());
+        }
         let mut names = HashSet::<_>::from_iter(sources.iter().map(|source| source.name.clone()));
-        let by_address = sources.iter().filter(|source| source.is_linked());
-        let by_address = HashMap::<_, _>::from_iter(by_address.map(|own| (own.address_hash(), own.id)));
-        for (file, replaced) in files {
+        for (file, _) in files {
             let shown = redacted(&file.link.address);
             let to = Destination { dataset, table: name, file: &shown, kind: file.kind };
-            let id = *last.insert(catalog.take_source_id());
+            let id = catalog.take_source_id();
             let table = match to.find(catalog)? {
                 Some(_) => catalog.table_mut(dataset, name).ok_or_else(changed)?,
                 None => catalog.add_table(dataset, name, file.kind),
             };
-            // Another command may have linked the file, or dropped its source, meanwhile.
-            let present = by_address.get(&file.summary.address_hash());
-            if replaced.is_some_and(|old| !table.remove_source(old))
-                || present.is_some_and(|id| table.sources.iter().any(|source| source.id == *id))
-            {
-                return Err(changed());
-            }
             let name = match &file.summary.name {
                 own if names.contains(own) => free_name(table, own),
                 own => own.clone(),
             };
             names.insert(name.clone());
+            last = Some((table.id, id, file.summary.checksum));
             file.add_to(table, to, (id, name), transaction)?;
         }
         Ok(())
     });
-    let is_last = |source: &SourceSummary| {
-        Some(source.id) == last && files.last().is_some_and(|own| own.0.summary.checksum == source.checksum)
+    let find = |catalog: &Catalog| {
+        let (table, id, checksum) = last?;
+        (source_numbered(catalog, table, id)?.checksum == checksum).then_some(())
     };
-    settled(storage, added, |catalog| catalog.table(dataset, name)?.sources.iter().any(is_last).then_some(()))
-        .map(drop)
+    settled(storage, added, find).map(drop)
 }
 
 impl Described {

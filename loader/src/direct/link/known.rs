@@ -19,98 +19,153 @@ pub(super) enum Met<'c> {
 /// A source, with the header that its file had.
 pub(super) type OldSource<'c> = (&'c SourceSummary, Vec<u8>);
 
-/// The files that are linked already, with their sources, or are about to be.
+/// What two files may have in common, from the surest sign that they are one to the weakest.
+#[derive(PartialEq, Eq, Hash)]
+enum Mark {
+    Address(String),
+    /// The size and the fingerprint.
+    Content(u64, u64),
+    /// The name of a source.
+    Name(String),
+}
+
+/// A file that is linked, with its source, or is about to be.
+struct File<'c> {
+    link: Link,
+    bytes: u64,
+    source: Option<OldSource<'c>>,
+}
+
 #[derive(Default)]
-pub(super) struct Known<'c> {
-    by_address: HashMap<String, (Link, u64, Option<OldSource<'c>>)>,
-    /// The address of each size and fingerprint.
-    by_content: HashMap<(u64, u64), String>,
-    /// The address of each source by its name, and its samples.
-    by_name: HashMap<&'c str, (String, &'c [String])>,
+struct Known<'c> {
+    /// The files; `None` for one that was replaced.
+    files: Vec<Option<File<'c>>>,
+    by_mark: HashMap<Mark, Vec<usize>>,
+}
+
+/// Returns the relation of each file to a table and to the others, unless one would repeat or replace records, and no
+/// option allows that.
+pub(super) fn meet_all<'c>(
+    storage: &Storage,
+    table: Option<&'c TableEntry>,
+    files: &[Described],
+    request: &LinkRequest,
+) -> Result<Vec<Met<'c>>, LoadError> {
+    let mut known = Known::of(storage, table, files)?;
+    let mut order = Vec::from_iter(files.iter().enumerate());
+    // Of two files that resemble one source, the closer one succeeds it.
+    order.sort_by_cached_key(|(index, file)| match known.predecessor(file, request) {
+        Some((Mark::Address(_), _)) => (0, *index),
+        Some((Mark::Content(..), _)) => (1, *index),
+        _ => (2, *index),
+    });
+    let met = order.into_iter().map(|(index, file)| Ok((index, known.meet(file, request)?)));
+    let mut met = met.collect::<Result<Vec<_>, LoadError>>()?;
+    met.sort_by_key(|(index, _)| *index);
+    Ok(met.into_iter().map(|(_, met)| met).collect())
 }
 
 impl<'c> Known<'c> {
     /// Reads the links of those sources that some files may equal or replace.
-    pub(super) fn of(
-        storage: &Storage,
-        table: Option<&'c TableEntry>,
-        files: &[Described],
-    ) -> Result<Self, LoadError> {
-        let marks = |source: &SourceSummary| [source.address_hash(), source.data_bytes()];
-        let (wanted, mut known) = (
-            HashSet::<_>::from_iter(files.iter().flat_map(|file| [file.summary.address_hash(), file.bytes])),
-            Self::default(),
-        );
-        let sources = table.iter().flat_map(|table| table.sources.iter().map(|source| (table.id, source)));
+    fn of(storage: &Storage, table: Option<&'c TableEntry>, files: &[Described]) -> Result<Self, LoadError> {
+        let numbers = files.iter().flat_map(|file| [file.summary.address_hash(), file.bytes]);
+        let (numbers, mut known) = (HashSet::<_>::from_iter(numbers), Self::default());
         let names = HashSet::<_>::from_iter(files.iter().map(|file| &file.summary.name));
         let is_wanted = |own: &SourceSummary| {
-            names.contains(&own.name) || marks(own).iter().any(|mark| wanted.contains(mark))
+            names.contains(&own.name)
+                || numbers.contains(&own.address_hash())
+                || numbers.contains(&own.data_bytes())
         };
+        let sources = table.iter().flat_map(|table| table.sources.iter().map(|source| (table.id, source)));
         for (table, source) in sources.filter(|own| is_wanted(own.1)) {
             let (entry, link) = source_link(storage, table, source)?;
-            known.by_name.insert(&source.name, (link.address.clone(), &source.samples));
-            known.insert(link, source.data_bytes(), Some((source, entry.header)));
+            known.insert(File { link, bytes: source.data_bytes(), source: Some((source, entry.header)) });
         }
         Ok(known)
     }
 
-    fn insert(&mut self, link: Link, bytes: u64, source: Option<OldSource<'c>>) {
-        self.by_content.insert((bytes, link.fingerprint), link.address.clone());
-        self.by_address.insert(link.address.clone(), (link, bytes, source));
-    }
-
-    /// Forgets a file; returns its source.
-    fn remove(&mut self, address: &str) -> Option<OldSource<'c>> {
-        let (link, bytes, source) = self.by_address.remove(address)?;
-        let content = (bytes, link.fingerprint);
-        if self.by_content.get(&content) == Some(&link.address) {
-            self.by_content.remove(&content);
+    fn insert(&mut self, file: File<'c>) {
+        let marks =
+            [Mark::Address(file.link.address.clone()), Mark::Content(file.bytes, file.link.fingerprint)];
+        let name = file.source.as_ref().map(|(source, _)| Mark::Name(source.name.clone()));
+        for mark in marks.into_iter().chain(name) {
+            self.by_mark.entry(mark).or_default().push(self.files.len());
         }
-        source
+        self.files.push(Some(file));
     }
 
-    /// Returns the source that a file replaces by its name, since it has both moved and changed.
-    fn namesake(&mut self, file: &Described, request: &LinkRequest) -> Result<Option<OldSource<'c>>, String> {
-        let found = self.by_name.remove(&*file.summary.name).filter(|_| !request.force);
-        let Some((address, samples)) = found else { return Ok(None) };
-        let remedy = match (samples == file.summary.samples, request.replace) {
-            (true, true) => return Ok(self.remove(&address)),
-            (false, false) => return Ok(None),
-            (true, false) => "and its samples; --replace links it in its place",
-            (false, true) => "but other samples; DROP SOURCE removes that",
-        };
-        Err(format!("has the name of {}, {remedy}, and --force links both", redacted(&address)))
+    /// Returns a file with a mark, and its index.
+    fn find(&self, mark: &Mark) -> Option<(usize, &File<'c>)> {
+        self.by_mark.get(mark)?.iter().find_map(|index| Some((*index, self.files.get(*index)?.as_ref()?)))
     }
 
-    /// Adds a file, unless it would repeat records or replace them, and no option allows that.
-    pub(super) fn meet(&mut self, file: &Described, request: &LinkRequest) -> Result<Met<'c>, LoadError> {
-        let (link, bytes) = (&file.link, file.bytes);
-        let refused = |fault: &str| LoadError::refused(format!("{} {fault}", redacted(&link.address)));
-        let copy = |of: &str, remedy: &str| {
-            refused(&format!("seems to be a copy of {}; {remedy}--force links both", redacted(of)))
-        };
-        let original = self.by_content.get(&(bytes, link.fingerprint));
-        let original = original.filter(|other| !request.force && **other != link.address).cloned();
-        let old = match (self.by_address.get(&link.address), original) {
-            (Some((old, old_bytes, _)), _) if (old, *old_bytes) == (link, bytes) => return Ok(Met::Again),
-            (None, None) => self.namesake(file, request).map_err(|fault| refused(&fault))?,
-            // A copy that was forced once may be touched; a file that has become one is refused.
-            (Some((old, old_bytes, _)), Some(original))
-                if (old.fingerprint, *old_bytes) != (link.fingerprint, bytes) =>
-            {
-                return Err(copy(&original, ""));
+    /// Returns the file that resembles another most, and what they have in common.
+    fn predecessor(&self, file: &Described, request: &LinkRequest) -> Option<(Mark, (usize, &File<'c>))> {
+        let marks = [
+            Mark::Address(file.link.address.clone()),
+            Mark::Content(file.bytes, file.link.fingerprint),
+            Mark::Name(file.summary.name.clone()),
+        ];
+        let mut marks = marks.into_iter().take(if request.force { 1 } else { 3 });
+        marks.find_map(|mark| self.find(&mark).map(|found| (mark, found)))
+    }
+
+    fn meet(&mut self, file: &Described, request: &LinkRequest) -> Result<Met<'c>, LoadError> {
+        let replaced = match self.predecessor(file, request) {
+            Some((_, (_, old))) if (&old.link, old.bytes) == (&file.link, file.bytes) => {
+                return Ok(Met::Again);
             }
-            (Some(_), _) => {
-                Some(self.remove(&link.address).filter(|_| request.replace).ok_or_else(|| {
-                    refused("or its reference has changed since it was linked; add --replace")
-                })?)
-            }
-            (None, Some(original)) => Some(
-                (self.remove(&original).filter(|_| request.replace))
-                    .ok_or_else(|| copy(&original, "--replace links a moved file again, and "))?,
-            ),
+            Some((mark, (index, old))) => self
+                .replaces(file, (&mark, old), request)
+                .map_err(|fault| LoadError::refused(format!("{} {fault}", redacted(&file.link.address))))?
+                .then_some(index),
+            None => None,
         };
-        self.insert(link.clone(), bytes, None);
+        let old = replaced.and_then(|index| self.files.get_mut(index)?.take()?.source);
+        self.insert(File { link: file.link.clone(), bytes: file.bytes, source: None });
         Ok(old.map_or(Met::First, Met::Successor))
+    }
+
+    /// Returns whether a file takes the place of its predecessor or stands beside it, or why it may do neither.
+    fn replaces(
+        &self,
+        file: &Described,
+        (mark, old): (&Mark, &File<'_>),
+        request: &LinkRequest,
+    ) -> Result<bool, String> {
+        let (other, may_replace) = (redacted(&old.link.address), request.replace && old.source.is_some());
+        let fault = match mark {
+            Mark::Address(_) => {
+                // A copy that was forced once may be touched; a file that has become one is refused.
+                let is_other = (old.bytes, old.link.fingerprint) != (file.bytes, file.link.fingerprint);
+                let original = self.find(&Mark::Content(file.bytes, file.link.fingerprint));
+                if let Some((_, original)) = original.filter(|_| is_other && !request.force) {
+                    return Err(format!(
+                        "seems to be a copy of {}; --force links both",
+                        redacted(&original.link.address)
+                    ));
+                }
+                "or its reference has changed since it was linked; add --replace".to_owned()
+            }
+            Mark::Content(..) => {
+                format!(
+                    "seems to be a copy of {other}; --replace links a moved file again, and --force links both"
+                )
+            }
+            Mark::Name(_)
+                if old.source.as_ref().is_some_and(|(own, _)| own.samples == file.summary.samples) =>
+            {
+                format!(
+                    "has the name of {other}, and its samples; --replace links it in its place, and --force links both"
+                )
+            }
+            Mark::Name(_) if request.replace => {
+                return Err(format!(
+                    "has the name of {other}, but other samples; DROP SOURCE removes that, and --force links both"
+                ));
+            }
+            Mark::Name(_) => return Ok(false),
+        };
+        if may_replace { Ok(true) } else { Err(fault) }
     }
 }
