@@ -24,6 +24,7 @@ mod order;
 mod outer_column;
 mod planned;
 pub(crate) mod result_names;
+mod single_alts;
 mod sources;
 mod spellings;
 pub(crate) mod tag_views;

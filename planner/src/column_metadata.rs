@@ -150,12 +150,17 @@ impl ColumnMetadata {
 
     /// Returns the samples of each source.
     pub fn samples(&self) -> Option<Vec<&[String]>> {
-        Some(match self.samples.as_ref()? {
-            Samples::InCatalog(contigs) => {
-                contigs.table().sources.iter().map(|source| &*source.samples).collect()
-            }
-            Samples::Known(sources) => sources.iter().map(Vec::as_slice).collect(),
-        })
+        self.samples.as_ref().map(|_| self.samples_by_source().collect())
+    }
+
+    /// Returns the samples of each source, as far as they are known.
+    pub(crate) fn samples_by_source(&self) -> impl Iterator<Item = &[String]> {
+        let (sources, known): (&[_], &[_]) = match &self.samples {
+            Some(Samples::InCatalog(contigs)) => (&contigs.table().sources, &[]),
+            Some(Samples::Known(known)) => (&[], known),
+            None => (&[], &[]),
+        };
+        sources.iter().map(|source| &*source.samples).chain(known.iter().map(Vec::as_slice))
     }
 
     /// Returns a function that gives the `Number` of a field, if that depends on the alleles; may block on the store.

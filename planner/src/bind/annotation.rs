@@ -189,6 +189,7 @@ impl Binder {
     pub(crate) fn finish(&self, plan: LogicalPlan) -> Result<LogicalPlan> {
         self.check_spellings(&plan)?;
         self.check_negated_fields(&plan)?;
+        self.watch_single_alts(&plan)?;
         let plan = crate::alleles::joined::follow_joins(super::order::place_sorts(plan)?, self)?;
         self.watch_ordered_attributes(&plan)?;
         self.check_outer_columns(&plan)?;

@@ -32,7 +32,7 @@ use crate::{
     bind::{attribute, comparison},
     contigs::karyotype::{IS_AUTOSOME, is_autosome, karyotype_of},
     expressions::{compared_strings, value_type},
-    functions::{self, COUNTED_ALTS, FEATURE_CIGAR, counts_alleles, takes_condition},
+    functions::{self, FEATURE_CIGAR, counts_alleles, takes_condition},
 };
 
 /// Functions whose arguments are real numbers.
@@ -178,11 +178,7 @@ impl Binder {
             return Ok(());
         }
         let is_of_alt = matches!(&call.args[..], [Expr::Column(column)] if column.name == "alt");
-        let is_length = call.func.inner().is::<ElementCount>();
-        if is_of_alt && (is_length || ["cardinality", "array_length"].contains(&call.name())) {
-            self.warnings.watch(WarningCode::OtherAllele, COUNTED_ALTS, None);
-        }
-        if is_of_alt && is_length {
+        if is_of_alt && call.func.inner().is::<ElementCount>() {
             let warning = Warning::new(
                 WarningCode::AlleleCount,
                 "`length(alt)` counts the ALT alleles, not their bases",

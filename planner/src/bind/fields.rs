@@ -96,13 +96,17 @@ impl Binder {
         names: &SampleSet,
         span: Option<Span>,
     ) -> Result<bool> {
-        let Some(sources) = metadata.samples().filter(|sources| !sources.is_empty()) else {
+        if metadata.samples_by_source().next().is_none() {
             return Ok(true);
-        };
-        let known = || sources.iter().copied().flatten().map(String::as_str);
+        }
+        let known = || metadata.samples_by_source().flatten().map(String::as_str);
         let mut is_known = vec![false; names.names().len()];
+        let mut missing = is_known.len();
         for index in known().filter_map(|name| names.index_of(name)) {
-            is_known.get_mut(index).into_iter().for_each(|is_known| *is_known = true);
+            missing -= usize::from(is_known.get_mut(index).is_some_and(|own| !std::mem::replace(own, true)));
+            if missing == 0 {
+                break;
+            }
         }
         let unknown: Vec<&str> =
             names.names().zip(is_known).filter_map(|(name, is_known)| (!is_known).then_some(name)).collect();

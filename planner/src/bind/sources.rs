@@ -30,7 +30,7 @@ use crate::{
     stack::with_stack, traversal::has_node,
 };
 
-const SOURCE: &str = "source";
+pub(super) const SOURCE: &str = "source";
 const SAMPLE: &str = "__sample";
 
 impl Binder {

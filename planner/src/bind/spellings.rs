@@ -9,7 +9,7 @@ use datafusion::{
 };
 use genomdb_grammar::Span;
 
-use super::{Binder, file_value::FileValue};
+use super::{Binder, file_value::FileValue, sources::SOURCE};
 use crate::{Warning, WarningCode, expressions::compared_strings};
 
 /// The sign of a missing value, the columns that are NULL for it, and a nested column that tells the kind of their table.
@@ -51,7 +51,7 @@ impl Binder {
     /// GTF and GFF3 call their second column "source".
     fn of_source(&self, test: &Expr, node: &LogicalPlan) -> Option<Warning> {
         let (value, names) = compared_strings(test)?;
-        let value = FileValue::of(value, node).filter(|value| value.column == "source")?;
+        let value = FileValue::of(value, node).filter(|value| value.column == SOURCE)?;
         let chrom = value.beside("feature_source").and(value.beside("chrom"))?;
         let metadata = self.metadata_of_field(chrom)?;
         // The rows of a copy or of a UNION may name other sources.
@@ -68,7 +68,7 @@ impl Binder {
 fn subject(test: &Expr) -> Option<String> {
     let mut columns = Vec::from_iter(test.column_refs().into_iter().map(|column| column.name.as_str()));
     columns.sort_unstable();
-    let is_suspect = |all: &String| all.contains(['*', '.', '=', '/']) || columns == ["source"];
+    let is_suspect = |all: &String| all.contains(['*', '.', '=', '/']) || columns == [SOURCE];
     let strings = match (compared_strings(test), test) {
         (Some((_, strings)), _) => Some(strings.concat()).filter(is_suspect)?,
         (None, Expr::BinaryExpr(test)) if matches!(test.op, Operator::Eq | Operator::NotEq) => {

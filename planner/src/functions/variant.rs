@@ -16,8 +16,8 @@ use genomdb_genome::{
 use super::{Arguments, Function, Parameter};
 use crate::{Warning, WarningCode};
 
-/// The watch of a query that counts the ALTs of records, and so has thought of those with several.
-pub(crate) const COUNTED_ALTS: &str = "counted ALTs";
+/// The watch of a query that asks for the kind of only those records that have one ALT.
+pub(crate) const SINGLE_ALTS: &str = "single ALTs";
 
 const FORMS: &[&[Parameter]] = &[&[Parameter::Ref, Parameter::Alt]];
 
@@ -150,7 +150,7 @@ fn all(arguments: &Arguments<'_>, test: fn(&str, &str) -> bool) -> Result<ArrayR
         Some(any && every)
     });
     let tested = tested.collect::<BooleanArray>();
-    if has_mixed && arguments.warnings.watched(WarningCode::OtherAllele, COUNTED_ALTS).is_none() {
+    if has_mixed && arguments.warnings.watched(WarningCode::OtherAllele, SINGLE_ALTS).is_none() {
         let warning = Warning::new(
             WarningCode::OtherAllele,
             "`is_snv`, `is_indel` and `is_transition` are false for a record of which only some ALTs are of that kind",
