@@ -29,6 +29,19 @@ def test_a_fastq_has_the_names_and_chosen_tags_of_reads(here):
     assert here.text("o.fq") == here.shell("samtools fastq -T MM,ML r.sam")
 
 
+def test_mates_of_one_name_get_a_warning_and_its_advice_equals_samtools(here):
+    flags = [("a", 65), ("a", 321), ("b", 65), ("a", 129), ("b", 129)]
+    here.write("p.sam", "@SQ SN:1 LN:99", *(f"{name} {flag} 1 5 9 2M * 0 0 AC II" for name, flag in flags))
+    here.export("SELECT qname, flag, seq, qual FROM 'p.sam'", "both.fq")
+    assert "several reads have the same name" in here.warnings
+    here.export("SELECT qname, flag, seq, qual FROM 'p.sam' WHERE flag & 64 > 0", "first.fq")
+    assert "warning" not in here.warnings
+    name = "qname || CASE WHEN flag & 128 > 0 THEN '/2' ELSE '/1' END AS qname"
+    here.export(f"SELECT {name}, flag, seq, qual FROM 'p.sam'", "named.fq")
+    assert "warning" not in here.warnings
+    assert here.text("named.fq") == here.shell("samtools fastq p.sam")
+
+
 def test_a_track_has_its_value(here):
     reads(here)
     for extension in ["bedgraph", "bw"]:

@@ -3,11 +3,12 @@
 use arrow::{
     array::{Array, AsArray as _, RecordBatch},
     compute::cast,
-    datatypes::{DataType, Float32Type, Float64Type},
+    datatypes::{DataType, Float32Type, Float64Type, Int64Type},
 };
+use datafusion::common::HashSet;
 use genomdb_planner::{Warning, WarningCode};
 
-use super::{Format, delimited::is_text};
+use super::{Format, delimited::is_text, sequences::NOT_PRIMARY};
 
 impl Format {
     /// Returns a warning if readers of the format would get other values than those of a batch.
@@ -33,6 +34,11 @@ impl Format {
                     "REPLACE (… AS qname) gives them other names",
                 )
             }
+            (Self::Fasta | Self::Fastq, _) if repeats_reads(batch) => warning(
+                "several reads have the same name, as the mates of a pair do; names get no /1 or /2",
+                "write the rows with `flag & 64 > 0` and `flag & 128 > 0` to two files, or select \
+                 qname || CASE WHEN flag & 128 > 0 THEN '/2' ELSE '/1' END AS qname",
+            ),
             (Self::Tsv, [only]) if only.logical_null_count() > 0 || has_empty_text(only) => warning(
                 "an empty cell of the only column is an empty line, which many programs skip",
                 "use CSV",
@@ -52,6 +58,18 @@ impl Format {
             _ => None,
         }
     }
+}
+
+/// Whether two of the rows that become sequences have one `qname`.
+fn repeats_reads(batch: &RecordBatch) -> bool {
+    let column = |name, data_type| cast(batch.column_by_name(name)?, data_type).ok();
+    let Some(names) = column("qname", &DataType::Utf8) else { return false };
+    let (flags, mut seen) = (column("flag", &DataType::Int64), HashSet::with_capacity(names.len()));
+    let flags = flags.as_ref().map(|flags| flags.as_primitive::<Int64Type>());
+    let is_written =
+        |row| flags.is_none_or(|flags| flags.is_null(row) || flags.value(row) & NOT_PRIMARY == 0);
+    let mut names = names.as_string::<i32>().iter().enumerate();
+    names.any(|(row, name)| is_written(row) && name.is_some_and(|name| !seen.insert(name)))
 }
 
 fn has_empty_text(column: &dyn Array) -> bool {

@@ -16,7 +16,7 @@ use super::{OutputError, ResultWriter};
 /// The bit of FLAG of a read whose bases are stored as those of the other strand.
 const REVERSE: i64 = 0x10;
 /// The bits of a secondary or supplementary alignment, which repeats a read or a part of it.
-const NOT_PRIMARY: i64 = 0x900;
+pub(super) const NOT_PRIMARY: i64 = 0x900;
 
 /// Writes a sequence for each row. Reads that have their `flag` come out as the sequencer read them, whatever the
 /// strand to which they were mapped, and once, however many alignments they have.
