@@ -121,10 +121,7 @@ impl World {
         places.extend(
             self.backups.iter().any(|backups| !backups.retained.is_empty()).then(|| "backups".to_owned()),
         );
-        // The backup of a restored database may be older than a publication.
-        let mut since_restore = self.log.iter().rev().take_while(|line| !line.starts_with("rm -r data"));
-        places
-            .extend(since_restore.any(|line| line.starts_with("publish")).then(|| "publication".to_owned()));
+        places.extend(self.state.has_publication.then(|| "publication".to_owned()));
         match holders.iter().chain(&places).find(|place| !is_named(place)) {
             Some(place) => Err(format!("{place} has {row:?}, but the report is {report:?}").into()),
             None => Ok(()),

@@ -30,6 +30,7 @@ impl World {
         let address = self.directory.with_file_name("publication").display().to_string();
         self.log.push(format!("publish {names:?}"));
         self.database.node().publish(runtime(), &address, &names, unwatched())?;
+        self.state.has_publication = true;
         self.with_other(|world, reader| {
             reader.run(&format!("ATTACH '{address}' AS p"))?;
             for (name, table) in &world.state.tables {

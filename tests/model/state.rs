@@ -62,6 +62,7 @@ pub(crate) struct State {
     pub(crate) access: Access,
     /// A row of each person who was erased.
     pub(crate) erased: Vec<Row>,
+    pub(crate) has_publication: bool,
 }
 
 /// Returns a name that is no part of another, and does not occur by chance.
