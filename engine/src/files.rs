@@ -393,7 +393,7 @@ impl FileTable for InPlace {
     fn read_sources(
         &self,
         sources: Vec<usize>,
-        fields: &std::collections::BTreeSet<Field>,
+        (fields, _): (&std::collections::BTreeSet<Field>, bool),
         wanted: (Option<&RegionSet>, Option<KeepBlocks>),
         warnings: Warnings,
     ) -> FileParts {

@@ -2,7 +2,7 @@
 
 pub(crate) mod bounds;
 mod cursor;
-mod sources;
+pub(crate) mod sources;
 mod values;
 
 use std::{collections::HashSet, sync::Arc};

@@ -63,7 +63,7 @@ impl FileTable for Linked {
     fn read(&self, fields: &BTreeSet<Field>, regions: Option<&RegionSet>) -> FileParts {
         self.read_sources(
             (0..self.0.entry().sources.len()).collect(),
-            fields,
+            (fields, false),
             (regions, None),
             Warnings::default(),
         )
@@ -72,7 +72,7 @@ impl FileTable for Linked {
     fn read_sources(
         &self,
         sources: Vec<usize>,
-        fields: &BTreeSet<Field>,
+        fields: (&BTreeSet<Field>, bool),
         (regions, _): (Option<&RegionSet>, Option<KeepBlocks>),
         warnings: Warnings,
     ) -> FileParts {

@@ -64,7 +64,7 @@ impl AssumedTags {
         }
         let (entry, keys) =
             (file.table.with_first_tags()?, Vec::from_iter(file.entry.tags.iter().map(|tag| tag.0)));
-        if !keys.iter().all(|key| entry.tags.iter().any(|(own, _)| own == key)) {
+        if !file.names_only_tags_of(&entry) {
             return Ok(None);
         }
         self.0.lock().push(Assumption { table: Arc::clone(&file.table), views: views(&entry, &keys), keys });

@@ -18,6 +18,7 @@ use genomdb_layout::{
 use genomdb_planner::{
     BlockGet, ColumnMetadata, ContigNames, FilteredTable, GetCounts, Pruning, TableMetadata, pruning,
 };
+use parking_lot::Mutex;
 
 use crate::{
     cache::index::IndexReader,
@@ -43,7 +44,8 @@ pub(crate) struct Dataset {
     pub(crate) source_names: ArrayRef,
     /// The contigs by every name that region text may give them.
     pub(crate) contigs: Arc<ContigNames>,
-    samples: OnceLock<Samples>,
+    /// The samples of the sources that were read.
+    samples: Mutex<BTreeMap<usize, Arc<Samples>>>,
     /// The names that bigBed sources give their own columns.
     column_names: OnceLock<BTreeMap<usize, Vec<String>>>,
     metadata: OnceLock<TableMetadata>,
@@ -73,7 +75,7 @@ impl Dataset {
         files: Option<Arc<dyn FileTable>>,
     ) -> Self {
         let contigs = entry.contigs.iter().map(|contig| Some(&*contig.name)).collect::<StringArray>();
-        let sources = entry.sources.iter().map(|source| Some(source.name.as_str())).collect::<StringArray>();
+        let sources = StringArray::from_iter_values(entry.sources.iter().map(|source| &source.name));
         Self {
             columns: if files.is_some() {
                 Columns::of_files(&entry, view)
@@ -87,7 +89,7 @@ impl Dataset {
                 Some(files) => ContigNames::new(Arc::clone(&entry), Box::new(move || Ok(files.headers()))),
                 None => contig_names(&entry, reference, &store),
             }),
-            samples: OnceLock::new(),
+            samples: Mutex::default(),
             column_names: OnceLock::new(),
             metadata: OnceLock::new(),
             files,
@@ -233,9 +235,10 @@ impl Dataset {
         pruning(filters, FilteredTable { name: &self.entry.name, contigs: &self.entry.contigs })
     }
 
-    /// Returns the samples, which are collected for the first query that asks for them.
-    pub(crate) fn samples(&self) -> &Samples {
-        self.samples.get_or_init(|| Samples::of(&self.entry))
+    /// Returns the samples of a source.
+    pub(crate) fn samples(&self, source: usize) -> Arc<Samples> {
+        let collected = || Arc::new(Samples::of(self.source(source)));
+        Arc::clone(self.samples.lock().entry(source).or_insert_with(collected))
     }
 
     /// Returns the genomic metadata of the columns.

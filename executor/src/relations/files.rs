@@ -124,11 +124,12 @@ pub trait FileTable: fmt::Debug + Send + Sync {
         self.read(fields, regions)
     }
 
-    /// As [`FileTable::read_with_warnings`], for the files at some positions, which ascend.
+    /// As [`FileTable::read_with_warnings`], for the files at some positions, which ascend. With the fields comes
+    /// whether the column `tags` is read as a whole.
     fn read_sources(
         &self,
         sources: Vec<usize>,
-        fields: &BTreeSet<Field>,
+        (fields, _): (&BTreeSet<Field>, bool),
         wanted: (Option<&RegionSet>, Option<KeepBlocks>),
         warnings: Warnings,
     ) -> FileParts {
@@ -222,6 +223,13 @@ pub(crate) struct OpenedFile {
     is_guess: bool,
 }
 
+impl OpenedFile {
+    /// Whether a table has all tags of the guess, which are those that the query names.
+    pub(super) fn names_only_tags_of(&self, table: &TableEntry) -> bool {
+        self.entry.tags.iter().all(|(key, _)| table.tags.iter().any(|(own, _)| own == key))
+    }
+}
+
 impl<'a> QueryFiles<'a> {
     pub(crate) fn new(files: Arc<dyn Files>, text: &'a str) -> Self {
         Self { files, text, opened: Mutex::default() }
@@ -282,20 +290,25 @@ impl<'a> QueryFiles<'a> {
             let Some(Searched { regions, sources }) = wanted.get(address).filter(|_| !is_enough) else {
                 continue;
             };
-            let search = |file: &OpenedFile| {
-                let first = match plan.zip(assumed).filter(|_| regions.is_none()) {
-                    Some((plan, assumed)) => assumed.assume(plan, file)?,
-                    None => None,
-                };
-                first.map_or_else(|| file.table.surveyed(regions.as_ref()), Ok)
-            };
             let narrow = sources.as_ref().and_then(|sources| opened.table.searching(sources));
-            let found = narrow.map(|table| search(&OpenedFile { table, ..opened.clone() })).transpose()?;
-            // A tag that only the other files have is NULL, not unknown.
-            let has_named = |found: &Arc<TableEntry>| {
-                opened.entry.tags.iter().all(|(key, _)| found.tags.iter().any(|(own, _)| own == key))
+            let chosen =
+                OpenedFile { table: narrow.unwrap_or_else(|| Arc::clone(&opened.table)), ..opened.clone() };
+            let first = match plan.zip(assumed).filter(|_| regions.is_none()) {
+                Some((plan, assumed)) => assumed.assume(plan, &chosen)?,
+                None => None,
             };
-            opened.entry = found.filter(has_named).map_or_else(|| search(opened), Ok)?;
+            let mut found = first.map_or_else(|| chosen.table.surveyed(regions.as_ref()), Ok)?;
+            // A tag that only the other files have is NULL, not unknown.
+            if let Some(sources) = sources.as_ref().filter(|_| !opened.names_only_tags_of(&found)) {
+                let others = (0..found.sources.len()).filter(|own| sources.binary_search(own).is_err());
+                if let Some(others) = opened.table.searching(&Vec::from_iter(others)) {
+                    let others = others.surveyed(regions.as_ref())?;
+                    let tags =
+                        others.tags.iter().flat_map(|(key, kinds)| kinds.iter().map(|kind| (*key, *kind)));
+                    Arc::make_mut(&mut found).merge_tags(tags);
+                }
+            }
+            opened.entry = found;
             is_new = true;
         }
         Ok(is_new)
@@ -306,7 +319,7 @@ impl<'a> QueryFiles<'a> {
 #[derive(Default)]
 struct Searched {
     regions: Option<RegionSet>,
-    sources: Option<Arc<[usize]>>,
+    sources: Option<Vec<usize>>,
 }
 
 /// Returns the address of the files that a scan reads, and its part of them, if it reads tags of alignments there.

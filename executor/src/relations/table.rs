@@ -25,7 +25,7 @@ use crate::{
     columns::View,
     relations::dataset::Dataset,
     scan::{TableScanExec, indexed_values, reading_less},
-    selection::{Lookup, Selection},
+    selection::{Lookup, Selection, sources},
 };
 
 /// A table of one catalog version.
@@ -101,19 +101,22 @@ impl StoredTable {
         })
     }
 
-    /// Returns the sources in which a row may pass some filters, unless these are all.
-    pub(crate) fn passing_sources(&self, filters: &[Expr]) -> Result<Option<Arc<[usize]>>> {
-        let schema = DFSchema::try_from(Arc::clone(&self.dataset.columns.schema))?;
+    /// Returns the sources in which a row may pass the filters of a scan, if these name any.
+    pub(crate) fn passing_sources(&self, filters: &[Expr]) -> Result<Option<Vec<usize>>> {
         let filters = unnormalize_cols(filters.iter().cloned());
-        let safe = filters.iter().filter(|filter| self.pushdown && !can_fail(filter, &schema));
+        let (schema, safe, _) = self.safe_and_guarded(&filters)?;
         let (properties, context) = (ExecutionProps::new(), PhysicalPlanningContext::default());
         // One that needs a session, or a parameter, leaves all sources.
-        let safe = Vec::from_iter(
-            safe.filter_map(|filter| create_physical_expr(filter, &schema, &properties, &context).ok()),
-        );
-        let all = Selection::new(Arc::clone(&self.dataset), Pruning::default());
-        let (sources, _) = all.filtered(&safe, safe.len())?.names();
-        Ok((sources.len() < self.dataset.entry.sources.len()).then_some(sources))
+        let physical = |filter| create_physical_expr(filter, &schema, &properties, &context).ok();
+        let safe = Vec::from_iter(safe.into_iter().filter_map(physical));
+        Ok(sources::passing(&self.dataset, &safe)?.map(|passing| passing.sources))
+    }
+
+    /// Returns the schema, the filters that cannot fail, and the others, which these guard.
+    fn safe_and_guarded<'e>(&self, filters: &'e [Expr]) -> Result<(DFSchema, Vec<&'e Expr>, Vec<&'e Expr>)> {
+        let schema = DFSchema::try_from(Arc::clone(&self.dataset.columns.schema))?;
+        let (guarded, safe) = filters.iter().partition(|filter| can_fail(filter, &schema));
+        Ok((schema, safe, guarded))
     }
 
     /// Reads from filters what need not be read.
@@ -191,10 +194,8 @@ impl StoredTable {
         if self.dataset.entry.is_linked() && self.dataset.files.is_none() {
             return datafusion::common::plan_err!("linked files cannot be queried here");
         }
-        let schema = DFSchema::try_from(Arc::clone(&self.dataset.columns.schema))?;
         let (conditions, pruning) = (filters, self.pruning(filters)?);
-        // The other filters guard those that can fail.
-        let (guarded, safe): (Vec<_>, Vec<_>) = filters.iter().partition(|filter| can_fail(filter, &schema));
+        let (schema, safe, guarded) = self.safe_and_guarded(filters)?;
         let filters = safe
             .iter()
             .chain(&guarded)

@@ -57,8 +57,8 @@ pub(super) fn column(
             return Ok(Arc::new(UInt64Array::from_iter_values(rows.iter().map(|row| first + row as u64))));
         }
         Some(Origin::Sample) => {
-            let (keys, names) = dataset.samples().of_groups(source, &reader.read_group(rows)?);
-            return dictionary(keys, names);
+            let samples = dataset.samples(source);
+            return dictionary(samples.of_groups(&reader.read_group(rows)?), &samples.names);
         }
         Some(Origin::Typed(place)) => {
             let data_type = dataset.columns.schema.field(index).data_type();

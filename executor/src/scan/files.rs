@@ -79,11 +79,7 @@ pub(super) fn execute(
 /// Begins to read. This happens at the first poll, when a join above has set its regions.
 async fn begin(scan: TableScanExec, files: Arc<dyn FileTable>, warnings: Warnings) -> Result<Work> {
     let regions = scan.dynamic.as_ref().and_then(|regions| regions.regions(&scan.dataset.entry.contigs));
-    let ReadColumns { mut fields, schema, .. } = scan.read_columns()?;
-    let entry = &scan.dataset.entry;
-    if entry.is_linked() && entry.tags.is_empty() && schema.index_of("tags").is_ok() {
-        fields.insert(Field::NO_TAG);
-    }
+    let ReadColumns { mut fields, has_all_tags, .. } = scan.read_columns()?;
     if regions.is_some() {
         fields.extend([Field::Start, Field::End]);
     }
@@ -101,8 +97,14 @@ async fn begin(scan: TableScanExec, files: Arc<dyn FileTable>, warnings: Warning
         let mut known = scan.join_names.iter().filter_map(|(column, names)| Some((column, names.get()?)));
         let selection =
             known.try_fold(scan.selection.clone(), |own, (column, names)| own.named(column, &names));
-        selection
-            .map(|own| files.read_sources(own.names().0.to_vec(), &fields, (wanted.as_ref(), keep), warnings))
+        selection.map(|own| {
+            files.read_sources(
+                own.names().0.to_vec(),
+                (&fields, has_all_tags),
+                (wanted.as_ref(), keep),
+                warnings,
+            )
+        })
     })
     .await;
     let parts = parts.map_err(|error| exec_datafusion_err!("{error}"))??;

@@ -46,6 +46,8 @@ pub(crate) struct ReadColumns {
     pub(crate) schema: SchemaRef,
     /// The stored fields that these columns are made of.
     pub(crate) fields: BTreeSet<Field>,
+    /// Whether the column `tags` is read as a whole.
+    pub(crate) has_all_tags: bool,
 }
 
 impl ReadColumns {
@@ -56,7 +58,7 @@ impl ReadColumns {
     ) -> Result<Self> {
         let mut columns = BTreeSet::new();
         let mut struct_fields = BTreeSet::new();
-        let mut calls = WantedCalls::default();
+        let (mut calls, mut has_all_tags) = (WantedCalls::default(), false);
         let mut counts: Vec<Arc<dyn PhysicalExpr>> = Vec::new();
         let mut exprs: Vec<_> = exprs.into_iter().cloned().collect();
         while let Some(expr) = exprs.pop() {
@@ -81,6 +83,7 @@ impl ReadColumns {
                 }
                 if let Some(index) = node.downcast_ref::<Column>().map(Column::index) {
                     columns.insert(index);
+                    has_all_tags |= table.schema.field(index).name() == "tags";
                     let places = 0..table.fields(index).map_or(0, |fields| fields.len());
                     struct_fields.extend(places.map(|place| (index, place)));
                     if let Some(Origin::Genotypes(_) | Origin::Line(_)) = table.origin(index) {
@@ -130,6 +133,7 @@ impl ReadColumns {
             samples,
             schema,
             fields,
+            has_all_tags,
         })
     }
 

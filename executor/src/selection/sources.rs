@@ -3,7 +3,7 @@
 use std::{collections::HashSet, sync::Arc};
 
 use arrow::{
-    array::{Array as _, AsArray as _, DictionaryArray, Int32Array, RecordBatch, StringArray},
+    array::{Array as _, AsArray as _, DictionaryArray, Int32Array, RecordBatch, StringBuilder},
     compute::cast,
 };
 use datafusion::{
@@ -14,14 +14,14 @@ use datafusion::{
 use crate::{columns::Origin, relations::dataset::Dataset, scan::ReadColumns};
 
 /// The sources, by their indexes in the table, and the samples of which rows may pass.
-pub(super) struct Passing {
-    pub(super) sources: Vec<usize>,
+pub(crate) struct Passing {
+    pub(crate) sources: Vec<usize>,
     pub(super) samples: HashSet<String>,
 }
 
 /// Evaluates the filters that read only `source` and `sample` on every pair of names that a row can have; `None` if
 /// there is no such filter.
-pub(super) fn passing(dataset: &Dataset, filters: &[Arc<dyn PhysicalExpr>]) -> Result<Option<Passing>> {
+pub(crate) fn passing(dataset: &Dataset, filters: &[Arc<dyn PhysicalExpr>]) -> Result<Option<Passing>> {
     let origin = |column: &usize| dataset.columns.origin(*column);
     let mut of_names = Vec::new();
     for filter in filters {
@@ -37,31 +37,33 @@ pub(super) fn passing(dataset: &Dataset, filters: &[Arc<dyn PhysicalExpr>]) -> R
     }
     let filter = conjunction(of_names);
     let read = ReadColumns::of([&filter], &dataset.columns)?;
-    let mut pairs = Vec::with_capacity(dataset.entry.sources.len());
-    for (place, source) in dataset.entry.sources.iter().enumerate() {
-        pairs
-            .extend(source.samples.iter().map(|sample| (place, source.name.as_str(), Some(sample.as_str()))));
-        // A read without a known read group has no sample, unless its source has just one.
-        if source.samples.len() != 1 && !dataset.has_calls() {
-            pairs.push((place, &source.name, None));
-        }
-    }
+    let pairs = || {
+        dataset.entry.sources.iter().enumerate().flat_map(|(place, source)| {
+            // A read without a known read group has no sample, unless its source has just one.
+            let none = (source.samples.len() != 1 && !dataset.has_calls()).then_some(None);
+            let samples = source.samples.iter().map(|sample| Some(sample.as_str())).chain(none);
+            samples.map(move |sample| (place, source.name.as_str(), sample))
+        })
+    };
     let columns = read.columns.iter().zip(read.schema.fields()).map(|(column, field)| {
         let is_source = origin(column) == Some(&Origin::Source);
-        let names: StringArray =
-            pairs.iter().map(|(_, source, sample)| if is_source { Some(*source) } else { *sample }).collect();
+        let mut names = StringBuilder::with_capacity(dataset.entry.sources.len(), 0);
+        pairs().for_each(|(_, source, sample)| {
+            names.append_option(if is_source { Some(source) } else { sample })
+        });
+        let names = names.finish();
         // A key for each row spares hashing the names.
         let keys = Int32Array::new((0..names.len() as i32).collect(), names.nulls().cloned());
         cast(&DictionaryArray::try_new(keys, Arc::new(names))?, field.data_type())
     });
     let batch = RecordBatch::try_new(Arc::clone(&read.schema), columns.collect::<Result<_, _>>()?)?;
-    let passed = read.rewrite(&filter)?.evaluate(&batch)?.into_array(pairs.len())?;
+    let passed = read.rewrite(&filter)?.evaluate(&batch)?.into_array(batch.num_rows())?;
     let Some(passed) = passed.as_boolean_opt() else { return Ok(None) };
-    let pairs = pairs.iter().zip(passed).filter(|(_, passed)| *passed == Some(true));
-    let mut sources: Vec<_> = pairs.clone().map(|((place, ..), _)| *place).collect();
-    sources.dedup();
-    Ok(Some(Passing {
-        sources,
-        samples: pairs.filter_map(|((.., sample), _)| sample.map(str::to_owned)).collect(),
-    }))
+    let mut passing = Passing { sources: Vec::new(), samples: HashSet::new() };
+    for ((place, _, sample), _) in pairs().zip(passed).filter(|(_, passed)| *passed == Some(true)) {
+        passing.sources.push(place);
+        passing.samples.extend(sample.map(str::to_owned));
+    }
+    passing.sources.dedup();
+    Ok(Some(passing))
 }

@@ -77,8 +77,6 @@ pub enum Field {
 impl Field {
     /// The [long fields](super::BlockReader::long_fields) of alignments in a block for one query.
     pub const LONG: Self = Self::Value(super::long_fields::INDEX);
-    /// A tag that no record has. A scan of linked files asks for it to learn of tags that their table lacks.
-    pub const NO_TAG: Self = Self::Tag(TagKey([0; 2]));
     /// The [number of bases](super::BlockReader::seq_length) of alignments.
     pub const SEQ_LENGTH: Self = Self::Value(u16::MAX);
 

@@ -60,11 +60,12 @@ impl LinkedTable {
         &self.entry
     }
 
-    /// Reads some sources in turn, as [`FileTable::read_sources`](super::FileTable::read_sources) does.
+    /// Reads some sources in turn, as [`FileTable::read_sources`](super::FileTable::read_sources) does. A scan that
+    /// `has_all_tags` is warned of those that the table lacks.
     pub fn read_sources(
         &self,
         sources: Vec<usize>,
-        fields: &BTreeSet<Field>,
+        (fields, has_all_tags): (&BTreeSet<Field>, bool),
         regions: Option<&RegionSet>,
         warn: OnWarning,
     ) -> FileParts {
@@ -72,14 +73,14 @@ impl LinkedTable {
         Box::new(sources.into_iter().flat_map(move |source| {
             let read =
                 |file| parts::of(&Arc::new(file), &fields, (regions.as_ref(), None), Arc::clone(&warn));
-            let parts = table.file(source).and_then(read);
+            let parts = table.file(source, has_all_tags).and_then(read);
             let parts = parts.unwrap_or_else(|error| Box::new(std::iter::once(Err(error))));
             parts.map(move |part| Ok((source, part?)))
         }))
     }
 
     /// Opens the file of a source, unless it differs from the one that was linked.
-    fn file(&self, source: usize) -> Result<DataFile, LoadError> {
+    fn file(&self, source: usize, has_all_tags: bool) -> Result<DataFile, LoadError> {
         let name = &self.entry.name;
         // Its owner has chosen the paths, which the reader of an attachment may have no right to.
         let source = self.entry.sources.get(source).filter(|_| !Attachment::has_table(self.entry.id));
@@ -109,6 +110,7 @@ impl LinkedTable {
             return Err(refused("has lost its index"));
         }
         (file.ids, file.tags.table) = (entry.contigs, Some(Arc::clone(&self.entry)));
+        file.tags.shows_all = has_all_tags;
         Ok(file)
     }
 }

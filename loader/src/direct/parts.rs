@@ -119,7 +119,7 @@ where
     K::Encoder: Send,
 {
     let mut reader = K::reader(file, file.source(regions)?)?;
-    let all_tags = file.tags.shows_all(fields).then_some(Field::Tags);
+    let all_tags = file.tags.shows_all.then_some(Field::Tags);
     K::narrow(&mut reader, &fields.iter().copied().chain(all_tags).collect());
     if reader.header().contigs != file.header.contigs {
         return Err(LoadError::FileChanged { file: file.name() });

@@ -36,6 +36,8 @@ pub(super) struct KnownTags {
     scanned: Mutex<BTreeMap<TagKey, Tags>>,
     /// The table of a linked file, whose tags are those of the first records of its files.
     pub(super) table: Option<Arc<TableEntry>>,
+    /// Whether the scan of a linked file reads the whole column `tags`, which lacks those that its table does not know.
+    pub(super) shows_all: bool,
 }
 
 /// Collects tags.
@@ -69,15 +71,8 @@ impl KnownTags {
         fields: &BTreeSet<Field>,
         regions: Option<&RegionSet>,
     ) -> Option<Collector> {
-        let is_checked = self.table.is_some() && !Field::tag_keys(fields).is_empty();
+        let is_checked = self.shows_all || self.table.is_some() && !Field::tag_keys(fields).is_empty();
         (is_checked || regions.is_none() && self.first.get().is_some()).then(Collector::new)
-    }
-
-    /// Whether a scan of a linked file reads the whole column `tags`, which lacks the tags that its table does not know.
-    pub(super) fn shows_all(&self, fields: &BTreeSet<Field>) -> bool {
-        let has_all =
-            |table: &TableEntry| table.tags.iter().all(|(key, _)| fields.contains(&Field::Tag(*key)));
-        self.table.as_deref().is_some_and(has_all) && !Field::tag_keys(fields).is_empty()
     }
 
     /// Compares the tags of a linked file with its table; returns the warnings of those that a scan does not show.
@@ -89,7 +84,7 @@ impl KnownTags {
                 Some((_, kinds)) if fields.contains(&Field::Tag(*key)) && !kinds.iter().any(is_known) => {
                     return Err(format!("the tag {key} has another type than in the first records of the linked files; query or load this file itself"));
                 }
-                None if self.shows_all(fields) && !fields.contains(&Field::Tags) => warnings.push(format!(
+                None if self.shows_all && !fields.contains(&Field::Tags) => warnings.push(format!(
                     "`tags` lacks {key}, which the first records of the linked files do not have; query this file itself to see it"
                 )),
                 _ => {}

@@ -110,12 +110,12 @@ impl Records {
             && (self.is_by_source
                 || files.len() <= 1
                 || files.iter().all(|file| seen.sources.has(&file.summary.name)))
-            && (seen.rows > 0 || !changes("genotypes") && !self.names_no_file(seen))
+            && (seen.rows > 0 || !changes("genotypes") && !self.is_copy_of_view())
     }
 
-    /// Whether this is a copy of a view without rows, which must not tell of any file or sample of its tables.
-    const fn names_no_file(&self, seen: &Seen) -> bool {
-        self.hides_others && self.is_for_table && seen.rows == 0
+    /// Whether this is a copy of a view, which must not tell of a file or sample of its tables that no row has.
+    const fn is_copy_of_view(&self) -> bool {
+        self.hides_others && self.is_for_table
     }
 
     /// Returns the format of the file, if it is GFF3 or GTF and rows may have the links of the other.
@@ -144,7 +144,7 @@ impl Records {
 
     /// Keeps the files of which rows were seen, and learns the contigs that none of them has.
     pub(super) fn settle(&mut self, seen: &Seen) -> Result<(), QueryError> {
-        if self.names_no_file(seen) {
+        if seen.rows == 0 && self.is_copy_of_view() {
             self.origins.keep_only_definitions();
         }
         let is_known = self.is_by_source || self.origins.narrow(|source| seen.sources.has(&source.name));
@@ -264,13 +264,13 @@ impl Records {
     /// Returns the samples of a file of variants.
     fn samples(&self, files: &[&Origin], seen: &Seen, value: Option<&str>) -> Vec<String> {
         let mut samples = Distinct::default();
-        if self.plan.unchanged.contains("genotypes") || self.names_no_file(seen) {
+        if self.plan.unchanged.contains("genotypes") {
             samples.add(files.iter().flat_map(|file| &file.summary.samples).map(String::as_str));
         } else if let Some(own) =
             seen.samples_by_source.as_ref().zip(value).and_then(|(all, source)| all.get(source))
         {
             samples.add(own.in_order.iter().map(String::as_str));
-        } else if seen.rows == 0 {
+        } else if seen.rows == 0 && !self.is_copy_of_view() {
             let known = self.plan.metadata("genotypes").and_then(ColumnMetadata::samples);
             samples.add(known.into_iter().flatten().flatten().map(String::as_str));
         } else {
