@@ -21,7 +21,7 @@ const INSTEAD: &[(&[&str], &str, &str)] = &[
     (
         &["pos", "position"],
         "depth",
-        "write start + 1; `depth` needs per_base => true for a row at each position",
+        "write start + 1; the function depth(…) has a row at each position only with per_base => true",
     ),
 ];
 
