@@ -16,6 +16,8 @@ pub(crate) struct Samples {
     pub(crate) names: ArrayRef,
     /// The index in these of the sample of each read group.
     of_group: HashMap<String, i32>,
+    /// The source's only sample, to which reads without a read group belong as well.
+    only: Option<i32>,
 }
 
 impl Samples {
@@ -30,13 +32,13 @@ impl Samples {
         }
         let of_group =
             groups.iter().filter_map(|group| Some((group.id.clone(), *by_name.get(group.sample.as_ref()?)?)));
-        Self { names: Arc::new(StringArray::from_iter_values(distinct)), of_group: of_group.collect() }
+        let only = (names.len() == 1).then_some(0);
+        Self { names: Arc::new(StringArray::from_iter_values(distinct)), of_group: of_group.collect(), only }
     }
 
     /// Returns the sample of each row, by its index in the names.
     pub(crate) fn of_groups(&self, groups: &DictionaryArray<Int32Type>) -> Int32Array {
-        // Reads without a read group belong to the only sample as well.
-        let only = (self.names.len() == 1).then_some(0);
+        let only = self.only;
         let of_group = |name: Option<&str>| self.of_group.get(name?).copied().or(only);
         let known: Vec<Option<i32>> = groups.values().as_string::<i32>().iter().map(of_group).collect();
         let sample = |group: Option<i32>| match group.and_then(|group| usize::try_from(group).ok()) {
