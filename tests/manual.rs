@@ -77,6 +77,8 @@ pages! {
     history: "docs/guides/history.md",
     transactions: "docs/guides/transactions.md",
     query_language: "docs/reference/query-language.md",
+    count_matrix: "docs/tutorials/count-matrix.md",
+    sequencing: "docs/guides/sequencing.md",
     recipes: "docs/tutorials/recipes.md",
     tenants: "docs/guides/tenants.md",
     warnings: "docs/reference/warnings.md",

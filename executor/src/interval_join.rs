@@ -21,6 +21,7 @@ mod rule;
 mod search;
 mod stretches;
 
+pub(crate) use index::IntervalIndex;
 use std::{fmt, sync::Arc};
 
 use arrow::{

@@ -3,6 +3,7 @@
 //! Each operator sweeps over the genome once, and holds the intervals that reach beyond the place where it is. Only the
 //! second table of `subtract` and `coverage` is in memory as a whole, as starts, ends and sums.
 
+mod annotation;
 mod by_contig;
 mod by_key;
 mod cluster;
@@ -15,6 +16,7 @@ mod depth_pieces;
 mod disjoin;
 #[cfg(feature = "distributed")]
 mod divided;
+mod flags;
 mod flagstat;
 mod mates;
 mod merge;
@@ -24,13 +26,23 @@ mod pieces;
 mod pileup;
 mod places;
 mod planner;
+mod read_counts;
+mod read_stats;
 mod rows;
 mod runs;
+mod signal;
 mod subtract;
+mod support;
 mod sweep;
+mod tally;
+mod targets;
 mod tile;
+mod transcripts;
 
-use std::{fmt, sync::Arc};
+use std::{
+    fmt,
+    sync::{Arc, OnceLock},
+};
 
 use arrow::{compute::SortOptions, datatypes::SchemaRef, record_batch::RecordBatch};
 use datafusion::{
@@ -52,15 +64,17 @@ use datafusion::{
         stream::RecordBatchStreamAdapter,
     },
 };
-use futures::{StreamExt, TryStreamExt};
-use genomdb_planner::table_functions::{Analysis, Descriptor, Division, Kernel, Operation, PLACE_COLUMNS};
+use futures::{
+    FutureExt as _, StreamExt, TryStreamExt,
+    future::{BoxFuture, Shared},
+};
+use genomdb_planner::{
+    Warnings,
+    table_functions::{Analysis, Descriptor, Division, Kernel, Operation, PLACE_COLUMNS},
+};
 
 use crate::{
-    analysis::{
-        self, SampleClasses,
-        cohort::Cohort,
-        score::{self, Score},
-    },
+    analysis::{self, SampleClasses, cohort::Cohort, score::Score},
     distributed::Pieces,
     resources::usage::Usage,
     scan::DynamicRegions,
@@ -69,6 +83,7 @@ pub(crate) use order::in_genome_order;
 pub(crate) use places::{Places, join_stretches};
 pub(crate) use planner::IntervalPlanner;
 pub(crate) use sweep::{Begun, Finished, Staged, Sweep, Task};
+pub(crate) use targets::positions;
 
 /// Runs the operation of a table function.
 #[derive(Debug)]
@@ -83,22 +98,30 @@ pub(crate) struct IntervalExec {
     pieces: Option<Pieces>,
     /// The sheet by which calls are counted.
     classes: Option<Arc<SampleClasses>>,
+    /// The second table of `count_reads`, which the first partition to need it begins to read for all.
+    exons: OnceLock<SharedExons>,
     properties: Arc<PlanProperties>,
     metrics: ExecutionPlanMetricsSet,
 }
+
+type SharedExons = Shared<BoxFuture<'static, Result<Arc<read_counts::Exons>, Arc<DataFusionError>>>>;
 
 /// Starts a kernel, with the rows of its second table.
 fn start(
     kernel: &Kernel,
     schema: SchemaRef,
     other: &[RecordBatch],
-    memory: MemoryReservation,
+    (memory, warnings): (MemoryReservation, &Warnings),
 ) -> Result<Begun> {
     fn swept(sweep: impl Sweep + 'static) -> Begun {
         Begun::Sweep(Box::new(sweep))
     }
     Ok(match kernel {
         Kernel::Flagstat => swept(flagstat::Flagstat::new(schema)),
+        Kernel::ReadStats(section) => swept(read_stats::ReadStats::new(schema, *section, memory)),
+        Kernel::Signal { bins } => swept(signal::Signal::new(schema, *bins, other, memory)?),
+        Kernel::Support { quality_min } => swept(support::Support::new(schema, *quality_min, other, memory)?),
+        Kernel::Transcripts => swept(transcripts::Transcripts::new(schema, memory, warnings.clone())),
         Kernel::Operation(operation) => match operation {
             Operation::Merge { distance, by_strand } => {
                 swept(merge::Merge::new(schema, *distance, *by_strand))
@@ -129,7 +152,7 @@ fn start(
 async fn begin(
     descriptor: &Descriptor,
     schema: SchemaRef,
-    (other, classes): (&[RecordBatch], Option<Arc<SampleClasses>>),
+    (other, classes, exons): (&[RecordBatch], Option<Arc<SampleClasses>>, Option<SharedExons>),
     (memory, context): (MemoryReservation, &TaskContext),
 ) -> Result<Begun> {
     let warnings = Usage::of(context).warnings().clone();
@@ -138,20 +161,31 @@ async fn begin(
             let threads = context.session_config().target_partitions();
             Ok(Begun::Staged(Box::new(Score::new(schema, (*options, other), threads, (memory, warnings))?)))
         }
-
+        Kernel::CountReads(options) => {
+            let exons = futures::future::OptionFuture::from(exons)
+                .await
+                .transpose()
+                .map_err(DataFusionError::Shared)?;
+            let counts = read_counts::ReadCounts::new(options.clone(), exons);
+            Ok(Begun::Sweep(Box::new(tally::Tally::new(counts, descriptor, schema, memory)?)))
+        }
+        Kernel::ReadCounters(section) => {
+            let counters = read_stats::ReadCounters::new(*section);
+            Ok(Begun::Sweep(Box::new(tally::Tally::new(counters, descriptor, schema, memory)?)))
+        }
         Kernel::Operation(Operation::Nearest(options)) => {
             Ok(Begun::Each(Arc::new(nearest::Nearest::new(schema, options.clone(), other, memory).await?)))
         }
         Kernel::Operation(Operation::Genotypes(analysis)) => {
             analysis::begin((analysis, &descriptor.karyotype), classes, schema, (memory, warnings))
         }
-        kernel => start(kernel, schema, other, memory),
+        kernel => start(kernel, schema, other, (memory, &warnings)),
     }
 }
 
 impl IntervalExec {
     fn new(descriptor: Descriptor, inputs: Vec<Arc<dyn ExecutionPlan>>, schema: SchemaRef) -> Self {
-        let first = inputs.first().filter(|_| descriptor.division == Division::ByPartition);
+        let first = inputs.first().filter(|_| descriptor.division.is_by_partition());
         let properties = PlanProperties::new(
             EquivalenceProperties::new(schema),
             Partitioning::UnknownPartitioning(
@@ -168,6 +202,7 @@ impl IntervalExec {
             regions: None,
             pieces: None,
             classes: None,
+            exons: OnceLock::new(),
             properties,
             metrics,
         }
@@ -175,7 +210,23 @@ impl IntervalExec {
 
     /// Whether each partition of the input gives one of the result.
     pub(crate) const fn is_by_partition(&self) -> bool {
-        matches!(self.descriptor.division, Division::ByPartition)
+        self.descriptor.division.is_by_partition()
+    }
+
+    /// Returns the features that reads are counted for, if there are any.
+    fn exons(&self, context: &Arc<TaskContext>) -> Option<SharedExons> {
+        let (Kernel::CountReads(options), [_, features]) = (&self.descriptor.kernel, &self.inputs[..]) else {
+            return None;
+        };
+        let read = || {
+            let (features, options, context) = (Arc::clone(features), options.clone(), Arc::clone(context));
+            let exons = async move {
+                let memory = MemoryConsumer::new("Exons").register(context.memory_pool());
+                read_counts::Exons::of(features.execute(0, context)?, options, memory).await
+            };
+            exons.map(|exons| exons.map(Arc::new).map_err(Arc::new)).boxed().shared()
+        };
+        Some(self.exons.get_or_init(read).clone())
     }
 
     fn sort_columns(&self) -> Option<LexOrdering> {
@@ -215,12 +266,14 @@ impl ExecutionPlan for IntervalExec {
     }
 
     fn input_distribution_requirements(&self) -> InputDistributionRequirements {
-        let needed = if self.is_by_partition() {
-            Distribution::UnspecifiedDistribution
-        } else {
-            Distribution::SinglePartition
-        };
-        InputDistributionRequirements::new(vec![needed; self.inputs.len()])
+        let needed = (0..self.inputs.len()).map(|input| match (input, self.descriptor.division) {
+            (0, Division::ByPartition) => Distribution::UnspecifiedDistribution,
+            (0, Division::ByContig) => {
+                Distribution::KeyPartitioned(vec![Arc::new(Column::new(PLACE_COLUMNS[1], 1))])
+            }
+            _ => Distribution::SinglePartition,
+        });
+        InputDistributionRequirements::new(needed.collect())
     }
 
     fn required_input_ordering(&self) -> Vec<Option<OrderingRequirements>> {
@@ -269,8 +322,9 @@ impl ExecutionPlan for IntervalExec {
             let sites = sites.map_ok(move |batch| batch.record_output(&metrics));
             return Ok(make_cooperative(Box::pin(RecordBatchStreamAdapter::new(self.schema(), sites))));
         }
-        let (second, regions) = (self.inputs.get(1).map(Arc::clone), self.regions.clone());
-        let (narrowed, of_weights) = score::narrowed(&descriptor.kernel, first)?.unzip();
+        let (exons, regions) = (self.exons(&context), self.regions.clone());
+        let second = self.inputs.get(1).filter(|_| exons.is_none()).map(Arc::clone);
+        let (narrowed, of_second) = targets::narrowed(&descriptor, first)?.unzip();
         let rows = narrowed.as_ref().unwrap_or(first).execute(partition, Arc::clone(&context))?;
         let config = context.session_config();
         let limits = (config.batch_size(), config.target_partitions());
@@ -284,20 +338,26 @@ impl ExecutionPlan for IntervalExec {
                     memory.try_grow(batch.get_array_memory_size())?;
                     other.push(batch);
                 }
+                other.extend(other.is_empty().then(|| RecordBatch::new_empty(second.schema())));
             }
             #[cfg(feature = "distributed")]
             if let Some((regions, gap)) = regions {
                 regions.set(divided::stretches(&other, gap)?);
             }
-            if let Some(regions) = of_weights {
-                regions.set(score::positions(&other)?);
+            if let Some(regions) = of_second {
+                regions.set(targets::positions(&other)?);
             }
             // An operation keeps less of the second table than its rows.
             let begun = if descriptor.is_by_key {
-                let groups = by_key::ByKey::new(&descriptor, schema, &other, memory.new_empty())?;
+                let groups = by_key::ByKey::new(
+                    &descriptor,
+                    schema,
+                    &other,
+                    (memory.new_empty(), &Usage::of(&context).warnings().clone()),
+                )?;
                 groups.begin(keys.map(|keys| keys.execute(0, context)).transpose()?, is_by_contig).await?
             } else {
-                begin(&descriptor, schema, (&other, classes), (memory.new_empty(), &context)).await?
+                begin(&descriptor, schema, (&other, classes, exons), (memory.new_empty(), &context)).await?
             };
             drop((other, memory));
             Ok::<_, DataFusionError>(sweep::batches(begun, rows, limits, metrics))

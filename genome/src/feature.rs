@@ -5,7 +5,7 @@ mod parts;
 
 use std::borrow::Cow;
 
-pub use gene_model::GeneModel;
+pub use gene_model::{GeneModel, Role};
 pub use parts::{DEPENDENT_ATTRIBUTES, IntervalChange, attribute, blocks, set_attribute};
 
 /// A format of features.

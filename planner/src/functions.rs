@@ -20,7 +20,7 @@ mod genotype_counts;
 mod identity;
 pub(crate) mod internal;
 mod interval;
-mod list;
+pub(crate) mod list;
 pub(crate) mod pattern;
 mod percentile;
 pub(crate) mod pick_samples;

@@ -30,6 +30,7 @@ const REPLACEABLE: &[&str] = &[
     "approx_count_distinct", "avg_quality", table_functions::CALLS, "ceiling", "date_add", "date_diff", "datediff",
     "dayname", "epoch", "is_deletion", "is_insertion", "is_mapped", "is_reverse_strand", "is_snp", "mean_quality", "mod",
     "monthname", "regexp_full_match", "trim_alleles",
+    "allele_support", "count_reads", "fragments", "methylation", "read_stats", "signal_by", "transcripts",
 ];
 
 /// The macros that every database has.

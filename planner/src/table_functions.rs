@@ -4,23 +4,31 @@
 //! [`IntervalNode`] with its [`Descriptor`] over the rows of its tables; a kernel of the executor does the work.
 
 mod analysis;
+mod annotation;
 mod arguments;
+mod assignment;
 mod calls;
 mod cohort;
 mod contigs;
 mod dependents;
 mod descriptor;
+mod fragments;
 mod liftover;
 mod list;
+mod methylation;
 mod nearest;
 mod node;
 mod operation;
 mod places;
+mod read_counts;
+mod read_stats;
 mod reads;
 mod relation;
 mod resize;
 mod score;
+mod signal;
 mod statistics;
+mod support;
 mod trios;
 mod variants;
 
@@ -28,6 +36,7 @@ use datafusion::{common::Result, logical_expr::LogicalPlan};
 
 pub use analysis::{ALLELE_COUNTS, Analysis, COUNTED, CohortOptions, FieldDefinitions, Trio, TrioTest};
 use arguments::Arguments;
+pub use assignment::{Assignment, Mate, Status};
 pub(crate) use calls::CALLS;
 pub(crate) use calls::UNNESTED_CALLS;
 pub use cohort::with_cohort_filters;
@@ -40,6 +49,8 @@ pub use node::IntervalNode;
 pub use operation::{
     CoverMode, DepthOptions, NearestOptions, NearestTies, Operation, PILEUP_COLUMNS, PLACE_COLUMNS, Stretches,
 };
+pub use read_counts::CountOptions;
+pub use read_stats::StatsSection;
 pub(crate) use relation::BoundTableFunctions;
 pub use relation::TableFunctionPlanner;
 pub use score::{ScoreOptions, WeightModel};

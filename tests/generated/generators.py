@@ -4,6 +4,7 @@ from collections.abc import Callable
 from dataclasses import replace
 
 import joins
+import read_jobs
 import selects
 import subqueries
 import table_functions
@@ -136,6 +137,9 @@ GENERATORS: dict[str, tuple[int, Generator]] = {
     "tile": (1, _from_relation(table_functions.tile)),
     "pileup": (1, _from_relation(table_functions.pileup)),
     "flagstat": (1, _from_relation(table_functions.flagstat)),
+    "count_reads": (2, _from_relation(read_jobs.count_reads)),
+    "signal_by": (1, _from_relation(read_jobs.signal_by)),
+    "read_job": (2, _from_relation(read_jobs.other)),
     "header": (1, _from_relation(table_functions.header)),
     "trim_alleles": (2, _from_relation(variants.trim_alleles)),
     "split_multiallelic": (4, _from_relation(variants.split_multiallelic)),

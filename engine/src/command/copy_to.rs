@@ -3,6 +3,7 @@
 mod client;
 mod file;
 mod layout;
+mod matrix;
 mod origins;
 mod partition;
 mod plan;

@@ -63,7 +63,7 @@ pub enum FileNameError {
         "`{file}`: a result cannot be written as `.{ending}`; the supported file extensions are {}, or name \
          a format{}",
         endings(),
-        of_plink(.ending)
+        of_copy(.ending)
     )]
     Ending {
         /// The file.
@@ -104,11 +104,12 @@ impl FileFormat {
     }
 }
 
-fn of_plink(ending: &str) -> &'static str {
+fn of_copy(ending: &str) -> &'static str {
     match ending {
         "pgen" | "pvar" | "psam" | "bim" | "fam" => {
             "; COPY … TO 'name.bed' (FORMAT plink) writes files for plink2"
         }
+        "mtx" | "stats" => "; COPY (…) TO writes this format",
         _ => "",
     }
 }

@@ -256,6 +256,16 @@ impl ResultFile {
         self.settle()?.publish()
     }
 
+    /// Completes files that belong together; none gets its name before all are written.
+    pub(crate) fn finish_all(files: impl IntoIterator<Item = Self>) -> Result<(), ResultFileError> {
+        files
+            .into_iter()
+            .map(Self::settle)
+            .collect::<Result<Vec<_>, _>>()?
+            .into_iter()
+            .try_for_each(Settled::publish)
+    }
+
     /// Writes the end of the file, and waits until all of it is where it belongs.
     fn settle(self) -> Result<Settled, ResultFileError> {
         let Self { name, output, naming, is_broken, .. } = self;

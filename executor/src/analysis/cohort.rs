@@ -56,7 +56,7 @@ impl Cohort {
     pub(crate) fn batches(self, context: Arc<TaskContext>) -> impl Stream<Item = Result<RecordBatch>> + Send {
         let begun = async move {
             let positions = match &self.positions {
-                Some(rows) => Some(super::score::positions(
+                Some(rows) => Some(crate::interval_operator::positions(
                     &rows.execute(0, Arc::clone(&context))?.try_collect::<Vec<_>>().await?,
                 )?),
                 None => None,

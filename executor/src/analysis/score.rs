@@ -16,57 +16,16 @@ use arrow::{
 use datafusion::{
     common::{Result, exec_err},
     execution::memory_pool::MemoryReservation,
-    physical_expr::expressions::Column,
-    physical_plan::ExecutionPlan,
 };
 use genomdb_genome::variant::{Genotype, Site, has_bit, set_bit};
-use genomdb_layout::block::Field;
-use genomdb_planner::{
-    Warnings,
-    table_functions::{Kernel, ScoreOptions},
-};
+use genomdb_planner::{Warnings, table_functions::ScoreOptions};
 use parking_lot::Mutex;
 
 use super::{alternatives, columns, rosters::Rosters};
-use crate::{
-    columns::Origin,
-    interval_operator::{Places, Staged, Task, join_stretches},
-    scan::{DynamicRegions, TableScanExec, narrowed_below},
-};
+use crate::interval_operator::{Places, Staged, Task};
 use matching::{Fit, Record};
 use sums::{Genotypes, Sums, Term};
 use weights::{Outcome, Weights};
-
-/// Returns the variants of a score with a scan that reads only the regions which are set later, if they have one.
-pub(crate) fn narrowed(
-    kernel: &Kernel,
-    rows: &Arc<dyn ExecutionPlan>,
-) -> Result<Option<(Arc<dyn ExecutionPlan>, DynamicRegions)>> {
-    let Kernel::Score(ScoreOptions { is_by_position: true, .. }) = kernel else { return Ok(None) };
-    let regions = DynamicRegions::default();
-    let narrow = |scan: &TableScanExec, origins: [&Origin; 3]| {
-        let is_stored =
-            origins == [&Origin::Contig, &Origin::Stored(Field::Start), &Origin::Stored(Field::End)];
-        (is_stored && !scan.is_dynamic()).then(|| scan.within(regions.clone()))
-    };
-    let rows =
-        narrowed_below(rows, [1, 2, 3], |expr| expr.downcast_ref::<Column>().map(Column::index), &narrow)?;
-    Ok(rows.map(|rows| (rows, regions)))
-}
-
-/// Returns, by contig, the ascending and disjoint intervals that some rows cover.
-pub(crate) fn positions(batches: &[RecordBatch]) -> Result<HashMap<String, Vec<(i64, i64)>>> {
-    let mut found = HashMap::<String, Vec<_>>::new();
-    for batch in batches {
-        let places = Places::of(batch)?;
-        for (contig, rows) in places.contigs().filter_map(|(contig, rows)| Some((contig?, rows))) {
-            let intervals = rows.map(|row| places.interval(row)).filter(|(start, _)| *start >= 0);
-            found.entry(contig.to_owned()).or_default().extend(intervals);
-        }
-    }
-    found.values_mut().for_each(|intervals| join_stretches(intervals, 0));
-    Ok(found)
-}
 
 pub(crate) struct Score {
     schema: SchemaRef,

@@ -206,6 +206,15 @@ impl Stages {
             let plan = join.divided(self, &build.whole, probe.divided.as_ref().map(|probe| &probe.plan))?;
             return Ok(plan.map(|plan| Divided { plan, computes: true, is_narrowed: false }));
         }
+        if let ([rows, second], true) =
+            (inputs, plan.downcast_ref().is_some_and(IntervalExec::is_by_partition))
+        {
+            let Some(rows) = rows.divided.as_ref().filter(|rows| !rows.is_narrowed) else { return Ok(None) };
+            let plan = self
+                .broadcast(&second.whole)?
+                .map(|second| with_inputs(plan, vec![Arc::clone(&rows.plan), second]));
+            return Ok(plan.transpose()?.map(|plan| Divided { plan, computes: true, is_narrowed: false }));
+        }
         if let [build, Ways { divided: Some(probe), .. }] = inputs
             && (!probe.is_narrowed || without_names(&build.whole).1.is_some())
             && let Some(plan) = self.joined(plan, &build.whole, &probe.plan)?

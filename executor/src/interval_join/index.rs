@@ -11,7 +11,7 @@ pub(super) const LANES: usize = 32;
 
 /// Intervals by group; an interval is known by its place in the order of all.
 #[derive(Debug, Default)]
-pub(super) struct IntervalIndex {
+pub(crate) struct IntervalIndex {
     groups: HashMap<Box<[u8]>, Range<usize>>,
     lows: Vec<i64>,
     highs: Vec<i64>,
@@ -25,7 +25,7 @@ pub(super) struct IntervalIndex {
 
 impl IntervalIndex {
     /// Makes an index of intervals that come by group, and within a group in order of their low ends.
-    pub(super) fn new(
+    pub(crate) fn new(
         groups: HashMap<Box<[u8]>, Range<usize>>,
         (lows, highs): (Vec<i64>, Vec<i64>),
         counts: bool,
@@ -64,7 +64,7 @@ impl IntervalIndex {
     }
 
     /// Returns the places of a group.
-    pub(super) fn group(&self, name: &[u8]) -> Option<Range<usize>> {
+    pub(crate) fn group(&self, name: &[u8]) -> Option<Range<usize>> {
         self.groups.get(name).cloned()
     }
 
@@ -78,7 +78,7 @@ impl IntervalIndex {
     }
 
     /// Returns the place in a group behind the last interval with `low < end`; a search is quick near `near`.
-    pub(super) fn begun(&self, group: &Range<usize>, end: i64, near: usize) -> usize {
+    pub(crate) fn begun(&self, group: &Range<usize>, end: i64, near: usize) -> usize {
         let lows = self.lows.get(group.clone()).unwrap_or_default();
         group.start + partition_near(lows, near.saturating_sub(group.start), |low| low < end)
     }
@@ -111,7 +111,7 @@ impl IntervalIndex {
 
     /// Adds the places of intervals with `start < high`, from the last before `rest` backwards, until `found` has
     /// `count_max`; returns the place before which the search is to go on.
-    pub(super) fn reaching(
+    pub(crate) fn reaching(
         &self,
         group: &Range<usize>,
         mut rest: usize,

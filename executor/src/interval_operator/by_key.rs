@@ -3,8 +3,8 @@
 use std::sync::Arc;
 
 use arrow::{
-    array::{ArrayRef, RecordBatch, UInt32Array},
-    compute::{SortOptions, take, take_record_batch},
+    array::{Array as _, ArrayRef, RecordBatch, StringArray, UInt32Array},
+    compute::{SortOptions, cast, take, take_record_batch},
     datatypes::SchemaRef,
     row::{RowConverter, SortField},
 };
@@ -14,7 +14,10 @@ use datafusion::{
     execution::memory_pool::MemoryReservation,
 };
 use futures::TryStreamExt;
-use genomdb_planner::table_functions::{Descriptor, Kernel, Operation};
+use genomdb_planner::{
+    Warnings,
+    table_functions::{Descriptor, Kernel, Operation},
+};
 
 use super::{
     runs, start,
@@ -35,6 +38,7 @@ pub(super) struct ByKey {
     inner: SchemaRef,
     other: Vec<RecordBatch>,
     memory: MemoryReservation,
+    warnings: Warnings,
     codes: KeyCodes,
     converter: RowConverter,
     groups: Vec<Group>,
@@ -55,13 +59,16 @@ impl ByKey {
         descriptor: &Descriptor,
         schema: SchemaRef,
         other: &[RecordBatch],
-        memory: MemoryReservation,
+        (memory, warnings): (MemoryReservation, &Warnings),
     ) -> Result<Self> {
         let width = schema.fields().len() - 1;
         let order = SortOptions { descending: false, nulls_first: false };
         let key = SortField::new_with_options(schema.field(width).data_type().clone(), order);
         memory.try_grow(other.iter().map(RecordBatch::get_array_memory_size).sum())?;
-        Ok(Self {
+        let known = StringArray::from_iter_values(descriptor.keys.iter().flat_map(|keys| keys.iter()));
+        let known = (!known.is_empty()).then(|| cast(&known, schema.field(width).data_type())).transpose()?;
+        let mut groups = Self {
+            warnings: warnings.clone(),
             kernel: descriptor.kernel.clone(),
             key: descriptor.own_columns[0] - 1,
             inner: Arc::new(schema.project(&Vec::from_iter(0..width))?),
@@ -72,7 +79,9 @@ impl ByKey {
             converter: RowConverter::new(vec![key])?,
             groups: Vec::new(),
             indexes: HashMap::default(),
-        })
+        };
+        known.iter().try_for_each(|keys| groups.groups_of(keys).map(drop))?;
+        Ok(groups)
     }
 
     /// Begins with a group for each of some `keys`. If `is_by_contig`, all rows of a contig leave before those of the next.
@@ -111,6 +120,18 @@ impl ByKey {
         Ok(found)
     }
 
+    fn new_sweep(&self) -> Result<Box<dyn Sweep>> {
+        let shared = self.groups.first().map(|first| first.sweep.for_other_key(self.memory.new_empty()));
+        if let Some(sweep) = shared.transpose()?.flatten() {
+            return Ok(sweep);
+        }
+        let resources = (self.memory.new_empty(), &self.warnings);
+        match start(&self.kernel, Arc::clone(&self.inner), &self.other, resources)? {
+            Begun::Sweep(sweep) => Ok(sweep),
+            _ => internal_err!("only a sweep takes a key"),
+        }
+    }
+
     /// Returns the index of each key's group, which begins if the key is new.
     fn groups_of(&mut self, keys: &ArrayRef) -> Result<Vec<usize>> {
         let mut indexes = Vec::with_capacity(keys.len());
@@ -123,9 +144,7 @@ impl ByKey {
                 );
                 let depths = if counts_depth { runs::BYTES } else { 0 };
                 self.memory.try_grow(GROUP_BYTES + depths + 2 * key.data().len())?;
-                let begun =
-                    start(&self.kernel, Arc::clone(&self.inner), &self.other, self.memory.new_empty())?;
-                let Begun::Sweep(sweep) = begun else { return internal_err!("only a sweep takes a key") };
+                let sweep = self.new_sweep()?;
                 self.indexes.insert(key.data().to_vec(), index);
                 let key = take(keys, &UInt32Array::from_value(row, 1), None)?;
                 self.groups.push(Group { key, sweep, rows: Vec::new() });

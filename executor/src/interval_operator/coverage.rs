@@ -18,7 +18,7 @@ use super::{
 };
 
 /// The columns that are added to those of the intervals, thresholds aside.
-pub(super) const ADDED_COLUMNS: usize = 6;
+const ADDED_COLUMNS: usize = 6;
 
 pub(super) struct Coverage {
     counter: DepthCounter,

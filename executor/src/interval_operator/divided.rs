@@ -13,10 +13,10 @@ use datafusion::{
     physical_plan::ExecutionPlan as _,
 };
 use genomdb_layout::block::Field;
-use genomdb_planner::table_functions::{Analysis, DepthOptions, Division, Kernel, Operation, PLACE_COLUMNS};
+use genomdb_planner::table_functions::{Analysis, DepthOptions, Division, Kernel, Operation};
 
 use super::by_key;
-use super::{IntervalExec, coverage, depth_pieces, places::Places};
+use super::{IntervalExec, depth_pieces, places::Places};
 use crate::{
     analysis::kinship,
     distributed::{Keyed, projected},
@@ -57,8 +57,12 @@ impl IntervalExec {
             (Kernel::Operation(Operation::Depth(options)), ..) if !self.descriptor.is_by_key => {
                 self.depth(stages, options)
             }
-            (Kernel::Operation(Operation::Coverage { depth, thresholds }), _, Some(targets)) => {
-                self.coverage(stages, (depth, thresholds.len()), targets)
+            (kernel, _, Some(targets)) if self.descriptor.division == Division::ByTarget => {
+                let has_cigar = match kernel {
+                    Kernel::Operation(Operation::Coverage { depth, .. }) => depth.has_cigar,
+                    other => matches!(other, Kernel::Support { .. }),
+                };
+                self.by_target(stages, &DepthOptions { has_cigar, ..DepthOptions::default() }, targets)
             }
             _ => Ok(None),
         }
@@ -177,12 +181,7 @@ impl IntervalExec {
     }
 
     /// Each task takes the targets that start in its pieces, and reads what lies under them.
-    fn coverage(
-        &self,
-        stages: &Stages,
-        (options, thresholds): (&DepthOptions, usize),
-        targets: &Plan,
-    ) -> Result<Option<Plan>> {
+    fn by_target(&self, stages: &Stages, options: &DepthOptions, targets: &Plan) -> Result<Option<Plan>> {
         let regions = DynamicRegions::default();
         let under = |scan: &TableScanExec, _: &Pieces| scan.with_dynamic_regions(regions.clone());
         let (Some((rows, pieces)), Some(targets)) =
@@ -194,22 +193,23 @@ impl IntervalExec {
         let (schema, gap) = (self.schema(), 2 * pieces.block_bases());
         // The number of a target is one more of its columns, and restores the order of the targets.
         let key = schema.fields().len()
-            - coverage::ADDED_COLUMNS
-            - thresholds
+            - self.descriptor.computed_columns()
             - usize::from(self.descriptor.is_by_key);
-        let (keyed, mut next) = (StepExec::with_key(&targets.schema(), PLACE_COLUMNS.len() + key), 0);
+        let number = self.descriptor.own_columns[1] + key;
+        let (keyed, mut next) = (StepExec::with_key(&targets.schema(), number), 0);
         let (description, numbered) = (format!("OwnRowsExec: {pieces}"), Arc::clone(&keyed));
         let targets = StepExec::plan(description, (targets, keyed), move |batch| {
             let Some(batch) = batch else { return Ok(None) };
             let (first, mut columns) = (next, batch.columns().to_vec());
             next += batch.num_rows() as u64;
-            columns.insert(PLACE_COLUMNS.len() + key, Arc::new(UInt64Array::from_iter_values(first..next)));
+            columns.insert(number, Arc::new(UInt64Array::from_iter_values(first..next)));
             let batch = RecordBatch::try_new(Arc::clone(&numbered), columns)?;
             Ok(Some(pieces.own_rows(&batch, batch.column(1), batch.column(2))?.0.columns().to_vec()))
         });
         // A key gets a row for each target, also in a task that has none of its reads.
-        let all_keys = if self.descriptor.is_by_key { self.all_keys(stages, options)? } else { None };
-        let order = Vec::from_iter(all_keys.iter().map(|_| schema.fields().len()).chain([key]));
+        let all_keys = if self.descriptor.needs_all_keys() { self.all_keys(stages, options)? } else { None };
+        let order =
+            Vec::from_iter(self.descriptor.is_by_key.then(|| schema.fields().len()).into_iter().chain([key]));
         let own = Self {
             regions: Some((regions, gap)),
             ..self.over(

@@ -9,18 +9,13 @@ use arrow::{
 };
 use datafusion::common::{HashMap, Result, internal_err};
 
-use super::sweep::{Finished, Sweep};
-
-const PAIRED: usize = 0x1;
-const PROPER_PAIR: usize = 0x2;
-const UNMAPPED: usize = 0x4;
-const MATE_UNMAPPED: usize = 0x8;
-const READ_1: usize = 0x40;
-const READ_2: usize = 0x80;
-const SECONDARY: usize = 0x100;
-const FAILED: usize = 0x200;
-const DUPLICATE: usize = 0x400;
-const SUPPLEMENTARY: usize = 0x800;
+use super::{
+    flags::{
+        DUPLICATE, FAILED, MATE_UNMAPPED, PAIRED, PROPER_PAIR, READ_1, READ_2, SECONDARY, SUPPLEMENTARY,
+        UNMAPPED,
+    },
+    sweep::{Finished, Sweep},
+};
 
 /// The least MAPQ of the last line.
 const SURE: u8 = 5;

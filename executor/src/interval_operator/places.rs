@@ -3,7 +3,7 @@
 use std::ops::Range;
 
 use arrow::{
-    array::{Array, AsArray, Int32Array, Int64Array, RecordBatch, StringArray},
+    array::{Array, ArrayAccessor, AsArray, Int32Array, Int64Array, RecordBatch, StringArray},
     compute::cast,
     datatypes::{DataType, Int32Type, Int64Type},
 };
@@ -85,6 +85,12 @@ impl Places {
     pub(crate) fn interval(&self, row: usize) -> (i64, i64) {
         (self.starts.value(row), self.ends.value(row))
     }
+}
+
+/// Returns the value of a row, unless it is NULL.
+#[inline]
+pub(super) fn value<A: ArrayAccessor>(column: A, row: usize) -> Option<A::Item> {
+    column.is_valid(row).then(|| column.value(row))
 }
 
 /// Returns a column of text.

@@ -5,7 +5,7 @@ use std::sync::Arc;
 use arrow::array::RecordBatch;
 use datafusion::{
     common::{DataFusionError, Result, exec_datafusion_err, runtime::SpawnedTask},
-    execution::SendableRecordBatchStream,
+    execution::{SendableRecordBatchStream, memory_pool::MemoryReservation},
     physical_plan::metrics::{BaselineMetrics, RecordOutput as _},
 };
 use futures::{
@@ -22,6 +22,11 @@ pub(crate) type Finished = Box<dyn Iterator<Item = Result<RecordBatch>> + Send>;
 pub(crate) trait Sweep: Send {
     /// Takes the next rows, or learns that there are no more; returns the rows that are finished.
     fn take(&mut self, rows: Option<RecordBatch>) -> Result<Finished>;
+
+    /// Begins the same operation anew, if the two can share their second table.
+    fn for_other_key(&self, _: MemoryReservation) -> Result<Option<Box<dyn Sweep>>> {
+        Ok(None)
+    }
 }
 
 /// An operation on each row alone, so that batches are worked on at once.

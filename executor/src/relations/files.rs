@@ -8,7 +8,10 @@ use std::{
 
 use arrow::array::StringArray;
 use datafusion::{
-    common::{Result, plan_err, tree_node::TreeNodeRecursion},
+    common::{
+        Result, plan_err,
+        tree_node::{TreeNode as _, TreeNodeRecursion},
+    },
     datasource::source_as_provider,
     logical_expr::{LogicalPlan, TableScan},
 };
@@ -21,7 +24,7 @@ use genomdb_layout::{
     catalog::{SourceSummary, TableEntry},
     rows::KeepBlocks,
 };
-use genomdb_planner::Warnings;
+use genomdb_planner::{Warnings, table_functions::IntervalNode};
 use parking_lot::Mutex;
 
 use crate::relations::{assumed_tags::AssumedTags, table::StoredTable};
@@ -268,6 +271,8 @@ impl<'a> QueryFiles<'a> {
     ) -> Result<bool> {
         let mut wanted: BTreeMap<String, Searched> = BTreeMap::new();
         let mut opened = self.opened.lock();
+        let mut implied = plan.map(implied_tags).transpose()?.unwrap_or_default();
+        implied.retain(|(address, _)| opened.get(address).is_some_and(|opened| opened.is_guess));
         match plan {
             None => wanted.extend(opened.keys().map(|address| (address.clone(), Searched::default()))),
             Some(plan) => {
@@ -311,6 +316,13 @@ impl<'a> QueryFiles<'a> {
             opened.entry = found;
             is_new = true;
         }
+        for (address, key) in implied {
+            let lacks = |opened: &&mut OpenedFile| opened.entry.tags.iter().all(|(own, _)| *own != key);
+            if let Some(opened) = opened.get_mut(&address).filter(lacks) {
+                Arc::make_mut(&mut opened.entry).merge_tags([(key, TagType::Single(b'i'))]);
+                is_new = true;
+            }
+        }
         Ok(is_new)
     }
 }
@@ -342,6 +354,36 @@ fn tags_read_by(scan: &TableScan) -> Result<Option<(String, Searched)>> {
     }
     let (regions, sources) = (table.pruning(&scan.filters)?.regions, table.passing_sources(&scan.filters)?);
     Ok(Some((address.to_owned(), Searched { regions, sources })))
+}
+
+/// Returns the tags that table functions read, with the addresses of their files. Their type is known, so no file is
+/// searched for them.
+fn implied_tags(plan: &LogicalPlan) -> Result<Vec<(String, TagKey)>> {
+    let mut found = Vec::new();
+    plan.apply_with_subqueries(|node| {
+        let LogicalPlan::Extension(extension) = node else { return Ok(TreeNodeRecursion::Continue) };
+        let tags = extension
+            .node
+            .as_any()
+            .downcast_ref::<IntervalNode>()
+            .map_or(&[][..], |own| own.descriptor().tags);
+        let Some(reads) = node.inputs().first().copied().filter(|_| !tags.is_empty()) else {
+            return Ok(TreeNodeRecursion::Continue);
+        };
+        reads.apply(|below| {
+            if let LogicalPlan::TableScan(scan) = below
+                && let Some((address, _)) =
+                    source_as_provider(&scan.source)?.downcast_ref().and_then(StoredTable::files)
+            {
+                found
+                    .extend(tags.iter().filter_map(|key| {
+                        Some((address.to_owned(), TagKey(*key.as_bytes().first_chunk()?)))
+                    }));
+            }
+            Ok(TreeNodeRecursion::Continue)
+        })
+    })?;
+    Ok(found)
 }
 
 /// Returns the tags that a text names, as `tags.NM` or `tags['NM']`, with their usual types.

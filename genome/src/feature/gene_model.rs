@@ -31,19 +31,42 @@ pub struct GeneModel {
     lines: [HashSet<String>; 2],
 }
 
+/// What a feature is to a transcript.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+#[non_exhaustive]
+pub enum Role {
+    /// The whole of it.
+    Transcript,
+    /// An exon.
+    Exon,
+    /// A part of its coding sequence.
+    Coding,
+    /// A part of a UTR.
+    Untranslated,
+}
+
+impl Role {
+    /// Returns the role of a type of features.
+    pub fn of(kind: &str) -> Option<Self> {
+        match kind {
+            "CDS" | "start_codon" | "stop_codon" => Some(Self::Coding),
+            _ if kind.ends_with("exon") => Some(Self::Exon),
+            _ if kind.ends_with("UTR") || kind.ends_with("_utr") => Some(Self::Untranslated),
+            _ => (kind.ends_with("transcript") || kind.ends_with("RNA")).then_some(Self::Transcript),
+        }
+    }
+}
+
 fn is_gene(kind: &str) -> bool {
     kind.ends_with("gene")
 }
 
 fn is_part(kind: &str) -> bool {
-    matches!(kind, "CDS" | "start_codon" | "stop_codon")
-        || kind.ends_with("exon")
-        || kind.ends_with("UTR")
-        || kind.ends_with("_utr")
+    Role::of(kind).is_some_and(|role| role != Role::Transcript)
 }
 
 fn is_transcript(kind: &str) -> bool {
-    kind.ends_with("transcript") || kind.ends_with("RNA")
+    Role::of(kind) == Some(Role::Transcript)
 }
 
 fn value<'a>(attributes: &'a [(String, String)], key: &str) -> Option<&'a str> {

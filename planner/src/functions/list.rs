@@ -10,26 +10,26 @@ use arrow::{
 use datafusion::common::{Result, exec_err};
 
 /// Returns the type of lists of structs with these fields.
-pub(super) fn list_of(fields: impl IntoIterator<Item = Field>) -> DataType {
+pub(crate) fn list_of(fields: impl IntoIterator<Item = Field>) -> DataType {
     let fields = fields.into_iter().collect::<Fields>();
     DataType::List(Arc::new(Field::new("item", DataType::Struct(fields), true)))
 }
 
 /// The bounds of lists whose values are written into columns one row after the other.
-pub(super) struct Lists {
+pub(crate) struct Lists {
     bounds: Vec<i32>,
     nulls: NullBufferBuilder,
 }
 
 impl Lists {
-    pub(super) fn new(rows: usize) -> Self {
+    pub(crate) fn new(rows: usize) -> Self {
         let mut bounds = Vec::with_capacity(rows + 1);
         bounds.push(0);
         Self { bounds, nulls: NullBufferBuilder::new(rows) }
     }
 
     /// Ends the list of a row behind the first `values` values of all columns; without `is_some` it is NULL.
-    pub(super) fn end(&mut self, values: usize, is_some: bool) -> Result<()> {
+    pub(crate) fn end(&mut self, values: usize, is_some: bool) -> Result<()> {
         let Ok(values) = i32::try_from(values) else {
             return exec_err!("the lists in one batch are too long: query less data at a time");
         };
@@ -39,7 +39,7 @@ impl Lists {
     }
 
     /// Returns the lists, whose type is `list_type`, with the columns of their values.
-    pub(super) fn finish(mut self, list_type: &DataType, columns: Vec<ArrayRef>) -> Result<ArrayRef> {
+    pub(crate) fn finish(mut self, list_type: &DataType, columns: Vec<ArrayRef>) -> Result<ArrayRef> {
         let DataType::List(item) = list_type else { return exec_err!("{list_type} is not a list") };
         let DataType::Struct(fields) = item.data_type() else { return exec_err!("{item} is not a struct") };
         let values = StructArray::try_new(fields.clone(), columns, None)?;

@@ -3,9 +3,10 @@
 use std::{collections::BTreeMap, sync::Arc};
 
 use arrow::{
-    array::{AsArray as _, StructArray, UInt32Array},
+    array::{Array as _, AsArray as _, ListArray, UInt32Array},
+    buffer::OffsetBuffer,
     compute::{cast, concat, take},
-    datatypes::{DataType, Field, Fields},
+    datatypes::{DataType, Field},
 };
 use datafusion::{
     common::{DFSchema, Result, ScalarValue, plan_err, tree_node::Transformed, utils::take_function_args},
@@ -39,7 +40,8 @@ pub(crate) fn without_rows(expr: Expr, schema: &DFSchema) -> Result<Expr> {
     Ok(empty.data)
 }
 
-/// Turns a list of keys and a list of their values into a struct with a field for each known key, named by its number.
+/// Turns a list of keys and a list of their values into a list with an element for each known key. The fields of a
+/// struct would be searched by name for each column.
 /// The third argument is the value for a key that the list lacks.
 #[derive(Debug, PartialEq, Eq, Hash)]
 pub(crate) struct Spread {
@@ -51,10 +53,6 @@ impl Spread {
     pub(crate) fn function(keys: &[String]) -> ScalarUDF {
         let numbers = keys.iter().cloned().zip(0..).collect();
         ScalarUDF::from(Self { numbers, signature: Signature::any(3, Volatility::Immutable) })
-    }
-
-    fn fields(&self, values: &DataType) -> Fields {
-        (0..self.numbers.len()).map(|number| Field::new(number.to_string(), values.clone(), true)).collect()
     }
 }
 
@@ -69,7 +67,7 @@ impl ScalarUDFImpl for Spread {
 
     fn return_type(&self, types: &[DataType]) -> Result<DataType> {
         match types {
-            [_, DataType::List(item), _] => Ok(DataType::Struct(self.fields(item.data_type()))),
+            [_, DataType::List(item), _] => Ok(DataType::new_list(item.data_type().clone(), true)),
             _ => plan_err!("`pivot` takes two lists and a value"),
         }
     }
@@ -80,23 +78,20 @@ impl ScalarUDFImpl for Spread {
         let (keys, values) = (keys.as_list::<i32>(), values.as_list::<i32>());
         let names = cast(keys.values(), &DataType::Utf8)?;
         let cells = concat(&[values.values(), &cast(&empty, &values.value_type())?])?;
-        let of_empty = Vec::from_iter(values.values().len() as u32..cells.len() as u32);
-        let mut positions = vec![of_empty; self.numbers.len()];
+        let (width, of_empty) = (self.numbers.len(), values.values().len() as u32..cells.len() as u32);
+        let mut positions = Vec::from_iter(of_empty.flat_map(|empty| std::iter::repeat_n(empty, width)));
         for (row, (own, first)) in keys.offsets().windows(2).zip(values.offsets().iter()).enumerate() {
             let &[start, end] = own else { continue };
             let own = names.as_string::<i32>().slice(start as usize, (end - start) as usize);
             for (name, position) in own.iter().zip(*first as u32..) {
-                let column = name.and_then(|name| positions.get_mut(*self.numbers.get(name)?));
-                column.and_then(|column| column.get_mut(row)).into_iter().for_each(|cell| *cell = position);
+                let cell = name.and_then(|name| positions.get_mut(row * width + self.numbers.get(name)?));
+                cell.into_iter().for_each(|cell| *cell = position);
             }
         }
-        let columns =
-            positions.into_iter().map(|positions| take(&cells, &UInt32Array::from(positions), None));
-        let row = StructArray::try_new(
-            self.fields(&values.value_type()),
-            columns.collect::<Result<_, _>>()?,
-            None,
-        )?;
-        Ok(ColumnarValue::Array(Arc::new(row)))
+        let item = Arc::new(Field::new_list_field(values.value_type(), true));
+        let offsets = OffsetBuffer::from_repeated_length(width, keys.len());
+        let rows =
+            ListArray::try_new(item, offsets, take(&cells, &UInt32Array::from(positions), None)?, None)?;
+        Ok(ColumnarValue::Array(Arc::new(rows)))
     }
 }

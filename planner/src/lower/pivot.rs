@@ -2,7 +2,7 @@
 //!
 //! | statement | query |
 //! |---|---|
-//! | `PIVOT t ON k USING sum(x) GROUP BY g` | `SELECT g, s.a, s.b FROM (SELECT g, spread(array_agg(k), array_agg(v)) AS s FROM (SELECT g, k, sum(x) AS v FROM t GROUP BY g, k) GROUP BY g)` |
+//! | `PIVOT t ON k USING sum(x) GROUP BY g` | `SELECT g, s[1] AS a, s[2] AS b FROM (SELECT g, spread(array_agg(k), array_agg(v)) AS s FROM (SELECT g, k, sum(x) AS v FROM t GROUP BY g, k) GROUP BY g)` |
 //! | `UNPIVOT t ON a, b` | `SELECT * FROM (SELECT g, unnest(['a', 'b']) AS name, unnest([a, b]) AS value FROM t) WHERE value IS NOT NULL` |
 //!
 //! The work of a PIVOT grows with its rows and its cells; an aggregate for each column would multiply them.
@@ -123,9 +123,9 @@ impl Lower<'_> {
         let mut exprs = keys;
         for (place, value) in values.iter().enumerate() {
             for (index, item) in using.iter().enumerate() {
-                let field = sql::Expr::Value(self.text_value(&place.to_string(), span));
+                let field = sql::Expr::Value(sql::Value::Number((place + 1).to_string(), false).into());
                 let cell = self.call(
-                    "get_field",
+                    "array_element",
                     vec![self.column_named(&format!("__row{index}"), span), field],
                     span,
                 );

@@ -47,6 +47,8 @@ pub(super) struct Arguments {
     values: Vec<(&'static str, ScalarValue)>,
     /// The value of `by`.
     pub(super) key: Option<Expr>,
+    /// The values of the other arguments that are columns.
+    columns: Vec<(&'static str, Expr)>,
     planner: BoundTableFunctions,
     /// The tables before a lateral call.
     pub(super) before: Option<Before>,
@@ -71,11 +73,11 @@ impl Arguments {
         planner: BoundTableFunctions,
         before: Option<Before>,
     ) -> Result<Self> {
-        let mut read = Self { function, tables: Vec::new(), values: Vec::new(), key: None, planner, before };
-        let mut key = None;
+        let (tables, values, columns, mut keys) = (Vec::new(), Vec::new(), Vec::new(), Vec::new());
+        let mut read = Self { function, tables, values, key: None, columns, planner, before };
         for (place, argument) in arguments.into_iter().enumerate() {
             let (parameter, value) = read.parameter(place, argument, context)?;
-            if read.gives(parameter.name) || parameter.kind == ParameterKind::Key && key.is_some() {
+            if read.gives(parameter.name) || keys.iter().any(|(name, _)| *name == parameter.name) {
                 return plan_err!("`{}` is given `{}` twice", function.name, parameter.name);
             }
             match (parameter.kind, value) {
@@ -90,7 +92,7 @@ impl Arguments {
                     let columns = columns.map(|column| context.sql_to_expr(column, before.plan.schema()));
                     before.interval = columns.collect::<Result<Vec<_>>>()?.try_into().ok();
                 }
-                (ParameterKind::Key, value) => key = Some(value),
+                (ParameterKind::Key, value) => keys.push((parameter.name, value)),
                 (ParameterKind::Table, _) => {
                     return plan_err!("`{}` of `{}` must be a table", parameter.name, function.name);
                 }
@@ -100,9 +102,12 @@ impl Arguments {
                 }
             }
         }
-        if let Some((key, (_, table))) = key.zip(read.tables.iter().find(|(name, _)| *name == "table")) {
-            read.key = Some(context.sql_to_expr(key, table.schema())?);
+        if let Some((_, table)) = read.tables.iter().find(|(name, _)| *name == "table") {
+            for (name, key) in keys {
+                read.columns.push((name, context.sql_to_expr(key, table.schema())?));
+            }
         }
+        read.key = read.column("by");
         for (_, table) in
             read.tables.iter().filter(|_| !function.reads_genotypes && function.name != "contigs")
         {
@@ -201,6 +206,11 @@ impl Arguments {
             Some(place) => Ok(self.tables.swap_remove(place).1),
             None => plan_err!("`{}` needs `{name}`", self.function.name),
         }
+    }
+
+    /// Returns an argument that is a column of the table `table`, if the call gives it.
+    pub(super) fn column(&self, name: &str) -> Option<Expr> {
+        self.columns.iter().find(|(known, _)| *known == name).map(|(_, column)| column.clone())
     }
 
     /// Tells whether the call gives an argument, or leaves it to its default.

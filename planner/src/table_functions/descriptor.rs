@@ -31,6 +31,10 @@ pub struct Descriptor {
     pub is_by_key: bool,
     /// The karyotype of the first input, if the kernel depends on it.
     pub karyotype: Arc<Karyotype>,
+    /// The integer tags that the first input has if its alignments do, though the query need not name them.
+    pub tags: &'static [&'static str],
+    /// If only the rows under the second table are read whatever their keys, the keys that are known without a row.
+    pub keys: Option<Arc<[String]>>,
 }
 
 /// How the result of an operator shows the columns of an input.
@@ -54,10 +58,21 @@ pub enum Division {
     Undivided,
     /// Each partition of the input gives one of the result.
     ByPartition,
+    /// As `ByPartition`, and each partition has whole contigs.
+    ByContig,
     /// Each task takes any rows. The result has a string and then counts, which are added up for equal strings.
     Summed,
     /// Each task takes regions of the genome, in the kernel's own way.
     ByRegion,
+    /// Each task takes rows of the second table, and reads what lies under them.
+    ByTarget,
+}
+
+impl Division {
+    /// Whether each partition of the input gives one of the result.
+    pub const fn is_by_partition(self) -> bool {
+        matches!(self, Self::ByPartition | Self::ByContig)
+    }
 }
 
 impl Descriptor {
@@ -80,6 +95,8 @@ impl Descriptor {
             division: Division::Undivided,
             is_by_key: false,
             karyotype: Arc::default(),
+            tags: &[],
+            keys: None,
         }
     }
 
@@ -87,6 +104,16 @@ impl Descriptor {
     pub(super) fn by_key(self) -> Self {
         let [first, second] = self.own_columns;
         Self { own_columns: [first + 1, second], is_by_key: true, ..self }
+    }
+
+    /// Whether each key of the first input gets rows, even if none of its rows lies under the second table.
+    pub const fn needs_all_keys(&self) -> bool {
+        self.is_by_key && self.keys.is_none()
+    }
+
+    /// The number of columns that follow those of the inputs, without the key.
+    pub const fn computed_columns(&self) -> usize {
+        self.computed.len()
     }
 
     pub(super) fn own_columns_of(&self, input: usize) -> usize {

@@ -8,12 +8,13 @@ use datafusion::{
 
 use super::{
     Arguments, CoverMode, Descriptor, Division, IntervalNode, Operation, ParameterKind, TableFunction,
-    TableParameter, calls, cohort,
+    TableParameter, annotation, calls, cohort,
     dependents::{Resize, resized},
-    liftover, nearest,
+    fragments, liftover, methylation, nearest,
     places::{column, interval, placed, placed_at, strand},
+    read_counts, read_stats,
     reads::{by_key, coverage, depth, pileup},
-    resize, score, statistics, trios,
+    resize, score, signal, statistics, support, trios,
 };
 
 pub(super) const fn parameter(
@@ -31,12 +32,13 @@ pub(super) const fn table(name: &'static str) -> TableParameter {
 const STRAND: TableParameter = parameter("strand", ParameterKind::Word(&["any", "same"]), "'any'");
 pub(super) const KARYOTYPE: TableParameter = parameter("karyotype", ParameterKind::Text, "NULL");
 pub(super) const REFERENCE: TableParameter = parameter("reference", ParameterKind::Text, "NULL");
-const REGION: TableParameter = parameter("region", ParameterKind::Text, "NULL");
-const MAPQ: TableParameter = parameter("min_mapq", ParameterKind::Number, "0");
-const FLAGS: TableParameter = parameter("exclude_flags", ParameterKind::Text, "'unmap,secondary,qcfail,dup'");
+pub(super) const REGION: TableParameter = parameter("region", ParameterKind::Text, "NULL");
+pub(super) const MAPQ: TableParameter = parameter("min_mapq", ParameterKind::Number, "0");
+pub(super) const FLAGS: TableParameter =
+    parameter("exclude_flags", ParameterKind::Text, "'unmap,secondary,qcfail,dup'");
 const DELETIONS: TableParameter = parameter("deletions", ParameterKind::Truth, "false");
 const BASE_QUALITY: TableParameter = parameter("min_baseq", ParameterKind::Number, "0");
-const BY: TableParameter = parameter("by", ParameterKind::Key, "NULL");
+pub(super) const BY: TableParameter = parameter("by", ParameterKind::Key, "NULL");
 const MATES: TableParameter = parameter("mates", ParameterKind::Word(&["twice", "once"]), "'twice'");
 
 /// The computation of a table function, with its options. The executor has a kernel for each.
@@ -47,11 +49,31 @@ pub enum Kernel {
     Flagstat,
     /// The sums of weighted dosages of each sample.
     Score(score::ScoreOptions),
+    /// The reads of each gene, in a partition.
+    CountReads(read_counts::CountOptions),
+    /// The counters behind the statistics of reads, in a partition.
+    ReadCounters(read_stats::StatsSection),
+    /// The statistics that these counters give.
+    ReadStats(read_stats::StatsSection),
+    /// The values of a signal in regions. After their coordinates, the signal has its value, and the regions their strand.
+    Signal {
+        /// The parts of each region.
+        bins: Option<i64>,
+    },
+    /// The reads of each allele. After their coordinates, the reads have CIGAR, SEQ, QUAL, their name, the start of a
+    /// mate that may overlap them, whether they are reversed and whether they count; the variants have REF and ALT.
+    Support {
+        /// The least quality of a base that counts.
+        quality_min: i64,
+    },
+    /// The transcripts of an annotation.
+    Transcripts,
     /// An operation on intervals or genotypes; neither [`Operation::Flagstat`] nor [`Operation::ByKey`].
     Operation(Operation),
 }
 
 pub(super) const FUNCTIONS: &[TableFunction] = &[
+    support::FUNCTION,
     calls::FUNCTION,
     statistics::CASE_CONTROL,
     TableFunction {
@@ -91,6 +113,7 @@ pub(super) const FUNCTIONS: &[TableFunction] = &[
             arguments.contig_table(arguments.contigs(&table)?)
         },
     },
+    read_counts::FUNCTION,
     TableFunction {
         name: "cover",
         parameters: &[
@@ -187,6 +210,7 @@ pub(super) const FUNCTIONS: &[TableFunction] = &[
         plan: flagstat,
     },
     resize::FLANK,
+    fragments::FUNCTION,
     statistics::KINSHIP,
     statistics::LD,
     liftover::FUNCTION,
@@ -204,6 +228,7 @@ pub(super) const FUNCTIONS: &[TableFunction] = &[
             one_table(arguments, operation, by_strand, false)
         },
     },
+    methylation::FUNCTION,
     nearest::FUNCTION,
     TableFunction {
         name: "pileup",
@@ -216,7 +241,9 @@ pub(super) const FUNCTIONS: &[TableFunction] = &[
         plan: pileup,
     },
     score::FUNCTION,
+    read_stats::FUNCTION,
     statistics::SAMPLE_QC,
+    signal::FUNCTION,
     resize::SLOP,
     TableFunction {
         name: "subtract",
@@ -253,6 +280,7 @@ pub(super) const FUNCTIONS: &[TableFunction] = &[
             })
         },
     },
+    annotation::TRANSCRIPTS,
     statistics::VARIANT_QC,
 ];
 

@@ -253,7 +253,7 @@ impl From<Operation> for Descriptor {
                 columns.extend(["fraction", "mean_depth"].map(|name| (name.to_owned(), DataType::Float64)));
                 columns.extend([number("min_depth"), number("max_depth")]);
                 columns.extend(thresholds.iter().map(|threshold| number(&format!("bases_{threshold}x"))));
-                Self { division: Division::ByRegion, ..sweep([depth.columns(), 0], [No, Unchanged], columns) }
+                Self { division: Division::ByTarget, ..sweep([depth.columns(), 0], [No, Unchanged], columns) }
             }
             Operation::Nearest(options) => {
                 let strands = [0, 1].map(|input| usize::from(options.has_strand(input)));

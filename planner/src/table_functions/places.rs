@@ -3,6 +3,7 @@
 use arrow::datatypes::DataType;
 use datafusion::{
     common::{Column, Result, plan_err},
+    functions::core::expr_fn::get_field,
     logical_expr::{Expr, ExprSchemable, LogicalPlan, LogicalPlanBuilder, cast, lit, when},
 };
 use genomdb_genome::schema::alignment::dictionary;
@@ -16,10 +17,31 @@ pub(super) fn column(plan: &LogicalPlan, name: &str) -> Option<Expr> {
     Some(Expr::Column(Column::new(qualifier.cloned(), field.name())))
 }
 
+/// Returns a column in a type; NULL if the plan lacks it.
+pub(super) fn optional(plan: &LogicalPlan, name: &str, data_type: DataType) -> Expr {
+    cast(column(plan, name).unwrap_or_default(), data_type)
+}
+
+/// Returns the integers of a tag; NULL if the plan has none. The operator must list it in [`Descriptor::tags`].
+///
+/// [`Descriptor::tags`]: super::Descriptor::tags
+pub(super) fn integer_tag(plan: &LogicalPlan, key: &str) -> Expr {
+    let tag = column(plan, "tags").and_then(|tags| {
+        let DataType::Struct(fields) = tags.get_type(plan.schema()).ok()? else { return None };
+        let is_view = |name: &str| name.split(':').next() == Some(key);
+        let field = fields.iter().find(|field| is_view(field.name()) && field.data_type().is_integer())?;
+        Some(get_field(tags, field.name().as_str()))
+    });
+    cast(tag.unwrap_or_default(), DataType::Int64)
+}
+
 /// Returns a column that a function cannot do without.
 pub(super) fn needed(plan: &LogicalPlan, function: &str, name: &str) -> Result<Expr> {
     match column(plan, name) {
         Some(column) => Ok(column),
+        None if !["chrom", "start", "end"].contains(&name) => {
+            plan_err!("`{function}` needs a table with the column `{name}`")
+        }
         None => plan_err!(
             "`{function}` needs a table with the columns chrom, start and end; this one has no `{name}`"
         ),

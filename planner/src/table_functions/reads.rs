@@ -24,24 +24,11 @@ pub(super) fn by_key(
     inputs: Vec<LogicalPlan>,
 ) -> Result<LogicalPlan> {
     let descriptor = descriptor.into();
-    let Some(key) = &arguments.key else { return IntervalNode::plan(descriptor, inputs) };
-    let function = arguments.function();
-    let name = match key.clone().unalias() {
-        Expr::Column(column) => column.name,
-        _ if !key.any_column_refs() => {
-            return plan_err!("`by` of `{function}` must be a column, as in by => sample");
-        }
-        Expr::ScalarFunction(call) if call.name() == "get_field" => {
-            call.args.last().and_then(string_literal).unwrap_or("key").to_owned()
-        }
-        _ => "key".to_owned(),
+    let coordinates = ["chrom", "start", "end"].into_iter().filter(|_| descriptor.needs_order);
+    let taken = descriptor.computed.iter().map(|field| field.name().as_str()).chain(coordinates);
+    let Some(name) = key_name(arguments, &Vec::from_iter(taken))? else {
+        return IntervalNode::plan(descriptor, inputs);
     };
-    let is_computed = descriptor.computed.iter().any(|field| *field.name() == name);
-    if is_computed || function != "flagstat" && ["chrom", "start", "end"].contains(&name.as_str()) {
-        return plan_err!(
-            "the result of `{function}` has a column `{name}`: rename the key, as in (SELECT *, {name} AS k FROM …)"
-        );
-    }
     let rows = IntervalNode::plan(descriptor.by_key(), inputs)?;
     let mut columns = rows.schema().columns();
     columns.rotate_right(1);
@@ -54,6 +41,27 @@ pub(super) fn by_key(
         false => Expr::Column(column).alias(name),
     });
     LogicalPlanBuilder::from(rows).project(columns)?.build()
+}
+
+/// Returns the name of the column that the argument `by` adds to some others.
+pub(super) fn key_name(arguments: &Arguments, others: &[&str]) -> Result<Option<String>> {
+    let (Some(key), function) = (&arguments.key, arguments.function()) else { return Ok(None) };
+    let name = match key.clone().unalias() {
+        Expr::Column(column) => column.name,
+        _ if !key.any_column_refs() => {
+            return plan_err!("`by` of `{function}` must be a column, as in by => sample");
+        }
+        Expr::ScalarFunction(call) if call.name() == "get_field" => {
+            call.args.last().and_then(string_literal).unwrap_or("key").to_owned()
+        }
+        _ => "key".to_owned(),
+    };
+    if others.contains(&name.as_str()) {
+        return plan_err!(
+            "the result of `{function}` has a column `{name}`: rename the key, as in (SELECT *, {name} AS k FROM …)"
+        );
+    }
+    Ok(Some(name))
 }
 
 /// Returns the rows of a table whose depth is counted, with the columns that counting needs.
@@ -114,7 +122,7 @@ fn covering(
 }
 
 /// Returns the CIGARs of a table, if it has any, so that they fit its intervals.
-fn cigar(arguments: &Arguments, table: &LogicalPlan, needs_bases: bool) -> Result<Option<Expr>> {
+pub(super) fn cigar(arguments: &Arguments, table: &LogicalPlan, needs_bases: bool) -> Result<Option<Expr>> {
     let [chrom, start, end] = interval(table, arguments.function())?;
     let is_of_reads = arguments.metadata(&chrom, table).is_some_and(|metadata| metadata.is_complete);
     let fits = is_of_reads && is_loaded(table, &["start", "end", "cigar"]);
@@ -143,7 +151,7 @@ fn check_signal(arguments: &Arguments, table: &LogicalPlan) -> Result<()> {
 }
 
 /// Returns a name that only mates share: reads of other files or samples may have the same `qname`.
-fn template_name(arguments: &Arguments, table: &LogicalPlan) -> Result<Expr> {
+pub(super) fn template_name(arguments: &Arguments, table: &LogicalPlan) -> Result<Expr> {
     let of = |name| needed(table, arguments.function(), name);
     let metadata = arguments.metadata(&of("chrom")?, table).filter(|metadata| metadata.is_complete);
     let contigs = metadata.and_then(|metadata| metadata.contigs);
@@ -177,7 +185,7 @@ pub(super) fn depth(arguments: &mut Arguments) -> Result<LogicalPlan> {
 }
 
 /// Returns the rows that overlap the region of a call, and the stretch of that region.
-fn in_region(
+pub(super) fn in_region(
     arguments: &Arguments,
     table: LogicalPlan,
     zeros: bool,

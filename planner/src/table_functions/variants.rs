@@ -69,7 +69,7 @@ impl Variants {
 
     /// Returns a column in a type; NULL if the table lacks it.
     pub(super) fn optional(&self, name: &str, data_type: DataType) -> Expr {
-        cast(column(&self.plan, name).unwrap_or_default(), data_type).alias(format!("__{name}"))
+        super::places::optional(&self.plan, name, data_type).alias(format!("__{name}"))
     }
 
     /// Returns a column that the function needs.

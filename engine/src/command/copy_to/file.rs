@@ -18,10 +18,11 @@ use super::{
     layout::{Encoder, Layout},
     not_delimited,
     sink::Sink,
+    target::REPORT,
 };
 use crate::{
     QueryError,
-    output::{self, Dialect, Format, ResultFile, ResultWriter},
+    output::{self, Dialect, Format, ReportWriter, ResultFile, ResultWriter},
 };
 
 /// A file that is shared with the writer of its format.
@@ -65,11 +66,15 @@ impl OpenFile {
     /// Begins a file of rows with any columns.
     pub(super) fn of_rows(
         file: ResultFile,
-        (format, dialect): (Format, &Dialect),
+        (format, Sink { target, options, .. }): (Format, &Sink),
         schema: SchemaRef,
     ) -> Result<Self, QueryError> {
         let file = Shared(Arc::new(Mutex::new(file)));
+        let dialect = &options.dialect;
         let writer = match *dialect == Dialect::default() {
+            _ if target.ending == REPORT => {
+                ReportWriter::new(&schema, file.clone()).map(|own| Box::new(own) as _)
+            }
             true => output::writer(format, schema, file.clone()),
             false => output::writer_of_dialect((format, dialect), &schema, file.clone())
                 .ok_or_else(not_delimited)?,

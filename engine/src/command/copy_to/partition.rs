@@ -93,17 +93,28 @@ pub(super) fn divide(
     batch: &RecordBatch,
     column: &str,
 ) -> Result<Vec<(Option<String>, RecordBatch)>, QueryError> {
+    divide_by(batch, column, |value| value.map(str::to_owned))
+}
+
+/// Divides rows by a function of the values of a column.
+pub(super) fn divide_by<Key: Ord>(
+    batch: &RecordBatch,
+    column: &str,
+    mut key: impl FnMut(Option<&str>) -> Key,
+) -> Result<Vec<(Key, RecordBatch)>, QueryError> {
     let values =
         strings(batch, column)?.ok_or_else(|| refused(format!("the rows have no column `{column}`")))?;
-    let mut rows: BTreeMap<Option<&str>, Vec<u32>> = BTreeMap::new();
-    values.iter().zip(0..).for_each(|(value, row)| rows.entry(value).or_default().push(row));
-    let part = |(value, rows): (Option<&str>, Vec<u32>)| {
+    let mut of_values: BTreeMap<Option<&str>, Vec<u32>> = BTreeMap::new();
+    values.iter().zip(0..).for_each(|(value, row)| of_values.entry(value).or_default().push(row));
+    let mut of_keys = BTreeMap::<Key, Vec<u32>>::new();
+    of_values.into_iter().for_each(|(value, rows)| of_keys.entry(key(value)).or_default().extend(rows));
+    let part = |(key, rows): (Key, Vec<u32>)| {
         let is_all = rows.len() == batch.num_rows();
         let part =
             if is_all { Ok(batch.clone()) } else { take_record_batch(batch, &UInt32Array::from(rows)) };
-        Ok((value.map(str::to_owned), part.map_err(refused)?))
+        Ok((key, part.map_err(refused)?))
     };
-    rows.into_iter().map(part).collect()
+    of_keys.into_iter().map(part).collect()
 }
 
 #[cfg(test)]

@@ -144,6 +144,14 @@ impl Planner<'_> {
         }
         let prepared = executor.optimize(self.pin.catalog(), plan)?;
         output::check(format, prepared.schema()).map_err(refused)?;
+        if self.target.ending == super::matrix::EXTENSION {
+            super::matrix::column_of_cells(prepared.schema())?;
+            if self.target.is_for_client() || self.options.partition.is_some() {
+                return Err(refused(
+                    "a matrix is three files, so it can be neither partitioned nor sent to a client",
+                ));
+            }
+        }
         if format == Format::Bed && prepared.schema().index_of("genotypes").is_ok() {
             let warning = Warning::new(
                 WarningCode::NotWritten,

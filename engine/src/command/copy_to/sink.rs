@@ -17,6 +17,7 @@ use genomdb_formats::{Genes, RecordFormat};
 use genomdb_genome::schema::ROW_SOURCE;
 use genomdb_loader::{CancelToken, LoadError};
 use genomdb_planner::{PARTITION, Warning, WarningCode, Warnings};
+use indexmap::IndexSet;
 use tokio::{runtime::Handle, task::JoinHandle};
 
 use super::{
@@ -24,10 +25,11 @@ use super::{
     file::{OpenFile, Piece},
     indexes_of,
     layout::{Layout, Records},
-    partition::{Names, divide, with_renamed_groups},
+    matrix,
+    partition::{Names, divide, divide_by, with_renamed_groups},
     refused,
     seen::Seen,
-    spool::{Batches, Spool},
+    spool::{Batches, Spool, joined},
     target::Target,
 };
 use crate::{
@@ -39,6 +41,8 @@ use crate::{
 
 /// The files that are written at once; the rows of further ones wait in a spool.
 const FILES_AT_ONCE: usize = 256;
+/// The spools among which these rows are divided.
+const SPOOLS: usize = 16;
 
 /// The content of the files.
 pub(super) enum Content {
@@ -79,6 +83,9 @@ impl Sink {
         mut rows: Batches<'_>,
         (runtime, cancel): (&Handle, &CancelToken),
     ) -> Result<u64, QueryError> {
+        if self.target.ending == matrix::EXTENSION {
+            return matrix::write(&self, &schema, rows, cancel);
+        }
         let mut seen = Seen::new(self.options.partition.as_deref() == Some("source"));
         if let Content::Rows(format) = self.content
             && (self.options.dialect.null.is_none() || schema.fields().len() > 1)
@@ -112,7 +119,7 @@ impl Sink {
         let (open, pending) = (Vec::new(), VecDeque::new());
         let names = Names::new(&self.target.path);
         let threads = std::thread::available_parallelism().map_or(1, std::num::NonZero::get);
-        let mut files = Files {
+        Files {
             sink: &self,
             schema,
             seen,
@@ -124,28 +131,8 @@ impl Sink {
             threads,
             rows: 0,
             written: 0,
-        };
-        match (&self.content, &self.options.partition) {
-            (Content::Records(records), _) if records.is_by_call => files.by_call(records, rows)?,
-            (Content::Records(records), Some(_)) => {
-                files.by_value(PARTITION, rows)?;
-                // A table without records still has a header.
-                if let Some(first) = records.origins.files.first()
-                    && self.target.sources.is_some()
-                    && files.written == 0
-                {
-                    files.open(PathBuf::new(), Some(&first.summary.name))?;
-                    files.end()?;
-                }
-            }
-            (Content::Rows(_), Some(column)) => files.by_value(column, rows)?,
-            (_, None) => {
-                files.open(self.target.path.clone(), None)?;
-                rows.try_for_each(|batch| files.send(vec![0], batch?))?;
-                files.end()?;
-            }
         }
-        Ok(files.written)
+        .write(rows)
     }
 }
 
@@ -216,33 +203,63 @@ struct Files<'a> {
 }
 
 impl Files<'_> {
-    /// Writes a file for each value of a column.
-    fn by_value(&mut self, column: &str, mut rows: Batches<'_>) -> Result<(), QueryError> {
-        let name = self.sink.options.partition.as_deref().unwrap_or(column);
-        loop {
-            let (mut indexes, mut later) = (HashMap::new(), Spool::new(&self.sink.spill_folder));
-            for batch in rows {
-                for (value, batch) in divide(&batch?, column)? {
-                    if !indexes.contains_key(&value) && indexes.len() < FILES_AT_ONCE {
-                        let path = match self.sink.target.sources {
-                            Some(_) => PathBuf::new(),
-                            None => self.names.of(name, value.as_deref())?,
-                        };
-                        self.open(path, value.as_deref())?;
-                        indexes.insert(value.clone(), indexes.len());
-                    }
-                    match indexes.get(&value) {
-                        Some(index) => self.send(vec![*index], batch)?,
-                        None => later.push(batch)?,
-                    }
+    /// Writes all files; returns the number of their records.
+    fn write(mut self, mut rows: Batches<'_>) -> Result<u64, QueryError> {
+        let sink = self.sink;
+        match (&sink.content, &sink.options.partition) {
+            (Content::Records(records), _) if records.is_by_call => self.by_call(records, rows)?,
+            (Content::Records(records), Some(_)) => {
+                self.by_value(PARTITION, rows)?;
+                // A table without records still has a header.
+                if let Some(first) = records.origins.files.first()
+                    && sink.target.sources.is_some()
+                    && self.written == 0
+                {
+                    self.open(PathBuf::new(), Some(&first.summary.name))?;
+                    self.end()?;
                 }
             }
-            self.end()?;
-            if later.is_empty() {
-                return Ok(());
+            (Content::Rows(_), Some(column)) => self.by_value(column, rows)?,
+            (_, None) => {
+                self.open(sink.target.path.clone(), None)?;
+                rows.try_for_each(|batch| self.send(vec![0], batch?))?;
+                self.end()?;
             }
-            rows = later.into_batches()?;
         }
+        Ok(self.written)
+    }
+
+    /// Writes a file for each value of a column. The rows of those that do not fit among the open files are divided among
+    /// several spools, which are then written in the same way.
+    fn by_value(&mut self, column: &str, rows: Batches<'_>) -> Result<(), QueryError> {
+        let Sink { options, target, spill_folder, .. } = self.sink;
+        let (mut values, mut later) =
+            (IndexSet::<Option<String>>::new(), Spool::several(spill_folder, SPOOLS));
+        for batch in rows {
+            let parts =
+                divide_by(&batch?, column, |value| match values.insert_full(value.map(str::to_owned)).0 {
+                    file @ ..FILES_AT_ONCE => file,
+                    other => FILES_AT_ONCE + (other / FILES_AT_ONCE - 1) % SPOOLS,
+                })?;
+            for value in values.iter().take(FILES_AT_ONCE).skip(self.open.len()) {
+                let path = match target.sources {
+                    Some(_) => PathBuf::new(),
+                    None => {
+                        self.names.of(options.partition.as_deref().unwrap_or(column), value.as_deref())?
+                    }
+                };
+                self.open(path, value.as_deref())?;
+            }
+            for (index, part) in parts {
+                match index.checked_sub(FILES_AT_ONCE).and_then(|spool| later.get_mut(spool)) {
+                    Some(spool) => spool.push(part)?,
+                    None => self.send(vec![index], part)?,
+                }
+            }
+        }
+        self.end()?;
+        let mut later = later.into_iter().filter(|spool| !spool.is_empty());
+        later.try_for_each(|spool| self.by_value(column, joined(spool.into_batches()?)))
     }
 
     /// Writes a file for each sample of variants, with the records of the sources that have the sample.
@@ -333,7 +350,7 @@ impl Files<'_> {
             file.index_sequences();
         }
         let schema = self.own_columns(&RecordBatch::new_empty(Arc::clone(&self.schema)))?.schema();
-        self.open.push(OpenFile::of_rows(file, (format, &options.dialect), schema)?);
+        self.open.push(OpenFile::of_rows(file, (format, self.sink), schema)?);
         Ok(())
     }
 

@@ -8,6 +8,7 @@ use std::{
 
 use arrow::{
     array::RecordBatch,
+    compute::concat_batches,
     error::ArrowError,
     ipc::{reader::StreamReader, writer::StreamWriter},
 };
@@ -32,6 +33,12 @@ pub(super) struct Spool {
 impl Spool {
     pub(super) fn new(directory: &Path) -> Self {
         Self { directory: directory.to_owned(), first: Vec::new(), bytes: 0, rest: None }
+    }
+
+    /// Returns spools that together keep as much in memory as one.
+    pub(super) fn several(directory: &Path, count: usize) -> Vec<Self> {
+        let bytes = MEMORY_BYTES_MAX - MEMORY_BYTES_MAX / count;
+        (0..count).map(|_| Self { bytes, ..Self::new(directory) }).collect()
     }
 
     pub(super) fn is_empty(&self) -> bool {
@@ -67,6 +74,25 @@ impl Spool {
             rest.into_iter().flatten().map(move |batch| batch.map_err(|error| failed(&directory, &error)));
         Ok(Box::new(first.into_iter().map(Ok).chain(rest)))
     }
+}
+
+/// Joins small batches.
+pub(super) fn joined(mut batches: Batches<'_>) -> Batches<'_> {
+    const BYTES_MIN: usize = 8 << 20;
+    let mut next = move || {
+        let (mut parts, mut bytes) = (Vec::new(), 0);
+        while bytes < BYTES_MIN
+            && let Some(batch) = batches.next().transpose()?
+        {
+            bytes += batch.get_array_memory_size();
+            parts.push(batch);
+        }
+        parts
+            .first()
+            .map(|first| concat_batches(first.schema_ref(), &parts).map_err(super::refused))
+            .transpose()
+    };
+    Box::new(std::iter::from_fn(move || next().transpose()))
 }
 
 fn failed(directory: &Path, error: &ArrowError) -> QueryError {

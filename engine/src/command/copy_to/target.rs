@@ -10,11 +10,16 @@ use genomdb_genome::feature::FeatureFormat;
 use genomdb_layout::catalog::{SourceSummary, TableKind};
 use parking_lot::Mutex;
 
-use super::{client::Chunks, failed, refused, table::Sources};
+use super::{client::Chunks, failed, matrix, refused, table::Sources};
 use crate::{
     QueryError,
     output::{self, FileFormat, Format, ResultFile},
 };
+
+/// The file extension of a report.
+pub(super) const REPORT: &str = "stats";
+/// The file extensions of the results of analyses, which are rows but no [`Format`].
+const OF_ANALYSES: [&str; 2] = [matrix::EXTENSION, REPORT];
 
 /// A file that is to be written.
 #[derive(Clone)]
@@ -59,7 +64,9 @@ impl Target {
         let kind = FileKind::of(&ending);
         let rows: Option<Format> = match said.map(str::parse) {
             Some(Ok(format)) => Some(format),
-            Some(Err(reason)) if kind.is_none() => return Err(QueryError::invalid(reason)),
+            Some(Err(reason)) if kind.is_none() && !OF_ANALYSES.contains(&ending.as_str()) => {
+                return Err(QueryError::invalid(reason));
+            }
             _ => None,
         };
         let is_compressed = is_compressed || matches!(ending.as_str(), "bam" | "bcf");
@@ -134,6 +141,9 @@ impl Target {
 
     /// Returns the format of rows of any columns.
     pub(super) fn format(&self) -> Result<Format, QueryError> {
+        if OF_ANALYSES.contains(&self.ending.as_str()) {
+            return Ok(Format::Tsv);
+        }
         // The option FORMAT may have given an ending that the path lacks.
         let is_named = self.kind.is_none() || output::ending(&self.path).0.as_ref() == Some(&self.ending);
         let name = if is_named { self.path.clone() } else { Path::new("file").with_extension(&self.ending) };

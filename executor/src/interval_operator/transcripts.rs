@@ -1,0 +1,202 @@
+//! Transcripts, assembled from their parts. Each partition has whole contigs.
+
+use std::sync::Arc;
+
+use arrow::{
+    array::{ArrayRef, DictionaryArray, Int64Array, ListArray, RecordBatch, StringArray, StructArray},
+    buffer::OffsetBuffer,
+    datatypes::{DataType, Int32Type, SchemaRef},
+};
+use datafusion::{
+    common::{Result, internal_err},
+    execution::memory_pool::MemoryReservation,
+};
+use genomdb_genome::feature::{GeneModel, Role};
+use genomdb_planner::Warnings;
+use indexmap::IndexMap;
+
+use super::{
+    annotation::{Feature, features, inherited},
+    places::join_stretches,
+    sweep::{Finished, Sweep},
+};
+
+type Intervals = Vec<(i64, i64)>;
+
+pub(super) struct Transcripts {
+    schema: SchemaRef,
+    /// By contig, name and strand; each line of a BED has a number of its own.
+    all: IndexMap<(String, String, Option<bool>, usize), Transcript>,
+    model: GeneModel,
+    memory: MemoryReservation,
+    warnings: Warnings,
+}
+
+#[derive(Default)]
+struct Transcript {
+    gene: Option<String>,
+    gene_name: Option<String>,
+    /// The interval of its own line.
+    whole: Option<(i64, i64)>,
+    exons: Intervals,
+    coding: Intervals,
+    /// The phase at the lowest start of a coding part, and that at the highest end.
+    phases: [Option<(i64, i64)>; 2],
+}
+
+impl Transcripts {
+    pub(super) fn new(schema: SchemaRef, memory: MemoryReservation, warnings: Warnings) -> Self {
+        Self { schema, all: IndexMap::new(), model: GeneModel::default(), memory, warnings }
+    }
+
+    fn add(&mut self, batch: &RecordBatch) -> Result<()> {
+        let (mut bytes, mut lost) = (0, 0);
+        features(batch, |feature| {
+            bytes += feature.add_to(&mut self.model);
+            let names = transcripts_of(&feature);
+            lost += u64::from(names.is_empty() && feature.part().is_some());
+            for name in names {
+                let (known, size) = (self.all.len(), 400 + 4 * name.len());
+                let number = if feature.kind.is_none() { known + 1 } else { 0 };
+                let transcript = self
+                    .all
+                    .entry((feature.contig.to_owned(), name, feature.is_reverse, number))
+                    .or_default();
+                transcript.add(&feature)?;
+                bytes += 48 + (self.all.len() - known) * size;
+            }
+            Ok(())
+        })?;
+        self.warnings.skipped("`transcripts` skipped parts that name no transcript", lost, None)?;
+        self.memory.try_grow(bytes)
+    }
+
+    fn finish(&mut self) -> Result<RecordBatch> {
+        let mut all = Vec::from_iter(std::mem::take(&mut self.all));
+        for ((_, name, _, number), own) in &mut all {
+            let from_parents = |attribute| inherited(&self.model, name, attribute).filter(|_| *number == 0);
+            own.gene = own.gene.take().or_else(|| from_parents("gene_id"));
+            own.gene_name = own.gene_name.take().or_else(|| from_parents("gene_name"));
+            own.exons.extend(own.whole.filter(|_| own.exons.is_empty()));
+            join_stretches(&mut own.exons, 0);
+            join_stretches(&mut own.coding, 0);
+        }
+        let numbers = |of: &dyn Fn(&Transcript, bool) -> Option<i64>| -> ArrayRef {
+            Arc::new(all.iter().map(|(key, own)| of(own, key.2 == Some(true))).collect::<Int64Array>())
+        };
+        let lists = |of: fn(&Transcript) -> Intervals| {
+            intervals(
+                &Vec::from_iter(all.iter().map(|(_, own)| of(own))),
+                self.schema.field_with_name("exons")?.data_type(),
+            )
+        };
+        let strands = all.iter().map(|(key, _)| key.2.map(|is_reverse| if is_reverse { "-" } else { "+" }));
+        let columns = vec![
+            Arc::new(all.iter().map(|(key, _)| key.0.as_str()).collect::<DictionaryArray<Int32Type>>())
+                as ArrayRef,
+            numbers(&|own, _| Some(own.interval().0)),
+            numbers(&|own, _| Some(own.interval().1)),
+            Arc::new(strands.collect::<StringArray>()),
+            Arc::new(StringArray::from_iter_values(all.iter().map(|(key, _)| &key.1))),
+            Arc::new(all.iter().map(|(_, own)| own.gene.as_deref()).collect::<StringArray>()),
+            Arc::new(all.iter().map(|(_, own)| own.gene_name.as_deref()).collect::<StringArray>()),
+            numbers(&|own, is_reverse| {
+                Some(if is_reverse { own.interval().1 } else { own.interval().0 + 1 })
+            }),
+            numbers(&|own, _| Some(own.exons.iter().map(|(start, end)| end - start).sum())),
+            lists(|own| own.exons.clone())?,
+            lists(|own| {
+                own.exons
+                    .iter()
+                    .zip(own.exons.iter().skip(1))
+                    .map(|(left, right)| (left.1, right.0))
+                    .collect()
+            })?,
+            lists(|own| own.coding.clone())?,
+            numbers(&|own, is_reverse| {
+                if is_reverse { own.phases[1] } else { own.phases[0] }.map(|(_, phase)| phase)
+            }),
+        ];
+        Ok(RecordBatch::try_new(Arc::clone(&self.schema), columns)?)
+    }
+}
+
+/// Returns the names of the transcripts that a feature is, or is a part of.
+fn transcripts_of(feature: &Feature<'_>) -> Vec<String> {
+    let Some(kind) = feature.kind else { return vec![feature.name()] };
+    let (id, in_gtf) = (feature.attribute("ID"), feature.attribute("transcript_id"));
+    let names = match feature.part() {
+        Some(_) if feature.attribute("Parent").is_some() => feature.values("Parent").collect(),
+        Some(_) => Vec::from_iter(in_gtf.or(id)),
+        None => Vec::from_iter(id.or(in_gtf).filter(|_| Role::of(kind) == Some(Role::Transcript))),
+    };
+    names.into_iter().map(str::to_owned).collect()
+}
+
+impl Transcript {
+    fn add(&mut self, feature: &Feature<'_>) -> Result<()> {
+        let Feature { start, end, .. } = *feature;
+        self.gene = self
+            .gene
+            .take()
+            .or_else(|| feature.gene.or_else(|| feature.attribute("gene_id")).map(str::to_owned));
+        self.gene_name = self.gene_name.take().or_else(|| feature.attribute("gene_name").map(str::to_owned));
+        match (feature.kind, feature.part()) {
+            (None, _) => {
+                let thick = ["thickStart", "thickEnd"]
+                    .map(|name| feature.attribute(name).and_then(|own| own.parse::<i64>().ok()));
+                let (from, to) = thick[0].zip(thick[1]).unwrap_or_default();
+                feature.blocks(|start, end| {
+                    self.exons.push((start, end));
+                    self.add_coding(start.max(from), end.min(to), None);
+                })?;
+            }
+            (_, None) => self.whole = Some((start, end)),
+            (_, Some(part)) => {
+                self.exons.push((start, end));
+                if part == Role::Coding {
+                    self.add_coding(start, end, feature.phase);
+                }
+            }
+        }
+        Ok(())
+    }
+
+    fn add_coding(&mut self, start: i64, end: i64, phase: Option<i64>) {
+        if start < end {
+            self.coding.push((start, end));
+            for (known, position) in self.phases.iter_mut().zip([start, -end]) {
+                let own = (position, phase.unwrap_or(0));
+                *known = Some(known.map_or(own, |known| known.min(own)));
+            }
+        }
+    }
+
+    fn interval(&self) -> (i64, i64) {
+        self.exons.first().zip(self.exons.last()).map(|(first, last)| (first.0, last.1)).unwrap_or_default()
+    }
+}
+
+/// Returns lists of intervals as a column of a type.
+fn intervals(lists: &[Intervals], data_type: &DataType) -> Result<ArrayRef> {
+    let DataType::List(item) = data_type else { return internal_err!("exons are a list") };
+    let DataType::Struct(fields) = item.data_type() else { return internal_err!("an exon is a struct") };
+    let (starts, ends): (Vec<_>, Vec<_>) = lists.iter().flatten().copied().unzip();
+    let columns = [starts, ends].map(|own| Arc::new(Int64Array::from(own)) as ArrayRef);
+    let values = Arc::new(StructArray::try_new(fields.clone(), columns.into(), None)?);
+    Ok(Arc::new(ListArray::try_new(
+        Arc::clone(item),
+        OffsetBuffer::from_lengths(lists.iter().map(Vec::len)),
+        values,
+        None,
+    )?))
+}
+
+impl Sweep for Transcripts {
+    fn take(&mut self, rows: Option<RecordBatch>) -> Result<Finished> {
+        Ok(match rows {
+            Some(batch) => self.add(&batch).map(|()| Box::new(std::iter::empty()))?,
+            None => Box::new(std::iter::once(self.finish())),
+        })
+    }
+}

@@ -1,0 +1,217 @@
+//! `count_reads`: a kernel counts in each partition, and aggregates join the mates that it could not, and add up.
+
+use std::sync::Arc;
+
+use arrow::{array::StringArray, datatypes::DataType};
+use datafusion::{
+    common::{Result, plan_err},
+    functions_aggregate::expr_fn::{count_distinct, max, min, sum},
+    logical_expr::{Expr, LogicalPlan, LogicalPlanBuilder, cast, lit, when},
+};
+
+use super::{
+    Arguments, Descriptor, Division, IntervalNode, Kernel, PLACE_COLUMNS, ParameterKind, TableFunction,
+    annotation::{self, FEATURE_COLUMNS},
+    assignment::{Assignment, Mate, Status},
+    descriptor::Shown,
+    list::{BY, MAPQ, parameter, table},
+    places::{column, integer_tag, interval, needed, optional, place_columns, strand},
+    reads::{cigar, key_name, template_name},
+    variants::named,
+};
+use crate::functions::internal::Internal;
+
+pub(super) const FUNCTION: TableFunction = TableFunction {
+    name: "count_reads",
+    parameters: &[
+        parameter("features", ParameterKind::Table, "NULL"),
+        table("table"),
+        parameter("type", ParameterKind::Text, "'exon'"),
+        parameter("attribute", ParameterKind::Text, "'gene_id'"),
+        parameter("strand", ParameterKind::Word(&["any", "same", "opposite"]), "'any'"),
+        parameter("pairs", ParameterKind::Truth, "false"),
+        parameter("multi_mapping", ParameterKind::Word(&["none", "primary", "all"]), "'none'"),
+        MAPQ,
+        parameter("gene", ParameterKind::Key, "NULL"),
+        parameter("umi", ParameterKind::Key, "NULL"),
+        parameter("zeros", ParameterKind::Truth, "true"),
+        parameter("summary", ParameterKind::Truth, "false"),
+        BY,
+    ],
+    purpose: "Counts the reads, pairs or molecules of each gene, as featureCounts does; `summary` counts the assigned \
+              reads, and the others by their reason.",
+    columns: "gene, count; with `summary`: status, count",
+    example: "count_reads(peaks, reads)",
+    reads_genotypes: false,
+    plan,
+};
+
+/// How reads are assigned to genes.
+///
+/// After their coordinates, the reads have FLAG, MAPQ, CIGAR, NH, and for pairs their name, HI and the start
+/// of the mate. Without features, each read belongs to one gene that has no name.
+#[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Hash)]
+#[non_exhaustive]
+pub struct CountOptions {
+    /// The type of the features that count.
+    pub feature_type: String,
+    /// The attribute that names their gene.
+    pub attribute: String,
+    /// Whether the first read of a pair is on the strand of its gene; `None` if that does not matter.
+    pub is_same_strand: Option<bool>,
+    /// Whether mates count together.
+    pub pairs: bool,
+    /// Whether reads with several alignments count.
+    pub multi_mapping: bool,
+    /// Whether secondary alignments are left out.
+    pub primary_only: bool,
+    /// The least MAPQ.
+    pub mapq_min: i64,
+    /// Whether genes without reads get a row.
+    pub zeros: bool,
+}
+
+/// The columns of the kernel: `__pair` and `__mate` describe a read whose mate it has not seen.
+const GENE: &str = "__gene";
+const STATUS: &str = "__status";
+const COUNT: &str = "__count";
+const PAIR: &str = "__pair";
+const MATE: &str = "__mate";
+/// The arguments that are columns of the reads.
+const KEY: &str = "__key";
+const UMI: &str = "__umi";
+const GIVEN_GENE: &str = "__given_gene";
+
+fn plan(arguments: &mut Arguments) -> Result<LogicalPlan> {
+    let (gene, umi) = (arguments.column("gene"), arguments.column("umi"));
+    if gene.is_some() == arguments.gives("features") {
+        return plan_err!(
+            "`count_reads` needs either features or the gene of each read: count_reads(genes, reads), or \
+             count_reads(table => reads, gene => tags.GX)"
+        );
+    }
+    let of_features = ["type", "attribute", "strand", "pairs"].into_iter().find(|name| arguments.gives(name));
+    if let Some(name) = of_features.filter(|_| gene.is_some()) {
+        return plan_err!("`{name}` of `count_reads` needs features instead of `gene`");
+    }
+    let (has_gene, has_umi, is_summary) = (gene.is_some(), umi.is_some(), arguments.is("summary"));
+    let options = options(arguments, !has_umi && !is_summary)?;
+    let keys =
+        [(KEY, arguments.key.clone()), (UMI, umi), (GIVEN_GENE, gene.map(|gene| cast(gene, DataType::Utf8)))];
+    let keys = Vec::from_iter(keys.into_iter().filter_map(|(name, key)| Some((name, key?))));
+    let mut rows = counted(arguments, &options, &keys)?;
+    if options.pairs {
+        rows = with_mates(rows, Vec::from_iter(keys.iter().map(|(name, _)| named(name))))?;
+    }
+
+    let is_assigned = || named(STATUS).eq(lit(Status::Assigned.name()));
+    let mut reasons = Vec::new();
+    if has_gene {
+        reasons.push((named(GIVEN_GENE).is_null(), Status::NoFeatures));
+        reasons.push((named(GIVEN_GENE).like(lit("%;%")), Status::Ambiguity));
+    }
+    let barcodes = keys.iter().filter(|(name, _)| has_umi && *name != GIVEN_GENE);
+    reasons.extend(barcodes.map(|(name, _)| (named(name).is_null(), Status::NoBarcode)));
+    let status = reasons.into_iter().rev().try_fold(named(STATUS), |others, (holds, status)| {
+        when(is_assigned().and(holds), lit(status.name())).otherwise(others)
+    })?;
+    let (group, name) = match is_summary {
+        true => (status, "status"),
+        false => {
+            rows = rows.filter(status.eq(lit(Status::Assigned.name())))?;
+            (named(if has_gene { GIVEN_GENE } else { GENE }), "gene")
+        }
+    };
+    let key = key_name(arguments, &[name, "count"])?;
+    let groups = key.iter().map(|key| named(KEY).alias(key)).chain([group.alias(name)]);
+    let total = if has_umi && !is_summary { count_distinct(named(UMI)) } else { sum(named(COUNT)) };
+    let order = key.iter().map(String::as_str).chain([name]).map(|name| named(name).sort(true, false));
+    rows.aggregate(groups, [total.alias("count")])?.sort(order)?.build()
+}
+
+fn options(arguments: &Arguments, may_have_zeros: bool) -> Result<CountOptions> {
+    let text = |name| arguments.text(name).unwrap_or_default();
+    Ok(CountOptions {
+        feature_type: text("type").to_owned(),
+        attribute: text("attribute").to_owned(),
+        is_same_strand: (text("strand") != "any").then(|| text("strand") == "same"),
+        pairs: arguments.is("pairs"),
+        multi_mapping: text("multi_mapping") != "none",
+        primary_only: text("multi_mapping") == "primary",
+        mapq_min: arguments.number("min_mapq", 0)?,
+        zeros: may_have_zeros && arguments.is("zeros"),
+    })
+}
+
+/// Returns the rows of the kernel, which counts for each value of some `keys`.
+fn counted(
+    arguments: &mut Arguments,
+    options: &CountOptions,
+    keys: &[(&str, Expr)],
+) -> Result<LogicalPlanBuilder> {
+    let (reads, function) = (arguments.table("table")?, arguments.function());
+    let (mut own, mut features) = (interval(&reads, function)?, None);
+    if arguments.gives("features") {
+        let table = arguments.table("features")?;
+        let [of_reads, of_features] = arguments.matched_intervals((&reads, own), &table)?;
+        (own, features) = (of_reads, Some(annotation::rows(table, of_features, None)?));
+    }
+    let flag = match (column(&reads, "flag"), options.is_same_strand) {
+        (Some(flag), _) => flag,
+        (None, Some(_)) => when(strand(&reads, function)?.eq(lit("-")), lit(16)).otherwise(lit(0))?,
+        (None, None) => lit(0),
+    };
+    let mapq = if options.mapq_min > 0 { needed(&reads, function, "mapq")? } else { lit(0) };
+    let mut columns = vec![
+        cast(flag, DataType::UInt16),
+        cast(mapq, DataType::Int64),
+        cast(cigar(arguments, &reads, false)?.unwrap_or_default(), DataType::Utf8),
+        integer_tag(&reads, "NH"),
+    ];
+    if options.pairs {
+        needed(&reads, function, "mate_start")?;
+        columns.extend([cast(template_name(arguments, &reads)?, DataType::Utf8), integer_tag(&reads, "HI")]);
+        columns.push(optional(&reads, "mate_start", DataType::Int64));
+    }
+    let own_columns = [PLACE_COLUMNS.len() + columns.len(), PLACE_COLUMNS.len() + FEATURE_COLUMNS];
+    let columns = columns.into_iter().enumerate().map(|(index, own)| own.alias(format!("__own{index}")));
+    let columns = place_columns(&reads, own)?.into_iter().chain(columns);
+    let columns = columns.chain(keys.iter().map(|(name, key)| key.clone().alias(*name)));
+    let reads = LogicalPlanBuilder::from(reads).project(columns)?.build()?;
+    use DataType::{Binary, Int64, Utf8};
+    let computed = [(GENE, Utf8), (STATUS, Utf8), (COUNT, Int64), (PAIR, Binary), (MATE, Utf8)];
+    let descriptor = Descriptor {
+        own_columns,
+        shown: [Shown::Unchanged, Shown::No],
+        division: Division::ByPartition,
+        tags: if options.pairs { &["NH", "HI"] } else { &["NH"] },
+        ..Descriptor::new("CountReads", Kernel::CountReads(options.clone()), 0, computed)
+    };
+    IntervalNode::plan(descriptor, std::iter::once(reads).chain(features).collect())
+        .map(LogicalPlanBuilder::from)
+}
+
+/// Assigns the pairs whose mates were in different partitions, or of which one is missing.
+fn with_mates(rows: LogicalPlanBuilder, keys: Vec<Expr>) -> Result<LogicalPlanBuilder> {
+    let groups = keys.iter().cloned().chain([GENE, STATUS, PAIR].map(named));
+    let values =
+        [sum(named(COUNT)).alias(COUNT), min(named(MATE)).alias("__first"), max(named(MATE)).alias("__last")];
+    let is_open = || named(PAIR).is_not_null();
+    let part = |name: &'static str, of: fn(Assignment<&str>) -> Option<&str>| {
+        let assign = Internal::new(name, move |batch| {
+            let (firsts, lasts) = (batch.strings(0)?, batch.strings(1)?);
+            let parts = firsts.iter().zip(&lasts).map(|(first, last)| {
+                let other = last.filter(|_| last != first).and_then(Mate::parse);
+                of(Mate::parse(first?)?.assign(other.as_ref()))
+            });
+            Ok(Arc::new(parts.collect::<StringArray>()))
+        });
+        assign.returning(DataType::Utf8).call(["__first", "__last"].map(named))
+    };
+    let gene = when(is_open(), part("gene_of_pair", |assigned| assigned.ok())).otherwise(named(GENE))?;
+    let status = part("status_of_pair", |assigned| Some(assigned.err().unwrap_or(Status::Assigned).name()));
+    let status = when(is_open(), status).otherwise(named(STATUS))?;
+    let count = when(is_open(), (named(COUNT) + lit(1_i64)) / lit(2_i64)).otherwise(named(COUNT))?;
+    let columns = keys.iter().cloned().chain([gene.alias(GENE), status.alias(STATUS), count.alias(COUNT)]);
+    rows.aggregate(groups, values)?.project(columns)
+}

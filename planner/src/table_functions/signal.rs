@@ -1,0 +1,72 @@
+//! `signal_by`: the values of a signal in regions, or in their bins.
+
+use arrow::datatypes::DataType;
+use datafusion::{
+    common::{Result, plan_err},
+    logical_expr::{ExprSchemable as _, LogicalPlan, cast},
+};
+
+use super::{
+    Arguments, Descriptor, Division, Kernel, PLACE_COLUMNS, ParameterKind, TableFunction,
+    descriptor::Shown,
+    list::{BY, parameter, table},
+    places::{column, interval, optional, placed_at, strand},
+    reads::by_key,
+};
+use crate::bind::attribute::make_number;
+
+pub(super) const FUNCTION: TableFunction = TableFunction {
+    name: "signal_by",
+    parameters: &[
+        table("table"),
+        table("regions"),
+        parameter("bins", ParameterKind::Number, "NULL"),
+        parameter("value", ParameterKind::Key, "score"),
+        BY,
+    ],
+    purpose: "Summarizes a signal in each region over the bases that have a value, as pyBigWig does; `bins` divides each \
+              region into equal parts, which are numbered along its strand.",
+    columns: "all of the regions, covered, mean, min, max, sum; with `bins`, before these: bin, bin_start, bin_end",
+    example: "signal_by(depth(reads), peaks, bins => 10, value => depth)",
+    reads_genotypes: false,
+    plan,
+};
+
+/// More bins than any plot has.
+const BINS_MAX: i64 = 100_000;
+
+fn plan(arguments: &mut Arguments) -> Result<LogicalPlan> {
+    let (signal, regions) = (arguments.table("table")?, arguments.table("regions")?);
+    let bins = arguments.gives("bins").then(|| arguments.number("bins", 1)).transpose()?;
+    if bins > Some(BINS_MAX) {
+        return plan_err!("`signal_by` makes at most {BINS_MAX} bins of a region");
+    }
+    let mut value = arguments.column("value").or_else(|| column(&signal, "score"));
+    value.iter_mut().for_each(|value| make_number(value, signal.schema()));
+    let Some(value) = value.filter(|value| value.get_type(signal.schema()).is_ok_and(|own| own.is_numeric()))
+    else {
+        return plan_err!(
+            "`signal_by` needs a signal with numbers in `score`, or in the column of value => …"
+        );
+    };
+    let function = arguments.function();
+    let [own, targets] = arguments.matched_intervals((&signal, interval(&signal, function)?), &regions)?;
+    let strand = strand(&regions, function).unwrap_or_else(|_| optional(&regions, "strand", DataType::Utf8));
+    let others = [("value", Some(cast(value, DataType::Float64))), ("key", arguments.key.clone())];
+    let others = others.into_iter().filter_map(|(name, own)| Some((name, own?))).collect();
+    let of_bins = ["bin", "bin_start", "bin_end"].into_iter().filter(|_| bins.is_some());
+    let columns = of_bins.chain(["covered"]).map(|name| (name, DataType::Int64));
+    let columns = columns.chain(["mean", "min", "max", "sum"].map(|name| (name, DataType::Float64)));
+    let descriptor = Descriptor {
+        own_columns: [PLACE_COLUMNS.len() + 1; 2],
+        shown: [Shown::No, Shown::Unchanged],
+        needs_order: true,
+        division: Division::ByTarget,
+        ..Descriptor::new("Signal", Kernel::Signal { bins }, 0, columns)
+    };
+    let inputs = vec![
+        placed_at(signal, own, others, false)?,
+        placed_at(regions, targets, vec![("strand", strand)], true)?,
+    ];
+    by_key(arguments, descriptor, inputs)
+}

@@ -1,0 +1,188 @@
+"""`count_reads` against featureCounts and Cell Ranger, `transcripts` against gffread, and the matrix for scanpy."""
+
+import itertools
+import random
+
+import pytest
+from simulated import EXAMPLES, genome, public, spliced_pairs
+
+STATUSES = {"MappingQuality": "mapping_quality", "MultiMapping": "multi_mapping", "NoFeatures": "no_features"}
+
+
+def feature_counts(here, options):
+    here.shell(f"featureCounts -o counts.txt {options}")
+    counts = sorted([line.split()[0], int(line.split()[-1])] for line in here.records("counts.txt")[1:])
+    summary = [line.removeprefix("Unassigned_").split() for line in here.records("counts.txt.summary")[1:]]
+    return counts, sorted([STATUSES.get(name, name.lower()), int(n)] for name, n in summary if n != "0")
+
+
+def counts(here, arguments):
+    return tuple(
+        here.rows(f"FROM count_reads({arguments}, summary => {summary})") for summary in [False, True]
+    )
+
+
+def test_spliced_pairs_count_as_in_feature_counts(here, seed):
+    spliced_pairs(here, seed)
+    here.shell("genomdb load rna.bam; genomdb load genes.gtf")
+    for ours, theirs in [
+        ("strand => 'any'", ""),
+        ("strand => 'same', min_mapq => 10", "-s 1 -Q 10"),
+        ("strand => 'opposite', multi_mapping => 'all'", "-s 2 -M"),
+        (
+            "multi_mapping => 'primary', attribute => 'transcript_id', type => 'CDS'",
+            "-M --primary -g transcript_id -t CDS",
+        ),
+    ]:
+        for pairs in ["", "--countReadPairs"]:
+            expected = feature_counts(here, f"-p {pairs} {theirs} -a genes.gtf rna.bam")
+            assert counts(here, f"features, reads, {ours}, pairs => {bool(pairs)}") == expected, (ours, pairs)
+    expected = feature_counts(here, "-p --countReadPairs -a genes.gtf rna.bam")
+    assert 0 in dict(expected[0]).values()
+    assert counts(here, "'genes.gtf', 'rna.sam', pairs => true") == expected
+    # Mates are in different partitions.
+    assert (
+        counts(
+            here,
+            "features, (FROM reads WHERE flag & 64 > 0 UNION ALL FROM reads WHERE flag & 64 = 0), pairs => true",
+        )
+        == expected
+    )
+    here.shell("samtools view -b -r b -o b.bam rna.bam")
+    of_b = here.rows("SELECT gene, count FROM count_reads(features, reads, by => sample) WHERE sample = 'B'")
+    assert of_b == feature_counts(here, "-p -a genes.gtf b.bam")[0]
+
+
+def test_other_annotations_name_their_genes(here, seed):
+    spliced_pairs(here, seed, 500)
+    expected = feature_counts(here, "-p -a genes.gtf rna.bam")
+    here.shell("gffread --bed genes.gtf | cut -f-12 > genes.bed")
+    here.rows("COPY (FROM 'genes.gtf') TO 'linked.gff3'")
+    here.shell("sed -i 's/;\\(gene\\|transcript\\)_id=[^;]*//g' linked.gff3")
+    assert counts(here, "'linked.gff3', 'rna.bam'") == expected
+    assert (
+        counts(here, "(SELECT *, split_part(name, '.', 1) AS gene FROM 'genes.bed'), 'rna.bam'") == expected
+    )
+    assert "type => 'exon'" in here.refusal(
+        "FROM count_reads((FROM 'genes.gtf' WHERE type = 'exon'), 'rna.bam', 'gene')"
+    )
+    assert "attribute =>" in here.refusal(
+        "FROM count_reads((FROM 'linked.gff3' WHERE type = 'exon'), 'rna.bam')"
+    )
+    assert "no attribute `x`" in here.refusal("FROM count_reads('genes.gtf', 'rna.bam', attribute => 'x')")
+
+
+@pytest.mark.parametrize(
+    "annotation, reads, ours, theirs",
+    [
+        (
+            "real/derived/yeast_R64.gff3.gz",
+            "real/yeast_300k_SRR1822137.bam",
+            "attribute => 'Parent'",
+            "-p -g Parent",
+        ),
+        (
+            "real/derived/yeast_R64.gff3.gz",
+            "real/yeast_300k_SRR1822137.bam",
+            "type => 'gene', pairs => true",
+            "-p --countReadPairs -t gene",
+        ),
+        (
+            "real/derived/ensembl75_GRCh37_chr21.gtf.gz",
+            "genetics/long_reads/NA12878_hifi.bam",
+            "type => 'gene'",
+            "-L -t gene",
+        ),
+    ],
+)
+def test_real_reads_count_as_in_feature_counts(here, annotation, reads, ours, theirs):
+    annotation, reads = public(annotation), public(reads)
+    here.shell(
+        f"zcat {annotation} | sed 's/^\\([0-9IVX]\\)/chr\\1/; s/^Mito/chrM/' > own.{annotation.suffixes[-2][1:]}"
+    )
+    own = next(here.path.glob("own.*")).name
+    assert counts(here, f"'{own}', '{reads}', {ours}") == feature_counts(here, f"{theirs} -a {own} {reads}")
+
+
+def test_molecules_are_distinct_umis_of_a_cell_and_gene(here):
+    call = f"count_reads(table => '{EXAMPLES}/cells.sam', gene => tags.GN, umi => tags.UB, by => tags.CB"
+    assert here.rows(f"FROM {call})") == [["AAAC-1", "ACTB", 2], ["AAAC-1", "CD3E", 1], ["CCGT-1", "CD3E", 2]]
+    assert here.rows(f"SELECT status, sum(count) FROM {call}, summary => true) GROUP BY 1 ORDER BY 1") == [
+        ["assigned", 7],
+        ["no_barcode", 1],
+    ]
+    assert here.export(f"FROM {call})", "x.matrix.mtx") == [
+        "%%MatrixMarket matrix coordinate integer general",
+        "2 2 3",
+        "1 1 2",
+        "2 1 1",
+        "2 2 2",
+    ]
+    assert (here.records("x.genes.tsv"), here.records("x.barcodes.tsv")) == (
+        ["ACTB ACTB", "CD3E CD3E"],
+        ["AAAC-1", "CCGT-1"],
+    )
+    assert "IS NOT NULL" in here.refusal(
+        "COPY (SELECT 'g' AS gene, NULL::TEXT AS cell, 1 AS count) TO 'no.mtx'"
+    )
+    assert not list(here.path.glob("*no.*"))
+
+
+@pytest.mark.parametrize("name", ["matrix.mtx", "matrix.mtx.gz"])
+def test_real_molecules_are_near_those_of_cell_ranger_and_reach_scanpy(here, name):
+    reads, scanpy = public("real/10X_RNA_chr1_3073253_4526737.bam"), pytest.importorskip("scanpy")
+    here.shell(f"samtools view -b -x xf -o cells.bam {reads}")
+    query = "FROM count_reads(table => 'cells.bam', gene => tags.GX, umi => tags.UB, by => tags.CB)"
+    rows = here.rows(f"{query}; COPY ({query}) TO '{name}'")
+    expected = int(here.shell(f"samtools view -c -e '[xf] & 8' {reads}"))
+    assert sum(row[2] for row in rows) == pytest.approx(expected, rel=0.02)
+    matrix = scanpy.read_10x_mtx(here.path).to_df().stack()
+    assert sorted([*key, count] for key, count in matrix[matrix > 0].items()) == rows
+
+
+def sequences(here, name):
+    records = (record.split("\n") for record in here.text(name).split(">")[1:])
+    return {title.split()[0]: "".join(lines).upper().replace(".", "*") for title, *lines in records}
+
+
+def check_transcripts(here, annotation, reference):
+    here.shell(f"gffread -g {reference} -w cdna.fa -x cds.fa -y protein.fa {annotation}")
+    table = here.shell(f"gffread --table @id,@chr,@strand,@exons,@covlen {annotation}")
+    rows = here.rows(
+        f"SELECT transcript, chrom, strand, exons, length, introns, tss, cdna, cds, protein FROM transcripts('{annotation}', '{reference}')"
+    )
+    shown = (
+        [*row[:3], ",".join(f"{own['start'] + 1}-{own['end']}" for own in row[3]), str(row[4])]
+        for row in rows
+    )
+    assert sorted(shown) == sorted(line.split("\t") for line in table.splitlines())
+    for _, _, strand, exons, _, introns, tss, *_ in rows:
+        assert introns == [{"start": a["end"], "end": b["start"]} for a, b in itertools.pairwise(exons)]
+        assert tss == (exons[0]["start"] + 1 if strand == "+" else exons[-1]["end"])
+    for column, name in enumerate(["cdna.fa", "cds.fa", "protein.fa"], 7):
+        assert {row[0]: row[column] for row in rows if row[column]} == sequences(here, name), name
+
+
+def test_transcripts_equal_those_of_gffread(here, seed):
+    genome(here, random.Random(seed))
+    here.shell("gffread genes.gtf > genes.gff3; gffread --bed genes.gtf | cut -f-12 > genes.bed")
+    check_transcripts(here, "genes.gtf", "genome.fa")
+    check_transcripts(here, "genes.gff3", "genome.fa")
+    exons = "SELECT transcript, tss, exons FROM transcripts('{}')"
+    assert here.rows(exons.format("genes.bed")) == here.rows(exons.format("genes.gtf"))
+
+
+@pytest.mark.parametrize(
+    "annotation, reference",
+    [
+        ("real/derived/ensembl75_GRCh37_chr21.gtf.gz", "genetics/consequences/GRCh37_chr21.fa.gz"),
+        ("genetics/consequences/ensembl75_chr21.gff3.gz", "genetics/consequences/GRCh37_chr21.fa.gz"),
+        ("real/derived/yeast_R64.gff3.gz", "real/derived/yeast_R64.fa.gz"),
+    ],
+)
+def test_real_transcripts_equal_those_of_gffread(here, annotation, reference):
+    own = f"own{public(annotation).suffixes[-2]}"
+    here.shell(
+        f"zcat {public(annotation)} | sed 's/transposable_element/ncRNA/' > {own}; zcat {public(reference)} > own.fa"
+    )
+    check_transcripts(here, own, "own.fa")
