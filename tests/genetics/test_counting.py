@@ -63,6 +63,7 @@ def test_other_annotations_name_their_genes(here, seed):
     assert (
         counts(here, "(SELECT *, split_part(name, '.', 1) AS gene FROM 'genes.bed'), 'rna.bam'") == expected
     )
+    assert counts(here, "transcripts('genes.gtf'), 'rna.bam'") == expected
     assert "type => 'exon'" in here.refusal(
         "FROM count_reads((FROM 'genes.gtf' WHERE type = 'exon'), 'rna.bam', 'gene')"
     )
@@ -70,6 +71,33 @@ def test_other_annotations_name_their_genes(here, seed):
         "FROM count_reads((FROM 'linked.gff3' WHERE type = 'exon'), 'rna.bam')"
     )
     assert "no attribute `x`" in here.refusal("FROM count_reads('genes.gtf', 'rna.bam', attribute => 'x')")
+
+
+def test_missing_columns_warn_and_samples_stay_apart(here, seed):
+    spliced_pairs(here, seed, 500)
+    here.write("empty.sam", "@SQ SN:chr2 LN:30000", "@RG ID:e SM:E")
+    here.shell("""
+        for name in X Y; do samtools addreplacerg -m overwrite_all -r "@RG\\tID:$name\\tSM:$name" rna.bam | grep -v 'SM:[AB]' > $name.sam; done
+        genomdb load X.sam Y.sam empty.sam; genomdb load genes.gtf
+    """)
+    once = feature_counts(here, "-p --countReadPairs -a genes.gtf rna.bam")[0]
+    assert here.rows("FROM count_reads(features, reads, pairs => true, by => sample)") == [
+        [sample, gene, count * (sample != "E")] for sample in "EXY" for gene, count in once
+    ]
+    chosen = "(SELECT * EXCLUDE (source, tags), tags.NH FROM reads)"
+    assert here.rows(f"FROM count_reads(features, {chosen}, pairs => true)") == [[g, 2 * n] for g, n in once]
+    assert "without" not in here.warnings
+    for call, name in [
+        ("count_reads(features, ", "tags"),
+        ("count_reads(features, ", "cigar"),
+        ("read_stats(", "tags"),
+    ]:
+        here.rows(f"FROM {call}(SELECT * EXCLUDE ({name}) FROM reads))")
+        assert f"without `{name}`" in here.warnings
+    assert "PARTITION_BY" in here.refusal(
+        "COPY (FROM read_stats(reads, 'report', by => sample)) TO 'all.stats'"
+    )
+    assert not list(here.path.glob("*all.stats*"))
 
 
 @pytest.mark.parametrize(

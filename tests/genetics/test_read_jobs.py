@@ -305,6 +305,13 @@ def test_a_sample_without_reads_has_zeros_and_every_read_is_accounted_for(here):
     sites = "(FROM (VALUES ('chr1', 10, 'T', 'TTT,<DEL>')) v (chrom, pos, ref, alt))"
     rows = here.rows(f"SELECT sample, ad, adr, other, skipped, reads FROM allele_support({sites}, reads)")
     assert rows == [["A", [1, 1, None], [1, 0, None], 1, 2, 5], ["B", [0, 0, None], [0, 0, None], 0, 0, 0]]
+    here.write("c.sam", "@SQ SN:1 LN:99", "r 0 1 80 9 2M * 0 0 AC *")
+    for reads, expected in [
+        ("(FROM reads WHERE sample > 'A')", [["B", 0]]),
+        ("(FROM 'a.sam' UNION ALL FROM 'b.sam')", [["A", 5], ["B", 0]]),
+        ("'c.sam'", [[*here.values("SELECT sample FROM 'c.sam'"), 0]]),
+    ]:
+        assert here.rows(f"SELECT sample, reads FROM allele_support({sites}, {reads})") == expected
 
 
 def test_each_of_many_cells_gets_its_bam(here):

@@ -85,6 +85,10 @@ const DIVIDED: &[(&str, &str)] = &[
         "FROM allele_support((SELECT chrom, start + 700 AS pos, 'A' AS ref, 'C,AT' AS alt FROM genes), reads)",
         "OwnRowsExec",
     ),
+    (
+        "FROM allele_support((SELECT chrom, start + 700 AS pos, 'A' AS ref, 'C' AS alt FROM genes), (FROM reads WHERE source <> 'x'))",
+        "OwnRowsExec",
+    ),
     ("FROM kinship((FROM family SAMPLES (FROM people)))", "KinshipSumExec"),
     ("FROM ld(family, distance => 700)", "OwnRowsExec"),
     ("FROM variant_qc(family)", "OwnRowsExec"),

@@ -207,7 +207,11 @@ impl IntervalExec {
             Ok(Some(pieces.own_rows(&batch, batch.column(1), batch.column(2))?.0.columns().to_vec()))
         });
         // A key gets a row for each target, also in a task that has none of its reads.
-        let all_keys = if self.descriptor.needs_all_keys() { self.all_keys(stages, options)? } else { None };
+        let all_keys = match self.inputs.get(2).map(|keys| stages.broadcast(keys)).transpose()? {
+            Some(None) => return Ok(None),
+            None if self.descriptor.needs_all_keys() => self.all_keys(stages, options)?,
+            given => given.flatten(),
+        };
         let order =
             Vec::from_iter(self.descriptor.is_by_key.then(|| schema.fields().len()).into_iter().chain([key]));
         let own = Self {

@@ -32,12 +32,14 @@ pub(crate) fn in_genome_order(
 ) -> Result<Arc<dyn ExecutionPlan>> {
     let replaced = plan.transform_up(|mut node| {
         // Rows of the second table are shown in its order, however many partitions its scan would have.
-        if let (true, [first, second]) = (node.is::<IntervalExec>(), node.children().as_slice())
+        if let (true, [first, second, keys @ ..]) = (node.is::<IntervalExec>(), node.children().as_slice())
             && second.is::<CoalescePartitionsExec>()
             && let Some(second) = ordered(second)?
         {
-            let (inputs, options) = (vec![Arc::clone(first), second], ChildrenPropertiesMode::Recompute);
-            node = node.replace_children(inputs, ReplaceChildrenOptions::new(options))?;
+            let inputs =
+                [Arc::clone(first), second].into_iter().chain(keys.iter().copied().cloned()).collect();
+            node = node
+                .replace_children(inputs, ReplaceChildrenOptions::new(ChildrenPropertiesMode::Recompute))?;
         }
         let operator = node.downcast_ref::<IntervalExec>().filter(|operator| operator.needs_sort);
         let input = operator.and_then(|operator| unsorted(operator.inputs.first()?));

@@ -3,7 +3,7 @@
 use std::sync::Arc;
 
 use arrow::{
-    array::{ArrayRef, RecordBatch, UInt32Array},
+    array::{ArrayRef, RecordBatch, StringArray, UInt32Array},
     compute::{cast, take, take_arrays},
     datatypes::SchemaRef,
 };
@@ -60,7 +60,11 @@ impl<C: Counters> Tally<C> {
     ) -> Result<Self> {
         let keys = Vec::from_iter(0..schema.fields().len() - descriptor.computed_columns());
         let key_schema = Arc::new(schema.project(&keys)?);
-        let keys = no_groups(&key_schema)?;
+        let mut keys = no_groups(&key_schema)?;
+        if let (Some(groups), Some(known)) = (&mut keys, &descriptor.keys) {
+            let known = cast(&StringArray::from_iter_values(known.iter()), key_schema.field(0).data_type())?;
+            groups.intern(&[known], &mut Vec::new())?;
+        }
         Ok(Self {
             counters,
             schema,

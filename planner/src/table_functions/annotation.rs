@@ -1,6 +1,6 @@
 //! The rows of an annotation as kernels read them, and `transcripts`.
 
-use std::sync::Arc;
+use std::{fmt::Write as _, sync::Arc};
 
 use arrow::{
     array::{AsArray as _, StringArray},
@@ -31,8 +31,8 @@ use crate::{
     },
 };
 
-/// The number of columns behind the coordinates: strand, type, phase, `gene`, `name`, the blocks of a BED12 as a CIGAR,
-/// and the attributes.
+/// The number of columns behind the coordinates: strand, type, phase, `gene`, `name`, the blocks of a BED12 or the
+/// `exons` as a CIGAR, and the attributes.
 pub(super) const FEATURE_COLUMNS: usize = 7;
 
 /// Returns the features of a table, followed by a key.
@@ -44,6 +44,10 @@ pub(super) fn rows(table: LogicalPlan, interval: [Expr; 3], key: Option<Expr>) -
         let [_, start, end] = interval.clone();
         when(text("type").is_null(), call(FEATURE_CIGAR, vec![start, end, attributes])?).end()
     });
+    let has_intervals =
+        |own: &Expr| own.get_type(table.schema()).is_ok_and(|known| known.equals_datatype(&intervals()));
+    let of_exons = |exons| Ok(exon_cigar().call([cast(interval[1].clone(), DataType::Int64), exons]));
+    let blocks = column(&table, "exons").filter(has_intervals).map(of_exons).or(blocks);
     let columns: [_; FEATURE_COLUMNS] = [
         ("strand", strand(&table, "").unwrap_or_else(|_| text("strand"))),
         ("type", text("type")),
@@ -54,6 +58,29 @@ pub(super) fn rows(table: LogicalPlan, interval: [Expr; 3], key: Option<Expr>) -
         ("attributes", attributes.unwrap_or_else(|| lit(false))),
     ];
     placed_at(table, interval, columns.into_iter().chain(key.map(|key| ("key", key))).collect(), false)
+}
+
+fn intervals() -> DataType {
+    list_of(["start", "end"].map(|name| Field::new(name, DataType::Int64, false)))
+}
+
+/// Returns the function that writes the exons of a transcript as a CIGAR from its start.
+fn exon_cigar() -> Internal {
+    Internal::new("exon_cigar", |batch| {
+        let (starts, lists) = (batch.integers(0)?, batch.column(1)?.as_list::<i32>());
+        let cigars = starts.iter().zip(lists.iter()).map(|(start, exons)| {
+            let (mut before, exons, mut cigar) = (start?, exons?, String::new());
+            let [starts, ends] =
+                [0, 1].map(|field| exons.as_struct().column(field).as_primitive::<Int64Type>());
+            for (start, end) in starts.values().iter().zip(ends.values()) {
+                write!(cigar, "{}N{}M", start - before, end - start).ok()?;
+                before = *end;
+            }
+            Some(cigar)
+        });
+        Ok(Arc::new(cigars.collect::<StringArray>()))
+    })
+    .returning(DataType::Utf8)
 }
 
 pub(super) const TRANSCRIPTS: TableFunction = TableFunction {
@@ -71,12 +98,11 @@ fn transcripts(arguments: &mut Arguments) -> Result<LogicalPlan> {
     use DataType::{Int64, Utf8};
     let table = arguments.table("table")?;
     let own = interval(&table, arguments.function())?;
-    let intervals = list_of(["start", "end"].map(|name| Field::new(name, Int64, false)));
     let columns = [("chrom", dictionary()), ("start", Int64), ("end", Int64)].into_iter();
     let columns = columns
         .chain(["strand", "transcript", "gene", "gene_name"].map(|name| (name, Utf8)))
         .chain([("tss", Int64), ("length", Int64)])
-        .chain(["exons", "introns", "coding"].map(|name| (name, intervals.clone())))
+        .chain(["exons", "introns", "coding"].map(|name| (name, intervals())))
         .chain([("phase", Int64)]);
     let descriptor =
         Descriptor::new("Transcripts", Kernel::Transcripts, PLACE_COLUMNS.len() + FEATURE_COLUMNS, columns);

@@ -33,7 +33,8 @@ pub struct Descriptor {
     pub karyotype: Arc<Karyotype>,
     /// The integer tags that the first input has if its alignments do, though the query need not name them.
     pub tags: &'static [&'static str],
-    /// If only the rows under the second table are read whatever their keys, the keys that are known without a row.
+    /// The keys that are known without a row; a third input may have more. If this is set, the kernel need not see a row
+    /// of each key, so that only those under the second table may be read.
     pub keys: Option<Arc<[String]>>,
 }
 
@@ -117,7 +118,8 @@ impl Descriptor {
     }
 
     pub(super) fn own_columns_of(&self, input: usize) -> usize {
-        self.own_columns.get(input).copied().unwrap_or_default()
+        // A third input has keys.
+        self.own_columns.get(input).copied().unwrap_or(1)
     }
 
     pub(super) fn shown_of(&self, input: usize) -> Shown {

@@ -32,7 +32,7 @@ pub(super) fn integer_tag(plan: &LogicalPlan, key: &str) -> Expr {
         let field = fields.iter().find(|field| is_view(field.name()) && field.data_type().is_integer())?;
         Some(get_field(tags, field.name().as_str()))
     });
-    cast(tag.unwrap_or_default(), DataType::Int64)
+    cast(tag.or_else(|| column(plan, key)).unwrap_or_default(), DataType::Int64)
 }
 
 /// Returns a column that a function cannot do without.

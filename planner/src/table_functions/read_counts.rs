@@ -16,7 +16,7 @@ use super::{
     descriptor::Shown,
     list::{BY, MAPQ, parameter, table},
     places::{column, integer_tag, interval, needed, optional, place_columns, strand},
-    reads::{cigar, key_name, template_name},
+    reads::{check_column, cigar, key_name, known_samples, template_name},
     variants::named,
 };
 use crate::functions::internal::Internal;
@@ -152,10 +152,20 @@ fn counted(
     let (reads, function) = (arguments.table("table")?, arguments.function());
     let (mut own, mut features) = (interval(&reads, function)?, None);
     if arguments.gives("features") {
+        check_column(arguments, &reads, &["cigar"], "takes their introns for aligned bases")?;
         let table = arguments.table("features")?;
         let [of_reads, of_features] = arguments.matched_intervals((&reads, own), &table)?;
         (own, features) = (of_reads, Some(annotation::rows(table, of_features, None)?));
     }
+    if !options.multi_mapping {
+        check_column(
+            arguments,
+            &reads,
+            &["tags", "NH"],
+            "also counts those of reads with several alignments",
+        )?;
+    }
+    let samples = known_samples(arguments, &reads)?.filter(|_| options.zeros && keys.len() == 1);
     let flag = match (column(&reads, "flag"), options.is_same_strand) {
         (Some(flag), _) => flag,
         (None, Some(_)) => when(strand(&reads, function)?.eq(lit("-")), lit(16)).otherwise(lit(0))?,
@@ -185,6 +195,7 @@ fn counted(
         shown: [Shown::Unchanged, Shown::No],
         division: Division::ByPartition,
         tags: if options.pairs { &["NH", "HI"] } else { &["NH"] },
+        keys: samples,
         ..Descriptor::new("CountReads", Kernel::CountReads(options.clone()), 0, computed)
     };
     IntervalNode::plan(descriptor, std::iter::once(reads).chain(features).collect())

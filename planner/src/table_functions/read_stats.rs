@@ -12,7 +12,7 @@ use super::{
     descriptor::Shown,
     list::{BY, parameter, table},
     places::{column, integer_tag},
-    reads::by_key,
+    reads::{by_key, check_column},
     variants::named,
 };
 
@@ -72,6 +72,9 @@ fn plan(arguments: &mut Arguments) -> Result<LogicalPlan> {
         column(&reads, name)
             .map_or_else(|| plan_err!("`read_stats` needs alignments with the column `{name}`"), Ok)
     };
+    if matches!(section, Summary | Report) {
+        check_column(arguments, &reads, &["tags", "NM"], "finds no mismatches")?;
+    }
     let is_elsewhere = of("mate_chrom")?.not_eq(of("chrom")?).is_not_false();
     let columns: [(_, _, &[_]); 10] = [
         (of("flag")?, UInt16, &[Summary, InsertSizes, Qualities, Gc]),

@@ -1,5 +1,7 @@
 //! The table functions that count reads: depth, coverage and pileup.
 
+use std::sync::Arc;
+
 use datafusion::{
     arrow::datatypes::DataType,
     common::{Result, ScalarValue, plan_err},
@@ -15,6 +17,7 @@ use super::{
 };
 use crate::{
     Warning, WarningCode, distinguish, expressions::string_literal, functions::call, record_plan::is_loaded,
+    traversal::has_node,
 };
 
 /// Plans an operation, for each value of the argument `by` if there is one. That value is then the first column.
@@ -41,6 +44,44 @@ pub(super) fn by_key(
         false => Expr::Column(column).alias(name),
     });
     LogicalPlanBuilder::from(rows).project(columns)?.build()
+}
+
+/// Returns the argument `by` if it is the column `sample`.
+pub(super) fn sample_key(arguments: &Arguments) -> Option<&Expr> {
+    arguments.key.as_ref().filter(|key| key.try_as_col().is_some_and(|column| column.name == "sample"))
+}
+
+/// Returns the samples of the headers, if they are the key and the query does not choose among them.
+pub(super) fn known_samples(arguments: &Arguments, reads: &LogicalPlan) -> Result<Option<Arc<[String]>>> {
+    let chooses = |node: &LogicalPlan| match node {
+        LogicalPlan::Filter(filter) => filter
+            .predicate
+            .column_refs()
+            .iter()
+            .any(|column| ["sample", "source"].contains(&column.name.as_str())),
+        other => matches!(other, LogicalPlan::Join(_)),
+    };
+    let metadata = sample_key(arguments).and_then(|key| arguments.metadata(key, reads));
+    let samples = metadata.and_then(|metadata| metadata.distinct_samples());
+    Ok(if has_node(reads, chooses)? { None } else { samples.map(Arc::from) })
+}
+
+/// Warns if alignments lack all of some columns, without which a function does something `instead`.
+pub(super) fn check_column(
+    arguments: &Arguments,
+    reads: &LogicalPlan,
+    names: &[&str],
+    instead: &str,
+) -> Result<()> {
+    let is_missing =
+        column(reads, "flag").is_some() && names.iter().all(|name| column(reads, name).is_none());
+    let (true, Some(name), Ok(binder)) = (is_missing, names.first(), arguments.binder()) else {
+        return Ok(());
+    };
+    let message = format!("`{}` gets alignments without `{name}`, so it {instead}", arguments.function());
+    binder
+        .warnings
+        .report(Warning::new(WarningCode::AssumedInput, message).with_hint(format!("select `{name}` too")))
 }
 
 /// Returns the name of the column that the argument `by` adds to some others.
@@ -146,7 +187,7 @@ fn check_signal(arguments: &Arguments, table: &LogicalPlan) -> Result<()> {
     };
     let message =
         format!("`{}` counts each row of a signal once, whatever its `score`", arguments.function());
-    let hint = "join by INTERSECTS, and take sum(s.score * overlap_bp(r.interval, s.interval)); or leave `score` out";
+    let hint = "write signal_by(signal, regions) for its values; or leave `score` out";
     binder.warnings.report(Warning::new(WarningCode::IgnoredScore, message).with_hint(hint))
 }
 
@@ -156,8 +197,10 @@ pub(super) fn template_name(arguments: &Arguments, table: &LogicalPlan) -> Resul
     let metadata = arguments.metadata(&of("chrom")?, table).filter(|metadata| metadata.is_complete);
     let contigs = metadata.and_then(|metadata| metadata.contigs);
     let sources = contigs.as_ref().map(|contigs| &contigs.table().sources);
-    let source = column(table, "source").filter(|_| sources.is_none_or(|sources| sources.len() > 1));
-    let is_merged = sources.is_none_or(|sources| sources.iter().any(|source| source.samples.len() > 1));
+    let has_several = sources.is_none_or(|sources| sources.len() > 1);
+    let source = column(table, "source").filter(|_| has_several);
+    let is_merged = has_several && source.is_none()
+        || sources.is_none_or(|sources| sources.iter().any(|source| source.samples.len() > 1));
     let owners: Vec<Expr> = source.into_iter().chain(column(table, "sample").filter(|_| is_merged)).collect();
     let name = of("qname")?;
     if owners.is_empty() {

@@ -15,10 +15,10 @@ use super::{
     descriptor::Shown,
     list::{FLAGS, MAPQ, parameter, table},
     places::{column, interval, place_columns, placed_at},
-    reads::{by_key, cigar, template_name},
+    reads::{by_key, cigar, known_samples, sample_key, template_name},
     variants::named,
 };
-use crate::{functions::call, traversal::has_node};
+use crate::functions::call;
 
 pub(super) const FUNCTION: TableFunction = TableFunction {
     name: "allele_support",
@@ -71,7 +71,11 @@ fn plan(arguments: &mut Arguments) -> Result<LogicalPlan> {
     let is_counted = is_counted.and(lit(arguments.is("orphans")).or(!has("paired")?).or(has("proper_pair")?));
     let has_mate = has("proper_pair")?.and(!has("munmap")?).and(read("mate_chrom")?.eq(read("chrom")?));
     arguments.key = arguments.key.take().or_else(|| column(&reads, "sample"));
-    let keys = samples(arguments, &reads)?;
+    let samples = known_samples(arguments, &reads)?;
+    let keys = samples.clone().unwrap_or_default();
+    let other_keys = sample_key(arguments).filter(|_| keys.is_empty());
+    let other_keys =
+        other_keys.map(|key| sample_rows(key.clone(), reads.clone(), samples.is_some())).transpose()?;
     let others = [
         ("cigar", cast(cigar(arguments, &reads, true)?.map_or_else(|| read("cigar"), Ok)?, DataType::Utf8)),
         ("seq", read("seq")?),
@@ -84,46 +88,41 @@ fn plan(arguments: &mut Arguments) -> Result<LogicalPlan> {
     let own_columns = [PLACE_COLUMNS.len() + others.len(), PLACE_COLUMNS.len() + alleles.len()];
     let others = others.into_iter().chain(arguments.key.clone().map(|key| ("key", key))).collect();
     let mapped = LogicalPlanBuilder::from(reads.clone()).filter(!has("unmap")?)?.build()?;
-    let inputs = vec![
+    let inputs = [
         placed_at(mapped, [chrom, read_start, read_end], others, false)?,
         LogicalPlanBuilder::from(variants.clone())
             .project(own.into_iter().chain(alleles).chain(shown))?
             .build()?,
     ];
-    let columns =
-        ["ad", "adf", "adr"].map(|name| (name, DataType::new_list(DataType::Int64, true))).into_iter();
-    let columns = columns.chain(["other", "skipped", "reads"].map(|name| (name, DataType::Int64)));
+    let (has_all_keys, inputs) = (other_keys.is_some(), inputs.into_iter().chain(other_keys).collect());
     let kernel = Kernel::Support { quality_min: arguments.number("min_baseq", 0)? };
-    let descriptor = Descriptor {
-        own_columns,
-        shown: [Shown::No, Shown::Unchanged],
-        needs_order: true,
-        division: Division::ByTarget,
-        keys: Some(Arc::clone(&keys)),
-        ..Descriptor::new("AlleleSupport", kernel, 0, columns)
-    };
-    let rows = by_key(arguments, descriptor, inputs)?;
-    let Some(key) = arguments.key.as_ref().and(rows.schema().columns().into_iter().next()) else {
-        return Ok(rows);
-    };
+    let rows = by_key(arguments, descriptor(kernel, own_columns, Arc::clone(&keys)), inputs)?;
+    let key = rows.schema().columns().into_iter().next().filter(|_| arguments.key.is_some() && !has_all_keys);
+    let Some(key) = key else { return Ok(rows) };
     // Only reads near the variants are read, so it depends on their blocks which other keys are seen.
     let has_reads = named("reads").gt(lit(0_i64));
     let is_shown = if keys.is_empty() { has_reads } else { Expr::Column(key).is_not_null().or(has_reads) };
     LogicalPlanBuilder::from(rows).filter(is_shown)?.build()
 }
 
-/// Returns all values of the key, if it is the sample and the query does not choose among the samples.
-fn samples(arguments: &Arguments, reads: &LogicalPlan) -> Result<Arc<[String]>> {
-    let chooses = |node: &LogicalPlan| match node {
-        LogicalPlan::Filter(filter) => filter
-            .predicate
-            .column_refs()
-            .iter()
-            .any(|column| ["sample", "source"].contains(&column.name.as_str())),
-        other => matches!(other, LogicalPlan::Join(_)),
-    };
-    let is_sample = |key: &&Expr| key.try_as_col().is_some_and(|column| column.name == "sample");
-    let metadata = arguments.key.as_ref().filter(is_sample).and_then(|key| arguments.metadata(key, reads));
-    let samples = metadata.and_then(|metadata| metadata.distinct_samples());
-    Ok(if has_node(reads, chooses)? { Arc::default() } else { samples.unwrap_or_default().into() })
+fn descriptor(kernel: Kernel, own_columns: [usize; 2], keys: Arc<[String]>) -> Descriptor {
+    let lists = ["ad", "adf", "adr"].map(|name| (name, DataType::new_list(DataType::Int64, true)));
+    let columns = lists.into_iter().chain(["other", "skipped", "reads"].map(|name| (name, DataType::Int64)));
+    Descriptor {
+        own_columns,
+        shown: [Shown::No, Shown::Unchanged],
+        needs_order: true,
+        division: Division::ByTarget,
+        keys: Some(keys),
+        ..Descriptor::new("AlleleSupport", kernel, 0, columns)
+    }
+}
+
+/// Returns the samples of some reads, as a third input. `are_unnamed` if their headers have none.
+fn sample_rows(key: Expr, reads: LogicalPlan, are_unnamed: bool) -> Result<LogicalPlan> {
+    if are_unnamed {
+        let nothing = cast(Expr::default(), key.get_type(reads.schema())?);
+        return LogicalPlanBuilder::empty(true).project([nothing.alias("__key")])?.build();
+    }
+    LogicalPlanBuilder::from(reads).aggregate([key.alias("__key")], Vec::<Expr>::new())?.build()
 }

@@ -97,8 +97,8 @@ impl Collected {
                 Some(Some(gene)) => gene,
                 Some(None) => {
                     return exec_err!(
-                        "`count_reads` finds no `{attribute}` for the features of `{label}`; give it their genes and \
-                         transcripts too, or name another attribute, as in attribute => 'Parent'"
+                        "`count_reads` finds no `{attribute}` in `{label}` or its parents; give it \
+                         these too, or name another attribute, as in attribute => 'Parent'"
                     );
                 }
             };
