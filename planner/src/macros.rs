@@ -29,7 +29,7 @@ const fn built_in(names: &'static [&'static str], parameters: &'static str, body
 const REPLACEABLE: &[&str] = &[
     "approx_count_distinct", "avg_quality", table_functions::CALLS, "ceiling", "date_add", "date_diff", "datediff",
     "dayname", "epoch", "is_deletion", "is_insertion", "is_mapped", "is_reverse_strand", "is_snp", "mean_quality", "mod",
-    "monthname", "regexp_full_match", "trim_alleles",
+    "list_min", "monthname", "regexp_full_match", "trim_alleles",
     "allele_support", "count_reads", "fragments", "methylation", "read_stats", "signal_by", "transcripts",
 ];
 
@@ -57,6 +57,7 @@ pub const BUILT_IN: &[BuiltIn] = &[
     built_in(&["last"], "value", "last_value(value)"),
     built_in(&["len"], "value", "length(value)"),
     built_in(&["list"], "value", "array_agg(value)"),
+    built_in(&["list_min"], "list", "array_min(list)"),
     built_in(&["minute"], "time", "date_part('minute', time)"),
     built_in(&["mod"], "dividend, divisor", "dividend % divisor"),
     built_in(&["month"], "time", "date_part('month', time)"),

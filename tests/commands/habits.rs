@@ -47,7 +47,7 @@ fn standard_input_is_a_table_that_can_be_read_twice() {
     let folder = tempfile::tempdir().unwrap();
     let query =
         "SELECT a.n + b.n AS \"two\nlines\" FROM read_csv_auto('-') a, '/dev/stdin' b WHERE a.name < b.name";
-    let answer = gql(folder.path(), &["--no-header", "--csv", "-c", query], "name,n\nx,1\ny,2\n");
+    let answer = gql(folder.path(), &["-noheader", "--csv", "-c", query], "name,n\nx,1\ny,2\n");
     assert_eq!(answer, (0, "3\n".to_owned(), String::new()));
 }
 
@@ -59,6 +59,7 @@ fn the_hints_for_names_of_other_tools_work() {
     for (column, table, hint) in [
         ("strand", "reads", "strand(flag)"),
         ("NM", "reads", "tags.NM"),
+        ("avg(qual)", "reads", "avg_qual(qual)"),
         ("gt", "variants", "genotypes['NA12878'].GT"),
         ("gt", "variants_calls", "format.GT"),
     ] {
@@ -66,6 +67,7 @@ fn the_hints_for_names_of_other_tools_work() {
         assert!(query(column).2.contains(hint), "{}", query(column).2);
         assert_eq!(query(hint).0, 0, "{hint}");
     }
+    assert_eq!(gql(folder.path(), &["--no-header", "-c", "SELECT list_min([2, 1, 3])"], "").1, "1\n");
 }
 
 #[test]

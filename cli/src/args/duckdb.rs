@@ -13,6 +13,9 @@ const FORMATS: [(&str, &str); 7] = [
     ("-table", "table"),
 ];
 
+/// The other flags, with ours.
+const SWITCHES: [(&str, &str); 2] = [("-noheader", "--no-header"), ("-readonly", "--read-only")];
+
 /// Rewrites flags such as `-csv`, and a directory before all other arguments.
 pub(super) fn translated(arguments: impl IntoIterator<Item = OsString>) -> Vec<OsString> {
     let mut arguments = arguments.into_iter();
@@ -24,8 +27,8 @@ pub(super) fn translated(arguments: impl IntoIterator<Item = OsString>) -> Vec<O
             own.extend(["--format", format].map(OsString::from));
             continue;
         }
-        if argument == "-readonly" {
-            own.push("--read-only".into());
+        if let Some((_, flag)) = SWITCHES.iter().find(|(flag, _)| argument == **flag) {
+            own.push(flag.into());
             continue;
         }
         // A word that names nothing stays an error: it may be a statement that lacks `-c`.

@@ -44,6 +44,11 @@ pub(crate) fn matches(command: Command, arguments: Vec<OsString>) -> ArgMatches 
     matches
 }
 
+/// Whether the command line names a key.
+pub(crate) fn has_key_flag() -> bool {
+    FLAGS.get().is_some()
+}
+
 /// Reads the keys that the flags name, or else the environment; an empty variable counts as unset.
 pub(crate) fn keys() -> Result<Option<Keyring>, KeyError> {
     let variable = |name| env::var_os(name).filter(|value| !value.is_empty());

@@ -36,6 +36,9 @@ pub(crate) fn adopt(Adopt { files, into, dataset, data }: &Adopt) -> ExitCode {
 }
 
 pub(crate) fn pack(arguments: &Pack) -> ExitCode {
+    if crate::args::encryption::has_key_flag() {
+        eprintln!("warning: a source file is not encrypted; its data is, once `genomdb adopt` has stored it");
+    }
     let cancel = CancelToken::new();
     match packed(arguments, &cancel) {
         Ok(()) => ExitCode::from(exit::DONE),

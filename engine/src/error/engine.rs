@@ -97,7 +97,11 @@ pub(super) fn explain(error: &DataFusionError, text: &str, statement: Span) -> O
                 }
                 PlanError::WrongArguments { function, given, usage } => {
                     let message = format!("`{function}` does not take {given}");
-                    let hint = format!("it is called as {usage}");
+                    let hint = match find(own, &format!("{function}(qual)")) {
+                        Some(_) => "`qual` is text; write avg_qual(qual), min_qual(qual) or max_qual(qual)"
+                            .to_owned(),
+                        None => format!("it is called as {usage}"),
+                    };
                     invalid(message, place.or_else(|| find_word(own, function)), Some(hint))
                 }
                 PlanError::UnknownFunction { name, hint } => invalid(
