@@ -66,7 +66,8 @@ pub(super) const STATEMENTS: &[Statement] = &[
         page: "query-language.md#statements",
         syntax: "SHOW TABLES [FROM dataset]\n\
                  SHOW {DATASETS | FUNCTIONS | MACROS | QUERIES | REFERENCES | SNAPSHOTS | RETENTION | TTLS | ALL}\n\
-                 SHOW {SOURCES | SAMPLES | CONTIGS | HEADER | COLUMNS | HISTORY | ARCHIVES | INDEXES} [FROM table]\n\
+                 SHOW {SOURCES | SAMPLES | CONTIGS | HEADER | HISTORY | ARCHIVES | INDEXES} [FROM table]\n\
+                 SHOW COLUMNS FROM table\n\
                  SHOW {USERS | GROUPS | TENANTS | GRANTS | QUOTAS | ENCRYPTION KEYS}\n\
                  SHOW … LIKE 'pattern'\n\
                  SHOW CREATE {TABLE | VIEW} name\n\

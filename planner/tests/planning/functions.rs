@@ -38,7 +38,11 @@ use genomdb_planner::{
 const HEAD: &str = "\
 # Functions
 
-Every function, with the types that it takes, what it does, and a call with its value. `SHOW FUNCTIONS` lists GQL's own.
+The functions, with the types that they take, what they do, and a call with its value. `SHOW FUNCTIONS` lists GQL's own.
+Other pages describe [`split_multiallelic`, `normalize` and `trim_alleles`](query-language.md#variants-and-samples),
+[`samples`, `read_groups` and `programs`](query-language.md#headers), [`consequences`](../tutorials/cohorts.md#annotation),
+[`getvariable`](query-language.md#temporary-objects), and [the readers of files](../guides/files.md).
+
 Brackets mark optional arguments, and `…` marks arguments that may be repeated. Where an example has columns, they
 are those of this table:
 
@@ -65,7 +69,8 @@ const TABLES: &str = "
 These are used in FROM, as in `SELECT * FROM merge(peaks, distance => 100)`. A table is a name, a file such as `'peaks.bed'`, a
 query, or another of these functions; its columns `chrom`, `start` and `end` are the intervals. Arguments are named, or
 given in this order. Results of intervals are coordinate-sorted, except those of `slop`, `flank`, `liftover` and calls with
-`by`. The [analyses of genotypes](../tutorials/cohorts.md#analyses), such as `kinship`, take variants, and their rows have no order.
+`by`; `coverage`, `depth_by`, `signal_by`, `allele_support`, `fragments` and `tile` may be unsorted if their input is.
+The [analyses of genotypes](../tutorials/cohorts.md#analyses), such as `kinship`, take variants, and their rows have no order.
 
 | function | does | columns | example |
 |---|---|---|---|
