@@ -82,7 +82,8 @@ pub enum LoadError {
     },
     /// A load is to replace the source with its file's name, which several loaded files had.
     #[error(
-        "several sources come from files called `{name}`; give the name of the one to replace, as SHOW SOURCES has it"
+        "several sources come from files called `{name}`, or did; give the one to replace with NAME (or --name), \
+         as SHOW SOURCES has it"
     )]
     SeveralOfName {
         /// The name of the file.

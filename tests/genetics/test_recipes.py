@@ -170,6 +170,14 @@ ORACLES = {
 }
 
 
+def test_the_readme_names_the_options_for_the_coverage_of_bedtools(here):
+    options = re.search(r"`(exclude_flags => .*?)`", (EXAMPLES / "../../README.md").read_text())[1]
+    here.shell("printf '11\\t5011000\\t5017000\\n' | bedtools makewindows -b - -w 300 > windows.bed")
+    expected = fields(here, f"bedtools coverage -a windows.bed -b {EXOME}")
+    found = here.rows(f"SELECT count, covered FROM coverage('windows.bed', '{EXOME}', {options})")
+    assert found == [[int(own[3]), int(own[4])] for own in expected]
+
+
 @pytest.mark.parametrize("is_real", [False, True])
 def test_each_recipe_equals_another_tool(here, is_real):
     inputs = {"rna": "rna.sam", "nanopore": "methylation.sam", "cells": "cells.sam"}

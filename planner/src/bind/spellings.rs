@@ -68,7 +68,8 @@ impl Binder {
 fn subject(test: &Expr) -> Option<String> {
     let mut columns = Vec::from_iter(test.column_refs().into_iter().map(|column| column.name.as_str()));
     columns.sort_unstable();
-    let is_suspect = |all: &String| all.contains(['*', '.', '=', '/']) || columns == [SOURCE];
+    let is_suspect =
+        |all: &String| all.contains(['*', '.', '=', '/']) || columns == [SOURCE] || all == "PASS";
     let strings = match (compared_strings(test), test) {
         (Some((_, strings)), _) => Some(strings.concat()).filter(is_suspect)?,
         (None, Expr::BinaryExpr(test)) if matches!(test.op, Operator::Eq | Operator::NotEq) => {
@@ -94,6 +95,10 @@ fn of_test(test: &Expr, node: &LogicalPlan) -> Option<Warning> {
         "mate_chrom" if strings.contains(&"=") => Some(warning(
             "`mate_chrom` has the name of the contig, never the `=` of SAM",
             "compare it with chrom",
+        )),
+        "filter" if is_negated(test) && strings == ["PASS"] && value.is_beside("info") => Some(warning(
+            "`filter <> 'PASS'` also drops the records whose FILTER is `.`, because it is NULL",
+            "write filter IS DISTINCT FROM 'PASS' to keep them, as bcftools does",
         )),
         // `id <> '.'` leaves out the rows that it is meant to.
         _ if !is_negated(test) => of_missing(&value, &strings),

@@ -156,7 +156,7 @@ fn all(arguments: &Arguments<'_>, test: fn(&str, &str) -> bool) -> Result<ArrayR
             "`is_snv`, `is_indel` and `is_transition` are false for a record of which only some ALTs are of that kind",
         );
         let hint = "variant_type(ref, alt) LIKE '%snv%' finds these too, as bcftools view -v snps does, and = 'snv' \
-                    does not; split_multiallelic(…) gives each ALT a row";
+                    does not; likewise '%insertion%' and '%deletion%'. split_multiallelic(…) gives each ALT a row";
         arguments.warnings.report(warning.with_hint(hint))?;
     }
     Ok(Arc::new(tested))

@@ -19,7 +19,9 @@ pub enum LowerError {
         span: Span,
     },
     /// A region predicate whose left side is no interval.
-    #[error("{operator} needs an interval on its left side, such as `interval` or `t.interval`")]
+    #[error(
+        "{operator} needs an interval on its left side, such as `interval` or `t.interval`; for a margin, write a.interval WITHIN 100 OF b.interval"
+    )]
     NotAnInterval {
         /// The operator.
         operator: &'static str,

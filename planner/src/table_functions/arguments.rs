@@ -22,6 +22,7 @@ use super::{
     ParameterKind, Stretches, TableFunction, TableParameter,
     contigs::ContigTable,
     contigs_of,
+    list::FLAGS,
     places::{interval, needed},
     relation::BoundTableFunctions,
     usage,
@@ -181,6 +182,9 @@ impl Arguments {
         let simplifier = ExprSimplifier::new(SimplifyContext::default());
         let value = simplifier.coerce(value, &DFSchema::empty()).and_then(|value| simplifier.simplify(value));
         let Ok(Expr::Literal(value, _)) = value else { return Err(wrong()) };
+        if parameter.name == FLAGS.name && value.data_type().is_integer() && !value.is_null() {
+            return value.cast_to(&DataType::Utf8);
+        }
         let fits = match (parameter.kind, &value) {
             (ParameterKind::Fraction, value) => value.data_type().is_numeric() && !value.is_null(),
             (ParameterKind::Number | ParameterKind::Rows, value) => {

@@ -86,7 +86,7 @@ fn region_predicates() {
     check(
         "SELECT 1 FROM a WHERE mapq INTERSECTS 'chr1'",
         expect![[r#"
-            error: INTERSECTS needs an interval on its left side, such as `interval` or `t.interval`
+            error: INTERSECTS needs an interval on its left side, such as `interval` or `t.interval`; for a margin, write a.interval WITHIN 100 OF b.interval
              --> line 1, column 23
               |
             1 | SELECT 1 FROM a WHERE mapq INTERSECTS 'chr1'
@@ -346,7 +346,7 @@ fn aligned_blocks() {
     check(
         "SELECT 1 AS aligned_blocks FROM reads WHERE aligned_blocks INTERSECTS 'chr1'",
         expect![[r#"
-            error: INTERSECTS needs an interval on its left side, such as `interval` or `t.interval`
+            error: INTERSECTS needs an interval on its left side, such as `interval` or `t.interval`; for a margin, write a.interval WITHIN 100 OF b.interval
              --> line 1, column 45
               |
             1 | SELECT 1 AS aligned_blocks FROM reads WHERE aligned_blocks INTERSECTS 'chr1'
