@@ -77,6 +77,11 @@ impl IntervalIndex {
         })
     }
 
+    /// Returns the low and the high end of the interval at a place.
+    pub(crate) fn interval(&self, place: usize) -> Option<(i64, i64)> {
+        self.lows.get(place).copied().zip(self.highs.get(place).copied())
+    }
+
     /// Returns the place in a group behind the last interval with `low < end`; a search is quick near `near`.
     pub(crate) fn begun(&self, group: &Range<usize>, end: i64, near: usize) -> usize {
         let lows = self.lows.get(group.clone()).unwrap_or_default();

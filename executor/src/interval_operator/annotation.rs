@@ -44,7 +44,8 @@ pub(super) fn features(batch: &RecordBatch, mut visit: impl FnMut(Feature<'_>) -
     };
     let [strands, kinds, genes, names, blocks] =
         [strands, kinds, genes, names, blocks].map(|own| own.as_string::<i32>());
-    let places = Places::of(batch)?;
+    let (places, phases, attributes) =
+        (Places::of(batch)?, phases.as_primitive::<Int64Type>(), attributes.as_map_opt());
     for (contig, rows) in places.contigs().filter_map(|(contig, rows)| Some((contig?, rows))) {
         for row in rows {
             let (start, end) = places.interval(row);
@@ -55,11 +56,11 @@ pub(super) fn features(batch: &RecordBatch, mut visit: impl FnMut(Feature<'_>) -
                 end,
                 is_reverse: value(strands, row).filter(|own| matches!(*own, "+" | "-")).map(|own| own == "-"),
                 kind: value(kinds, row),
-                phase: value(phases.as_primitive::<Int64Type>(), row),
+                phase: value(phases, row),
                 gene: value(genes, row),
                 name: value(names, row),
                 blocks: value(blocks, row),
-                attributes: attributes.as_map_opt().filter(|maps| maps.is_valid(row)),
+                attributes: attributes.filter(|maps| maps.is_valid(row)),
             })?;
         }
     }

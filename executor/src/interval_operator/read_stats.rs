@@ -1,5 +1,6 @@
 //! The counters behind `samtools stats`, in one partition. All are sums, so that those of partitions add up.
 
+mod cycles;
 mod sections;
 
 use std::sync::Arc;
@@ -11,6 +12,7 @@ use arrow::{
 use datafusion::common::{HashMap, Result, internal_err};
 use genomdb_planner::{functions::steps, table_functions::StatsSection};
 
+use self::cycles::Cycles;
 pub(super) use self::sections::ReadStats;
 use super::{
     flags::{
@@ -26,8 +28,8 @@ const INSERT_MAX: usize = 8000;
 const GC_STEPS: usize = 199;
 /// The qualities that SAM can have.
 const QUALITIES: usize = 94;
-/// The counters of a kind that are kept in an array: those of 10,000 cycles.
-const DENSE_MAX: usize = 10_000 * 2 * QUALITIES;
+/// The counters of a kind that are kept in an array.
+const DENSE_MAX: usize = 1 << 17;
 
 /// A kind of counters, with their index.
 #[derive(Clone, Copy)]
@@ -48,7 +50,7 @@ enum Counter {
     Lengths,
     /// Reads, by 3 × their insert size, and 0 for inward, 1 for outward or 2.
     Inserts,
-    /// Reads, by 2 × each step of GC content that they span, and 1 for the last mate.
+    /// The change in the reads that span a step of GC content, by 2 × that step, and 1 for the last mate.
     Gc,
     /// Reads, by 2 × their GC content in percent, and 1 for the last mate.
     GcPercent,
@@ -62,6 +64,7 @@ const COUNTERS: usize = Counter::Cycles as usize + 1;
 enum Total {
     AlignedBases,
     Mismatches,
+    /// This and the next are counted only if the cycles are not.
     Quality,
     BasesWithQuality,
 }
@@ -76,50 +79,83 @@ const fn mate_of(flag: usize) -> usize {
 struct Counts {
     dense: [Vec<i64>; COUNTERS],
     sparse: HashMap<(u8, usize), i64>,
+    /// Those of the first and of the last mate.
+    cycles: [Cycles; 2],
+}
+
+/// Returns the index of a [`Counter::Cycles`].
+fn cycle_index(cycle: usize, is_last: bool, character: u8) -> usize {
+    (2 * cycle + usize::from(is_last)) * QUALITIES
+        + usize::from(character.saturating_sub(b'!')).min(QUALITIES - 1)
 }
 
 impl Counts {
-    /// Returns the first counters of a kind.
-    #[inline]
-    fn first(&mut self, counter: Counter, count: usize) -> &mut [i64] {
-        let Some(own) = self.dense.get_mut(counter as usize) else { return &mut [] };
-        if own.len() < count {
-            own.resize(count, 0);
-        }
-        own
-    }
-
     #[inline]
     fn add(&mut self, counter: Counter, index: usize, count: i64) {
-        match index < DENSE_MAX {
-            true => self.first(counter, index + 1).get_mut(index).into_iter().for_each(|own| *own += count),
-            false => *self.sparse.entry((counter as u8, index)).or_default() += count,
+        match self.dense.get_mut(counter as usize).and_then(|own| own.get_mut(index)) {
+            Some(own) => *own += count,
+            None => self.add_beyond(counter, index, count),
         }
     }
 
-    fn add_cycles<'a>(&mut self, mut qualities: impl ExactSizeIterator<Item = &'a u8>, is_last: bool) {
-        let index = |quality: &u8| {
-            usize::from(is_last) * QUALITIES + usize::from(quality.saturating_sub(b'!')).min(QUALITIES - 1)
-        };
-        let dense = DENSE_MAX.min(qualities.len() * 2 * QUALITIES);
-        let cycles = self.first(Counter::Cycles, dense).as_chunks_mut::<{ 2 * QUALITIES }>().0;
-        for (cycle, quality) in cycles.iter_mut().zip(&mut qualities) {
-            cycle.get_mut(index(quality)).into_iter().for_each(|own| *own += 1);
-        }
-        for (first, quality) in (DENSE_MAX..).step_by(2 * QUALITIES).zip(qualities) {
-            self.add(Counter::Cycles, first + index(quality), 1);
+    #[cold]
+    #[inline(never)]
+    fn add_beyond(&mut self, counter: Counter, index: usize, count: i64) {
+        match self.dense.get_mut(counter as usize).filter(|_| index < DENSE_MAX) {
+            Some(own) => {
+                own.resize(index, 0);
+                own.push(count);
+            }
+            None => *self.sparse.entry((counter as u8, index)).or_default() += count,
         }
     }
 
-    fn add_gc(&mut self, seq: &[u8], is_last: bool) {
+    fn add_cycles(&mut self, qual: &[u8], is_reverse: bool, is_last: bool) {
+        let count = qual.len().min(Cycles::MAX);
+        let (left, right) = qual.split_at(if is_reverse { qual.len() - count } else { count });
+        let (early, late) = if is_reverse { (right, left) } else { (left, right) };
+        self.cycles.get_mut(usize::from(is_last)).into_iter().for_each(|own| own.add(early, is_reverse));
+        for (index, character) in late.iter().enumerate() {
+            let cycle = if is_reverse { qual.len() - 1 - index } else { count + index };
+            *self
+                .sparse
+                .entry((Counter::Cycles as u8, cycle_index(cycle, is_last, *character)))
+                .or_default() += 1;
+        }
+    }
+
+    fn add_quality(&mut self, qual: &[u8]) {
+        let in_chunk = |part: &[u8]| i64::from(part.iter().copied().map(u16::from).sum::<u16>());
+        let sum: i64 = qual.chunks(256).map(in_chunk).sum();
+        self.add(Counter::Totals, Total::Quality as usize, sum - 33 * qual.len() as i64);
+        self.add(Counter::Totals, Total::BasesWithQuality as usize, qual.len() as i64);
+    }
+
+    fn add_gc(&mut self, seq: &[u8], is_last: bool, section: StatsSection) {
         // Sums of bytes make the loop a vector loop.
         let in_chunk = |bases: &[u8]| bases.iter().map(|base| u8::from(base & 0xdb == b'C')).sum::<u8>();
         let count: usize = seq.chunks(255).map(|bases| usize::from(in_chunk(bases))).sum();
-        let percent = (200 * count + seq.len()) / (2 * seq.len()).max(1);
-        self.add(Counter::GcPercent, 2 * percent + usize::from(is_last), 1);
-        let [first, behind] =
-            [count, count + 1].map(|count| GC_STEPS.min(count * GC_STEPS / seq.len().max(1)));
-        (first..behind).for_each(|step| self.add(Counter::Gc, 2 * step + usize::from(is_last), 1));
+        let (length, mate) = (seq.len().max(1), usize::from(is_last));
+        if section == StatsSection::Gc {
+            return self.add(Counter::GcPercent, 2 * ((200 * count + length) / (2 * length)) + mate, 1);
+        }
+        for (count, change) in [(count, 1), (count + 1, -1)] {
+            self.add(Counter::Gc, 2 * GC_STEPS.min(count * GC_STEPS / length) + mate, change);
+        }
+    }
+
+    /// Returns the counters that are not 0, with their kinds and indexes.
+    fn rows(&self) -> Vec<((u8, usize), i64)> {
+        let dense = (0..).zip(&self.dense).flat_map(|(counter, own)| {
+            own.iter().enumerate().map(move |(index, count)| ((counter, index), *count))
+        });
+        let cycles = [false, true].into_iter().zip(&self.cycles).flat_map(|(is_last, own)| {
+            own.counts().map(move |(cycle, character, count)| {
+                ((Counter::Cycles as u8, cycle_index(cycle, is_last, character)), count)
+            })
+        });
+        let sparse = self.sparse.iter().map(|(key, count)| (*key, *count));
+        dense.chain(cycles).chain(sparse).filter(|(_, count)| *count != 0).collect()
     }
 
     fn add_insert(&mut self, flag: usize, size: i64, to_mate: i64) {
@@ -148,16 +184,13 @@ fn clipped_and_aligned(cigar: &str) -> Result<(usize, usize)> {
 }
 
 pub(super) struct ReadCounters {
-    has_cycles: bool,
+    section: StatsSection,
     groups: Vec<Counts>,
 }
 
 impl ReadCounters {
     pub(super) const fn new(section: StatsSection) -> Self {
-        Self {
-            has_cycles: matches!(section, StatsSection::Qualities | StatsSection::Report),
-            groups: Vec::new(),
-        }
+        Self { section, groups: Vec::new() }
     }
 }
 
@@ -183,12 +216,16 @@ impl Counters for ReadCounters {
                 continue;
             }
             let (mate, is_primary, is_elsewhere) =
-                (mate_of(flag), flag & SUPPLEMENTARY == 0, value(elsewhere, row) == Some(true));
+                (mate_of(flag), flag & SUPPLEMENTARY == 0, elsewhere.values().value(row));
             let (clipped, aligned) = value(cigars, row).map_or(Ok((0, 0)), clipped_and_aligned)?;
             counts.add(Counter::Reads, flag, 1);
             counts.add(Counter::Bases, flag, length);
-            counts.add(Counter::ZeroQuality, flag, (value(mapqs, row) == Some(0)).into());
-            counts.add(Counter::Elsewhere, flag, is_elsewhere.into());
+            if value(mapqs, row) == Some(0) {
+                counts.add(Counter::ZeroQuality, flag, 1);
+            }
+            if is_elsewhere {
+                counts.add(Counter::Elsewhere, flag, 1);
+            }
             counts.add(
                 Counter::Lengths,
                 8 * (length as usize + clipped) + 4 * usize::from(!is_primary) + mate,
@@ -205,18 +242,13 @@ impl Counters for ReadCounters {
             if !is_primary || !matches!(mate, 1 | 2) {
                 continue;
             }
-            value(seqs, row).into_iter().for_each(|seq| counts.add_gc(seq.as_bytes(), mate == 2));
-            let Some(qual) = value(quals, row).map(str::as_bytes) else { continue };
-            let sum: i64 = qual
-                .chunks(256)
-                .map(|part| i64::from(part.iter().copied().map(u16::from).sum::<u16>()))
-                .sum();
-            counts.add(Counter::Totals, Total::Quality as usize, sum - 33 * qual.len() as i64);
-            counts.add(Counter::Totals, Total::BasesWithQuality as usize, qual.len() as i64);
-            match (self.has_cycles, flag & REVERSE != 0) {
-                (true, true) => counts.add_cycles(qual.iter().rev(), mate == 2),
-                (true, false) => counts.add_cycles(qual.iter(), mate == 2),
-                (false, _) => {}
+            value(seqs, row)
+                .into_iter()
+                .for_each(|seq| counts.add_gc(seq.as_bytes(), mate == 2, self.section));
+            match (value(quals, row).map(str::as_bytes), self.section) {
+                (Some(qual), StatsSection::Summary) => counts.add_quality(qual),
+                (Some(qual), _) => counts.add_cycles(qual, flag & REVERSE != 0, mate == 2),
+                (None, _) => {}
             }
         }
         Ok(())
@@ -224,17 +256,16 @@ impl Counters for ReadCounters {
 
     fn bytes(&self) -> usize {
         let own = |counts: &Counts| {
-            8 * counts.dense.iter().map(Vec::capacity).sum::<usize>() + 32 * counts.sparse.capacity()
+            8 * counts.dense.iter().map(Vec::capacity).sum::<usize>()
+                + 32 * counts.sparse.capacity()
+                + counts.cycles.iter().map(Cycles::bytes).sum::<usize>()
         };
         self.groups.iter().map(|counts| size_of::<Counts>() + own(counts)).sum()
     }
 
     fn finish(&mut self, _: &[ArrayRef]) -> Result<Box<dyn Iterator<Item = Counted> + Send>> {
         Ok(Box::new(std::mem::take(&mut self.groups).into_iter().zip(0..).map(|(counts, group)| {
-            let dense = (0..).zip(&counts.dense).flat_map(|(counter, own)| {
-                own.iter().enumerate().map(move |(index, count)| ((counter, index), *count))
-            });
-            let rows = Vec::from_iter(dense.chain(counts.sparse).filter(|(_, count)| *count != 0));
+            let rows = counts.rows();
             let columns: Vec<ArrayRef> = vec![
                 Arc::new(UInt8Array::from_iter_values(rows.iter().map(|((counter, _), _)| *counter))),
                 Arc::new(Int64Array::from_iter_values(rows.iter().map(|((_, index), _)| *index as i64))),

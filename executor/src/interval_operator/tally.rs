@@ -23,6 +23,8 @@ use crate::key_codes::KeyCodes;
 
 /// The bytes of keys and counters at which their rows are returned.
 const BYTES_MAX: usize = 32 << 20;
+/// The same for the rows that were counted, so that a counter of 32 bits can take them.
+const ROWS_MAX: usize = 1 << 30;
 
 /// Some rows: the group of each, and the computed columns.
 pub(super) type Counted = (Vec<u32>, Vec<ArrayRef>);
@@ -48,6 +50,7 @@ pub(super) struct Tally<C> {
     keys: Option<Box<dyn GroupValues>>,
     codes: KeyCodes,
     groups: Vec<usize>,
+    rows: usize,
     memory: MemoryReservation,
 }
 
@@ -72,6 +75,7 @@ impl<C: Counters> Tally<C> {
             keys,
             codes: KeyCodes::default(),
             groups: Vec::new(),
+            rows: 0,
             memory,
         })
     }
@@ -90,10 +94,12 @@ impl<C: Counters> Tally<C> {
                 self.codes.spread(&firsts, &mut self.groups);
             }
         }
+        self.rows += batch.num_rows();
         self.counters.add(batch, &self.groups)
     }
 
     fn finish(&mut self) -> Result<Finished> {
+        self.rows = 0;
         let keys = match std::mem::replace(&mut self.keys, no_groups(&self.key_schema)?) {
             Some(known) if known.is_empty() => return Ok(Box::new(std::iter::empty())),
             Some(mut known) => known.emit(EmitTo::All)?,
@@ -120,7 +126,11 @@ impl<C: Counters> Sweep for Tally<C> {
     fn take(&mut self, rows: Option<RecordBatch>) -> Result<Finished> {
         rows.iter().filter(|batch| batch.num_rows() > 0).try_for_each(|batch| self.add(batch))?;
         let bytes = self.counters.bytes() + self.keys.as_ref().map_or(0, |keys| keys.size());
-        if rows.is_none() || bytes > BYTES_MAX || self.memory.try_resize(bytes).is_err() {
+        if rows.is_none()
+            || bytes > BYTES_MAX
+            || self.rows > ROWS_MAX
+            || self.memory.try_resize(bytes).is_err()
+        {
             return self.finish();
         }
         Ok(Box::new(std::iter::empty()))

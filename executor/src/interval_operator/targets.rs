@@ -50,7 +50,7 @@ impl<T> Lookup<T> {
     /// Begins searches on a contig, which are quick if each is near the last.
     pub(super) fn on(&self, contig: Option<&str>) -> Search<'_, T> {
         let group = contig.and_then(|contig| self.index.group(contig.as_bytes())).unwrap_or_default();
-        Search { lookup: self, near: group.start, group, found: Vec::new() }
+        Search { lookup: self, near: group.start, group, found: Vec::new(), starts: 0..0, ends: 0..0 }
     }
 }
 
@@ -59,17 +59,33 @@ pub(super) struct Search<'a, T> {
     group: Range<usize>,
     near: usize,
     found: Vec<u32>,
+    /// The starts and the ends of the intervals for which the same is found.
+    starts: Range<i64>,
+    ends: Range<i64>,
 }
 
 impl<T> Search<'_, T> {
     /// Returns the values whose intervals overlap one.
     #[inline]
     pub(super) fn find(&mut self, start: i64, end: i64) -> impl Iterator<Item = &T> {
-        let Lookup { index, values } = self.lookup;
+        if !self.starts.contains(&start) || !self.ends.contains(&end) {
+            self.search(start, end);
+        }
+        self.found.iter().filter_map(|place| self.lookup.values.get(*place as usize))
+    }
+
+    fn search(&mut self, start: i64, end: i64) {
+        let index = &self.lookup.index;
         self.found.clear();
         self.near = index.begun(&self.group, end, self.near);
         index.reaching(&self.group, self.near, start, &mut self.found, usize::MAX);
-        self.found.iter().filter_map(|place| values.get(*place as usize))
+        let bounds = |place: usize| index.interval(place).filter(|_| self.group.contains(&place));
+        let first_end =
+            self.found.iter().filter_map(|place| bounds(*place as usize)).map(|(_, high)| high).min();
+        let [before, next] = [self.near.wrapping_sub(1), self.near]
+            .map(|place| bounds(place).map(|(low, _)| low.saturating_add(1)));
+        self.starts = start..first_end.unwrap_or(i64::MAX);
+        self.ends = before.unwrap_or(i64::MIN)..next.unwrap_or(i64::MAX);
     }
 }
 

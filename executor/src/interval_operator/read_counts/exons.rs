@@ -1,12 +1,11 @@
 //! The features that reads are counted for, by their genes.
 
-use std::collections::HashMap;
-
 use arrow::array::RecordBatch;
 use datafusion::{
-    common::{HashSet, Result, ScalarValue, exec_err},
+    common::{HashMap, HashSet, Result, ScalarValue, exec_err},
     execution::{SendableRecordBatchStream, memory_pool::MemoryReservation},
 };
+use foldhash::fast::RandomState;
 use futures::TryStreamExt as _;
 use genomdb_genome::feature::GeneModel;
 use genomdb_planner::table_functions::CountOptions;
@@ -23,7 +22,7 @@ type Exon = (u32, Option<bool>);
 
 /// The features, which all partitions share.
 pub(in crate::interval_operator) struct Exons {
-    pub(super) genes: IndexSet<String>,
+    pub(super) genes: IndexSet<String, RandomState>,
     pub(super) lookup: Lookup<Exon>,
     /// The keys for which a partition has returned the zeros of all genes.
     pub(super) zeroed: Mutex<HashSet<Vec<ScalarValue>>>,
@@ -33,7 +32,7 @@ pub(in crate::interval_operator) struct Exons {
 #[derive(Default)]
 struct Collected {
     /// The names of genes, and the IDs of the GFF3 features that lead to one.
-    labels: IndexSet<(String, bool)>,
+    labels: IndexSet<(String, bool), RandomState>,
     contigs: HashMap<String, Vec<(i64, i64, Exon)>>,
     model: GeneModel,
     /// The type of a feature that does not count.
@@ -58,18 +57,14 @@ impl Collected {
     /// Takes features; returns the bytes that it keeps of them.
     fn add(&mut self, batch: &RecordBatch, options: &CountOptions) -> Result<usize> {
         let mut bytes = 0;
+        let types = Vec::from_iter(options.feature_type.split(','));
         features(batch, |feature| {
             bytes += feature.add_to(&mut self.model);
-            if let Some(kind) =
-                feature.kind.filter(|kind| !options.feature_type.split(',').any(|own| own == *kind))
-            {
+            if let Some(kind) = feature.kind.filter(|kind| !types.contains(kind)) {
                 self.other_type.get_or_insert_with(|| kind.to_owned());
                 return Ok(());
             }
-            if !self.contigs.contains_key(feature.contig) {
-                self.contigs.insert(feature.contig.to_owned(), Vec::new());
-            }
-            let Some(exons) = self.contigs.get_mut(feature.contig) else { return Ok(()) };
+            let exons = self.contigs.entry_ref(feature.contig).or_default();
             for label in labels(&feature, &options.attribute)? {
                 let (size, (index, is_new)) = (2 * (label.0.len() + 48), self.labels.insert_full(label));
                 bytes += if is_new { size } else { 0 };
@@ -90,7 +85,8 @@ impl Collected {
                 "`count_reads` finds no feature of the type '{feature_type}'; name another, as in type => '{other}'"
             );
         }
-        let (mut genes, mut indexes) = (IndexSet::new(), Vec::new());
+        let (mut genes, mut indexes) =
+            (IndexSet::with_capacity_and_hasher(self.labels.len(), RandomState::default()), Vec::new());
         for (label, is_link) in self.labels {
             let gene = match is_link.then(|| inherited(&self.model, &label, attribute)) {
                 None => label,

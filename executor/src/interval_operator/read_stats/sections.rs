@@ -100,25 +100,40 @@ impl ReadStats {
     fn gc(&self) -> Vec<(i64, f64, i64)> {
         let mut rows = Vec::new();
         for mate in 0..2 {
-            let count =
-                |step: usize| self.counts.get(&(Counter::Gc as u8, 2 * step + mate)).copied().unwrap_or(0);
-            let mut first = 0;
-            for step in (1..=GC_STEPS).filter(|step| count(*step) != count(step - 1)) {
-                rows.push((mate as i64 + 1, (step + first) as f64 * 50.0 / GC_STEPS as f64, count(first)));
-                first = step;
+            let (mut first, mut reads) = (0, 0);
+            for (index, change) in
+                self.all(Counter::Gc).filter(|(index, change)| index % 2 == mate && *change != 0)
+            {
+                let step = index / 2;
+                rows.extend(
+                    (step > 0)
+                        .then(|| (mate as i64 + 1, (step + first) as f64 * 50.0 / GC_STEPS as f64, reads)),
+                );
+                (first, reads) = (step, reads + change);
             }
         }
         rows
     }
 
+    fn total(&self, total: Total) -> f64 {
+        self.sum(Counter::Totals, |index| index == total as usize)
+    }
+
+    fn mean_quality(&self) -> f64 {
+        let sum =
+            self.all(Counter::Cycles).map(|(index, count)| (index % QUALITIES) as i64 * count).sum::<i64>();
+        let bases = self.sum(Counter::Cycles, |_| true);
+        ratio(self.total(Total::Quality) + sum as f64, self.total(Total::BasesWithQuality) + bases)
+    }
+
     fn summary(&self) -> Vec<Number> {
-        use Counter::{Bases, Elsewhere, Ignored, Lengths, Reads, Totals, ZeroQuality};
+        use Counter::{Bases, Elsewhere, Ignored, Lengths, Reads, ZeroQuality};
         let primary = |counter, set: usize, unset: usize| {
             self.sum(counter, |flag| flag & (set | unset | SUPPLEMENTARY) == set)
         };
         let of_mate =
             |counter, mate| self.sum(counter, |flag| flag & SUPPLEMENTARY == 0 && mate_of(flag) == mate);
-        let total = |own: Total| self.sum(Totals, |index| index == own as usize);
+        let total = |own| self.total(own);
         let longest = |mate: Option<usize>| {
             self.all(Lengths)
                 .rfind(|(index, _)| mate.is_none_or(|mate| index % 4 == mate))
@@ -172,7 +187,7 @@ impl ReadStats {
             ("maximum length", longest(None), whole),
             ("maximum first fragment length", longest(Some(1)), whole),
             ("maximum last fragment length", longest(Some(2)), whole),
-            ("average quality", ratio(total(Total::Quality), total(Total::BasesWithQuality)), Some(1)),
+            ("average quality", self.mean_quality(), Some(1)),
             ("insert size average", mean, Some(1)),
             // samtools leaves the size 0 out of the deviations, but not out of their number.
             (
