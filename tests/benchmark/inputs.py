@@ -9,6 +9,7 @@ REPEATED = {
     "human.bam": ("htsnexus_test_NA12878.bam", 40),
     "yeast.bam": ("yeast_300k_SRR1822137.bam", 24),
     "cells.bam": ("10X_RNA_chr1_3073253_4526737.bam", 4),
+    "rna.bam": ("dm3_x.bam", 72),
     "hifi.bam": ("NA12878_hifi.bam", 90),
     "joint.vcf.gz": ("1kg_100_samples.vcf.gz", 80),
     "phased.vcf.gz": ("1kg-phaseIII-v5a.20130502.genotypes.chr22-16-16.5mb.vcf.gz", 16),
@@ -43,11 +44,27 @@ DERIVE = """
     (echo qname,flag,chrom,pos,mapq,cigar,tlen,seq; samtools view yeast.bam | cut -f 1-6,9,10 | tr '\\t' ,) > alignments.csv
     (echo qname,tlen,qual | tr , '\\t'; samtools view yeast.bam | cut -f 1,9,11) > qualities.tsv
 """
+# The real genes of yeast, for each copy; and for the RNA, genes of up to four stretches that its reads cover.
+GENES = """
+    gffread -T <(zcat '{0}') | grep gene_id > one.gtf
+    for copy in $(seq {1}); do sed -E "s/^Mito/M/; s/^[^\\t]*/chr&_$copy/; s/_id \\"/&$copy:/g" one.gtf; done > yeast_genes.gtf
+    bedtools genomecov -bg -split -ibam rna.bam | bedtools merge -d 50 | awk -v OFS='\\t' '
+        {{print $1, "reads", "exon", $2 + 1, $3, ".", "+", ".", "gene_id \\"" $1 ":" int(NR / 4) "\\";"}}' > rna_genes.gtf
+"""
 PARQUET = """
     COPY (FROM 'alignments.csv') TO 'alignments.parquet' (COMPRESSION zstd);
     COPY (FROM read_csv('qualities.tsv', quote = '')) TO 'qualities.parquet' (COMPRESSION zstd)
 """
-TABLES = [*REPEATED, "chip.bed", "windows.bed", "weights.tsv", "half.tsv --header yes", "alignments.parquet"]
+TABLES = [
+    *REPEATED,
+    "yeast_genes.gtf",
+    "rna_genes.gtf",
+    "chip.bed",
+    "windows.bed",
+    "weights.tsv",
+    "half.tsv --header yes",
+    "alignments.parquet",
+]
 # Some queries need several times these rows to take DuckDB a second.
 COPIES = """
     mkdir -p copies
@@ -106,3 +123,4 @@ def make(run: Run, sources: Path, directory: Path) -> None:
             repeat_lines(run(f"zcat -f '{source}'"), directory / name.removesuffix(".gz"), copies)
             run(f"bgzip -f -@2 {name.removesuffix('.gz')}; tabix -f {name}")
     run(CHIP.format(find(sources, "1kg.pgen").with_suffix(""), CHIP_COPIES) + DERIVE)
+    run(GENES.format(find(sources, "yeast_R64.gff3.gz"), REPEATED["yeast.bam"][1]))

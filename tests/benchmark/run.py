@@ -1,4 +1,4 @@
-"""Times everyday workloads beside samtools, bcftools, bedtools, plink2 and DuckDB, after comparing the results."""
+"""Times everyday workloads beside samtools, bcftools, bedtools, plink2, featureCounts and DuckDB, with equal results."""
 
 import argparse
 import filecmp

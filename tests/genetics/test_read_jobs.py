@@ -88,8 +88,10 @@ def fragments(here, reads, options=""):
 
 def from_bedtools(here, reads):
     """Returns the pairs from the start of the forward mate to the end of the other."""
+    # bedtools makes up a pair if the last read lacks its mate.
+    here.shell(f"samtools view -f 2 -F 0x900 {reads} | cut -f1 | sort | uniq -d > names")
     lines = here.shell(
-        f"samtools view -u -f 2 -F 0x900 {reads} | samtools sort -nu | bedtools bamtobed -bedpe -mate1"
+        f"samtools view -u -N names {reads} | samtools sort -nu | bedtools bamtobed -bedpe -mate1"
     )
     pairs = (line.split("\t") for line in lines.splitlines())
     return sorted(
