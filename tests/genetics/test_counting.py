@@ -24,6 +24,7 @@ def counts(here, arguments):
 
 def test_spliced_pairs_count_as_in_feature_counts(here, seed):
     spliced_pairs(here, seed)
+    here.shell("""printf 'chr2\\tx\\texon\\t90001\\t90100\\t.\\t+\\t.\\tgene_id "far";\\n' >> genes.gtf""")
     here.shell("genomdb load rna.bam; genomdb load genes.gtf")
     for ours, theirs in [
         ("strand => 'any'", ""),
@@ -38,7 +39,7 @@ def test_spliced_pairs_count_as_in_feature_counts(here, seed):
             expected = feature_counts(here, f"-p {pairs} {theirs} -a genes.gtf rna.bam")
             assert counts(here, f"features, reads, {ours}, pairs => {bool(pairs)}") == expected, (ours, pairs)
     expected = feature_counts(here, "-p --countReadPairs -a genes.gtf rna.bam")
-    assert 0 in dict(expected[0]).values()
+    assert ["far", 0] in expected[0]
     assert counts(here, "'genes.gtf', 'rna.sam', pairs => true") == expected
     # Mates are in different partitions.
     assert (
