@@ -61,6 +61,7 @@ fn the_hints_for_names_of_other_tools_work() {
         ("NM", "reads", "tags.NM"),
         ("avg(qual)", "reads", "avg_qual(qual)"),
         ("gt", "variants", "genotypes['NA12878'].GT"),
+        ("type", "variants", "variant_type(ref, alt)"),
         ("gt", "variants_calls", "format.GT"),
     ] {
         let query = |item| genomdb(folder.path(), &["query", &format!("SELECT {item} FROM {table}")]);

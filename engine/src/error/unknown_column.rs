@@ -14,6 +14,7 @@ const INSTEAD: &[(&[&str], &str, &str)] = &[
         "write genotypes['NA12878'].GT for one sample; calls(table) has a row for each call, with `sample` and `format.GT`",
     ),
     (&["feature", "feature_type", "featuretype"], "attributes", "write type"),
+    (&["type"], "info", "write variant_type(ref, alt) or is_snv(ref, alt); a field of INFO is info.TYPE"),
     (&["seqid", "seqname", "chr", "contig"], "chrom", "write chrom"),
     (&["filename", "file"], "source", "write source"),
     (&["read_length", "qlen", "length"], "seq", "write length(seq)"),
