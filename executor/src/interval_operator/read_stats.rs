@@ -38,11 +38,11 @@ enum Counter {
     Ignored,
     /// Alignments, by FLAG.
     Reads,
-    /// Their bases, by FLAG.
+    /// The bases of alignments, by FLAG.
     Bases,
-    /// Those with MAPQ 0, by FLAG.
+    /// Alignments with MAPQ 0, by FLAG.
     ZeroQuality,
-    /// Those whose mate is on another contig, by FLAG.
+    /// Alignments whose mate is on another contig, by FLAG.
     Elsewhere,
     /// The sums of [`Total`].
     Totals,
@@ -79,7 +79,7 @@ const fn mate_of(flag: usize) -> usize {
 struct Counts {
     dense: [Vec<i64>; COUNTERS],
     sparse: HashMap<(u8, usize), i64>,
-    /// Those of the first and of the last mate.
+    /// The cycles of the first and of the last mate.
     cycles: [Cycles; 2],
 }
 

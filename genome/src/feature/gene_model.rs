@@ -31,7 +31,7 @@ pub struct GeneModel {
     lines: [HashSet<String>; 2],
 }
 
-/// What a feature is to a transcript.
+/// The role of a feature in a transcript.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 #[non_exhaustive]
 pub enum Role {

@@ -6,21 +6,21 @@ use std::fmt::{self, Display};
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Hash)]
 #[non_exhaustive]
 pub enum Status {
-    /// It counts for a gene.
+    /// The read counts for a gene.
     Assigned,
     /// No mate is mapped.
     Unmapped,
     /// No mate has the least MAPQ.
     MappingQuality,
-    /// It has several alignments.
+    /// The read has several alignments.
     MultiMapping,
-    /// It is a secondary alignment.
+    /// The read is a secondary alignment.
     Secondary,
-    /// It overlaps no gene.
+    /// The read overlaps no gene.
     NoFeatures,
-    /// It overlaps several genes equally.
+    /// The read overlaps several genes equally.
     Ambiguity,
-    /// It lacks its UMI or its cell.
+    /// The read lacks its UMI or its cell.
     NoBarcode,
 }
 
@@ -54,15 +54,15 @@ pub struct Mate<Gene> {
 }
 
 impl<Gene: Copy + PartialEq> Mate<Gene> {
-    /// Neither it nor a mate that counts with it is mapped.
+    /// Neither the read nor a mate that counts with it is mapped.
     pub const UNMAPPED: u8 = 1;
-    /// Its MAPQ is too low.
+    /// The MAPQ of the read is too low.
     pub const LOW_QUALITY: u8 = 2;
-    /// It has several alignments, and such reads do not count.
+    /// The read has several alignments, and such reads do not count.
     pub const MULTI_MAPPING: u8 = 4;
-    /// It is a secondary alignment, and these do not count.
+    /// The read is a secondary alignment, and these do not count.
     pub const SECONDARY: u8 = 8;
-    /// It counts with a mate that is mapped.
+    /// The read counts with a mate that is mapped.
     pub const WITH_MATE: u8 = 16;
 
     /// Assigns a read, or a pair. A gene that both mates overlap wins over those of one.

@@ -10,7 +10,7 @@ const BASES_PER_ERROR: usize = 20;
 /// The least character of QUAL with which a base behind an allele ends its repeat: quality 10.
 const TRUSTED: u8 = b'+';
 
-/// What a read has at a variant.
+/// The allele that a read has at a variant.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(super) enum Seen {
     /// The allele of an index; REF is 0.
