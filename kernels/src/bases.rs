@@ -1,4 +1,6 @@
-//! Bases between the letters of SAM and the 4-bit codes of BAM, the first of two in the high half of a byte.
+//! Bases as the letters of SAM, as the 4-bit codes of BAM, the first of two in the high half of a byte, and in two bits.
+
+use std::ops::Range;
 
 const LETTERS: [u8; 16] = *b"=ACMGRSVTWYHKDBN";
 
@@ -10,6 +12,16 @@ const CODES: [[u8; 16]; 2] = {
         code += 1;
     }
     codes
+};
+
+/// The letters of each byte of four bases.
+const FOUR_LETTERS: [[u8; 4]; 256] = {
+    let (mut table, mut index) = ([[0; 4]; 256], 0);
+    while index < 1024 {
+        table[index / 4][index % 4] = b"ACGT"[(index / 4) >> (2 * (index % 4)) & 3];
+        index += 1;
+    }
+    table
 };
 
 /// Appends two letters for each byte of codes.
@@ -36,6 +48,55 @@ pub fn pack_bases(letters: &[u8], out: &mut Vec<u8>) {
     scalar_pack(letters, out);
 }
 
+/// Appends `ACGT` for a range of bases of two bits, the first in the lowest of a byte; nothing if there is no such range.
+#[inline]
+pub fn unpack_two_bits(packed: &[u8], range: Range<usize>, out: &mut Vec<u8>) {
+    #[cfg(target_arch = "x86_64")]
+    if is_x86_feature_detected!("avx2") {
+        // SAFETY: the processor has the instructions.
+        return unsafe { vector::unpack_two_bits(packed, range, out) };
+    }
+    scalar_unpack_two_bits(packed, range, out);
+}
+
+/// Counts the letters `C` and `G`, in either case.
+#[inline]
+pub fn count_gc(letters: &[u8]) -> usize {
+    #[cfg(target_arch = "x86_64")]
+    if letters.len() >= 16 && is_x86_feature_detected!("popcnt") {
+        // SAFETY: the processor has the instructions.
+        return unsafe { vector::count_gc(letters) };
+    }
+    // Sums of bytes make the loop a vector loop.
+    let in_chunk = |letters: &[u8]| letters.iter().map(|letter| u8::from(letter & AS_C == b'C')).sum::<u8>();
+    letters.chunks(255).map(|letters| usize::from(in_chunk(letters))).sum()
+}
+
+/// The bits in which `c`, `G` and `g` equal `C`.
+const AS_C: u8 = 0xdb;
+
+pub(crate) fn scalar_unpack_two_bits(packed: &[u8], range: Range<usize>, out: &mut Vec<u8>) {
+    by_words(packed, range, out, |word| word.to_le_bytes().map(|byte| FOUR_LETTERS[usize::from(byte)]));
+}
+
+/// Appends the `letters` of each 32 bases.
+#[inline(always)]
+fn by_words(packed: &[u8], range: Range<usize>, out: &mut Vec<u8>, letters: impl Fn(u64) -> [[u8; 4]; 8]) {
+    if range.end.div_ceil(4) > packed.len() {
+        return;
+    }
+    let end = out.len() + range.len();
+    for first in range.step_by(32) {
+        let rest = &packed[first / 4..];
+        let bits = match rest.first_chunk() {
+            Some(bytes) => u128::from_le_bytes(*bytes),
+            None => rest.iter().rev().fold(0, |bits, byte| bits << 8 | u128::from(*byte)),
+        };
+        out.extend_from_slice(letters((bits >> (2 * (first % 4))) as u64).as_flattened());
+    }
+    out.truncate(end);
+}
+
 pub(crate) fn scalar_unpack(codes: &[u8], out: &mut Vec<u8>) {
     out.extend(codes.iter().flat_map(|pair| [pair >> 4, pair & 15].map(|code| LETTERS[usize::from(code)])));
 }
@@ -46,12 +107,12 @@ pub(crate) fn scalar_pack(letters: &[u8], out: &mut Vec<u8>) {
     out.extend(letters.chunks(2).map(|pair| code(&pair[0]) << 4 | pair.get(1).map_or(0, code)));
 }
 
-/// These take at least 16 bytes; the last step overlaps the one before it.
+/// Those that take all of a slice need at least 16 bytes; the last step overlaps the one before it.
 #[cfg(target_arch = "x86_64")]
 mod vector {
     use std::arch::x86_64::*;
 
-    use super::{CODES, LETTERS};
+    use super::{AS_C, CODES, LETTERS, Range, by_words};
 
     #[inline]
     fn load(bytes: &[u8]) -> __m128i {
@@ -72,6 +133,32 @@ mod vector {
             // SAFETY: any bits are valid bytes.
             out.extend_from_slice(&unsafe { std::mem::transmute::<[__m128i; 2], [u8; 32]>(both) });
         }
+    }
+
+    #[target_feature(enable = "avx2")]
+    pub(super) fn unpack_two_bits(packed: &[u8], range: Range<usize>, out: &mut Vec<u8>) {
+        // Each base is masked in a copy of its byte, and so is its code times 1 or 4 in one half of that.
+        let table = _mm256_broadcastsi128_si256(load(b"ACGTC...G...T..."));
+        let bytes = _mm256_mullo_epi32(_mm256_setr_epi32(0, 1, 2, 3, 4, 5, 6, 7), _mm256_set1_epi8(1));
+        by_words(packed, range, out, |word| {
+            let copies = _mm256_shuffle_epi8(_mm256_set1_epi64x(word.cast_signed()), bytes);
+            let own = _mm256_and_si256(copies, _mm256_set1_epi32(0xc030_0c03_u32.cast_signed()));
+            let codes =
+                _mm256_and_si256(_mm256_or_si256(own, _mm256_srli_epi16::<4>(own)), _mm256_set1_epi8(15));
+            // SAFETY: any bits are valid bytes.
+            unsafe { std::mem::transmute::<__m256i, [[u8; 4]; 8]>(_mm256_shuffle_epi8(table, codes)) }
+        });
+    }
+
+    #[target_feature(enable = "sse2,popcnt")]
+    pub(super) fn count_gc(letters: &[u8]) -> usize {
+        let marks = |letters: &[u8]| {
+            let own = _mm_and_si128(load(letters), _mm_set1_epi8(AS_C.cast_signed()));
+            _mm_movemask_epi8(_mm_cmpeq_epi8(own, _mm_set1_epi8(b'C'.cast_signed())))
+        };
+        let (whole, rest) = letters.as_chunks::<16>();
+        let last = marks(&letters[letters.len() - 16..]) >> (16 - rest.len());
+        whole.iter().fold(last.count_ones() as usize, |sum, own| sum + marks(own).count_ones() as usize)
     }
 
     #[target_feature(enable = "sse4.1")]

@@ -1,9 +1,9 @@
 //! Compares every kernel with its reference.
 
 use crate::{
-    append, append_range, bases, bits, extract_bits, find, pack_bases, positions,
+    append, append_range, bases, bits, count_gc, extract_bits, find, pack_bases, positions,
     rans::{LANES, Model},
-    reverse, small_varints, split, unpack_bases, varints,
+    reverse, small_varints, split, unpack_bases, unpack_two_bits, varints,
 };
 
 /// Runs every kernel on arguments that are made of any bytes.
@@ -21,6 +21,14 @@ pub fn compare_with_references(input: &[u8]) {
     );
     append_equally(|out| unpack_bases(bytes, out), |out| bases::scalar_unpack(bytes, out));
     append_equally(|out| pack_bases(bytes, out), |out| bases::scalar_pack(bytes, out));
+    let letter = |index: usize| Some(b"ACGT"[usize::from(bytes.get(index / 4)? >> (2 * (index % 4)) & 3)]);
+    let letters = range.clone().map(letter).collect::<Option<Vec<_>>>().unwrap_or_default();
+    for unpack in [unpack_two_bits, bases::scalar_unpack_two_bits] {
+        append_equally(|out| unpack(bytes, range.clone(), out), |out| out.extend(&letters));
+    }
+    for own in [bytes, &letters] {
+        assert_eq!(count_gc(own), own.iter().filter(|letter| b"CGcg".contains(letter)).count());
+    }
 
     let mut reversed = bytes.to_vec();
     reverse(&mut reversed);

@@ -13,7 +13,7 @@ mod search;
 mod varints;
 
 pub use allocator::keep_freed_memory;
-pub use bases::{pack_bases, unpack_bases};
+pub use bases::{count_gc, pack_bases, unpack_bases, unpack_two_bits};
 pub use bits::extract_bits;
 pub use check::compare_with_references;
 pub use copy::{append, append_range, reverse};

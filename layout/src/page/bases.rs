@@ -11,7 +11,7 @@ mod encode;
 pub(crate) use encode::BaseRows;
 
 use genomdb_genome::alignment::{Cigar, CigarKind};
-use genomdb_kernels::append_range;
+use genomdb_kernels::unpack_two_bits;
 
 use super::{COLUMN_BYTES_MAX, blob, integers, texts::StringRows};
 use crate::{LayoutError, cursor::Cursor};
@@ -22,22 +22,6 @@ pub(crate) const LETTERS: &[u8; 16] = b"=ACMGRSVTWYHKDBN";
 const ACGT: &[u8; 4] = b"ACGT";
 /// The two bits of a code that is none of A, C, G and T.
 const OTHER: u8 = 4;
-
-/// The letters of each byte of four bases.
-#[expect(clippy::indexing_slicing, reason = "the compiler runs it")]
-const FOUR_LETTERS: [[u8; 4]; 256] = {
-    let mut table = [[0; 4]; 256];
-    let mut byte = 0;
-    while byte < 256 {
-        let mut base = 0;
-        while base < 4 {
-            table[byte][base] = ACGT[byte >> (2 * base) & 3];
-            base += 1;
-        }
-        byte += 1;
-    }
-    table
-};
 
 /// The stretch of the contig for which a block has a consensus.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
@@ -109,9 +93,9 @@ pub(crate) struct Alignments<'a> {
 #[derive(Debug)]
 pub(crate) struct Bases<'a> {
     alignments: Alignments<'a>,
-    /// The consensus, as letters.
+    /// The consensus, in two bits a base.
     consensus: Vec<u8>,
-    /// The letters of the bases that are not predicted.
+    /// The bases that are not predicted, in two bits each.
     literals: Vec<u8>,
     rows: Vec<Row>,
     gaps: Vec<u32>,
@@ -164,15 +148,7 @@ impl<'a> Bases<'a> {
         if literals.len() as u64 != literal_count.div_ceil(4) {
             return Err(cursor.corrupt("its bases differ from their count"));
         }
-        Ok(Self {
-            alignments,
-            consensus: unpack(&consensus),
-            literals: unpack(&literals),
-            rows,
-            gaps,
-            changes,
-            runs,
-        })
+        Ok(Self { alignments, consensus, literals, rows, gaps, changes, runs })
     }
 
     /// Appends the letters of a row.
@@ -185,16 +161,16 @@ impl<'a> Bases<'a> {
         let from = out.len();
         let mut literal = places.literal as usize;
         match places.place {
-            None => append_range(&self.literals, literal..literal + (end - start) as usize, out),
+            None => unpack_two_bits(&self.literals, literal..literal + (end - start) as usize, out),
             Some(place) => {
                 walk(Cigar::from_bytes(self.alignments.cigars.get(row)), |offset, length| match offset {
                     Some(offset) => {
                         let first = place + offset as usize;
                         // The range lies inside the window: `Window::place` checked it.
-                        out.extend_from_slice(self.consensus.get(first..first + length).unwrap_or_default());
+                        unpack_two_bits(&self.consensus, first..first + length, out);
                     }
                     None => {
-                        append_range(&self.literals, literal..literal + length, out);
+                        unpack_two_bits(&self.literals, literal..literal + length, out);
                         literal += length;
                     }
                 })
@@ -313,10 +289,4 @@ fn check_differences(
         }
     }
     Ok(())
-}
-
-/// Returns the letters of bases of two bits.
-fn unpack(packed: &[u8]) -> Vec<u8> {
-    #[expect(clippy::indexing_slicing, reason = "a byte indexes a table of 256")]
-    Vec::from_iter(packed.iter().map(|byte| FOUR_LETTERS[usize::from(*byte)])).into_flattened()
 }
