@@ -97,11 +97,10 @@ pub(super) fn explain(error: &DataFusionError, text: &str, statement: Span) -> O
                 }
                 PlanError::WrongArguments { function, given, usage } => {
                     let message = format!("`{function}` does not take {given}");
-                    let hint = match find(own, &format!("{function}(qual)")) {
-                        Some(_) => "`qual` is text; write avg_qual(qual), min_qual(qual) or max_qual(qual)"
-                            .to_owned(),
-                        None => format!("it is called as {usage}"),
-                    };
+                    let mut hint = format!("it is called as {usage}");
+                    if given == "(TEXT)" && find_word(own, "qual").is_some() {
+                        hint += "; for the text `qual` of reads, write avg_qual(qual), min_qual(qual) or max_qual(qual)";
+                    }
                     invalid(message, place.or_else(|| find_word(own, function)), Some(hint))
                 }
                 PlanError::UnknownFunction { name, hint } => invalid(

@@ -18,7 +18,7 @@ use super::{
     layout::{Encoder, Layout},
     not_delimited,
     sink::Sink,
-    target::REPORT,
+    target::AnalysisFile,
 };
 use crate::{
     QueryError,
@@ -72,7 +72,7 @@ impl OpenFile {
         let file = Shared(Arc::new(Mutex::new(file)));
         let dialect = &options.dialect;
         let writer = match *dialect == Dialect::default() {
-            _ if target.ending == REPORT => {
+            _ if target.analysis == Some(AnalysisFile::Report) => {
                 ReportWriter::new(&schema, file.clone()).map(|own| Box::new(own) as _)
             }
             true => output::writer(format, schema, file.clone()),

@@ -22,9 +22,6 @@ use super::{
 };
 use crate::QueryError;
 
-/// The file extension.
-pub(super) const EXTENSION: &str = "mtx";
-
 /// Returns the column that names the cells.
 pub(super) fn column_of_cells(schema: &Schema) -> Result<&str, QueryError> {
     let names = schema.fields().iter().map(|field| field.name().as_str());

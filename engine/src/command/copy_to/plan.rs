@@ -19,7 +19,7 @@ use super::{
     origins::{Origin, Origins},
     refused,
     sink::{Content, Sink},
-    target::{FileKind, Target},
+    target::{AnalysisFile, FileKind, Target},
 };
 use crate::{
     Context, QueryError,
@@ -144,7 +144,7 @@ impl Planner<'_> {
         }
         let prepared = executor.optimize(self.pin.catalog(), plan)?;
         output::check(format, prepared.schema()).map_err(refused)?;
-        if self.target.ending == super::matrix::EXTENSION {
+        if self.target.analysis == Some(AnalysisFile::Matrix) {
             super::matrix::column_of_cells(prepared.schema())?;
             if self.target.is_for_client() || self.options.partition.is_some() {
                 return Err(refused(

@@ -30,7 +30,7 @@ use super::{
     refused,
     seen::Seen,
     spool::{Batches, Spool, joined},
-    target::Target,
+    target::{AnalysisFile, Target},
 };
 use crate::{
     QueryError,
@@ -83,7 +83,7 @@ impl Sink {
         mut rows: Batches<'_>,
         (runtime, cancel): (&Handle, &CancelToken),
     ) -> Result<u64, QueryError> {
-        if self.target.ending == matrix::EXTENSION {
+        if self.target.analysis == Some(AnalysisFile::Matrix) {
             return matrix::write(&self, &schema, rows, cancel);
         }
         let mut seen = Seen::new(self.options.partition.as_deref() == Some("source"));

@@ -10,16 +10,28 @@ use genomdb_genome::feature::FeatureFormat;
 use genomdb_layout::catalog::{SourceSummary, TableKind};
 use parking_lot::Mutex;
 
-use super::{client::Chunks, failed, matrix, refused, table::Sources};
+use super::{client::Chunks, failed, refused, table::Sources};
 use crate::{
     QueryError,
     output::{self, FileFormat, Format, ResultFile},
 };
 
-/// The file extension of a report.
-pub(super) const REPORT: &str = "stats";
-/// The file extensions of the results of analyses, which are rows but no [`Format`].
-const OF_ANALYSES: [&str; 2] = [matrix::EXTENSION, REPORT];
+/// A file of the result of an analysis, whose rows have no [`Format`].
+#[derive(Clone, Copy, PartialEq, Eq)]
+pub(super) enum AnalysisFile {
+    Matrix,
+    Report,
+}
+
+impl AnalysisFile {
+    fn of(extension: &str) -> Option<Self> {
+        match extension {
+            "mtx" => Some(Self::Matrix),
+            "stats" => Some(Self::Report),
+            _ => None,
+        }
+    }
+}
 
 /// A file that is to be written.
 #[derive(Clone)]
@@ -30,6 +42,7 @@ pub(super) struct Target {
     pub(super) is_compressed: bool,
     /// The kind of files to which it belongs, if its records have a header or are lines.
     pub(super) kind: Option<FileKind>,
+    pub(super) analysis: Option<AnalysisFile>,
     /// The format of rows that was asked for.
     pub(super) said: Option<Format>,
     /// The binary format that the lines become.
@@ -61,10 +74,10 @@ impl Target {
         let said = if is_plink { Some("vcf") } else { said };
         let is_compressed = is_compressed || is_packed;
         let ending = said.map(str::to_owned).or(ending).unwrap_or_default();
-        let kind = FileKind::of(&ending);
+        let (kind, analysis) = (FileKind::of(&ending), AnalysisFile::of(&ending));
         let rows: Option<Format> = match said.map(str::parse) {
             Some(Ok(format)) => Some(format),
-            Some(Err(reason)) if kind.is_none() && !OF_ANALYSES.contains(&ending.as_str()) => {
+            Some(Err(reason)) if kind.is_none() && analysis.is_none() => {
                 return Err(QueryError::invalid(reason));
             }
             _ => None,
@@ -77,7 +90,18 @@ impl Target {
             ));
         }
         let path = path.to_owned();
-        Ok(Self { path, ending, is_compressed, kind, said: rows, big, is_plink, client: None, sources: None })
+        Ok(Self {
+            path,
+            ending,
+            is_compressed,
+            kind,
+            analysis,
+            said: rows,
+            big,
+            is_plink,
+            client: None,
+            sources: None,
+        })
     }
 
     /// The same file for the client.
@@ -141,7 +165,7 @@ impl Target {
 
     /// Returns the format of rows of any columns.
     pub(super) fn format(&self) -> Result<Format, QueryError> {
-        if OF_ANALYSES.contains(&self.ending.as_str()) {
+        if self.analysis.is_some() {
             return Ok(Format::Tsv);
         }
         // The option FORMAT may have given an ending that the path lacks.
