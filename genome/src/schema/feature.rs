@@ -8,7 +8,13 @@ use super::{Column, column, dictionary, text};
 
 /// Every column, in the order of `SELECT *`.
 pub const COLUMNS: &[Column] = &[
-    column("chrom", dictionary, "first column", "contig of the feature", Some("it is `.` in a BEDPE")),
+    column(
+        "chrom",
+        dictionary,
+        "first column",
+        "contig of the feature",
+        Some("it is `.` in a BEDPE, or `*` in a PAF"),
+    ),
     column(
         "start",
         || DataType::Int64,
@@ -25,7 +31,7 @@ pub const COLUMNS: &[Column] = &[
     ),
     column("name", text, "`name` of BED", "name", Some(MISSING)),
     column("score", || DataType::Float64, "`score`, or the value of a bedGraph", "score", Some(MISSING)),
-    column("strand", text, "`strand`", "`+` or `-`", Some(MISSING)),
+    column("strand", text, "`strand`", "`+` or `-`; `*` in an unmapped PAF record", Some(MISSING)),
     column("type", text, "`type` of GFF", "feature type, such as `gene`", Some(MISSING)),
     column(
         "feature_source",

@@ -87,6 +87,17 @@ fn kinds() -> [(&'static str, FieldRef); 11] {
     ]
 }
 
+/// Returns the names of the arguments in the order of the documented call, if that has them all; the list may have another.
+fn argument_names(documentation: &Documentation) -> Vec<&str> {
+    let mut names = Vec::from_iter(documentation.arguments.iter().flatten().map(|(name, _)| name.as_str()));
+    let words = documentation.syntax_example.split(|letter: char| !letter.is_alphanumeric() && letter != '_');
+    let position = |name: &&str| words.clone().position(|word| word == *name);
+    if names.iter().all(|name| position(name).is_some()) {
+        names.sort_by_key(position);
+    }
+    names
+}
+
 fn typed_usage(
     name: &str,
     documentation: Option<&Documentation>,
@@ -119,8 +130,7 @@ fn typed_usage(
     }
     let (least, _) = possible.first()?;
     let (most, fields) = possible.last()?;
-    let names =
-        documentation.and_then(|documentation| documentation.arguments.as_deref()).unwrap_or_default();
+    let names = documentation.map(argument_names).unwrap_or_default();
     let parameter = |position: usize| {
         let taken = kinds.iter().filter(|(_, field)| {
             let mut tried = fields.clone();
@@ -136,8 +146,8 @@ fn typed_usage(
             _ => taken.join(" or "),
         };
         // A list of names that ends in `…` is of a function that takes any number.
-        match names.get(position).filter(|(name, _)| name.chars().all(|c| c.is_alphanumeric() || c == '_')) {
-            Some((name, _)) => format!("{name} {types}"),
+        match names.get(position).filter(|name| name.chars().all(|c| c.is_alphanumeric() || c == '_')) {
+            Some(name) => format!("{name} {types}"),
             None => types,
         }
     };

@@ -132,6 +132,10 @@ const EXAMPLES: &[(&str, &str)] = &[
     ("with_metadata", "with_metadata(5, 'unit', 'ms')"),
 ];
 
+/// Descriptions of functions for which the engine has a wrong one.
+const MEANINGS: &[(&str, &str)] =
+    &[("round", "Rounds a number to the nearest integer, or to `decimal_places` digits behind the point.")];
+
 /// Functions of types that no column has, and of files that a query does not read.
 const UNREACHABLE: [&str; 4] = ["file_row_index", "input_file_name", "union_extract", "union_tag"];
 
@@ -261,7 +265,11 @@ async fn the_page_is_what_the_code_says() {
         for (name, documentation, constant) in functions {
             let usage = usage_of(name, &STATE).unwrap();
             let (example, gives) = example(name, documentation, constant).await;
-            let does = format!("{}{}", meaning(documentation), also(aliases(name)));
+            let mut others = Vec::from_iter(aliases(name).iter().map(String::as_str).chain([name]));
+            others.retain(|other| !usage.starts_with(&format!("{other}(")));
+            let own =
+                MEANINGS.iter().find(|(function, _)| *function == name).map(|(_, text)| text.to_string());
+            let does = format!("{}{}", own.unwrap_or_else(|| meaning(documentation)), also(&others));
             row(&mut page, &[&code(&usage), &does, &code(&example), &code(&gives)]);
         }
     }
