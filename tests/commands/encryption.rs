@@ -221,3 +221,14 @@ fn a_released_build_refuses_an_encrypted_directory() {
     }
     assert!(files(&site.path("data/state")) == state);
 }
+
+#[test]
+fn pack_warns_that_a_key_does_not_encrypt_its_file() {
+    let site = Site::new();
+    for (flags, is_warned) in [(&["--encryption-key-file", "old"][..], true), (&[], false)] {
+        let arguments = [&["pack", BAM, if is_warned { "a.gdb" } else { "b.gdb" }], flags].concat();
+        let (code, _, err) =
+            parts(site.command(env!("CARGO_BIN_EXE_genomdb"), "", &arguments).output().unwrap());
+        assert_eq!((code, err.contains("is not encrypted")), (0, is_warned), "{err}");
+    }
+}
