@@ -120,7 +120,9 @@ fn start(
         Kernel::Flagstat => swept(flagstat::Flagstat::new(schema)),
         Kernel::ReadStats(section) => swept(read_stats::ReadStats::new(schema, *section, memory)),
         Kernel::Signal { bins } => swept(signal::Signal::new(schema, *bins, other, memory)?),
-        Kernel::Support { quality_min } => swept(support::Support::new(schema, *quality_min, other, memory)?),
+        Kernel::Support { quality_min } => {
+            swept(support::Support::new(schema, *quality_min, other, (memory, warnings))?)
+        }
         Kernel::Transcripts => swept(transcripts::Transcripts::new(schema, memory, warnings.clone())),
         Kernel::Operation(operation) => match operation {
             Operation::Merge { distance, by_strand } => {

@@ -95,6 +95,15 @@ def test_missing_columns_warn_and_samples_stay_apart(here, seed):
     ]:
         here.rows(f"FROM {call}(SELECT * EXCLUDE ({name}) FROM reads))")
         assert f"without `{name}`" in here.warnings
+    here.rows("FROM count_reads(features, (SELECT chrom, start, end FROM reads))")
+    assert all(f"without `{name}`" in here.warnings for name in ["flag", "tags", "cigar"])
+    here.rows("FROM count_reads(features, fragments(reads))")
+    assert "without" not in here.warnings
+    here.rows("FROM count_reads(features, (SELECT * EXCLUDE (source, sample) FROM reads), pairs => true)")
+    assert "without `source`" in here.warnings
+    assert "a column `strand`" in here.refusal(
+        "FROM count_reads((SELECT chrom, start, end FROM features), reads, strand => 'same')"
+    )
     assert "PARTITION_BY" in here.refusal(
         "COPY (FROM read_stats(reads, 'report', by => sample)) TO 'all.stats'"
     )

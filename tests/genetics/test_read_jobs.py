@@ -3,6 +3,7 @@
 import itertools
 import json
 import random
+import re
 import sys
 from collections import Counter, defaultdict
 from pathlib import Path
@@ -39,6 +40,7 @@ def check_stats(here, reads):
     expected = sections(pysam.stats(str(here.path / reads)))
     here.rows(f"COPY (FROM read_stats('{reads}', 'report')) TO 'own.stats'")
     found = sections(here.text("own.stats"))
+    assert re.search(r"error rate:\t\d\.\d{6}e[+-]\d\d\n", here.text("own.stats"))
     for section in expected | found:
         assert found.get(section) == expected.get(section), section
     summary = dict(here.rows(f"FROM read_stats('{reads}')"))
@@ -264,8 +266,9 @@ def test_real_variants_have_the_reads_and_genotypes_of_bcftools(here):
         public("freebayes/test/tiny/NA12878.chr22.tiny.bam"),
         public("freebayes/test/tiny/q.fa"),
     )
-    # There, only one of two overlapping mates has a deletion.
-    check_snvs(here, reads, reference, except_at=[5640, 11137])
+    # Behind a deletion, bcftools 1.16 counts both of two overlapping mates.
+    is_old = here.shell("bcftools --version-only").startswith("1.16")
+    check_snvs(here, reads, reference, except_at=[5640, 11137] if is_old else [])
     here.shell(
         f"bcftools mpileup -f {reference} {reads} | bcftools call -mv -V snps | bcftools norm -f {reference} | bcftools view -i 'QUAL > 30' -o indels.vcf"
     )
@@ -314,6 +317,42 @@ def test_a_sample_without_reads_has_zeros_and_every_read_is_accounted_for(here):
         ("'c.sam'", [[*here.values("SELECT sample FROM 'c.sam'"), 0]]),
     ]:
         assert here.rows(f"SELECT sample, reads FROM allele_support({sites}, {reads})") == expected
+
+
+def test_files_without_samples_have_zeros_and_a_warning(here):
+    for name, group in [("a", ["@RG ID:1 SM:A"]), ("b", []), ("c", [])]:
+        here.write(f"{name}.sam", "@SQ SN:1 LN:99", *group, f"{name} 0 1 80 9 2M * 0 0 AC *")
+    query = "SELECT sample, reads FROM allele_support((SELECT '1' chrom, 9 pos, 'A' AS ref, 'C' alt), reads)"
+    for files, is_warned in [("a.sam b.sam", False), ("c.sam", True)]:
+        here.shell(f"genomdb load {files}")
+        assert here.rows(query) == [["A", 0], [None, 0]]
+        assert ("2 sources name no sample" in here.warnings) == is_warned
+    for key in ["sample", "source"]:
+        here.rows(f"FROM read_stats(reads, by => {key})")
+        assert ("2 sources name no sample" in here.warnings) == (key == "sample")
+
+
+def test_the_order_of_mates_with_one_start_does_not_matter(here):
+    pairs = [[f"r{n} 99 1 5 9 2M = 5 2 AC II", f"r{n} 147 1 5 9 2M = 5 -2 GC II"] for n in range(9)]
+    found = []
+    for step in [1, -1]:
+        here.write("a.sam", "@SQ SN:1 LN:99", *(read for pair in pairs for read in pair[::step]))
+        found += here.values(
+            "SELECT ad FROM allele_support((SELECT '1' chrom, 5 pos, 'A' AS ref, 'G' alt), 'a.sam')"
+        )
+    assert found[0] == found[1] and sum(found[0]) == 9
+
+
+def test_what_a_function_cannot_count_is_named(here):
+    here.write("a.sam", "@SQ SN:1 LN:99", "r 99 1 5 9 9M = 5 9 ACATATGGC * MM:Z:C+m?,0;")
+    for query, finding in [
+        ("methylation('a.sam')", "MM or ML is missing or does not match their bases: 1"),
+        ("fragments('a.sam', tn5 => true)", "shift leaves no base: 1"),
+    ]:
+        assert here.rows(f"FROM {query}") == [] and finding in here.warnings
+    for site, is_warned in [("6, 'CAT', 'C'", False), ("6, 'CATAT', 'CAT'", False), ("7, 'ATA', 'A'", True)]:
+        here.rows(f"FROM allele_support((FROM (VALUES ('1', {site})) v (chrom, pos, ref, alt)), 'a.sam')")
+        assert ("not left-aligned: 1" in here.warnings) == is_warned
 
 
 def test_each_of_many_cells_gets_its_bam(here):

@@ -28,7 +28,7 @@ const CRATES: &[Rule] = &[
     rule(2, "formats", &["kernels", "encryption", "genome"]),
     rule(2, "layout", &["kernels", "genome"]),
     rule(3, "planner", &["kernels", "genome", "grammar", "layout"]),
-    rule(4, "executor", &["genome", "layout", "planner", "storage"]),
+    rule(4, "executor", &["kernels", "genome", "layout", "planner", "storage"]),
     rule(4, "loader", &["kernels", "genome", "formats", "layout", "storage"]),
     rule(
         5,

@@ -40,9 +40,9 @@ impl IntervalIndex {
         Self { groups, lows, highs, further: OnceLock::new(), ends, is_forward }
     }
 
-    /// Returns the low end of the interval at a place.
-    pub(super) fn low(&self, place: usize) -> Option<i64> {
-        self.lows.get(place).copied()
+    /// Returns the low and the high end of the interval at a place.
+    pub(crate) fn interval(&self, place: usize) -> Option<(i64, i64)> {
+        self.lows.get(place).copied().zip(self.highs.get(place).copied())
     }
 
     /// Returns the intervals in order of their places.
@@ -75,11 +75,6 @@ impl IntervalIndex {
             let highs = self.highs.get(group.clone()).unwrap_or_default();
             (&**name, lows.iter().copied().zip(highs.iter().copied()))
         })
-    }
-
-    /// Returns the low and the high end of the interval at a place.
-    pub(crate) fn interval(&self, place: usize) -> Option<(i64, i64)> {
-        self.lows.get(place).copied().zip(self.highs.get(place).copied())
     }
 
     /// Returns the place in a group behind the last interval with `low < end`; a search is quick near `near`.

@@ -139,7 +139,7 @@ impl NearestIntervals {
             let number = partition_near(&self.reach, last, |other| other < reach) as u32;
             Some(Neighbour { number, distance: reach - start - 1 })
         });
-        let after = self.index.low(begun).filter(|_| wanted.after);
+        let after = self.index.interval(begun).map(|(low, _)| low).filter(|_| wanted.after);
         let after = after.map(|low| Neighbour { number: begun as u32, distance: low - end + 1 });
         before.into_iter().chain(after).min_by_key(|neighbour| (neighbour.distance.abs(), neighbour.number))
     }
@@ -162,8 +162,8 @@ impl NearestIntervals {
         let before = by_end.get(..before).filter(|_| wanted.before).unwrap_or_default();
         let before = before.iter().rev().map(|&(other, number)| (start - other + 1, number));
         let last = if wanted.after { self.reach.len() } else { begun };
-        let after =
-            (begun..last).filter_map(|place| Some((self.index.low(place)? - end + 1, self.number(place))));
+        let after = (begun..last)
+            .filter_map(|place| Some((self.index.interval(place)?.0 - end + 1, self.number(place))));
         let (mut before, mut after) = (before.peekable(), after.peekable());
         while found.len() - from < wanted.count {
             let distances =

@@ -100,7 +100,7 @@ impl<'a> Feature<'a> {
 
     /// Returns its role if it is a part of a transcript.
     pub(super) fn part(&self) -> Option<Role> {
-        Role::of(self.kind?).filter(|role| *role != Role::Transcript)
+        self.kind.and_then(Role::of_part)
     }
 
     /// Visits the blocks of a BED12, or the whole of another feature.

@@ -3,8 +3,8 @@
 use std::sync::Arc;
 
 use arrow::{
-    array::{Array as _, ArrayRef, RecordBatch, StringArray, UInt32Array},
-    compute::{SortOptions, cast, take, take_record_batch},
+    array::{Array as _, ArrayRef, RecordBatch, UInt32Array},
+    compute::{SortOptions, take, take_record_batch},
     datatypes::SchemaRef,
     row::{RowConverter, SortField},
 };
@@ -65,9 +65,7 @@ impl ByKey {
         let order = SortOptions { descending: false, nulls_first: false };
         let key = SortField::new_with_options(schema.field(width).data_type().clone(), order);
         memory.try_grow(other.iter().map(RecordBatch::get_array_memory_size).sum())?;
-        let known = StringArray::from_iter_values(descriptor.keys.iter().flat_map(|keys| keys.iter()));
-        let known = (!known.is_empty()).then(|| cast(&known, schema.field(width).data_type())).transpose()?;
-        let mut groups = Self {
+        Ok(Self {
             warnings: warnings.clone(),
             kernel: descriptor.kernel.clone(),
             key: descriptor.own_columns[0] - 1,
@@ -79,9 +77,7 @@ impl ByKey {
             converter: RowConverter::new(vec![key])?,
             groups: Vec::new(),
             indexes: HashMap::default(),
-        };
-        known.iter().try_for_each(|keys| groups.groups_of(keys).map(drop))?;
-        Ok(groups)
+        })
     }
 
     /// Begins with a group for each of some `keys`. If `is_by_contig`, all rows of a contig leave before those of the next.

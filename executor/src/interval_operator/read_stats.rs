@@ -132,15 +132,16 @@ impl Counts {
     }
 
     fn add_gc(&mut self, seq: &[u8], is_last: bool, section: StatsSection) {
-        // Sums of bytes make the loop a vector loop.
-        let in_chunk = |bases: &[u8]| bases.iter().map(|base| u8::from(base & 0xdb == b'C')).sum::<u8>();
-        let count: usize = seq.chunks(255).map(|bases| usize::from(in_chunk(bases))).sum();
+        let count = genomdb_kernels::count_gc(seq);
         let (length, mate) = (seq.len().max(1), usize::from(is_last));
         if section == StatsSection::Gc {
             return self.add(Counter::GcPercent, 2 * ((200 * count + length) / (2 * length)) + mate, 1);
         }
+        // Floats divide several times as fast as integers, and their whole part is exact for the lengths of strings.
+        let step =
+            |count: usize| (f64::from(count as u32) * GC_STEPS as f64 / f64::from(length as u32)) as u8;
         for (count, change) in [(count, 1), (count + 1, -1)] {
-            self.add(Counter::Gc, 2 * GC_STEPS.min(count * GC_STEPS / length) + mate, change);
+            self.add(Counter::Gc, 2 * GC_STEPS.min(step(count).into()) + mate, change);
         }
     }
 
@@ -173,13 +174,19 @@ fn clipped_and_aligned(cigar: &str) -> Result<(usize, usize)> {
     if let Some(length) = cigar.strip_suffix('M').and_then(|length| length.parse().ok()) {
         return Ok((0, length));
     }
-    let aligned =
-        steps(cigar, 0).map(|step| step.map(|step| if step.letter == b'S' { 0 } else { step.taken }));
+    let (mut aligned, mut is_clipped) = (0, false);
+    for step in steps(cigar, 0) {
+        let step = step?;
+        aligned += if step.letter == b'S' { 0 } else { step.taken };
+        is_clipped |= step.letter == b'H';
+    }
+    if !is_clipped {
+        return Ok((0, aligned));
+    }
     let clips = cigar.split_inclusive('H').filter_map(|part| part.strip_suffix('H'));
     let clips = clips.filter_map(|part| {
         part.rsplit(|letter: char| !letter.is_ascii_digit()).next()?.parse::<usize>().ok()
     });
-    let aligned = aligned.sum::<Result<_>>()?;
     Ok((clips.sum(), aligned))
 }
 

@@ -12,7 +12,7 @@ use datafusion::{
     common::{HashMap, Result},
     execution::memory_pool::MemoryReservation,
 };
-use genomdb_planner::{functions::steps, table_functions::PLACE_COLUMNS};
+use genomdb_planner::{Warnings, functions::steps, table_functions::PLACE_COLUMNS};
 use xxhash_rust::xxh3::xxh3_64;
 
 use self::alleles::{Read, Seen, Variant, is_sequence};
@@ -48,17 +48,15 @@ struct Observation {
     base: Option<u8>,
     quality: i64,
     is_reverse: bool,
+    start: i64,
 }
-
-/// The columns that are added to those of the variants.
-const ADDED_COLUMNS: usize = 6;
 
 impl Support {
     pub(super) fn new(
         schema: SchemaRef,
         quality_min: i64,
         rows: &[RecordBatch],
-        memory: MemoryReservation,
+        (memory, warnings): (MemoryReservation, &Warnings),
     ) -> Result<Self> {
         let shared = memory.new_empty();
         shared.try_grow(rows.iter().map(|batch| 160 * batch.num_rows()).sum())?;
@@ -76,6 +74,11 @@ impl Support {
             all.push((variant, counts));
             counts += own;
         }
+        warnings.skipped(
+            "`allele_support` misses reads of indels that are not left-aligned",
+            all.iter().filter(|(variant, _)| !variant.is_left_aligned()).count() as u64,
+            Some("give it normalize(variants, reference => …)"),
+        )?;
         Self::of(Arc::new(Variants { targets, all, counts, quality_min, schema }), memory)
     }
 
@@ -123,6 +126,7 @@ impl Support {
                         base: at(seq),
                         quality: at(qual).map_or(255, |own| i64::from(own) - 33),
                         is_reverse: value(reversed, row) == Some(true),
+                        start,
                     };
                     match value(&names, row)
                         .zip(value(mate_starts, row))
@@ -147,6 +151,9 @@ impl Support {
                 false => self.variants.count(&mut self.counts, variant, second),
             };
         };
+        // Mates with one start are taken in the order of `samtools sort`, whatever that of their file.
+        let is_swapped = (second.start, second.is_reverse) < (first.start, first.is_reverse);
+        let (first, second) = if is_swapped { (second, first) } else { (first, second) };
         let is_tie = first.base == second.base
             || first.quality == second.quality
             || first.base.and(second.base).is_none();
@@ -215,8 +222,9 @@ impl Variants {
                 rows().map(|(_, own)| sum(own.get(part.start..part.end.min(own.len())))),
             )) as ArrayRef
         });
-        let shown = self.targets.shown(self.schema.fields().len() - ADDED_COLUMNS);
-        Ok(RecordBatch::try_new(Arc::clone(&self.schema), [shown, &lists, &totals].concat())?)
+        let computed = [lists, totals].concat();
+        let shown = self.targets.shown(self.schema.fields().len() - computed.len());
+        Ok(RecordBatch::try_new(Arc::clone(&self.schema), [shown, &computed].concat())?)
     }
 }
 

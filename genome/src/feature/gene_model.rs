@@ -55,6 +55,11 @@ impl Role {
             _ => (kind.ends_with("transcript") || kind.ends_with("RNA")).then_some(Self::Transcript),
         }
     }
+
+    /// Returns the role of a type of features, if these are parts of a transcript.
+    pub fn of_part(kind: &str) -> Option<Self> {
+        Self::of(kind).filter(|role| *role != Self::Transcript)
+    }
 }
 
 fn is_gene(kind: &str) -> bool {
@@ -62,7 +67,7 @@ fn is_gene(kind: &str) -> bool {
 }
 
 fn is_part(kind: &str) -> bool {
-    Role::of(kind).is_some_and(|role| role != Role::Transcript)
+    Role::of_part(kind).is_some()
 }
 
 fn is_transcript(kind: &str) -> bool {

@@ -107,8 +107,9 @@ fn transcripts(arguments: &mut Arguments) -> Result<LogicalPlan> {
     let descriptor =
         Descriptor::new("Transcripts", Kernel::Transcripts, PLACE_COLUMNS.len() + FEATURE_COLUMNS, columns);
     let descriptor = Descriptor { division: Division::ByContig, ..descriptor };
-    let found = by_key(arguments, descriptor, vec![rows(table, own, arguments.key.clone())?])?;
-    let key = found.schema().columns().into_iter().take(arguments.key.iter().len()).map(Expr::Column);
+    let found = by_key(arguments, descriptor, vec![rows(table, own, arguments.key())?])?;
+    let key =
+        found.schema().columns().into_iter().take(usize::from(arguments.key().is_some())).map(Expr::Column);
     let order = key
         .chain([contig_place(named("chrom"))])
         .chain(["chrom", "start", "end", "transcript", "strand"].map(named));

@@ -24,6 +24,7 @@ use super::{
     contigs_of,
     list::FLAGS,
     places::{interval, needed},
+    reads::check_samples,
     relation::BoundTableFunctions,
     usage,
 };
@@ -46,9 +47,7 @@ pub(super) struct Arguments {
     function: &'static TableFunction,
     tables: Vec<(&'static str, LogicalPlan)>,
     values: Vec<(&'static str, ScalarValue)>,
-    /// The value of `by`.
-    pub(super) key: Option<Expr>,
-    /// The values of the other arguments that are columns.
+    /// The values of the arguments that are columns.
     columns: Vec<(&'static str, Expr)>,
     planner: BoundTableFunctions,
     /// The tables before a lateral call.
@@ -75,7 +74,7 @@ impl Arguments {
         before: Option<Before>,
     ) -> Result<Self> {
         let (tables, values, columns, mut keys) = (Vec::new(), Vec::new(), Vec::new(), Vec::new());
-        let mut read = Self { function, tables, values, key: None, columns, planner, before };
+        let mut read = Self { function, tables, values, columns, planner, before };
         for (place, argument) in arguments.into_iter().enumerate() {
             let (parameter, value) = read.parameter(place, argument, context)?;
             if read.gives(parameter.name) || keys.iter().any(|(name, _)| *name == parameter.name) {
@@ -107,8 +106,8 @@ impl Arguments {
             for (name, key) in keys {
                 read.columns.push((name, context.sql_to_expr(key, table.schema())?));
             }
+            check_samples(&read, table)?;
         }
-        read.key = read.column("by");
         for (_, table) in
             read.tables.iter().filter(|_| !function.reads_genotypes && function.name != "contigs")
         {
@@ -182,6 +181,7 @@ impl Arguments {
         let simplifier = ExprSimplifier::new(SimplifyContext::default());
         let value = simplifier.coerce(value, &DFSchema::empty()).and_then(|value| simplifier.simplify(value));
         let Ok(Expr::Literal(value, _)) = value else { return Err(wrong()) };
+        // Flags are names or a number, and the released `ParameterKind` can get no variant for that.
         if parameter.name == FLAGS.name && value.data_type().is_integer() && !value.is_null() {
             return value.cast_to(&DataType::Utf8);
         }
@@ -215,6 +215,16 @@ impl Arguments {
     /// Returns an argument that is a column of the table `table`, if the call gives it.
     pub(super) fn column(&self, name: &str) -> Option<Expr> {
         self.columns.iter().find(|(known, _)| *known == name).map(|(_, column)| column.clone())
+    }
+
+    /// Returns the argument `by`, if the call gives it.
+    pub(super) fn key(&self) -> Option<Expr> {
+        self.column("by")
+    }
+
+    /// Gives `by` a default, which a value of the call precedes.
+    pub(super) fn default_key(&mut self, column: Option<Expr>) {
+        self.columns.extend(column.map(|column| ("by", column)));
     }
 
     /// Tells whether the call gives an argument, or leaves it to its default.

@@ -33,9 +33,10 @@ pub struct Descriptor {
     pub karyotype: Arc<Karyotype>,
     /// The integer tags that the first input has if its alignments do, though the query need not name them.
     pub tags: &'static [&'static str],
-    /// The keys that are known without a row; a third input may have more. If this is set, the kernel need not see a row
-    /// of each key, so that only those under the second table may be read.
+    /// The keys for which a kernel that counts in each partition has rows, even if it sees none of theirs.
     pub keys: Option<Arc<[String]>>,
+    /// Whether a kernel by key must see a row of each. If not, a third input may have keys.
+    pub(super) needs_all_keys: bool,
 }
 
 /// How the result of an operator shows the columns of an input.
@@ -98,6 +99,7 @@ impl Descriptor {
             karyotype: Arc::default(),
             tags: &[],
             keys: None,
+            needs_all_keys: true,
         }
     }
 
@@ -109,7 +111,7 @@ impl Descriptor {
 
     /// Whether each key of the first input gets rows, even if none of its rows lies under the second table.
     pub const fn needs_all_keys(&self) -> bool {
-        self.is_by_key && self.keys.is_none()
+        self.is_by_key && self.needs_all_keys
     }
 
     /// The number of columns that follow those of the inputs, without the key.

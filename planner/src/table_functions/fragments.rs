@@ -4,14 +4,14 @@ use std::sync::Arc;
 
 use arrow::{array::BooleanArray, datatypes::DataType};
 use datafusion::{
-    common::{Result, plan_err},
+    common::Result,
     logical_expr::{LogicalPlan, LogicalPlanBuilder, cast, lit, when},
 };
 
 use super::{
     Arguments, ParameterKind, TableFunction,
     list::{BY, parameter, table},
-    places::column,
+    places::needed,
     reads::key_name,
 };
 use crate::functions::{
@@ -34,10 +34,7 @@ const COLUMNS: [&str; 6] = ["chrom", "start", "end", "name", "length", "strand"]
 
 fn plan(arguments: &mut Arguments) -> Result<LogicalPlan> {
     let reads = arguments.table("table")?;
-    let of = |name| {
-        column(&reads, name)
-            .map_or_else(|| plan_err!("`fragments` needs alignments with the column `{name}`"), Ok)
-    };
+    let of = |name| needed(&reads, FUNCTION.name, name);
     let (left, right) = if arguments.is("tn5") { (4_i64, 5_i64) } else { (0, 0) };
     let [start, length] = [of("start")?, of("tlen")?].map(|own| cast(own, DataType::Int64));
     let values = [
@@ -48,7 +45,7 @@ fn plan(arguments: &mut Arguments) -> Result<LogicalPlan> {
         length.clone() - lit(left + right),
         when(call("flags_all", vec![of("flag")?, lit(0x80)])?, lit("-")).otherwise(lit("+"))?,
     ];
-    let key = key_name(arguments, &COLUMNS)?.zip(arguments.key.clone()).map(|(name, key)| key.alias(name));
+    let key = key_name(arguments, &COLUMNS)?.zip(arguments.key()).map(|(name, key)| key.alias(name));
     let columns = key.into_iter().chain(values.into_iter().zip(COLUMNS).map(|(own, name)| own.alias(name)));
     let is_first = begins_fragment(left + right).call([of("flag")?, length]);
     LogicalPlanBuilder::from(reads).filter(is_first)?.project(columns)?.build()
@@ -57,19 +54,25 @@ fn plan(arguments: &mut Arguments) -> Result<LogicalPlan> {
 /// Returns the test of FLAG and TLEN for the forward read of a pair that is longer than the bases which are `cut` off.
 fn begins_fragment(cut: i64) -> Internal {
     let test = Internal::new("begins_fragment", move |batch| {
-        let (flags, lengths, mut skipped) = (batch.integers(0)?, batch.integers(1)?, 0);
+        let (flags, lengths, mut unpaired, mut short) = (batch.integers(0)?, batch.integers(1)?, 0, 0);
         let tests = (0..batch.rows).map(|row| {
             let (flag, length) = (value(&flags, row).unwrap_or(4), value(&lengths, row).unwrap_or(0));
             // Paired, proper, both mapped and primary, with only the mate or only this read on the reverse strand.
             let (is_forward, is_reverse) =
-                (flag & 0x93f == 0x23 && length > cut, flag & 0x93f == 0x13 && length < -cut);
-            skipped += u64::from(flag & 0x904 == 0 && !is_forward && !is_reverse);
-            Some(is_forward)
+                (flag & 0x93f == 0x23 && length > 0, flag & 0x93f == 0x13 && length < 0);
+            unpaired += u64::from(flag & 0x904 == 0 && !is_forward && !is_reverse);
+            short += u64::from(is_forward && length <= cut);
+            Some(is_forward && length > cut)
         });
         let tests = tests.collect::<BooleanArray>();
         batch.warnings.skipped(
             "`fragments` skipped mapped reads that are in no proper, inward pair",
-            skipped,
+            unpaired,
+            None,
+        )?;
+        batch.warnings.skipped(
+            "`fragments` skipped pairs of which the Tn5 shift leaves no base",
+            short,
             None,
         )?;
         Ok(Arc::new(tests))

@@ -293,7 +293,7 @@ fn one_table(
 ) -> Result<LogicalPlan> {
     let table = arguments.table("table")?;
     let strand = by_strand.then(|| strand(&table, arguments.function())).transpose()?;
-    let others = [("strand", strand), ("key", arguments.key.clone())].into_iter();
+    let others = [("strand", strand), ("key", arguments.key())].into_iter();
     let others = others.filter_map(|(name, column)| Some((name, column?))).collect();
     by_key(arguments, operation, vec![placed(table, arguments.function(), others, shown)?])
 }
@@ -346,7 +346,7 @@ fn flagstat(arguments: &mut Arguments) -> Result<LogicalPlan> {
         None => plan_err!("`flagstat` needs a table of alignments"),
     };
     let (flag, mapq, is_elsewhere) = (of("flag")?, of("mapq")?, of("mate_chrom")?.not_eq(of("chrom")?));
-    let key = arguments.key.clone().map(|key| key.alias("__key"));
+    let key = arguments.key().map(|key| key.alias("__key"));
     let columns = [flag, mapq, is_elsewhere.alias("__elsewhere")].into_iter().chain(key);
     let rows = LogicalPlanBuilder::from(table).project(columns)?;
     by_key(arguments, flag_counts(), vec![rows.build()?])

@@ -17,8 +17,8 @@ use datafusion::{
 use super::{
     Arguments, ParameterKind, TableFunction,
     list::{BY, FLAGS, MAPQ, REGION, parameter, table},
-    places::column,
-    reads::{in_region, key_name},
+    places::needed,
+    reads::{in_region, is_counted, key_name},
     variants::{named, ratio},
 };
 use crate::functions::{
@@ -50,13 +50,8 @@ const STATES: [&str; 3] = ["modified", "canonical", "other"];
 fn plan(arguments: &mut Arguments) -> Result<LogicalPlan> {
     let reads = arguments.table("table")?;
     let (reads, within) = in_region(arguments, reads, false)?;
-    let of = |name| {
-        column(&reads, name)
-            .map_or_else(|| plan_err!("`methylation` needs alignments with the column `{name}`"), Ok)
-    };
-    let excluded = lit(arguments.text("exclude_flags").unwrap_or_default());
-    let is_counted = call("flags_none", vec![of("flag")?, excluded])?.and(of("chrom")?.is_not_null());
-    let is_counted = is_counted.and(of("mapq")?.gt_eq(lit(arguments.number("min_mapq", 0)?)));
+    let of = |name| needed(&reads, FUNCTION.name, name);
+    let is_counted = is_counted(arguments, &reads)?.and(of("chrom")?.is_not_null());
     let calls = call(
         "base_mods",
         ["flag", "start", "cigar", "seq", "tags"].map(of).into_iter().collect::<Result<_>>()?,
@@ -70,7 +65,7 @@ fn plan(arguments: &mut Arguments) -> Result<LogicalPlan> {
     let states =
         Internal::new("base_states", move |batch| states(batch, least, &positions)).returning(states_type());
     let key = key_name(arguments, &Vec::from_iter(FUNCTION.columns.split(", ")))?;
-    let own_key = arguments.key.clone().zip(key.as_ref()).map(|(key, name)| key.alias(name));
+    let own_key = arguments.key().zip(key.as_ref()).map(|(key, name)| key.alias(name));
     let columns =
         own_key.into_iter().chain([of("chrom")?.alias("chrom"), states.call([calls]).alias("__call")]);
     let rows =
@@ -120,17 +115,18 @@ fn states(batch: &Batch, least: f64, positions: &std::ops::Range<i64>) -> Result
         return internal_err!("a call has four fields");
     };
     let (start, strand) = (starts.as_primitive::<Int64Type>(), strands.as_string::<i32>());
-    // Without ML, the listed bases are modified.
-    let probability = |call: &usize| value(probabilities.as_primitive::<Float64Type>(), *call).unwrap_or(1.0);
+    let probabilities = probabilities.as_primitive::<Float64Type>();
+    let (probability, mut unusable) = (|call: &usize| probabilities.value(*call), reads.null_count() as u64);
     let (mut lists, mut kept, mut states, mut unsure) = (Lists::new(batch.rows), Vec::new(), Vec::new(), 0);
     let mut calls = Vec::new();
     for (first, behind) in reads.value_offsets().iter().zip(reads.value_offsets().iter().skip(1)) {
         let site = |call: &usize| (value(start, *call), strand.value(*call));
         calls.clear();
-        calls.extend(
-            (*first as usize..*behind as usize)
-                .filter(|call| site(call).0.is_some_and(|own| positions.contains(&own))),
-        );
+        let own = *first as usize..*behind as usize;
+        match own.clone().all(|call| probabilities.is_valid(call)) {
+            true => calls.extend(own.filter(|call| site(call).0.is_some_and(|own| positions.contains(&own)))),
+            false => unusable += 1,
+        }
         calls.sort_by_key(site);
         for base in calls.chunk_by(|one, other| site(one) == site(other)) {
             let canonical = 1.0 - base.iter().map(probability).sum::<f64>();
@@ -145,8 +141,8 @@ fn states(batch: &Batch, least: f64, positions: &std::ops::Range<i64>) -> Result
         }
         lists.end(kept.len(), true)?;
     }
-    let lacking = "`methylation` skipped reads whose MM is missing or does not match their bases";
-    batch.warnings.skipped(lacking, reads.null_count() as u64, None)?;
+    let lacking = "`methylation` skipped reads whose MM or ML is missing or does not match their bases";
+    batch.warnings.skipped(lacking, unusable, None)?;
     batch.warnings.skipped("`methylation` skipped calls below `min_probability`", unsure, None)?;
     let kept = UInt32Array::from(kept);
     let site = [starts, strands, codes].map(|column| take(column, &kept, None));

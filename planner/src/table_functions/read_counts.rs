@@ -97,7 +97,7 @@ fn plan(arguments: &mut Arguments) -> Result<LogicalPlan> {
     let (has_gene, has_umi, is_summary) = (gene.is_some(), umi.is_some(), arguments.is("summary"));
     let options = options(arguments, !has_umi && !is_summary)?;
     let keys =
-        [(KEY, arguments.key.clone()), (UMI, umi), (GIVEN_GENE, gene.map(|gene| cast(gene, DataType::Utf8)))];
+        [(KEY, arguments.key()), (UMI, umi), (GIVEN_GENE, gene.map(|gene| cast(gene, DataType::Utf8)))];
     let keys = Vec::from_iter(keys.into_iter().filter_map(|(name, key)| Some((name, key?))));
     let mut rows = counted(arguments, &options, &keys)?;
     if options.pairs {
@@ -154,9 +154,13 @@ fn counted(
     if arguments.gives("features") {
         check_column(arguments, &reads, &["cigar"], "takes their introns for aligned bases")?;
         let table = arguments.table("features")?;
+        if options.is_same_strand.is_some() {
+            strand(&table, function)?;
+        }
         let [of_reads, of_features] = arguments.matched_intervals((&reads, own), &table)?;
         (own, features) = (of_reads, Some(annotation::rows(table, of_features, None)?));
     }
+    check_column(arguments, &reads, &["flag"], "also counts unmapped reads that have a position")?;
     if !options.multi_mapping {
         check_column(
             arguments,
@@ -195,7 +199,7 @@ fn counted(
         shown: [Shown::Unchanged, Shown::No],
         division: Division::ByPartition,
         tags: if options.pairs { &["NH", "HI"] } else { &["NH"] },
-        keys: samples,
+        keys: samples.map(|samples| samples.names),
         ..Descriptor::new("CountReads", Kernel::CountReads(options.clone()), 0, computed)
     };
     IntervalNode::plan(descriptor, std::iter::once(reads).chain(features).collect())

@@ -2,7 +2,7 @@
 
 use arrow::datatypes::DataType;
 use datafusion::{
-    common::{Result, plan_err},
+    common::Result,
     functions::expr_fn::character_length,
     logical_expr::{Expr, LogicalPlan, LogicalPlanBuilder, cast},
 };
@@ -11,7 +11,7 @@ use super::{
     Arguments, Descriptor, Division, IntervalNode, Kernel, ParameterKind, TableFunction,
     descriptor::Shown,
     list::{BY, parameter, table},
-    places::{column, integer_tag},
+    places::{integer_tag, needed},
     reads::{by_key, check_column},
     variants::named,
 };
@@ -68,10 +68,7 @@ fn plan(arguments: &mut Arguments) -> Result<LogicalPlan> {
         _ => (Summary, vec![("name", Utf8), ("value", Float64)]),
     };
     let reads = arguments.table("table")?;
-    let of = |name| {
-        column(&reads, name)
-            .map_or_else(|| plan_err!("`read_stats` needs alignments with the column `{name}`"), Ok)
-    };
+    let of = |name| needed(&reads, FUNCTION.name, name);
     if matches!(section, Summary | Report) {
         check_column(arguments, &reads, &["tags", "NM"], "finds no mismatches")?;
     }
@@ -93,7 +90,7 @@ fn plan(arguments: &mut Arguments) -> Result<LogicalPlan> {
         let own = if section == Report || sections.contains(&section) { own } else { Expr::default() };
         cast(own, data_type).alias(format!("__own{index}"))
     });
-    let key = arguments.key.clone().map(|key| key.alias("__key"));
+    let key = arguments.key().map(|key| key.alias("__key"));
     let reads = LogicalPlanBuilder::from(reads).project(columns.chain(key.clone()))?.build()?;
     let counters = [("__counter", UInt8), ("__index", Int64), ("__count", Int64)];
     let counts = Descriptor {

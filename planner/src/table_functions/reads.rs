@@ -9,6 +9,7 @@ use datafusion::{
     logical_expr::{Expr, LogicalPlan, LogicalPlanBuilder, cast, lit, when},
 };
 use genomdb_genome::feature::FeatureFormat;
+use genomdb_layout::catalog::TableKind;
 
 use super::{
     Arguments, DepthOptions, Descriptor, IntervalNode, Operation, Stretches,
@@ -47,12 +48,19 @@ pub(super) fn by_key(
 }
 
 /// Returns the argument `by` if it is the column `sample`.
-pub(super) fn sample_key(arguments: &Arguments) -> Option<&Expr> {
-    arguments.key.as_ref().filter(|key| key.try_as_col().is_some_and(|column| column.name == "sample"))
+pub(super) fn sample_key(arguments: &Arguments) -> Option<Expr> {
+    arguments.key().filter(|key| key.try_as_col().is_some_and(|column| column.name == "sample"))
+}
+
+/// The samples in the headers of some reads.
+pub(super) struct KnownSamples {
+    pub(super) names: Arc<[String]>,
+    /// The number of sources that name none.
+    pub(super) unnamed: usize,
 }
 
 /// Returns the samples of the headers, if they are the key and the query does not choose among them.
-pub(super) fn known_samples(arguments: &Arguments, reads: &LogicalPlan) -> Result<Option<Arc<[String]>>> {
+pub(super) fn known_samples(arguments: &Arguments, reads: &LogicalPlan) -> Result<Option<KnownSamples>> {
     let chooses = |node: &LogicalPlan| match node {
         LogicalPlan::Filter(filter) => filter
             .predicate
@@ -61,9 +69,21 @@ pub(super) fn known_samples(arguments: &Arguments, reads: &LogicalPlan) -> Resul
             .any(|column| ["sample", "source"].contains(&column.name.as_str())),
         other => matches!(other, LogicalPlan::Join(_)),
     };
-    let metadata = sample_key(arguments).and_then(|key| arguments.metadata(key, reads));
-    let samples = metadata.and_then(|metadata| metadata.distinct_samples());
-    Ok(if has_node(reads, chooses)? { None } else { samples.map(Arc::from) })
+    let metadata = sample_key(arguments).and_then(|key| arguments.metadata(&key, reads));
+    let samples = metadata.and_then(|metadata| {
+        let unnamed = metadata.samples_by_source().filter(|own| own.is_empty()).count();
+        Some(KnownSamples { names: metadata.distinct_samples()?.into(), unnamed })
+    });
+    Ok(if has_node(reads, chooses)? { None } else { samples })
+}
+
+/// Warns if the key is the sample, and several sources name none.
+pub(super) fn check_samples(arguments: &Arguments, reads: &LogicalPlan) -> Result<()> {
+    let Some(KnownSamples { unnamed: count @ 2.., .. }) = known_samples(arguments, reads)? else {
+        return Ok(());
+    };
+    let message = format!("{count} sources name no sample, so `{}` takes them for one", arguments.function());
+    assume(arguments, message, "write by => source, or load each with --sample".to_owned())
 }
 
 /// Warns if alignments lack all of some columns, without which a function does something `instead`.
@@ -73,20 +93,23 @@ pub(super) fn check_column(
     names: &[&str],
     instead: &str,
 ) -> Result<()> {
-    let is_missing =
-        column(reads, "flag").is_some() && names.iter().all(|name| column(reads, name).is_none());
-    let (true, Some(name), Ok(binder)) = (is_missing, names.first(), arguments.binder()) else {
-        return Ok(());
-    };
+    let are_alignments = column(reads, "flag").is_some()
+        || is_loaded(reads, &["start", "end"])
+            && arguments.contigs(reads).is_ok_and(|contigs| contigs.table().kind == TableKind::Alignments);
+    let is_missing = are_alignments && names.iter().all(|name| column(reads, name).is_none());
+    let Some(name) = names.first().filter(|_| is_missing) else { return Ok(()) };
     let message = format!("`{}` gets alignments without `{name}`, so it {instead}", arguments.function());
-    binder
-        .warnings
-        .report(Warning::new(WarningCode::AssumedInput, message).with_hint(format!("select `{name}` too")))
+    assume(arguments, message, format!("select `{name}` too"))
+}
+
+fn assume(arguments: &Arguments, message: String, hint: String) -> Result<()> {
+    let Ok(binder) = arguments.binder() else { return Ok(()) };
+    binder.warnings.report(Warning::new(WarningCode::AssumedInput, message).with_hint(hint))
 }
 
 /// Returns the name of the column that the argument `by` adds to some others.
 pub(super) fn key_name(arguments: &Arguments, others: &[&str]) -> Result<Option<String>> {
-    let (Some(key), function) = (&arguments.key, arguments.function()) else { return Ok(None) };
+    let (Some(key), function) = (arguments.key(), arguments.function()) else { return Ok(None) };
     let name = match key.clone().unalias() {
         Expr::Column(column) => column.name,
         _ if !key.any_column_refs() => {
@@ -147,7 +170,7 @@ fn covering(
         others.push(("qname", template_name(arguments, &table)?));
         others.push(("mate_start", when(has_mate, of("mate_start")?).end()?));
     }
-    others.extend(arguments.key.clone().map(|key| ("key", key)));
+    others.extend(arguments.key().map(|key| ("key", key)));
     let options = DepthOptions {
         has_cigar: cigar.is_some(),
         deletions: arguments.is("deletions"),
@@ -202,6 +225,12 @@ pub(super) fn template_name(arguments: &Arguments, table: &LogicalPlan) -> Resul
     let is_merged = has_several && source.is_none()
         || sources.is_none_or(|sources| sources.iter().any(|source| source.samples.len() > 1));
     let owners: Vec<Expr> = source.into_iter().chain(column(table, "sample").filter(|_| is_merged)).collect();
+    if let Ok(contigs) = arguments.contigs(table)
+        && let all @ [_, _, ..] = &contigs.table().sources[..]
+        && (owners.is_empty() || all.iter().filter(|source| source.samples.is_empty()).count() > 1)
+    {
+        check_column(arguments, table, &["source"], "may take reads of two files for mates")?;
+    }
     let name = of("qname")?;
     if owners.is_empty() {
         return Ok(name);
@@ -240,6 +269,14 @@ pub(super) fn in_region(
     Ok((LogicalPlanBuilder::from(table).filter(overlaps)?.build()?, Some(stretch)))
 }
 
+/// Returns the condition of the arguments `exclude_flags` and `min_mapq`.
+pub(super) fn is_counted(arguments: &Arguments, reads: &LogicalPlan) -> Result<Expr> {
+    let of = |name| needed(reads, arguments.function(), name);
+    let excluded = lit(arguments.text("exclude_flags").unwrap_or_default());
+    let has_quality = of("mapq")?.gt_eq(lit(arguments.number("min_mapq", 0)?));
+    Ok(call("flags_none", vec![of("flag")?, excluded])?.and(has_quality))
+}
+
 pub(super) fn pileup(arguments: &mut Arguments) -> Result<LogicalPlan> {
     let table = arguments.table("table")?;
     let (table, within) = in_region(arguments, table, false)?;
@@ -247,17 +284,15 @@ pub(super) fn pileup(arguments: &mut Arguments) -> Result<LogicalPlan> {
         Some(column) => Ok(column),
         None => plan_err!("`pileup` needs a table of alignments"),
     };
-    let (flag, mapq) = (of("flag")?, of("mapq")?);
+    let flag = of("flag")?;
     let (quality_min, qual) = (arguments.number("min_baseq", 0)?, of("qual")?);
     let others = vec![
         ("cigar", cigar(arguments, &table, true)?.map_or_else(|| of("cigar"), Ok)?),
         ("seq", of("seq")?),
         ("qual", if quality_min > 0 { qual } else { lit(ScalarValue::Utf8(None)) }),
-        ("reverse", call("is_reverse", vec![flag.clone()])?),
+        ("reverse", call("is_reverse", vec![flag])?),
     ];
-    let excluded = lit(arguments.text("exclude_flags").unwrap_or_default());
-    let is_counted = call("flags_none", vec![flag, excluded])?;
-    let is_counted = is_counted.and(mapq.gt_eq(lit(arguments.number("min_mapq", 0)?)));
+    let is_counted = is_counted(arguments, &table)?;
     let rows = LogicalPlanBuilder::from(table).filter(is_counted)?.build()?;
     let operation = Operation::Pileup { quality_min, within };
     IntervalNode::plan(operation, vec![placed(rows, "pileup", others, false)?])

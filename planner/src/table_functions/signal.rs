@@ -52,7 +52,7 @@ fn plan(arguments: &mut Arguments) -> Result<LogicalPlan> {
     let function = arguments.function();
     let [own, targets] = arguments.matched_intervals((&signal, interval(&signal, function)?), &regions)?;
     let strand = strand(&regions, function).unwrap_or_else(|_| optional(&regions, "strand", DataType::Utf8));
-    let others = [("value", Some(cast(value, DataType::Float64))), ("key", arguments.key.clone())];
+    let others = [("value", Some(cast(value, DataType::Float64))), ("key", arguments.key())];
     let others = others.into_iter().filter_map(|(name, own)| Some((name, own?))).collect();
     let of_bins = ["bin", "bin_start", "bin_end"].into_iter().filter(|_| bins.is_some());
     let columns = of_bins.chain(["covered"]).map(|name| (name, DataType::Int64));
@@ -60,6 +60,7 @@ fn plan(arguments: &mut Arguments) -> Result<LogicalPlan> {
     let descriptor = Descriptor {
         own_columns: [PLACE_COLUMNS.len() + 1; 2],
         shown: [Shown::No, Shown::Unchanged],
+        // The kernel takes any order, but only one order gives the same last digits of a sum in every run.
         needs_order: true,
         division: Division::ByTarget,
         ..Descriptor::new("Signal", Kernel::Signal { bins }, 0, columns)

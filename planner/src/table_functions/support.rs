@@ -1,7 +1,5 @@
 //! `allele_support`: the reads of each allele of some variants.
 
-use std::sync::Arc;
-
 use arrow::datatypes::DataType;
 use datafusion::{
     common::{Result, plan_err},
@@ -14,8 +12,10 @@ use super::{
     Arguments, Descriptor, Division, Kernel, PLACE_COLUMNS, ParameterKind, TableFunction,
     descriptor::Shown,
     list::{FLAGS, MAPQ, parameter, table},
-    places::{column, interval, place_columns, placed_at},
-    reads::{by_key, cigar, known_samples, sample_key, template_name},
+    places::{column, interval, needed, place_columns, placed_at},
+    reads::{
+        KnownSamples, by_key, check_samples, cigar, is_counted, known_samples, sample_key, template_name,
+    },
     variants::named,
 };
 use crate::functions::call;
@@ -41,11 +41,11 @@ pub(super) const FUNCTION: TableFunction = TableFunction {
 
 fn plan(arguments: &mut Arguments) -> Result<LogicalPlan> {
     let (variants, reads) = (arguments.table("variants")?, arguments.table("table")?);
-    let of = |table: &LogicalPlan, what: &str, name| match column(table, name) {
-        Some(column) => Ok(column),
-        None => plan_err!("`allele_support` needs {what} with the column `{name}`; the variants come first"),
-    };
-    let (variant, read) = (|name| of(&variants, "variants", name), |name| of(&reads, "alignments", name));
+    if column(&variants, "flag").is_some() && column(&reads, "flag").is_none() {
+        return plan_err!("`allele_support` takes the variants first, and then the reads");
+    }
+    let (variant, read) =
+        (|name| needed(&variants, FUNCTION.name, name), |name| needed(&reads, FUNCTION.name, name));
     let (reference, start) =
         (cast(variant("ref")?, DataType::Utf8), cast(variant("pos")?, DataType::Int64) - lit(1_i64));
     let alternatives = match variant("alt")? {
@@ -65,17 +65,11 @@ fn plan(arguments: &mut Arguments) -> Result<LogicalPlan> {
     );
 
     let has = |flags: &str| call("flags_all", vec![flag.clone(), lit(flags)]);
-    let excluded = lit(arguments.text("exclude_flags").unwrap_or_default());
-    let is_counted = call("flags_none", vec![flag.clone(), excluded])?;
-    let is_counted = is_counted.and(read("mapq")?.gt_eq(lit(arguments.number("min_mapq", 0)?)));
-    let is_counted = is_counted.and(lit(arguments.is("orphans")).or(!has("paired")?).or(has("proper_pair")?));
+    let is_wanted = lit(arguments.is("orphans")).or(!has("paired")?).or(has("proper_pair")?);
     let has_mate = has("proper_pair")?.and(!has("munmap")?).and(read("mate_chrom")?.eq(read("chrom")?));
-    arguments.key = arguments.key.take().or_else(|| column(&reads, "sample"));
+    arguments.default_key(column(&reads, "sample"));
+    check_samples(arguments, &reads)?;
     let samples = known_samples(arguments, &reads)?;
-    let keys = samples.clone().unwrap_or_default();
-    let other_keys = sample_key(arguments).filter(|_| keys.is_empty());
-    let other_keys =
-        other_keys.map(|key| sample_rows(key.clone(), reads.clone(), samples.is_some())).transpose()?;
     let others = [
         ("cigar", cast(cigar(arguments, &reads, true)?.map_or_else(|| read("cigar"), Ok)?, DataType::Utf8)),
         ("seq", read("seq")?),
@@ -83,10 +77,10 @@ fn plan(arguments: &mut Arguments) -> Result<LogicalPlan> {
         ("qname", template_name(arguments, &reads)?),
         ("mate_start", when(has_mate, cast(read("mate_start")?, DataType::Int64)).end()?),
         ("reverse", has("reverse")?),
-        ("counted", is_counted),
+        ("counted", is_counted(arguments, &reads)?.and(is_wanted)),
     ];
     let own_columns = [PLACE_COLUMNS.len() + others.len(), PLACE_COLUMNS.len() + alleles.len()];
-    let others = others.into_iter().chain(arguments.key.clone().map(|key| ("key", key))).collect();
+    let others = others.into_iter().chain(arguments.key().map(|key| ("key", key))).collect();
     let mapped = LogicalPlanBuilder::from(reads.clone()).filter(!has("unmap")?)?.build()?;
     let inputs = [
         placed_at(mapped, [chrom, read_start, read_end], others, false)?,
@@ -94,18 +88,21 @@ fn plan(arguments: &mut Arguments) -> Result<LogicalPlan> {
             .project(own.into_iter().chain(alleles).chain(shown))?
             .build()?,
     ];
-    let (has_all_keys, inputs) = (other_keys.is_some(), inputs.into_iter().chain(other_keys).collect());
+    let keys = sample_key(arguments).map(|key| sample_rows(key, reads, samples.as_ref())).transpose()?;
+    let (is_by_sample, inputs) = (keys.is_some(), inputs.into_iter().chain(keys).collect());
     let kernel = Kernel::Support { quality_min: arguments.number("min_baseq", 0)? };
-    let rows = by_key(arguments, descriptor(kernel, own_columns, Arc::clone(&keys)), inputs)?;
-    let key = rows.schema().columns().into_iter().next().filter(|_| arguments.key.is_some() && !has_all_keys);
-    let Some(key) = key else { return Ok(rows) };
-    // Only reads near the variants are read, so it depends on their blocks which other keys are seen.
+    let rows = by_key(arguments, descriptor(kernel, own_columns), inputs)?;
+    // Only reads near the variants are read, so it depends on their blocks which keys are seen beside the given ones.
     let has_reads = named("reads").gt(lit(0_i64));
-    let is_shown = if keys.is_empty() { has_reads } else { Expr::Column(key).is_not_null().or(has_reads) };
+    let is_shown = match samples {
+        Some(KnownSamples { unnamed: 0, .. }) => named("sample").is_not_null().or(has_reads),
+        _ if is_by_sample || arguments.key().is_none() => return Ok(rows),
+        _ => has_reads,
+    };
     LogicalPlanBuilder::from(rows).filter(is_shown)?.build()
 }
 
-fn descriptor(kernel: Kernel, own_columns: [usize; 2], keys: Arc<[String]>) -> Descriptor {
+fn descriptor(kernel: Kernel, own_columns: [usize; 2]) -> Descriptor {
     let lists = ["ad", "adf", "adr"].map(|name| (name, DataType::new_list(DataType::Int64, true)));
     let columns = lists.into_iter().chain(["other", "skipped", "reads"].map(|name| (name, DataType::Int64)));
     Descriptor {
@@ -113,16 +110,18 @@ fn descriptor(kernel: Kernel, own_columns: [usize; 2], keys: Arc<[String]>) -> D
         shown: [Shown::No, Shown::Unchanged],
         needs_order: true,
         division: Division::ByTarget,
-        keys: Some(keys),
+        needs_all_keys: false,
         ..Descriptor::new("AlleleSupport", kernel, 0, columns)
     }
 }
 
-/// Returns the samples of some reads, as a third input. `are_unnamed` if their headers have none.
-fn sample_rows(key: Expr, reads: LogicalPlan, are_unnamed: bool) -> Result<LogicalPlan> {
-    if are_unnamed {
-        let nothing = cast(Expr::default(), key.get_type(reads.schema())?);
-        return LogicalPlanBuilder::empty(true).project([nothing.alias("__key")])?.build();
-    }
-    LogicalPlanBuilder::from(reads).aggregate([key.alias("__key")], Vec::<Expr>::new())?.build()
+/// Returns the samples of some reads as a third input: those that are `known`, with NULL if a header has none.
+fn sample_rows(key: Expr, reads: LogicalPlan, known: Option<&KnownSamples>) -> Result<LogicalPlan> {
+    let Some(known) = known else {
+        return LogicalPlanBuilder::from(reads).aggregate([key.alias("__key")], Vec::<Expr>::new())?.build();
+    };
+    let names =
+        known.names.iter().map(lit).chain((known.unnamed > 0 || known.names.is_empty()).then(Expr::default));
+    let key = cast(named("column1"), key.get_type(reads.schema())?).alias("__key");
+    LogicalPlanBuilder::values(names.map(|name| vec![name]).collect())?.project([key])?.build()
 }

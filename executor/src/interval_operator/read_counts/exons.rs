@@ -93,8 +93,8 @@ impl Collected {
                 Some(Some(gene)) => gene,
                 Some(None) => {
                     return exec_err!(
-                        "`count_reads` finds no `{attribute}` in `{label}` or its parents; give it \
-                         these too, or name another attribute, as in attribute => 'Parent'"
+                        "`count_reads` finds no `{attribute}` in `{label}` or its parents; either these are not among the \
+                         features, or they lack it: name an attribute that all have, as in attribute => 'Parent'"
                     );
                 }
             };

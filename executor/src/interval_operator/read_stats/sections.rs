@@ -212,7 +212,7 @@ impl ReadStats {
         let mut lines = vec![TITLE.to_owned()];
         lines.extend(self.summary().into_iter().map(|(name, value, decimals)| match decimals {
             Some(decimals) => format!("SN\t{name}:\t{value:.decimals$}"),
-            None => format!("SN\t{name}:\t{value:.6e}"),
+            None => format!("SN\t{name}:\t{}", scientific(value)),
         }));
         let qualities = self.qualities();
         let columns = qualities.iter().map(|own| own[2] as usize + 2).max().unwrap_or(0);
@@ -266,6 +266,13 @@ impl ReadStats {
             }
         }
     }
+}
+
+/// Writes a number as `%e` of C does.
+fn scientific(value: f64) -> String {
+    let text = format!("{value:.6e}");
+    let parts = text.split_once('e').and_then(|(digits, power)| Some((digits, power.parse::<i32>().ok()?)));
+    parts.map_or_else(|| text.clone(), |(digits, power)| format!("{digits}e{power:+03}"))
 }
 
 impl Sweep for ReadStats {

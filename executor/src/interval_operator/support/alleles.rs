@@ -61,6 +61,13 @@ impl Read<'_> {
 }
 
 impl Variant {
+    /// Whether no indel could move to the left, as one could whose shorter allele is the end of the longer.
+    pub(super) fn is_left_aligned(&self) -> bool {
+        let mut alleles = self.alleles.iter().filter(|allele| is_sequence(allele));
+        let Some(reference) = alleles.next().filter(|_| self.start > 0) else { return true };
+        alleles.all(|own| own == reference || !own.ends_with(reference) && !reference.ends_with(own))
+    }
+
     fn reference(&self) -> &[u8] {
         self.alleles.first().map_or(&[], Vec::as_slice)
     }
