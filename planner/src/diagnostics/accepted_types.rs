@@ -90,7 +90,8 @@ fn kinds() -> [(&'static str, FieldRef); 11] {
 /// Returns the names of the arguments in the order of the documented call, if that has them all; the list may have another.
 fn argument_names(documentation: &Documentation) -> Vec<&str> {
     let mut names = Vec::from_iter(documentation.arguments.iter().flatten().map(|(name, _)| name.as_str()));
-    let words = documentation.syntax_example.split(|letter: char| !letter.is_alphanumeric() && letter != '_');
+    let call = documentation.syntax_example.split(')').next().unwrap_or_default();
+    let words = call.split(|letter: char| !letter.is_alphanumeric() && letter != '_');
     let position = |name: &&str| words.clone().position(|word| word == *name);
     if names.iter().all(|name| position(name).is_some()) {
         names.sort_by_key(position);
