@@ -88,20 +88,38 @@ impl Bounds {
             };
             // Such a join repeats a row of one side for a whole batch of the other.
             let is_cross = node.is::<CrossJoinExec>() || node.is::<NestedLoopJoinExec>();
-            node.map_children(|input| match repeated_columns(&input, &lists) {
-                columns if columns.is_empty() && !is_cross => Ok(Transformed::no(input)),
-                columns => Ok(Transformed::yes(self.measured(input, columns, lists.clone()))),
+            // The join holds all of its first side, and would count each piece with the buffers of the whole batch.
+            let mut is_held = is_cross;
+            node.map_children(|input| {
+                match (repeated_columns(&input, &lists), std::mem::take(&mut is_held)) {
+                    (columns, is_held) if columns.is_empty() && (is_held || !is_cross) => {
+                        Ok(Transformed::no(input))
+                    }
+                    (columns, is_held) => {
+                        Ok(Transformed::yes(self.measured(input, columns, lists.clone(), is_held)))
+                    }
+                }
             })
         })
     }
 
-    fn measured(self: &Arc<Self>, input: Plan, columns: Vec<usize>, lists: Vec<usize>) -> Plan {
+    /// Checks the rows of some `columns`, and cuts the batches unless they stay whole.
+    fn measured(
+        self: &Arc<Self>,
+        input: Plan,
+        columns: Vec<usize>,
+        lists: Vec<usize>,
+        stay_whole: bool,
+    ) -> Plan {
         let bounds = Arc::clone(self);
         let split = move |batch: Result<RecordBatch>| -> Result<_> {
             let batch = batch?;
             let repeated = batch.project(&columns)?;
             bounds.check(&repeated)?;
-            Ok(stream::iter(pieces::Pieces::new(batch, repeated, &lists, &bounds)))
+            Ok(match stay_whole {
+                true => stream::iter([Ok(batch)]).left_stream(),
+                false => stream::iter(pieces::Pieces::new(batch, repeated, &lists, &bounds)).right_stream(),
+            })
         };
         adapted("BatchBytesExec", input, move |rows, _| rows.map(split.clone()).try_flatten().boxed())
     }

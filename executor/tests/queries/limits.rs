@@ -177,3 +177,10 @@ async fn interval_joins_spill_and_answer_as_ever() {
         assert!(!join.contains("spill_count=0"), "{join}");
     }
 }
+
+#[tokio::test(flavor = "multi_thread")]
+async fn a_cross_join_counts_the_memory_of_a_block_once() {
+    let store = Store::random(7, 1, 8000, 8000);
+    let text = "SELECT count(concat(qname, seq, value)) FROM reads, range(2)";
+    assert_eq!(store.within("4MiB", text).await.unwrap(), ["16000"]);
+}
