@@ -129,11 +129,9 @@ impl World {
             let rows =
                 self.new_rows(Kind::Rows, if statements == 1 { 1 + step.form % 6 } else { 1 }, step.value);
             let has_extra = self.table(&name).has_extra;
-            let catalog = read_catalog(self.database.node().storage())?;
-            let schema = catalog.table("main", &name).map(|table| &table.schema);
             let has_default = !self.table(&name).is_copy;
             // A row whose key is taken turns the flag of the stored one.
-            let is_upsert = statements == 1 && schema.is_some_and(|schema| !unique_keys(schema).is_empty());
+            let is_upsert = statements == 1 && self.has_key(&name)?;
             let taken = self.table(&name).rows_mut().last().filter(|_| is_upsert).map(|row| {
                 row.flag = !row.flag;
                 row.clone()
@@ -258,6 +256,11 @@ impl World {
         self.run(format!("UNDROP TABLE {name}"))
     }
 
+    fn has_key(&self, name: &str) -> Outcome<bool> {
+        let catalog = read_catalog(self.database.node().storage())?;
+        Ok(catalog.table("main", name).is_some_and(|table| !unique_keys(&table.schema).is_empty()))
+    }
+
     /// Drops a loaded file or an INSERT, and sometimes takes that back.
     pub(crate) fn drop_source(&mut self, step: Step) -> Outcome {
         let has_names = |table: &Table| table.sources.iter().any(|source| source.name.is_some());
@@ -269,7 +272,9 @@ impl World {
             pick(self.table(&name).sources.iter().filter_map(|source| source.name.clone()), step.value)
                 .unwrap();
         self.run(format!("DROP SOURCE '{source}' FROM {name}"))?;
-        if step.form.is_multiple_of(3) && source.starts_with("file") && self.database.session.is_none() {
+        let may_return =
+            source.starts_with("file") && self.database.session.is_none() && !self.has_key(&name)?;
+        if step.form.is_multiple_of(3) && may_return {
             return self.run(format!("UNDROP SOURCE '{source}' FROM {name}"));
         }
         self.table(&name).sources.retain(|known| known.name.as_ref() != Some(&source));
