@@ -23,7 +23,7 @@ use super::{
     contigs::ContigTable,
     contigs_of,
     list::FLAGS,
-    places::{interval, needed},
+    places::{column, interval, needed},
     reads::check_samples,
     relation::BoundTableFunctions,
     usage,
@@ -106,14 +106,15 @@ impl Arguments {
             for (name, key) in keys {
                 read.columns.push((name, context.sql_to_expr(key, table.schema())?));
             }
+            if read.key().is_none() && read.default("by") == "sample" {
+                read.columns.extend(column(table, "sample").map(|sample| ("by", sample)));
+            }
             check_samples(&read, table)?;
         }
         for (_, table) in
             read.tables.iter().filter(|_| !function.reads_genotypes && function.name != "contigs")
         {
-            if let Some((binder, chrom)) =
-                read.planner.binder.as_ref().zip(super::places::column(table, "chrom"))
-            {
+            if let Some((binder, chrom)) = read.planner.binder.as_ref().zip(column(table, "chrom")) {
                 binder.check_linear(function.name, &chrom, table.schema())?;
             }
         }
@@ -220,11 +221,6 @@ impl Arguments {
     /// Returns the argument `by`, if the call gives it.
     pub(super) fn key(&self) -> Option<Expr> {
         self.column("by")
-    }
-
-    /// Gives `by` a default, which a value of the call precedes.
-    pub(super) fn default_key(&mut self, column: Option<Expr>) {
-        self.columns.extend(column.map(|column| ("by", column)));
     }
 
     /// Tells whether the call gives an argument, or leaves it to its default.

@@ -35,8 +35,8 @@ pub struct Descriptor {
     pub tags: &'static [&'static str],
     /// The keys for which a kernel that counts in each partition has rows, even if it sees none of theirs.
     pub keys: Option<Arc<[String]>>,
-    /// Whether a kernel by key must see a row of each. If not, a third input may have keys.
-    pub(super) needs_all_keys: bool,
+    /// Whether a third input may give the keys, so that the kernel need not see a row of each.
+    pub(super) takes_keys: bool,
 }
 
 /// How the result of an operator shows the columns of an input.
@@ -99,7 +99,7 @@ impl Descriptor {
             karyotype: Arc::default(),
             tags: &[],
             keys: None,
-            needs_all_keys: true,
+            takes_keys: false,
         }
     }
 
@@ -111,7 +111,7 @@ impl Descriptor {
 
     /// Whether each key of the first input gets rows, even if none of its rows lies under the second table.
     pub const fn needs_all_keys(&self) -> bool {
-        self.is_by_key && self.needs_all_keys
+        self.is_by_key && !self.takes_keys
     }
 
     /// The number of columns that follow those of the inputs, without the key.

@@ -139,17 +139,7 @@ fn covering(
     let (flag, cigar) =
         (column(&table, "flag"), cigar(arguments, &table, arguments.number("min_baseq", 0)? > 0)?);
     let mates_once = arguments.text("mates") == Some("once");
-    let mut conditions: Vec<Expr> = Vec::new();
-    if let Some(flag) = &flag {
-        let excluded = arguments.text("exclude_flags").unwrap_or_default();
-        conditions.push(call("flags_none", vec![flag.clone(), lit(excluded)])?);
-    }
-    if arguments.number("min_mapq", 0)? > 0 {
-        let Some(mapq) = column(&table, "mapq") else {
-            return plan_err!("`min_mapq` of `{function}` needs a table with a column `mapq`");
-        };
-        conditions.push(mapq.gt_eq(lit(arguments.number("min_mapq", 0)?)));
-    }
+    let is_counted = is_counted(arguments, &table)?;
     let mut others = Vec::new();
     others.extend(cigar.clone().map(|cigar| ("cigar", cigar)));
     let quality_min = arguments.number("min_baseq", 0)?;
@@ -178,10 +168,7 @@ fn covering(
         mates_once,
         ..DepthOptions::default()
     };
-    let rows = match conditions.into_iter().reduce(Expr::and) {
-        Some(condition) => LogicalPlanBuilder::from(table).filter(condition)?.build()?,
-        None => table,
-    };
+    let rows = LogicalPlanBuilder::from(table).filter(is_counted)?.build()?;
     Ok((placed_at(rows, interval, others, false)?, options))
 }
 
@@ -217,18 +204,18 @@ fn check_signal(arguments: &Arguments, table: &LogicalPlan) -> Result<()> {
 /// Returns a name that only mates share: reads of other files or samples may have the same `qname`.
 pub(super) fn template_name(arguments: &Arguments, table: &LogicalPlan) -> Result<Expr> {
     let of = |name| needed(table, arguments.function(), name);
-    let metadata = arguments.metadata(&of("chrom")?, table).filter(|metadata| metadata.is_complete);
-    let contigs = metadata.and_then(|metadata| metadata.contigs);
-    let sources = contigs.as_ref().map(|contigs| &contigs.table().sources);
-    let has_several = sources.is_none_or(|sources| sources.len() > 1);
+    let is_complete = arguments.metadata(&of("chrom")?, table).is_some_and(|metadata| metadata.is_complete);
+    let contigs = arguments.contigs(table).ok();
+    let sources = contigs.as_ref().map_or(&[][..], |contigs| &contigs.table().sources);
+    let may_have_others = !is_complete || contigs.is_none();
+    let has_several = may_have_others || sources.len() > 1;
     let source = column(table, "source").filter(|_| has_several);
-    let is_merged = has_several && source.is_none()
-        || sources.is_none_or(|sources| sources.iter().any(|source| source.samples.len() > 1));
+    let is_merged = may_have_others
+        || has_several && source.is_none()
+        || sources.iter().any(|source| source.samples.len() > 1);
     let owners: Vec<Expr> = source.into_iter().chain(column(table, "sample").filter(|_| is_merged)).collect();
-    if let Ok(contigs) = arguments.contigs(table)
-        && let all @ [_, _, ..] = &contigs.table().sources[..]
-        && (owners.is_empty() || all.iter().filter(|source| source.samples.is_empty()).count() > 1)
-    {
+    let unnamed = sources.iter().filter(|source| source.samples.is_empty()).count();
+    if unnamed > 1 || owners.is_empty() && sources.len() > 1 {
         check_column(arguments, table, &["source"], "may take reads of two files for mates")?;
     }
     let name = of("qname")?;
@@ -269,12 +256,18 @@ pub(super) fn in_region(
     Ok((LogicalPlanBuilder::from(table).filter(overlaps)?.build()?, Some(stretch)))
 }
 
-/// Returns the condition of the arguments `exclude_flags` and `min_mapq`.
-pub(super) fn is_counted(arguments: &Arguments, reads: &LogicalPlan) -> Result<Expr> {
-    let of = |name| needed(reads, arguments.function(), name);
+/// Returns the condition of the arguments `exclude_flags` and `min_mapq`. Rows without flags are not excluded by them.
+pub(super) fn is_counted(arguments: &Arguments, rows: &LogicalPlan) -> Result<Expr> {
     let excluded = lit(arguments.text("exclude_flags").unwrap_or_default());
-    let has_quality = of("mapq")?.gt_eq(lit(arguments.number("min_mapq", 0)?));
-    Ok(call("flags_none", vec![of("flag")?, excluded])?.and(has_quality))
+    let has_flags = column(rows, "flag").map(|flag| call("flags_none", vec![flag, excluded])).transpose()?;
+    let has_quality = match (arguments.number("min_mapq", 0)?, column(rows, "mapq")) {
+        (0, _) => None,
+        (least, Some(mapq)) => Some(mapq.gt_eq(lit(least))),
+        (_, None) => {
+            return plan_err!("`min_mapq` of `{}` needs a table with a column `mapq`", arguments.function());
+        }
+    };
+    Ok(has_flags.into_iter().chain(has_quality).reduce(Expr::and).unwrap_or_else(|| lit(true)))
 }
 
 pub(super) fn pileup(arguments: &mut Arguments) -> Result<LogicalPlan> {

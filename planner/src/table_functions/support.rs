@@ -13,9 +13,7 @@ use super::{
     descriptor::Shown,
     list::{FLAGS, MAPQ, parameter, table},
     places::{column, interval, needed, place_columns, placed_at},
-    reads::{
-        KnownSamples, by_key, check_samples, cigar, is_counted, known_samples, sample_key, template_name,
-    },
+    reads::{KnownSamples, by_key, cigar, is_counted, known_samples, sample_key, template_name},
     variants::named,
 };
 use crate::functions::call;
@@ -67,8 +65,6 @@ fn plan(arguments: &mut Arguments) -> Result<LogicalPlan> {
     let has = |flags: &str| call("flags_all", vec![flag.clone(), lit(flags)]);
     let is_wanted = lit(arguments.is("orphans")).or(!has("paired")?).or(has("proper_pair")?);
     let has_mate = has("proper_pair")?.and(!has("munmap")?).and(read("mate_chrom")?.eq(read("chrom")?));
-    arguments.default_key(column(&reads, "sample"));
-    check_samples(arguments, &reads)?;
     let samples = known_samples(arguments, &reads)?;
     let others = [
         ("cigar", cast(cigar(arguments, &reads, true)?.map_or_else(|| read("cigar"), Ok)?, DataType::Utf8)),
@@ -110,7 +106,7 @@ fn descriptor(kernel: Kernel, own_columns: [usize; 2]) -> Descriptor {
         shown: [Shown::No, Shown::Unchanged],
         needs_order: true,
         division: Division::ByTarget,
-        needs_all_keys: false,
+        takes_keys: true,
         ..Descriptor::new("AlleleSupport", kernel, 0, columns)
     }
 }
