@@ -137,11 +137,8 @@ impl Counts {
         if section == StatsSection::Gc {
             return self.add(Counter::GcPercent, 2 * ((200 * count + length) / (2 * length)) + mate, 1);
         }
-        // Floats divide several times as fast as integers, and their whole part is exact for the lengths of strings.
-        let step =
-            |count: usize| (f64::from(count as u32) * GC_STEPS as f64 / f64::from(length as u32)) as u8;
         for (count, change) in [(count, 1), (count + 1, -1)] {
-            self.add(Counter::Gc, 2 * GC_STEPS.min(step(count).into()) + mate, change);
+            self.add(Counter::Gc, 2 * GC_STEPS.min(count * GC_STEPS / length) + mate, change);
         }
     }
 

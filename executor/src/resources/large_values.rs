@@ -88,17 +88,15 @@ impl Bounds {
             };
             // Such a join repeats a row of one side for a whole batch of the other.
             let is_cross = node.is::<CrossJoinExec>() || node.is::<NestedLoopJoinExec>();
-            // The join holds all of its first side, and would count each piece with the buffers of the whole batch.
-            let mut is_held = is_cross;
+            let mut sides = 0..;
             node.map_children(|input| {
-                match (repeated_columns(&input, &lists), std::mem::take(&mut is_held)) {
-                    (columns, is_held) if columns.is_empty() && (is_held || !is_cross) => {
-                        Ok(Transformed::no(input))
-                    }
-                    (columns, is_held) => {
-                        Ok(Transformed::yes(self.measured(input, columns, lists.clone(), is_held)))
-                    }
+                // The join holds all of its first side, and would count each piece with the buffers of the whole batch.
+                let is_held = is_cross && sides.next() == Some(0);
+                let columns = repeated_columns(&input, &lists);
+                if columns.is_empty() && (is_held || !is_cross) {
+                    return Ok(Transformed::no(input));
                 }
+                Ok(Transformed::yes(self.measured(input, columns, lists.clone(), is_held)))
             })
         })
     }
