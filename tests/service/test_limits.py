@@ -46,7 +46,9 @@ CONSTRUCTS = {
     "and": (lambda n: "SELECT n FROM t WHERE " + " AND ".join(f"n > -{i}" for i in range(n)), 1000, 100_000),
     "union": (lambda n: f"SELECT max(n) FROM ({' UNION ALL '.join(['SELECT n FROM t'] * n)})", CHAIN, 1002),
     "joins": (lambda n: "SELECT count(*) FROM " + ", ".join(f"t t{i}" for i in range(n)), CHAIN, 1002),
-    "pipes": (lambda n: "SELECT n FROM t" + " |> SELECT abs(n) AS n" * n, CHAIN, 1002),
+    "pipes": (lambda n: "SELECT n FROM t" + " |> SELECT n" * n, CHAIN, 1002),
+    # DataFusion merges these steps in cubic time: minutes at the limit.
+    "pipes of functions": (lambda n: "SELECT n FROM t" + " |> SELECT abs(n) AS n" * n, 200, 1002),
     "with": (lambda n: ctes("FROM {} WHERE n < 9", n), 300, 301),
     "with of sums": (lambda n: ctes("SELECT n" + " + 1" * 100 + " AS n FROM {}", n), 10, 45),
     "doubling with": (lambda n: ctes("SELECT a.n FROM {0} a JOIN {0} b USING (n)", n), 6, 60),
