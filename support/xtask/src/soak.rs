@@ -49,7 +49,11 @@ pub(crate) fn run(args: &SoakArgs) -> Result<(), TaskError> {
             "test --workspace --no-fail-fast --tests -- --include-ignored",
             &[("GENOMDB_MODEL_SEEDS", &seeds)],
         ),
-        cargo("test --workspace --no-fail-fast --test system --test published -- --include-ignored", &[]),
+        // These spend their time in the programs, so they get the ones that users run.
+        cargo(
+            "test --release --workspace --no-fail-fast --test system --test published -- --include-ignored",
+            &[],
+        ),
         cargo("test --workspace --no-fail-fast --tests --config support/xtask/encrypted-tests.toml", &[]),
         run_outside_program(&root),
         check_api::run(),
