@@ -58,7 +58,10 @@ pub(super) fn bind(expr: &mut Expr, schema: &DFSchema) -> Result<()> {
         return Ok(());
     }
     // A column of 240301 has integers, which DataFusion would take for days or seconds, whatever the format.
-    if parses && value.get_type(schema).is_ok_and(|own| own.is_numeric()) {
+    // These functions do count seconds, as `%s` asks, which would read neither a sign nor a fraction.
+    let are_seconds = ["to_timestamp", "to_timestamp_seconds"].contains(&call.func.name())
+        && formats.first().and_then(string_literal) == Some("%s");
+    if parses && !are_seconds && value.get_type(schema).is_ok_and(|own| own.is_numeric()) {
         *value = value.clone().cast_to(&DataType::Utf8, schema)?;
     }
     for format in formats {

@@ -3,7 +3,7 @@
 use std::sync::{Arc, LazyLock};
 
 use arrow::{
-    compute::kernels::numeric::mul,
+    compute::kernels::{cast_utils::parse_interval_month_day_nano, numeric::mul},
     datatypes::{DataType, IntervalUnit, TimeUnit},
     temporal_conversions::NANOSECONDS_IN_DAY,
 };
@@ -13,7 +13,7 @@ use datafusion::{
 };
 
 use super::comparison::conversion::{Conversion, parse_time};
-use crate::expressions::value_type;
+use crate::expressions::{string_literal, value_type};
 
 /// Parses a string that is subtracted from a timestamp, or the reverse.
 pub(super) fn bind_difference(left: &mut Expr, right: &mut Expr, schema: &DFSchema) {
@@ -45,6 +45,9 @@ fn is_whole_days(interval: &Expr) -> bool {
         Expr::Literal(ScalarValue::IntervalMonthDayNano(Some(own)), _) => {
             own.nanoseconds % NANOSECONDS_IN_DAY == 0
         }
+        Expr::Cast(own) => string_literal(&own.expr)
+            .and_then(|text| parse_interval_month_day_nano(text).ok())
+            .is_some_and(|own| own.nanoseconds % NANOSECONDS_IN_DAY == 0),
         Expr::Negative(operand) => is_whole_days(operand),
         Expr::BinaryExpr(sum) => is_whole_days(&sum.left) && is_whole_days(&sum.right),
         _ => false,
