@@ -222,10 +222,13 @@ impl WarningLevels {
     ///
     /// # Errors
     ///
-    /// If its level is `error`.
+    /// If its level is `error`. The error has no count: the statement ends before all rows are counted.
     pub fn apply(&self, warning: Warning) -> Result<Option<Warning>> {
         match self.exceptions.get(&warning.code).unwrap_or(&self.all) {
-            Level::Error => Err(DataFusionError::External(Box::new(warning))),
+            Level::Error => {
+                let message = warning.finding().to_owned();
+                Err(DataFusionError::External(Box::new(Warning { message, count: None, ..warning })))
+            }
             Level::On => Ok(Some(warning)),
             Level::Off => Ok(None),
         }
