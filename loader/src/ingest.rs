@@ -191,7 +191,7 @@ pub(crate) fn write<'a>(
     write_by_rule((storage, request), true, next, cancel)
 }
 
-/// As [`write`]; unless it `follows_rule`, no block goes into the archive of the table.
+/// As [`write()`]; unless it `follows_rule`, no block goes into the archive of the table.
 fn write_by_rule<'a>(
     (storage, request): (&'a Storage, &'a IngestRequest),
     follows_rule: bool,
