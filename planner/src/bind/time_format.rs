@@ -1,12 +1,16 @@
 //! PostgreSQL's formats of times, such as `YYYY-MM-DD`. DataFusion knows only those with `%`, and would print the letters.
 
-use std::sync::{Arc, LazyLock};
+use std::{
+    fmt::Write as _,
+    sync::{Arc, LazyLock},
+};
 
 use arrow::{
     array::{AsArray as _, StringArray},
     compute::cast,
     datatypes::DataType,
 };
+use chrono::DateTime;
 use datafusion::{
     common::{DFSchema, Result, plan_err, utils::take_function_args},
     logical_expr::{
@@ -58,9 +62,9 @@ pub(super) fn bind(expr: &mut Expr, schema: &DFSchema) -> Result<()> {
         return Ok(());
     }
     // A column of 240301 has integers, which DataFusion would take for days or seconds, whatever the format.
-    // These functions do count seconds, as `%s` asks, which would read neither a sign nor a fraction.
+    // These two functions count seconds, as `%s` asks, which would read neither a sign nor a fraction from a text.
     let are_seconds = ["to_timestamp", "to_timestamp_seconds"].contains(&call.func.name())
-        && formats.first().and_then(string_literal) == Some("%s");
+        && formats.iter().map(string_literal).find(|own| own.is_none_or(fits_a_number)) == Some(Some("%s"));
     if parses && !are_seconds && value.get_type(schema).is_ok_and(|own| own.is_numeric()) {
         *value = value.clone().cast_to(&DataType::Utf8, schema)?;
     }
@@ -74,6 +78,13 @@ pub(super) fn bind(expr: &mut Expr, schema: &DFSchema) -> Result<()> {
         }
     }
     Ok(())
+}
+
+/// Tells whether a format prints a time as a number, as `%Y%m%d` does. No other format parses one.
+fn fits_a_number(format: &str) -> bool {
+    let mut text = String::new();
+    converted(format, true).is_ok_and(|own| write!(text, "{}", DateTime::UNIX_EPOCH.format(&own)).is_ok())
+        && text.replace(' ', "").parse::<f64>().is_ok()
 }
 
 #[derive(Debug, PartialEq, Eq, Hash)]

@@ -41,17 +41,16 @@ pub(super) fn bind_sum(left: &mut Expr, right: &mut Expr, schema: &DFSchema) {
 }
 
 fn is_whole_days(interval: &Expr) -> bool {
-    match interval {
-        Expr::Literal(ScalarValue::IntervalMonthDayNano(Some(own)), _) => {
-            own.nanoseconds % NANOSECONDS_IN_DAY == 0
+    let constant = match interval {
+        Expr::Literal(ScalarValue::IntervalMonthDayNano(own), _) => *own,
+        Expr::Cast(own) => {
+            string_literal(&own.expr).and_then(|text| parse_interval_month_day_nano(text).ok())
         }
-        Expr::Cast(own) => string_literal(&own.expr)
-            .and_then(|text| parse_interval_month_day_nano(text).ok())
-            .is_some_and(|own| own.nanoseconds % NANOSECONDS_IN_DAY == 0),
-        Expr::Negative(operand) => is_whole_days(operand),
-        Expr::BinaryExpr(sum) => is_whole_days(&sum.left) && is_whole_days(&sum.right),
-        _ => false,
-    }
+        Expr::Negative(operand) => return is_whole_days(operand),
+        Expr::BinaryExpr(sum) => return is_whole_days(&sum.left) && is_whole_days(&sum.right),
+        _ => None,
+    };
+    constant.is_some_and(|own| own.nanoseconds % NANOSECONDS_IN_DAY == 0)
 }
 
 /// Makes `date_part` of a difference of timestamps take the field of days and a time of day, and not the total.

@@ -106,8 +106,9 @@ impl Arguments {
             for (name, key) in keys {
                 read.columns.push((name, context.sql_to_expr(key, table.schema())?));
             }
-            if read.key().is_none() && read.default("by") == "sample" {
-                read.columns.extend(column(table, "sample").map(|sample| ("by", sample)));
+            for key in function.parameters.iter().filter(|own| matches!(own.kind, ParameterKind::Key)) {
+                let name = key.default.filter(|name| *name != "NULL" && read.column(key.name).is_none());
+                read.columns.extend(name.and_then(|name| column(table, name)).map(|own| (key.name, own)));
             }
             check_samples(&read, table)?;
         }
@@ -213,12 +214,12 @@ impl Arguments {
         }
     }
 
-    /// Returns an argument that is a column of the table `table`, if the call gives it.
+    /// Returns an argument that is a column of the table `table`: that of the call, or the default if the table has it.
     pub(super) fn column(&self, name: &str) -> Option<Expr> {
         self.columns.iter().find(|(known, _)| *known == name).map(|(_, column)| column.clone())
     }
 
-    /// Returns the argument `by`, if the call gives it.
+    /// Returns the argument `by`, if there is one.
     pub(super) fn key(&self) -> Option<Expr> {
         self.column("by")
     }

@@ -18,7 +18,7 @@ use super::{
     Arguments, ParameterKind, TableFunction,
     list::{BY, FLAGS, MAPQ, REGION, parameter, table},
     places::needed,
-    reads::{in_region, is_counted, key_name},
+    reads::{counted, in_region, key_name},
     variants::{named, ratio},
 };
 use crate::functions::{
@@ -50,8 +50,9 @@ const STATES: [&str; 3] = ["modified", "canonical", "other"];
 fn plan(arguments: &mut Arguments) -> Result<LogicalPlan> {
     let reads = arguments.table("table")?;
     let (reads, within) = in_region(arguments, reads, false)?;
+    let reads = counted(arguments, reads)?;
     let of = |name| needed(&reads, FUNCTION.name, name);
-    let is_counted = is_counted(arguments, &reads)?.and(of("chrom")?.is_not_null());
+    let is_placed = of("chrom")?.is_not_null();
     let calls = call(
         "base_mods",
         ["flag", "start", "cigar", "seq", "tags"].map(of).into_iter().collect::<Result<_>>()?,
@@ -69,7 +70,7 @@ fn plan(arguments: &mut Arguments) -> Result<LogicalPlan> {
     let columns =
         own_key.into_iter().chain([of("chrom")?.alias("chrom"), states.call([calls]).alias("__call")]);
     let rows =
-        LogicalPlanBuilder::from(reads).filter(is_counted)?.project(columns)?.unnest_column("__call")?;
+        LogicalPlanBuilder::from(reads).filter(is_placed)?.project(columns)?.unnest_column("__call")?;
 
     let (key, field) = (key.as_deref().map(named), |name| get_field(named("__call"), name));
     let site = ["start", "strand", "name"];

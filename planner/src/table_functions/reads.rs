@@ -139,7 +139,6 @@ fn covering(
     let (flag, cigar) =
         (column(&table, "flag"), cigar(arguments, &table, arguments.number("min_baseq", 0)? > 0)?);
     let mates_once = arguments.text("mates") == Some("once");
-    let is_counted = is_counted(arguments, &table)?;
     let mut others = Vec::new();
     others.extend(cigar.clone().map(|cigar| ("cigar", cigar)));
     let quality_min = arguments.number("min_baseq", 0)?;
@@ -168,7 +167,7 @@ fn covering(
         mates_once,
         ..DepthOptions::default()
     };
-    let rows = LogicalPlanBuilder::from(table).filter(is_counted)?.build()?;
+    let rows = counted(arguments, table)?;
     Ok((placed_at(rows, interval, others, false)?, options))
 }
 
@@ -257,7 +256,7 @@ pub(super) fn in_region(
 }
 
 /// Returns the condition of the arguments `exclude_flags` and `min_mapq`. Rows without flags are not excluded by them.
-pub(super) fn is_counted(arguments: &Arguments, rows: &LogicalPlan) -> Result<Expr> {
+pub(super) fn is_counted(arguments: &Arguments, rows: &LogicalPlan) -> Result<Option<Expr>> {
     let excluded = lit(arguments.text("exclude_flags").unwrap_or_default());
     let has_flags = column(rows, "flag").map(|flag| call("flags_none", vec![flag, excluded])).transpose()?;
     let has_quality = match (arguments.number("min_mapq", 0)?, column(rows, "mapq")) {
@@ -267,7 +266,15 @@ pub(super) fn is_counted(arguments: &Arguments, rows: &LogicalPlan) -> Result<Ex
             return plan_err!("`min_mapq` of `{}` needs a table with a column `mapq`", arguments.function());
         }
     };
-    Ok(has_flags.into_iter().chain(has_quality).reduce(Expr::and).unwrap_or_else(|| lit(true)))
+    Ok(has_flags.into_iter().chain(has_quality).reduce(Expr::and))
+}
+
+/// Returns the rows that `exclude_flags` and `min_mapq` leave.
+pub(super) fn counted(arguments: &Arguments, rows: LogicalPlan) -> Result<LogicalPlan> {
+    match is_counted(arguments, &rows)? {
+        Some(condition) => LogicalPlanBuilder::from(rows).filter(condition)?.build(),
+        None => Ok(rows),
+    }
 }
 
 pub(super) fn pileup(arguments: &mut Arguments) -> Result<LogicalPlan> {
@@ -285,8 +292,7 @@ pub(super) fn pileup(arguments: &mut Arguments) -> Result<LogicalPlan> {
         ("qual", if quality_min > 0 { qual } else { lit(ScalarValue::Utf8(None)) }),
         ("reverse", call("is_reverse", vec![flag])?),
     ];
-    let is_counted = is_counted(arguments, &table)?;
-    let rows = LogicalPlanBuilder::from(table).filter(is_counted)?.build()?;
+    let rows = counted(arguments, table)?;
     let operation = Operation::Pileup { quality_min, within };
     IntervalNode::plan(operation, vec![placed(rows, "pileup", others, false)?])
 }

@@ -10,7 +10,7 @@ use super::{
     Arguments, Descriptor, Division, Kernel, PLACE_COLUMNS, ParameterKind, TableFunction,
     descriptor::Shown,
     list::{BY, parameter, table},
-    places::{column, interval, optional, placed_at, strand},
+    places::{interval, optional, placed_at, strand},
     reads::by_key,
 };
 use crate::bind::attribute::make_number;
@@ -41,7 +41,7 @@ fn plan(arguments: &mut Arguments) -> Result<LogicalPlan> {
     if bins > Some(BINS_MAX) {
         return plan_err!("`signal_by` makes at most {BINS_MAX} bins of a region");
     }
-    let mut value = arguments.column("value").or_else(|| column(&signal, "score"));
+    let mut value = arguments.column("value");
     value.iter_mut().for_each(|value| make_number(value, signal.schema()));
     let Some(value) = value.filter(|value| value.get_type(signal.schema()).is_ok_and(|own| own.is_numeric()))
     else {

@@ -73,7 +73,7 @@ fn plan(arguments: &mut Arguments) -> Result<LogicalPlan> {
         ("qname", template_name(arguments, &reads)?),
         ("mate_start", when(has_mate, cast(read("mate_start")?, DataType::Int64)).end()?),
         ("reverse", has("reverse")?),
-        ("counted", is_counted(arguments, &reads)?.and(is_wanted)),
+        ("counted", is_counted(arguments, &reads)?.into_iter().fold(is_wanted, Expr::and)),
     ];
     let own_columns = [PLACE_COLUMNS.len() + others.len(), PLACE_COLUMNS.len() + alleles.len()];
     let others = others.into_iter().chain(arguments.key().map(|key| ("key", key))).collect();
