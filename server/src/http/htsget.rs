@@ -282,11 +282,11 @@ async fn ticket(
     });
     let (entry, statement) = (stored.find(|entry| entry.kind == records.kind), Statement::from(all));
     if entry.is_none() && !read.iter().any(|relation| matches!(relation, Relation::File(..))) {
-        // Only its columns tell the kind of a shared view.
+        // The catalog lacks the tables of a shared view and earlier versions, so only the columns tell their kind.
+        let lacks_tables =
+            catalog.unrestricted.is_some() || read.iter().any(|relation| relation.name().moment().is_some());
         let plan = on_behalf::plan(app, super::session::unnamed(app, sender), statement).await;
-        if catalog.unrestricted.is_none()
-            || !plan.is_ok_and(|plan| plan.schema().index_of(records.column).is_ok())
-        {
+        if !lacks_tables || !plan.is_ok_and(|plan| plan.schema().index_of(records.column).is_ok()) {
             return Err(Refused::absent(format!("there is no table `{id}` of {name}")));
         }
     } else if id.starts_with('(') {

@@ -109,6 +109,14 @@ fn an_id_is_a_table_a_view_or_a_query() {
         );
     }
     assert_eq!(served.post("CREATE VIEW late AS SELECT * FROM \"v4.3\" WHERE pos > 9", &[]).status, 200);
+    for statement in [
+        "CREATE TABLE gone AS FROM two WHERE pos < 9",
+        "CREATE SNAPSHOT s",
+        "DROP TABLE gone",
+        "CREATE VIEW earlier AS FROM gone AS OF SNAPSHOT s",
+    ] {
+        assert_eq!(served.post(statement, &[]).status, 200, "{statement}");
+    }
     for (id, expected) in [
         ("v4.3", Ok("5 50")),
         ("late?referenceName=1", Ok("50")),
@@ -116,6 +124,10 @@ fn an_id_is_a_table_a_view_or_a_query() {
         ("two?source=b.vcf&referenceName=1&end=20", Ok("7")),
         ("two?source=b.vcf&class=header", Ok("")),
         ("(FROM%20two%20WHERE%20pos=70)?referenceName=1", Ok("70")),
+        ("(FROM%20gone%20AS%20OF%20SNAPSHOT%20s)", Ok("5 7")),
+        ("earlier?referenceName=1&start=6", Ok("7")),
+        ("(SELECT%20pos%20FROM%20earlier)", Err(404)),
+        ("(FROM%20two%20AS%20OF%20SNAPSHOT%20nothing)", Err(404)),
         ("two?source=c.vcf", Err(404)),
         ("late?referenceName=2", Err(404)),
         ("(SELECT%201)", Err(404)),
