@@ -44,18 +44,22 @@ def stored_result(node, user):
     return route
 
 
+def until_refused(node, route, user):
+    """Reads no body: the revocation may cut one short."""
+    until(lambda: node.call(route, user, stream=True).status_code == 401)
+
+
 def test_a_user_outlives_a_token_and_nothing_passes_to_a_later_user(nodes, user):
     admin, node = nodes
     result = stored_result(node, user)
     admin.call("DELETE /v1/tokens/laptop").raise_for_status()
-    # The revocation may cut a body short.
-    until(lambda: node.call(result, user, stream=True).status_code == 401)
+    until_refused(node, result, user)
     assert node.call("GET /v1/user", "pipeline").json()["name"] == "ana"
     assert node.call(result, "pipeline").ok
 
     admin.sql("DROP USER ana; CREATE USER ana")
     admin.token("ana", "writer")
-    until(lambda: node.call(result, "pipeline").status_code == 401)
+    until_refused(node, result, "pipeline")
     assert "unknown" in node.error("FROM study.notes", "ana")
     admin.sql("GRANT SELECT ON DATASET study TO ana")
     assert node.call(result, "ana").status_code == 404
