@@ -31,13 +31,20 @@ def sections(text):
             numbers = {index: float(value) for index, value in enumerate(values) if float(value)}
             found[section] |= {key: numbers} if numbers or section == "SN" else {}
     found["SN"].pop("is sorted:", None), found["SN"].pop("primary reads without bases:", None)
-    found["SN"]["error rate:"] = round(found["SN"]["error rate:"].get(0, 0), 7)
+    found["SN"]["error rate:"] = found["SN"]["error rate:"].get(0, 0)
     return {section: lines for section, lines in found.items() if lines}
 
 
-def check_stats(here, reads):
+def samtools_sections(*arguments):
     # The samtools within pysam is recent; earlier ones orient mates with equal starts otherwise.
-    expected = sections(pysam.stats(str(here.path / reads)))
+    expected = sections(pysam.stats(*arguments))
+    # It divides in single precision, which may change the last of its seven digits.
+    expected["SN"]["error rate:"] = pytest.approx(expected["SN"]["error rate:"], rel=1.1e-6)
+    return expected
+
+
+def check_stats(here, reads):
+    expected = samtools_sections(str(here.path / reads))
     here.rows(f"COPY (FROM read_stats('{reads}', 'report')) TO 'own.stats'")
     found = sections(here.text("own.stats"))
     assert re.search(r"error rate:\t\d\.\d{6}e[+-]\d\d\n", here.text("own.stats"))
@@ -69,7 +76,7 @@ def test_statistics_equal_those_of_samtools(here, seed):
     here.rows(
         "COPY (FROM read_stats('rna.bam', 'report', by => sample)) TO 'own.stats' (PARTITION_BY sample)"
     )
-    assert sections(here.text("own.B.stats")) == sections(pysam.stats("-I", "B", str(here.path / "rna.bam")))
+    assert sections(here.text("own.B.stats")) == samtools_sections("-I", "B", str(here.path / "rna.bam"))
 
 
 @pytest.mark.parametrize("name", [HIFI, NANOPORE, YEAST, CELLS, "real/dm3_x.bam"])
