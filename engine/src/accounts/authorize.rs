@@ -96,6 +96,20 @@ impl Node {
         ))
     }
 
+    /// Returns the catalog that a statement of a session would read: it includes the earlier versions that the
+    /// statement names, also through views.
+    ///
+    /// # Errors
+    ///
+    /// If it cannot be read, or such a version does not exist.
+    pub async fn catalog_of_statement(
+        &self,
+        session: &Session,
+        statement: &Statement,
+    ) -> Result<Arc<Catalog>, QueryError> {
+        Ok(Arc::clone(self.pin_to_plan(session, statement).await?.catalog()))
+    }
+
     /// Whether a user has only the rights of its grants.
     ///
     /// # Errors

@@ -3,7 +3,7 @@
 //! A client asks for a ticket, which says where the file is. Here that is a query whose answer is a file, so that the
 //! server keeps nothing. An id is a table, a view, or a query in parentheses.
 
-use std::collections::BTreeMap;
+use std::{collections::BTreeMap, sync::Arc};
 
 use axum::{
     Extension, Json,
@@ -275,22 +275,27 @@ async fn ticket(
         .map_err(|error| Refused(StatusCode::SERVICE_UNAVAILABLE, "InternalError", error.to_string()))?;
     let from = relation(&catalog, id)?;
     let all = ast::Query::select_all(from.clone(), None);
+    let (session, statement) = (super::session::unnamed(app, sender), Statement::from(all.clone()));
+    let catalog = match on_behalf::catalog(app, Arc::clone(&session), statement.clone()).await {
+        Err(problem) if !problem.is_server_error() => return Err(Refused::absent(problem.detail())),
+        catalog => catalog?,
+    };
     let read = Relation::closure(&catalog, Relation::named_by(&catalog, &all, id));
     let mut stored = read.iter().filter_map(|relation| match relation {
         Relation::Table(table) => catalog.table(&table.dataset, &table.name),
         _ => None,
     });
-    let (entry, statement) = (stored.find(|entry| entry.kind == records.kind), Statement::from(all));
+    let entry = stored.find(|entry| entry.kind == records.kind);
+    let plan = || on_behalf::plan(app, session, statement);
     if entry.is_none() && !read.iter().any(|relation| matches!(relation, Relation::File(..))) {
-        // The catalog lacks the tables of a shared view and earlier versions, so only the columns tell their kind.
-        let lacks_tables =
-            catalog.unrestricted.is_some() || read.iter().any(|relation| relation.name().moment().is_some());
-        let plan = on_behalf::plan(app, super::session::unnamed(app, sender), statement).await;
-        if !lacks_tables || !plan.is_ok_and(|plan| plan.schema().index_of(records.column).is_ok()) {
+        // Only its columns tell the kind of a shared view.
+        if catalog.unrestricted.is_none()
+            || !plan().await.is_ok_and(|plan| plan.schema().index_of(records.column).is_ok())
+        {
             return Err(Refused::absent(format!("there is no table `{id}` of {name}")));
         }
     } else if id.starts_with('(') {
-        on_behalf::plan(app, super::session::unnamed(app, sender), statement).await?;
+        plan().await?;
     }
     if let Some((table, source)) = entry.zip(wish.source.as_deref())
         && table.sources.iter().all(|known| known.name != source)

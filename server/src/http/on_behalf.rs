@@ -4,6 +4,7 @@ use std::sync::Arc;
 
 use datafusion::execution::SendableRecordBatchStream;
 use genomdb_engine::{Answer, Observer, OwnedTask, Prepared, QueryError, Session, Silent, Statement};
+use genomdb_layout::catalog::Catalog;
 
 use super::{App, problem::Problem};
 
@@ -31,6 +32,17 @@ pub(super) async fn plan(
     let node = Arc::clone(&app.node);
     let text = Arc::clone(statement.script());
     among_queries(app, &text, async move { node.prepare(&session, &statement).await }).await
+}
+
+/// Returns the catalog that a query would read.
+pub(super) async fn catalog(
+    app: &App,
+    session: Arc<Session>,
+    statement: Statement,
+) -> Result<Arc<Catalog>, Problem> {
+    let node = Arc::clone(&app.node);
+    let text = Arc::clone(statement.script());
+    among_queries(app, &text, async move { node.catalog_of_statement(&session, &statement).await }).await
 }
 
 /// Does the work for a statement on the threads of queries.
