@@ -20,8 +20,10 @@ const REFUSED_BUT_READ: [(&str, &str); 1] =
     [("hts-specs/test/sam/failed/rnext.fail5.sam", "it ends in a blank line")];
 
 /// Files of which we print something else than samtools, each with the reason.
-const PRINTED_OTHERWISE: [(&str, &str); 1] =
-    [("hts-specs/test/sam/failed/qname.fail4.sam", "a read without a name is `*`, not an empty field")];
+const PRINTED_OTHERWISE: [(&str, &str); 2] = [
+    ("hts-specs/test/sam/failed/qname.fail4.sam", "a read without a name is `*`, not an empty field"),
+    ("htslib/test/xx#u.sam", "U is T, as in samtools 1.24; samtools 1.16 prints N"),
+];
 
 fn is_listed(list: &[(&str, &str)], path: &str) -> bool {
     list.iter().any(|&(listed, _)| listed == path)
