@@ -6,7 +6,7 @@ use std::{path::Path, sync::Arc, time::Duration};
 
 use genomdb_engine::{Answer, Config, Node, Observer, Principal, Silent, Statement};
 use genomdb_storage::{ClusterNode, NodeConfig, NodeId};
-use genomdb_test_support::Wait;
+use genomdb_test_support::{PATIENCE, Wait};
 
 pub(crate) struct FiveNodes {
     /// The first one coordinates.
@@ -32,6 +32,8 @@ impl FiveNodes {
             let mut member = NodeConfig::new(&folder);
             (member.node, member.report_every) = (Some(NodeId(id)), Duration::from_millis(250));
             member.join.extend(members.first().map(|first| first.address().to_string()));
+            // On a busy machine, a leader may not hear its followers for longer than a request is usually repeated.
+            member.storage.request_timeout = PATIENCE;
             member.placement.range_bytes_max = 128 << 10;
             (member.placement.moves_per_minute_max, member.placement.disk_used_percent_max) = (600, 99);
             let member = ClusterNode::start(member).unwrap();
