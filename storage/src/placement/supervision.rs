@@ -64,15 +64,17 @@ impl Driver {
         }
     }
 
-    /// Whether a range lacks a leader, or this node leads it in its sleep while a live member is not up to date.
+    /// Whether a range lacks a leader, or this replica's sleep keeps the leader and a live member apart.
     fn needs_waking(&self, node: NodeId, range: RangeId, now: Timestamp) -> bool {
         let settings = &self.registry.settings;
         let Some(range) = self.memory.fresh(range, settings, now) else { return true };
+        if !range.is_asleep {
+            // A leader that has handed over sends no heartbeats, even if its successor is gone. It waits for an election.
+            return matches!(self.health(range, node, now), Health::Silent(_));
+        }
         let is_neglected = |member: &NodeId| {
             self.memory.is_live(*member, settings, now) && self.health(range, *member, now) != Health::Current
         };
-        range.is_asleep
-            && range.leader == node
-            && range.report.voters.union(&range.report.learners).any(is_neglected)
+        range.leader == node && range.report.voters.union(&range.report.learners).any(is_neglected)
     }
 }

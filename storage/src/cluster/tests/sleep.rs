@@ -73,6 +73,33 @@ fn the_driver_wakes_ranges_when_a_node_goes_and_comes_back() {
 }
 
 #[test]
+fn the_driver_wakes_followers_if_the_successor_of_their_leader_is_gone() {
+    let cluster = Cluster::start();
+    let storage = cluster.node(1).storage();
+    fill(&storage, 0..KEYS);
+    wait_asleep(&cluster, &[1, 2, 3]);
+    let first = leader(&cluster);
+    let runtime = |number| cluster.node(number).current.threads.handle();
+    // As requests would, this keeps the leader awake.
+    let group = runtime(first).block_on(cluster.running(first).use_group(RangeId::FIRST_USER)).unwrap();
+    let term = group.term();
+    runtime(first).block_on(group.transfer(NodeId(9))).unwrap();
+    // The followers fall asleep before they stand for election.
+    wait_for("silent followers", || {
+        for number in (1..=3).filter(|number| *number != first) {
+            if let Ok(follower) = cluster.running(number).group(RangeId::FIRST_USER) {
+                runtime(number).block_on(cluster.running(number).put_to_sleep(follower));
+            }
+        }
+        let mut followers = group.lead().into_iter().flat_map(|lead| lead.followers);
+        followers.all(|(_, progress)| !progress.is_heard(Duration::from_secs(1))).then_some(())
+    });
+    wait_for("an election", || (group.term() > term).then_some(()));
+    fill(&storage, KEYS..KEYS + 1);
+    read_all(&storage, KEYS + 1).unwrap();
+}
+
+#[test]
 fn values_expire_in_a_range_that_sleeps() {
     let cluster = Cluster::start();
     let (storage, node) = (cluster.node(1).storage(), cluster.running(1));
