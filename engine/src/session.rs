@@ -46,6 +46,8 @@ pub struct Session {
     memory: Option<Arc<Temporary>>,
     /// Whether the user is a client of a server.
     is_of_client: bool,
+    /// The id of the transaction that its statements are meant for.
+    transaction_id: Option<Arc<[u8]>>,
 }
 
 /// The part of a session that its copies for single statements share.
@@ -122,6 +124,7 @@ impl Node {
             shared: Arc::default(),
             memory: None,
             is_of_client: false,
+            transaction_id: None,
         }
     }
 }
@@ -362,6 +365,7 @@ impl Session {
             shared: Arc::clone(&self.shared),
             memory: self.memory.clone(),
             is_of_client: self.is_of_client,
+            transaction_id: self.transaction_id.clone(),
         }
     }
 

@@ -1,4 +1,6 @@
 //! The transaction of a session, and the part that each statement, load and ingest takes in it.
+//!
+//! A transaction may have an id. Only the work that names this id takes part in it; other work commits on its own.
 
 use std::sync::Arc;
 
@@ -10,9 +12,12 @@ use crate::{
     Node, QueryError, Statement, accounts::snapshot, temporary::Temporary, transaction::Transaction,
 };
 
+const ENDED: &str = "the transaction of this statement has ended";
+
 /// The span from `BEGIN` to its end.
 #[derive(Debug)]
 pub(super) struct Block {
+    id: Option<Arc<[u8]>>,
     /// Empty until the snapshot is needed.
     transaction: OnceCell<Transaction>,
     /// The temporary objects that a rollback brings back.
@@ -47,9 +52,26 @@ pub(crate) enum Access {
 }
 
 impl Session {
-    /// Whether a transaction has begun, and has had neither `COMMIT` nor `ROLLBACK`.
+    /// Whether a transaction has begun, and has had neither `COMMIT` nor `ROLLBACK`. One with an id counts only for the
+    /// session [that names it](Session::for_transaction).
     pub fn in_transaction(&self) -> bool {
-        self.shared.block.lock().is_some()
+        self.own_block().is_some()
+    }
+
+    /// Returns the session [for one statement](Session::for_one_statement) of the transaction with an id. A transaction
+    /// that it begins gets this id, and its statements fail unless that one is open.
+    #[must_use]
+    pub fn for_transaction(&self, id: &[u8]) -> Self {
+        Self { transaction_id: Some(id.into()), ..self.for_one_statement() }
+    }
+
+    /// Returns the id of the open transaction, if it has one.
+    pub fn open_transaction_id(&self) -> Option<Vec<u8>> {
+        self.shared.block.lock().as_ref()?.id.as_deref().map(<[u8]>::to_vec)
+    }
+
+    fn own_block(&self) -> Option<Arc<Block>> {
+        self.shared.block.lock().clone().filter(|block| block.id == self.transaction_id)
     }
 
     /// Whether a transaction keeps a version of the data from being deleted.
@@ -76,6 +98,7 @@ impl Session {
                 .with_hint("COMMIT or ROLLBACK ends it"));
         }
         *block = Some(Arc::new(Block {
+            id: self.transaction_id.clone(),
             transaction: OnceCell::new(),
             temporary,
             status: Mutex::new(Status::Open),
@@ -95,7 +118,9 @@ impl Session {
     /// Commits or rolls back; returns whether there was a transaction. After an error, too, there is none.
     pub(crate) async fn end_transaction(&self, commits: bool) -> Result<bool, QueryError> {
         let _turn = self.shared.turn.lock().await;
-        let Some(block) = self.shared.block.lock().take() else { return Ok(false) };
+        let Some(block) = self.shared.block.lock().take_if(|block| block.id == self.transaction_id) else {
+            return if self.transaction_id.is_some() { Err(QueryError::invalid(ENDED)) } else { Ok(false) };
+        };
         let status = std::mem::replace(&mut *block.status.lock(), Status::Ended);
         let committed = async {
             match (status, block.transaction.get()) {
@@ -127,10 +152,19 @@ impl Session {
         access: Access,
         statement: Option<&Statement>,
     ) -> Result<Scope<'s>, QueryError> {
-        let block = self.shared.block.lock().clone().filter(|_| access != Access::None);
-        let mut scope = Scope { node, block, turn: None };
+        let block = self.own_block();
+        if block.is_none() && self.transaction_id.is_some() {
+            return Err(QueryError::invalid(ENDED));
+        }
+        let mut scope = Scope { node, block: block.filter(|_| access != Access::None), turn: None };
         if access == Access::WriteTemporary || access == Access::Write && scope.block.is_some() {
             scope.turn = Some(self.shared.turn.lock().await);
+        }
+        // The rollback of that transaction would bring back the earlier temporary objects.
+        if access == Access::WriteTemporary && scope.block.is_none() && self.open_transaction_id().is_some() {
+            return Err(QueryError::invalid(
+                "while a transaction is open, only its statements can change temporary objects",
+            ));
         }
         if let Some(block) = &scope.block {
             block.expect_open(statement)?;
@@ -145,7 +179,7 @@ impl Session {
 
     /// Aborts the transaction, if there is one: a change that was meant for it has failed before it reached the node.
     pub fn abort_transaction(&self) {
-        self.shared.block.lock().iter().for_each(|block| block.abort(None));
+        self.own_block().iter().for_each(|block| block.abort(None));
     }
 }
 
@@ -165,9 +199,7 @@ impl Block {
                 )
                 .with_hint("ROLLBACK ends it"));
             }
-            (Status::Ended, _) => {
-                return Err(QueryError::invalid("the transaction of this statement has ended"));
-            }
+            (Status::Ended, _) => return Err(QueryError::invalid(ENDED)),
         }
         Ok(())
     }

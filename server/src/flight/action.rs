@@ -101,6 +101,8 @@ async fn prepare(
         ..Handle::of(request.query).in_transaction(request.transaction_id)
     };
     let statement = statement::parse(&handle.text, caller)?;
+    // The refusal of an id must not be taken for a plan that lacks its parameters.
+    flight.session_to_plan(caller, &handle).await?;
     let described = info::describe(flight, caller, (&statement, &handle))
         .await
         .or_else(|error| statement::without_plan(&statement, error))?;

@@ -13,6 +13,8 @@ use crate::sessions::{Key, Sessions, random_name};
 const COOKIE: &str = "arrow_flight_session_id";
 /// The header by which a client asks for the transaction calls.
 pub(super) const TRANSACTIONS: &str = "x-genomdb-transactions";
+/// The start of the user agent of ADBC's driver.
+const ADBC: &str = "ADBC Flight SQL Driver";
 
 /// The user of a call, and the sessions that it names; they need not exist.
 #[derive(Clone)]
@@ -24,14 +26,17 @@ pub(super) struct Caller {
     pub(super) offered: Option<Key>,
     cookie: Option<String>,
     pub(super) wants_transactions: bool,
+    pub(super) is_adbc: bool,
 }
 
 /// The session of one connection.
 #[derive(Clone)]
 pub(super) struct OwnSession {
     pub(super) key: Key,
-    /// Stored while it has a transaction.
+    /// Stored while it has a transaction that takes statements without an id.
     pub(super) mark: kv::Request,
+    /// The digest of its name, which is the same on all nodes.
+    digest: u128,
 }
 
 impl Caller {
@@ -43,10 +48,12 @@ impl Caller {
         let is_from_handshake =
             |name: &&str| name.len() == 32 && name.bytes().all(|byte| byte.is_ascii_hexdigit());
         let own = cookie(metadata).or_else(|| bearer(metadata).filter(is_from_handshake)).and_then(|name| {
-            let mark = format!("flight transaction {:x}", xxh3_128(name.as_bytes()));
+            let digest = xxh3_128(name.as_bytes());
+            let mark = format!("flight transaction {digest:x}");
             Some(OwnSession {
                 key: key(COOKIE, name),
                 mark: kv::Request::new(&sender.name, mark.as_bytes(), 0).ok()?,
+                digest,
             })
         });
         let offer = own.is_none().then(random_name);
@@ -56,6 +63,9 @@ impl Caller {
             offered: offer.as_ref().map(|name| key(COOKIE, name)),
             cookie: offer.map(|name| format!("{COOKIE}={name}")),
             wants_transactions: metadata.get(TRANSACTIONS).is_some_and(|value| value == "on"),
+            is_adbc: metadata
+                .get("user-agent")
+                .is_some_and(|agent| agent.as_bytes().starts_with(ADBC.as_bytes())),
             sender,
         })
     }
@@ -63,6 +73,17 @@ impl Caller {
     /// Returns the session of the connection, and that of the token.
     pub(super) fn sessions(&self) -> [Option<Key>; 2] {
         [self.own.as_ref().map(|own| own.key), self.token]
+    }
+
+    /// Returns the mark that is stored while the connection has the transaction of an id.
+    pub(super) fn mark_of(&self, id: &[u8]) -> Option<kv::Request> {
+        let own = self.own.as_ref()?;
+        // Work of ADBC without an id must find out, too, that the transaction is lost.
+        if self.is_adbc {
+            return Some(own.mark.clone());
+        }
+        let mark = format!("flight transaction {:x} {:x}", own.digest, xxh3_128(id));
+        kv::Request::new(&self.sender.name, mark.as_bytes(), 0).ok()
     }
 
     /// Tells the client in the answer that the session is over.

@@ -31,6 +31,9 @@ pub(super) struct Handle {
     /// The random number of a prepared statement.
     #[prost(fixed64, tag = "6")]
     pub(super) statement: u64,
+    /// The id of the named transaction; empty in a handle of an earlier release.
+    #[prost(bytes = "bytes", tag = "7")]
+    pub(super) transaction_id: Bytes,
 }
 
 impl Handle {
@@ -40,7 +43,8 @@ impl Handle {
     }
 
     pub(super) fn in_transaction(self, id: Option<Bytes>) -> Self {
-        Self { needs_transaction: id.is_some_and(|id| !id.is_empty()), ..self }
+        let transaction_id = id.unwrap_or_default();
+        Self { needs_transaction: !transaction_id.is_empty(), transaction_id, ..self }
     }
 
     pub(super) fn from_bytes(bytes: &[u8]) -> Result<Self, Status> {

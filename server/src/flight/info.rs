@@ -149,7 +149,7 @@ pub(super) async fn describe(
     caller: &Caller,
     (statement, handle): (&Statement, &Handle),
 ) -> Result<Described, Status> {
-    let (node, session) = (Arc::clone(&flight.node), flight.session(caller));
+    let (node, session) = (Arc::clone(&flight.node), flight.session_to_plan(caller, handle).await?);
     let (statement, handle) = (statement.clone(), handle.clone());
     let work = async move { statement::describe(&node, &session, &statement, &handle).await };
     flight.run(work).await

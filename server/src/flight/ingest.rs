@@ -21,7 +21,7 @@ use genomdb_loader::ColumnMismatch;
 use genomdb_planner::DEFAULT_DATASET;
 use tonic::Status;
 
-use super::{CATALOG, Caller, Flight, status, wire_schema};
+use super::{CATALOG, Caller, Flight, handle::Handle, status, wire_schema};
 
 /// Puts the rows of the messages into a table; returns their number.
 pub(super) async fn ingest(
@@ -31,10 +31,9 @@ pub(super) async fn ingest(
     messages: impl Stream<Item = Result<FlightData, Status>> + Send + 'static,
 ) -> Result<i64, Status> {
     let request = request(&command)?;
-    let (node, session) = (
-        Arc::clone(&flight.node),
-        flight.session_to_run(caller, None, !command.transaction_id().is_empty()).await?,
-    );
+    let transaction =
+        flight.transaction_of(caller, &Handle::default().in_transaction(command.transaction_id));
+    let (node, session) = (Arc::clone(&flight.node), flight.session_to_run(caller, None, transaction).await?);
     let work = async move {
         let (schema, rows) = rows(messages).await?;
         let count =

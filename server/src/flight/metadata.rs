@@ -27,7 +27,7 @@ const VIEW: &str = "VIEW";
 /// Returns the rows of a catalog call.
 pub(super) async fn run(flight: &Flight, caller: &Caller, command: Command) -> Result<RecordBatch, Status> {
     let (node, session, wants_transactions) =
-        (Arc::clone(&flight.node), flight.session(caller), caller.wants_transactions);
+        (Arc::clone(&flight.node), flight.session_to_list(caller), caller.wants_transactions);
     flight.run(async move { rows(&node, &session, command, wants_transactions).await }).await
 }
 

@@ -44,7 +44,7 @@ pub(super) async fn put(
     if !descriptor.path.is_empty() {
         return super::append::append(
             flight,
-            &*flight.session_to_run(caller, None, false).await?,
+            &*flight.session_to_run(caller, None, flight.transaction_of(caller, &Handle::default())).await?,
             &descriptor.path,
             messages,
         );
@@ -96,7 +96,7 @@ async fn update(
     let statement = statement::parse(&handle.text, caller)?;
     let (node, session) = (
         Arc::clone(&flight.node),
-        flight.session_to_run(caller, Some(&statement), handle.needs_transaction).await?,
+        flight.session_to_run(caller, Some(&statement), flight.transaction_of(caller, handle)).await?,
     );
     let registration = node.queries().begin_for(Arc::clone(statement.script()), &caller.sender);
     let work = async move {

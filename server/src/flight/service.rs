@@ -21,7 +21,7 @@ impl Flight {
     fn flights(self, request: Request<Criteria>) -> Reply<'static, Stream<FlightInfo>> {
         Box::pin(async move {
             let caller = Caller::of(&request, &self.sessions)?;
-            let session = self.session(&caller);
+            let session = self.session_to_list(&caller);
             let node = Arc::clone(&self.node);
             let flights = self.run(async move { metadata::flights(&node, &session).await }).await?;
             Ok(caller.answer(Box::pin(stream::iter(flights.into_iter().map(Ok))) as Stream<_>))

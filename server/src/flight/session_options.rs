@@ -143,8 +143,10 @@ pub(super) fn get(flight: &Flight, caller: &Caller) -> Bytes {
 
 /// Closes the session of the caller.
 pub(super) async fn close(flight: &Flight, caller: &mut Caller) -> Bytes {
-    if let Some(own) = caller.own.as_ref().filter(|_| flight.session(caller).in_transaction()) {
-        let _expires = own.mark.keep_for(flight.node.storage(), None).await;
+    let session = flight.session(caller);
+    let of_begin = caller.own.as_ref().filter(|_| session.in_transaction()).map(|own| own.mark.clone());
+    if let Some(mark) = of_begin.or_else(|| caller.mark_of(&session.open_transaction_id()?)) {
+        let _expires = mark.keep_for(flight.node.storage(), None).await;
     }
     for key in caller.sessions().into_iter().flatten() {
         if flight.sessions.close(key).await {

@@ -153,11 +153,12 @@ pub(super) fn begin(
     (statement, handle): (Statement, &Handle),
     planned: Option<Prepared>,
 ) -> Result<impl Future<Output = Result<Run, Status>> + Send + 'static, Status> {
-    let (flight, caller, needs_transaction) = (flight.clone(), caller.clone(), handle.needs_transaction);
+    let (transaction, flight, caller) =
+        (flight.transaction_of(caller, handle), flight.clone(), caller.clone());
     let parameters = parameters::from_bytes(&handle.parameters)?;
     let registration = register(&flight.node, handle, &caller);
     Ok(async move {
-        let session = flight.session_to_run(&caller, Some(&statement), needs_transaction).await?;
+        let session = flight.session_to_run(&caller, Some(&statement), transaction).await?;
         run(&flight.node, &session, &statement, &parameters, planned, registration).await
     })
 }
