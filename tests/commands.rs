@@ -10,6 +10,7 @@ mod linking;
 mod locations;
 mod publishing;
 mod remote;
+mod revoking;
 
 use std::{
     io::Write,

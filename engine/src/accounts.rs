@@ -16,7 +16,7 @@ use std::{
     time::{Duration, SystemTime, UNIX_EPOCH},
 };
 
-use genomdb_layout::{catalog::TokenEntry, key::tokens_prefix};
+use genomdb_layout::{access::Revocation, catalog::TokenEntry, key::tokens_prefix};
 use genomdb_storage::{Condition, KeyRange, Outcome, ScanLimit, Storage, StorageError, Transaction};
 use parking_lot::Mutex;
 
@@ -47,7 +47,7 @@ pub enum AccountError {
          begin with `gdb_` are reserved"
     )]
     Name,
-    /// A token of that name exists.
+    /// A token of that name exists, or the imported one [was revoked](Accounts::is_revoked).
     #[error("token `{0}` already exists; revoke it first, or choose another name")]
     Exists(String),
     /// The number of tokens has reached its limit.
@@ -160,7 +160,7 @@ impl Accounts {
     ///
     /// # Errors
     ///
-    /// As [`Self::create`].
+    /// As [`Self::create`]; [`AccountError::Exists`] also if the token was revoked, under whatever name.
     pub async fn import(
         &self,
         name: &str,
@@ -175,7 +175,8 @@ impl Accounts {
     ///
     /// # Errors
     ///
-    /// As [`Self::create`]; if there is no such user, the name is that of another one, or the role is `admin`.
+    /// As [`Self::create`]; if there is no such user, the name is that of another one, the role is `admin`, or the
+    /// token was revoked.
     pub async fn import_for(
         &self,
         (name, user): (&str, &str),
@@ -195,6 +196,9 @@ impl Accounts {
         }
         if name != user && policy.users.contains_key(name) {
             return Err(QueryError::invalid(format!("`{name}` is the name of another user")));
+        }
+        if self.is_revoked(token).await? {
+            return Err(QueryError::invalid("the token was revoked, and cannot be registered again"));
         }
         let storage = self.storage.clone();
         off_reactor(move || genomdb_loader::expect_layout_16(&storage, "tokens with --user")).await?;
@@ -225,8 +229,8 @@ impl Accounts {
             expires_ms: expires.map(milliseconds::since_1970),
         };
         let key = TokenEntry::key(name).to_bytes();
-        let absent = Condition::Absent(key.clone().into());
-        let mut transaction = Transaction { conditions: vec![absent], ..Transaction::default() };
+        let absent = [key.clone(), Revocation::key(&entry.hash)].map(|key| Condition::Absent(key.into()));
+        let mut transaction = Transaction { conditions: absent.into(), ..Transaction::default() };
         transaction.batch.put(key, entry.to_bytes_for(user));
         if self.storage.transact(transaction).await? != Outcome::Committed {
             return Err(AccountError::Exists(name.to_owned()));
@@ -257,23 +261,45 @@ impl Accounts {
         Ok(accounts)
     }
 
-    /// Revokes a token; returns false if there is none of that name. New requests are refused here at once. Within
-    /// [`REVOKED_WITHIN`] they are on all nodes, and its running ones end.
+    /// Returns whether a token was revoked, so that it cannot be imported.
+    ///
+    /// # Errors
+    ///
+    /// If the store does not answer.
+    pub async fn is_revoked(&self, token: &Token) -> Result<bool, AccountError> {
+        Ok(self.storage.get(Revocation::key(&token.hash().0)).await?.is_some())
+    }
+
+    /// Revokes a token for good, also under its other names; returns false if there is none of that name. New requests
+    /// are refused here at once. Within [`REVOKED_WITHIN`] they are on all nodes, and its running ones end.
     ///
     /// # Errors
     ///
     /// If the store does not answer.
     pub async fn revoke(&self, name: &str) -> Result<bool, AccountError> {
         let key = TokenEntry::key(name).to_bytes();
-        let present = Condition::Present(key.clone().into());
-        let mut transaction = Transaction { conditions: vec![present], ..Transaction::default() };
-        transaction.batch.delete(key);
-        let was_there = self.storage.transact(transaction).await? == Outcome::Committed;
-        self.forget();
-        if was_there {
-            tracing::info!(name, "a token was revoked");
+        // The condition fails only if another request has revoked the token meanwhile.
+        while let Some(value) = self.storage.get(key.clone()).await? {
+            let unchanged = Condition::Equals(key.clone().into(), value.clone());
+            let mut transaction = Transaction { conditions: vec![unchanged], ..Transaction::default() };
+            transaction.batch.for_deleting().delete(key.clone());
+            // A damaged entry has no secret to remember.
+            if let Ok(TokenEntry { hash, .. }) = TokenEntry::from_bytes(&value) {
+                transaction.batch.put(Revocation::key(&hash), Revocation::value(self.storage.now().0));
+                for other in
+                    self.entries().await?.iter().filter(|own| own.hash == hash && own.account.name != name)
+                {
+                    transaction.batch.delete(TokenEntry::key(&other.account.name).to_bytes());
+                }
+            }
+            if self.storage.transact(transaction).await? == Outcome::Committed {
+                self.forget();
+                tracing::info!(name, "a token was revoked");
+                return Ok(true);
+            }
         }
-        Ok(was_there)
+        self.forget();
+        Ok(false)
     }
 
     /// Revokes all tokens of a user.

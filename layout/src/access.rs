@@ -4,6 +4,7 @@ mod audit;
 mod codec;
 mod identity;
 mod quota;
+mod revocation;
 
 use std::{
     collections::{BTreeMap, BTreeSet},
@@ -13,6 +14,7 @@ use std::{
 pub use audit::{AuditEntry, AuditRecord, AuditWriter, SampleSet};
 pub use identity::{Group, Identities, Login, Profile};
 pub use quota::{Counter, QuotaUse, Quotas, Rate};
+pub use revocation::Revocation;
 
 use crate::catalog::Catalog;
 

@@ -107,13 +107,18 @@ async fn act(node: &Node, arguments: &Token, user: Option<&str>) -> Result<(), T
                 eprintln!("created `{}`, {role}; the token is shown only once", account.name);
             }
         }
-        Action::Import(options) => {
-            import(node, options, user).await?;
-            match arguments.json {
-                true => println!("{:#}", json!({ "imported": options.account.name })),
-                false => println!("imported `{}`", options.account.name),
+        Action::Import(options) => match (import(node, options, user).await?, arguments.json) {
+            (true, true) => println!("{:#}", json!({ "imported": options.account.name })),
+            (true, false) => println!("imported `{}`", options.account.name),
+            (false, is_json) => {
+                eprintln!(
+                    "warning: the token was revoked, and is not imported; `genomdb token create` makes a new one"
+                );
+                if is_json {
+                    println!("{:#}", json!({ "imported": null }));
+                }
             }
-        }
+        },
         Action::List => {
             let list = accounts.list_with_users().await?;
             match arguments.json {
@@ -152,15 +157,19 @@ async fn register(
     })
 }
 
-async fn import(node: &Node, options: &Import, user: Option<&str>) -> Result<(), TokenError> {
+/// Returns false for a revoked token. That is no failure: a deployment may import its first token each time it runs.
+async fn import(node: &Node, options: &Import, user: Option<&str>) -> Result<bool, TokenError> {
     const FILE_BYTES_MAX: u64 = 1024;
     let Create { name, role, .. } = &options.account;
     let text = io::read_to_string(File::open(&options.file)?.take(FILE_BYTES_MAX))?;
     let token = genomdb_engine::Token::parse(text.trim())?;
+    if node.accounts().is_revoked(&token).await? {
+        return Ok(false);
+    }
     match node.accounts().authenticate(&token).await? {
-        Some(known) if *known.name == *user.unwrap_or(name) && known.role == *role => Ok(()),
+        Some(known) if *known.name == *user.unwrap_or(name) && known.role == *role => Ok(true),
         Some(_) => Err(TokenError::Registered),
-        None => register(node, &options.account, user, &token).await.map(drop),
+        None => register(node, &options.account, user, &token).await.map(|_| true),
     }
 }
 

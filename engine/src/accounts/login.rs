@@ -1,6 +1,6 @@
 //! The user of a person whom an OpenID provider vouches for.
 //!
-//! The policy keeps the groups of each person's latest login, so that every node applies the same grants.
+//! The policy keeps the groups and the time of each person's newest token, so that every node applies the same grants.
 
 use std::{collections::BTreeSet, sync::Arc, time::SystemTime};
 
@@ -52,7 +52,13 @@ impl LoginClaims {
         })
     }
 
-    /// Returns the identity, unless the policy must change first. An earlier token does not bring its groups back.
+    /// Whether the policy has these groups with this time, or those of a later token.
+    fn is_stored(&self, policy: &Policy) -> bool {
+        self.user(policy).is_some_and(|(_, known)| self.issued_s <= known.issued_s)
+            && self.identity(policy).is_some()
+    }
+
+    /// Returns the identity, unless the groups must change first. An earlier token does not bring its groups back.
     fn identity(&self, policy: &Policy) -> Option<Identity> {
         let (name, known) = self.user(policy)?;
         let is_current = self.issued_s < known.issued_s || known.claims == self.stored(policy).claims;
@@ -64,14 +70,26 @@ impl LoginClaims {
 
     /// Stores the login; a person in a group becomes a user.
     fn enter(&self, policy: &mut Policy, tokens: &[String]) -> Result<(), QueryError> {
-        let (login, name) = (self.stored(policy), self.name.to_lowercase());
+        let (mut login, name) = (self.stored(policy), self.name.to_lowercase());
         let refuse = |reason: String| {
             let hint =
                 format!("an admin can run CREATE USER, and ALTER USER … SET login = '{}'", self.subject);
             Err(QueryError::denied(format!("the login has no rights: {reason}")).with_hint(hint))
         };
         let name = match self.user(policy) {
-            Some((known, _)) => known.clone(),
+            // An admin has set the login again, which emptied its groups.
+            Some((name, known)) if self.issued_s < known.issued_s => {
+                (login.claims, login.issued_s) = (known.claims.clone(), known.issued_s);
+                name.clone()
+            }
+            Some((name, known)) => {
+                // Tokens of one second have no order. Once one has taken a group away, all count as earlier.
+                let is_of_same_second = self.issued_s != 0 && self.issued_s == known.issued_s;
+                if is_of_same_second && !known.claims.is_subset(&self.groups) {
+                    login.issued_s = self.issued_s.saturating_add(1);
+                }
+                name.clone()
+            }
             None if policy.identities.dropped_subjects.contains(&self.subject) => {
                 return refuse("its user was dropped".into());
             }
@@ -123,13 +141,23 @@ impl Node {
     ///
     /// If it is that of no user and claims no group, or the catalog cannot be read or written.
     pub async fn log_in(&self, claims: &LoginClaims) -> Result<Identity, QueryError> {
-        if let Some(identity) = claims.identity(&*policy::recent::<QueryError>(self.storage()).await?) {
-            return Ok(identity);
+        let policy = policy::recent::<QueryError>(self.storage()).await?;
+        match claims.identity(&policy) {
+            None => self.store_login(claims).await,
+            Some(identity) if claims.is_stored(&policy) => Ok(identity),
+            // Only the time is new. A full disk must not shut out the admin who could free it.
+            Some(identity) => Ok(self.store_login(claims).await.unwrap_or_else(|error| {
+                tracing::warn!(%error, "the time of a login was not stored");
+                identity
+            })),
         }
+    }
+
+    async fn store_login(&self, claims: &LoginClaims) -> Result<Identity, QueryError> {
         let tokens =
             Vec::from_iter(self.accounts().list().await?.into_iter().map(|token| token.name.to_lowercase()));
         let entered = self.catalogs().update(|catalog| {
-            if claims.identity(&catalog.lifecycle.policy).is_none() {
+            if !claims.is_stored(&catalog.lifecycle.policy) {
                 claims.enter(Arc::make_mut(&mut catalog.lifecycle.policy), &tokens)?;
             }
             claims

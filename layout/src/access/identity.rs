@@ -53,7 +53,7 @@ pub struct Login {
     pub subject: String,
     /// The values of the groups claim that a group names.
     pub claims: BTreeSet<String>,
-    /// The claim `iat` of the token that had them.
+    /// The claim `iat` of the newest token; earlier tokens do not change the groups.
     pub issued_s: u64,
 }
 

@@ -82,7 +82,11 @@ impl Edit<'_> {
             if let Some((other, _)) = owners.find(|(name, _)| **name != user.value) {
                 return Err(QueryError::at(at.0, format!("this is the login of user `{other}`")));
             }
-            login.insert(Login::default()).subject.clone_from(value);
+            // The same person keeps the time of the newest token, so that an earlier one brings no group back.
+            let earlier = identities.profiles.get(&user.value).and_then(|own| own.login.as_ref());
+            let issued_s = earlier.filter(|own| own.subject == *value).map_or(0, |own| own.issued_s);
+            let new = login.insert(Login::default());
+            (new.subject, new.issued_s) = (value.clone(), issued_s);
         }
         identities.change_profile(&user.value, |profile| std::mem::swap(&mut profile.login, &mut login));
         identities.dropped_subjects.extend(login.map(|earlier| earlier.subject));

@@ -1,12 +1,14 @@
 //! Tokens, the keys of clients and the audit log in a backup. A file ends at keys that their hashes choose, so that a
 //! change of one key changes one file.
 
+mod revocations;
+
 use std::collections::{HashMap, HashSet};
 
 use bytes::Bytes;
 use genomdb_layout::{
     LayoutError,
-    access::{AuditEntry, SampleSet},
+    access::{AuditEntry, Revocation, SampleSet},
     erasure::{BackupTarget, Erasure, Lineage},
     key::{client_prefix, tokens_prefix},
     pack::ClientItem,
@@ -114,6 +116,9 @@ pub(super) fn save(
         }
         Ok::<_, LoadError>(())
     };
+    // These files come first, so that a restore finds them without reading the others.
+    push_values(&mut files, Revocation::prefix())?;
+    files.flush()?;
     push_values(&mut files, tokens_prefix())?;
     push_values(&mut files, client_prefix())?;
     for page in
@@ -149,8 +154,8 @@ pub(super) fn has_any(storage: &Storage) -> Result<bool, StorageError> {
         || !storage.block_on(storage.scan_deques(keys, limit))?.entries.is_empty())
 }
 
-/// Replaces the keys of clients by those of files, and adds the other values; of the tokens, those whose names are free.
-/// `key_of` gives a value its key here, or leaves it out.
+/// Replaces the keys of clients by those of files, and adds the other values; of the tokens, those whose names are free
+/// and that were not revoked. `key_of` gives a value its key here, or leaves it out.
 pub(super) fn restore(
     storage: &Storage,
     target: &Target,
@@ -162,9 +167,12 @@ pub(super) fn restore(
     let mut batch = WriteBatch::new();
     batch.delete_range(KeyRange::prefix(client_prefix()));
     storage.write_blocking(batch)?;
-    let is_taken = |key: &Bytes| {
+    revocations::restore(storage, target, files)?;
+    let is_left_out = |key: &Bytes, value: &Bytes| {
         Ok::<_, StorageError>(
-            key.starts_with(&tokens_prefix()) && storage.block_on(storage.get(key.clone()))?.is_some(),
+            key.starts_with(&tokens_prefix())
+                && (storage.block_on(storage.get(key.clone()))?.is_some()
+                    || revocations::has(storage, value)?),
         )
     };
     for file in files {
@@ -172,7 +180,7 @@ pub(super) fn restore(
         let mut batch = WriteBatch::new();
         for item in read(target, *file)? {
             match item {
-                ClientItem::Value(key, ..) if is_taken(&key)? => &mut batch,
+                ClientItem::Value(key, value, _) if is_left_out(&key, &value)? => &mut batch,
                 ClientItem::Value(key, value, until) => match (key_of(key, &value), until) {
                     (None, _) => &mut batch,
                     (Some(key), None) => batch.put(key, value),

@@ -1,0 +1,53 @@
+//! The revocations of tokens in a restore: those of the database, of the restored backup and of the newest one all hold.
+
+use bytes::Bytes;
+use genomdb_layout::{access::Revocation, catalog::TokenEntry, key::tokens_prefix, pack::ClientItem};
+use genomdb_storage::{Storage, StorageError, WriteBatch};
+
+use super::{super::names, read};
+use crate::{LoadError, Target, read::pages::values_with_prefix};
+
+/// Stores the revocations among some files and those of the target's newest backup, and deletes the tokens they name.
+pub(super) fn restore(storage: &Storage, target: &Target, files: &[u128]) -> Result<(), LoadError> {
+    // The restore has already warned of a later backup that cannot be read.
+    let newest = names::list(target)?.into_iter().rev().find_map(|listed| {
+        of_files(target, &names::read(target, &listed.name).ok()?.manifest.item_files).ok()
+    });
+    for batch in of_files(target, files)?.into_iter().chain(newest.unwrap_or_default()) {
+        storage.write_blocking(batch)?;
+    }
+    // A new installation imports its first token before the restore.
+    let mut revoked = WriteBatch::new();
+    for found in values_with_prefix(storage, tokens_prefix()) {
+        let (key, token) = found?;
+        if has(storage, &token)? {
+            revoked.delete(key);
+        }
+    }
+    if !revoked.is_empty() {
+        storage.write_blocking(revoked)?;
+    }
+    Ok(())
+}
+
+/// Tells whether the store has the revocation of a stored token.
+pub(super) fn has(storage: &Storage, token: &Bytes) -> Result<bool, StorageError> {
+    let Ok(token) = TokenEntry::from_bytes(token) else { return Ok(false) };
+    Ok(storage.block_on(storage.get(Revocation::key(&token.hash)))?.is_some())
+}
+
+/// Returns the writes of each file of revocations; these are the first files of a backup.
+fn of_files(target: &Target, files: &[u128]) -> Result<Vec<WriteBatch>, StorageError> {
+    let (prefix, mut batches) = (Revocation::prefix(), Vec::new());
+    for file in files {
+        let mut batch = WriteBatch::new();
+        for item in read(target, *file)? {
+            match item {
+                ClientItem::Value(key, value, _) if key.starts_with(&prefix) => batch.put(key, value),
+                _ => return Ok(batches),
+            };
+        }
+        batches.push(batch);
+    }
+    Ok(batches)
+}
