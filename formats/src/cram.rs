@@ -21,8 +21,8 @@ mod slice;
 mod unread;
 mod writer;
 
-pub(crate) use self::writer::FILE_END;
 pub use self::writer::{CramOptions, CramVersion, CramWriter};
+pub(crate) use self::{container::container_start, writer::FILE_END};
 
 use std::{
     collections::VecDeque,

@@ -9,7 +9,10 @@ use std::{
 
 use flate2::read::MultiGzDecoder;
 
-use crate::{FormatError, cram::FILE_END};
+use crate::{
+    FormatError,
+    cram::{FILE_END, container_start},
+};
 
 /// An index that was read.
 #[derive(Debug)]
@@ -27,6 +30,8 @@ struct Slice {
     start: u64,
     end: u64,
     container: u64,
+    /// The offset of its end within the data of its container, if the index tells.
+    data_end: Option<u64>,
 }
 
 /// The size at which an inflated index is refused; that of a genome at 30× has a few megabytes.
@@ -80,6 +85,16 @@ impl CramIndex {
         header.is_some_and(|header| header <= HEADER_BYTES_MAX)
     }
 
+    /// As [`CramIndex::is_last_container`], and that container has the size and the contig that the index gives its last.
+    pub fn ends_in(&self, bytes: &[u8], remaining: u64) -> bool {
+        let Some((length, contig)) = container_start(bytes) else { return false };
+        let slices = || self.slices.iter().filter(|slice| Some(slice.container) == self.last_container());
+        // CRAM v3 § 7: a container with several contigs has the number -2.
+        Self::is_last_container(bytes, remaining)
+            && slices().filter_map(|slice| slice.data_end).max().is_none_or(|end| end == u64::from(length))
+            && (contig == -2 || slices().all(|slice| slice.contig == usize::try_from(contig).ok()))
+    }
+
     /// Returns the bytes of the containers with records of a region.
     pub fn containers(&self, contig: usize, start: u64, end: u64) -> impl Iterator<Item = Range<u64>> {
         self.those(move |slice| slice.contig == Some(contig) && slice.start < end && start < slice.end)
@@ -100,7 +115,8 @@ impl CramIndex {
 }
 
 impl Slice {
-    /// Reads a line: the contig, the first base, the number of bases, the byte of the container, and two more numbers.
+    /// Reads a line: the contig, the first base, the number of bases, the byte of the container, and the offset and the
+    /// size of the slice in it.
     fn read(line: &str) -> Option<Self> {
         let mut fields = line.split('\t').map(str::parse::<i64>);
         let mut next = || fields.next()?.ok();
@@ -112,6 +128,7 @@ impl Slice {
             // A slice whose records cover no base has them all at its first one.
             end: start.checked_add(u64::try_from(span).ok()?.max(1))?,
             container: u64::try_from(container).ok()?,
+            data_end: next().zip(next()).and_then(|(offset, size)| offset.checked_add(size)?.try_into().ok()),
         })
     }
 }

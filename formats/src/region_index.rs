@@ -97,6 +97,21 @@ impl Index {
         first().map_or(0, u64::from)
     }
 
+    /// Returns the offset of the first record of each contig; `None` for one without records.
+    fn contig_starts(&self) -> Vec<Option<u64>> {
+        fn first<'b>(bins: impl Iterator<Item = &'b Bin>) -> Option<u64> {
+            bins.flat_map(stretches_of).map(|chunk| chunk.0).min()
+        }
+        match self {
+            Self::Linear(index) => {
+                index.reference_sequences().iter().map(|own| first(own.bins().values())).collect()
+            }
+            Self::Binned(index) => {
+                index.reference_sequences().iter().map(|own| first(own.bins().values())).collect()
+            }
+        }
+    }
+
     fn all_bins(&self) -> Box<dyn Iterator<Item = &Bin> + '_> {
         match self {
             Self::Linear(index) => {
@@ -200,6 +215,36 @@ impl RegionIndex {
         let next = usize::try_from(skipped).ok().and_then(|skipped| inflated.get(skipped..));
         remaining == 0 && skipped == 0
             || read.is_ok() && matches!(next, Some([] | [_, _, _, _, 0xff, 0xff, 0xff, 0xff]))
+    }
+
+    /// Whether the first contigs that begin within `bytes`, the start of a file, have a record where the index says.
+    pub fn begins_in(&self, bytes: &[u8], format: IndexedFormat) -> bool {
+        /// Each check inflates a block.
+        const CONTIGS_MAX: usize = 32;
+        let starts = self.index.contig_starts().into_iter().enumerate();
+        let mut starts = starts.filter_map(|(contig, start)| Some((contig, start?))).take(CONTIGS_MAX);
+        starts.all(|(contig, start)| {
+            let number = (contig as u32).to_le_bytes();
+            let name = self.names.get(contig).map(|name| format!("{name}\t"));
+            // The contig follows the length of a BAM record, and the two lengths of a BCF record.
+            let (offset, expected) = match (format, &name) {
+                (IndexedFormat::Bam, _) => (4, &number[..]),
+                (IndexedFormat::Bcf, _) => (8, &number[..]),
+                (IndexedFormat::Vcf, Some(name)) => (0, name.as_bytes()),
+                _ => return true,
+            };
+            let block = usize::try_from(start >> 16).ok().and_then(|block| bytes.get(block..));
+            let (skipped, mut inflated) = ((start & 0xffff) as usize + offset, Vec::new());
+            let mut reader =
+                MultiGzDecoder::new(block.unwrap_or_default()).take((skipped + expected.len()) as u64);
+            match reader.read_to_end(&mut inflated) {
+                Ok(_) => inflated.get(skipped..).is_none_or(|found| {
+                    expected.starts_with(found) || format == IndexedFormat::Vcf && found.starts_with(b"#")
+                }),
+                // The bytes may end within the block.
+                Err(error) => error.kind() == std::io::ErrorKind::UnexpectedEof,
+            }
+        })
     }
 
     /// Returns the stretch from the first to the last record with a place; `None` without such records.

@@ -190,3 +190,34 @@ fn a_moved_file_keeps_its_name_beside_a_new_file_of_that_name() {
         assert_eq!(lab.query("restored", contigs), "a.bam,2\na.bam#2,1");
     }
 }
+
+#[test]
+fn the_index_of_another_version_is_not_used_whatever_its_time() {
+    let lab = Lab::new();
+    let vcf = "##fileformat=VCFv4.2\n##contig=<ID=c1>\n##contig=<ID=c2>\n#CHROM\tPOS\tID\tREF\tALT\tQUAL\tFILTER\tINFO\n";
+    let sam = "@HD\tVN:1.6\tSO:coordinate\n@SQ\tSN:c1\tLN:99\n@SQ\tSN:c2\tLN:99\n";
+    let variants = ["c1", "c2"].map(|contig| format!("{contig}\t5\t.\tA\tC\t.\t.\t.\n"));
+    let reads = ["c1", "c2"].map(|contig| format!("r\t0\t{contig}\t5\t9\t1M\t*\t0\t0\tA\t*\n"));
+    fs::write(lab.path("all.vcf"), [vcf, &variants.concat()].concat()).unwrap();
+    fs::write(lab.path("all.sam"), [sam, &reads.concat()].concat()).unwrap();
+    let formats =
+        [("vcf", "vcf.gz", "tbi"), ("vcf", "bcf", "csi"), ("sam", "bam", "bai"), ("sam", "cram", "crai")];
+    for (text, format, index) in formats {
+        let (file, index) = (format!("@a.{format}"), lab.path(&format!("a.{format}.{index}")));
+        let write = |filter: &str| {
+            lab.query("owner", &format!("COPY (FROM '@all.{text}' WHERE {filter}) TO '{file}'"));
+            fs::read(&index).unwrap()
+        };
+        let (earlier, data) = (write("chrom = 'c1'"), format!("linked-{format}"));
+        // The file grows, or gets other records of about the same size.
+        for filter in ["true", "chrom = 'c2'"] {
+            write(filter);
+            lab.run(&data, &["load", "--link", "--replace", &file, "--into", "t"]);
+            fs::write(&index, &earlier).unwrap();
+            let count = |table: &str| format!("SELECT count(*) FROM {table} WHERE chrom = 'c2'");
+            assert_eq!(lab.query("owner", &count(&format!("'{file}'"))), "1", "{format}: {filter}");
+            lab.refuses(&data, &["query", &count("t")], "does not match its records");
+            lab.refuses("other", &["load", "--link", &file], "does not match its records");
+        }
+    }
+}

@@ -9,7 +9,7 @@ use genomdb_layout::{block::Field, catalog::TableEntry, rows::KeepBlocks};
 use genomdb_loader::{LinkedTable, LoadError, Place};
 use genomdb_planner::Warnings;
 
-use super::{DataFiles, is_url, redacted, with_warnings};
+use super::{DataFiles, RemoteUrl, is_url, redacted, with_warnings};
 
 impl DataFiles {
     /// Returns the files that an address to be linked names, each with its own address. Blocks.
@@ -20,8 +20,10 @@ impl DataFiles {
             if is_url(address) { address.to_owned() } else { absolute().map_err(|error| refused(&error))? };
         match self.find(&address).map_err(|error| refused(&crate::QueryError::from(error)))?.as_slice() {
             [] => Err(LoadError::NoFile { name: redacted(&address) }),
-            // The address of a place lacks the signature that a URL may have.
-            [place] if place.address() == redacted(&address) => Ok(vec![(address, place.clone())]),
+            // The address of a place lacks the signature or the version that a URL may have.
+            [place] if place.address() == redacted(&address) || is_of_version(&address) => {
+                Ok(vec![(address, place.clone())])
+            }
             places => Ok(places.iter().map(|place| (place.address(), place.clone())).collect()),
         }
     }
@@ -37,6 +39,11 @@ impl DataFiles {
             Arc::new(Linked(LinkedTable::new(entry, store.clone(), Arc::clone(&find))))
         })
     }
+}
+
+/// Whether an address names one version of one object.
+fn is_of_version(address: &str) -> bool {
+    RemoteUrl::parse(address).is_ok_and(|url| url.version().is_some() && !url.path.as_ref().contains('*'))
 }
 
 #[derive(Debug)]

@@ -96,6 +96,12 @@ impl Container {
     }
 }
 
+/// Returns the first two fields of a container: the bytes of its data, and the number of its contig.
+pub(crate) fn container_start(bytes: &[u8]) -> Option<(u32, i32)> {
+    let mut cursor = Cursor(bytes);
+    Some((cursor.u32().ok()?, cursor.itf8().ok()?))
+}
+
 /// The header of a container, checked as it is read.
 struct Head<'r, R> {
     reader: &'r mut R,

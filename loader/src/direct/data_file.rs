@@ -24,7 +24,7 @@ use parking_lot::Mutex;
 use super::{
     Stopped,
     first_bytes::remembered,
-    index::{Index, Parts},
+    index::{Found, Index, Parts},
     location::{Place, SidecarIndex},
     parts,
     tags::{Collector, KnownTags},
@@ -56,7 +56,7 @@ pub(super) struct DataFile {
     pub(super) field_warnings: Vec<Slip>,
     beside: SidecarIndex,
     /// The index, once a query needed it.
-    index: OnceLock<Option<Index>>,
+    index: OnceLock<Found>,
     /// Regions that were read, and their bytes as [`DataFile::source`] gives them, for the query that needs them next.
     kept: Mutex<Option<(RegionSet, Vec<u8>)>>,
     pub(super) tags: KnownTags,
@@ -250,8 +250,13 @@ impl DataFile {
     }
 
     pub(super) fn has_new_index(&self) -> bool {
-        !matches!(self.beside, SidecarIndex::Index(_))
-            && matches!(self.location.index(self.format), Ok(SidecarIndex::Index(_)))
+        let stale = match self.index.get() {
+            Some(Found::Stale(changed, size)) => Some((*changed, *size)),
+            _ if self.is_indexed() => return false,
+            _ => None,
+        };
+        let now = self.location.index(self.format);
+        matches!(now, Ok(SidecarIndex::Index(index)) if stale != Some((index.changed(), index.size())))
     }
 
     fn bytes(&self) -> u64 {
@@ -390,13 +395,22 @@ impl DataFile {
         matches!(self.beside, SidecarIndex::Index(_))
     }
 
+    /// Whether the index of the file is that of another version of it.
+    pub(super) fn has_stale_index(&self) -> Result<bool, LoadError> {
+        Ok(matches!(self.found()?, Some(Found::Stale(..))))
+    }
+
     /// Returns the index of the file; `None` if there is none that fits.
     fn index(&self) -> Result<Option<&Index>, LoadError> {
+        Ok(if let Some(Found::Fitting(index)) = self.found()? { Some(index) } else { None })
+    }
+
+    fn found(&self) -> Result<Option<&Found>, LoadError> {
         if let (None, SidecarIndex::Index(location)) = (self.index.get(), &self.beside) {
-            let index = Index::read(location, (&self.location, self.format))?;
-            return Ok(self.index.get_or_init(|| index).as_ref());
+            let found = Index::read(location, (&self.location, self.format))?;
+            return Ok(Some(self.index.get_or_init(|| found)));
         }
-        Ok(self.index.get().and_then(Option::as_ref))
+        Ok(self.index.get())
     }
 
     /// Returns the parts of the file that hold its header and the records of some regions; `None` if no index tells.

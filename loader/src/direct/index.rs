@@ -1,17 +1,23 @@
 //! The index beside a file, and the parts of the file that it leads to.
 
 use std::{
-    io::{self, Read, Seek as _, SeekFrom},
+    fs::File,
+    io::{self, Read},
     ops::Range,
+    time::SystemTime,
 };
 
-use genomdb_formats::{CramIndex, CramParts, Format, RegionIndex, Stretch, Stretches, join_stretches};
+use bytes::Bytes;
+use genomdb_formats::{
+    CramIndex, CramParts, Format, IndexedFormat, RegionIndex, Stretch, Stretches, join_stretches,
+};
 
 use super::{
     data_file::unreadable,
     location::{Bytewise, Place},
+    remote::FIRST_BYTES,
 };
-use crate::LoadError;
+use crate::{LoadError, attached::read_range};
 
 /// The bytes that hold the last indexed block of a file, and the one after it.
 const TAIL_BYTES: u64 = 128 << 10;
@@ -31,12 +37,20 @@ pub(super) enum Parts {
     Containers(Vec<Range<u64>>),
 }
 
+/// The outcome of reading an index.
+#[derive(Debug)]
+pub(super) enum Found {
+    Fitting(Index),
+    /// It is not one for the format of the file, or knows no record.
+    Useless,
+    /// It is that of another version of the file; with its time and size.
+    Stale(Option<SystemTime>, u64),
+}
+
 impl Index {
-    /// Reads the index of a file; `None` if it is not one for its format.
-    pub(super) fn read(
-        location: &Place,
-        (file, format): (&Place, Format),
-    ) -> Result<Option<Self>, LoadError> {
+    /// Reads the index of a file, and compares the two. Their times prove nothing: a copy gives an old index a new one.
+    pub(super) fn read(location: &Place, (file, format): (&Place, Format)) -> Result<Found, LoadError> {
+        let stale = Found::Stale(location.changed(), location.size());
         let format = format.indexed();
         let bytes = |location: &Place, length: u64| {
             let mut bytes = Vec::new();
@@ -52,18 +66,17 @@ impl Index {
         };
         let Some((index, last)) = index.and_then(|index| index.last_offset().map(|last| (index, last)))
         else {
-            return Ok(None);
+            return Ok(Found::Useless);
         };
-        if location.age_beside(file).is_some() {
-            // The index may be that of an earlier file.
-            let fits = index.ends_where(file, last).map_err(|source| unreadable(file, source))?;
-            return Ok(fits.then_some(index));
-        }
         if last > file.size() {
+            if location.age_beside(file).is_some() {
+                return Ok(stale);
+            }
             let message = format!("it is truncated: its index {} points after its end", location.name());
             return Err(unreadable(file, io::Error::new(io::ErrorKind::UnexpectedEof, message)).into());
         }
-        Ok(Some(index))
+        let fits = index.fits(file, format, last).map_err(|source| unreadable(file, source))?;
+        Ok(if fits { Found::Fitting(index) } else { stale })
     }
 
     /// Returns the offset of the last block or container that the index knows; `None` if it knows no record.
@@ -74,16 +87,19 @@ impl Index {
         }
     }
 
-    /// Whether the records of a file end where the index says.
-    fn ends_where(&self, file: &Place, last: u64) -> io::Result<bool> {
-        let mut reader = file.open()?;
-        reader.seek(SeekFrom::Start(last))?;
-        let mut bytes = Vec::new();
-        reader.take(TAIL_BYTES).read_to_end(&mut bytes)?;
-        let remaining = file.size().saturating_sub(last);
+    /// Whether the records of a file begin and end where the index says.
+    fn fits(&self, file: &Place, format: Option<IndexedFormat>, last: u64) -> io::Result<bool> {
+        // The first bytes of a remote file have been fetched for its header.
+        let (head, remaining) = (part(file, 0..FIRST_BYTES)?, file.size().saturating_sub(last));
+        let tail = match head.len() as u64 == file.size() {
+            true => head.slice(head.len().saturating_sub(remaining as usize)..),
+            false => part(file, last..last.saturating_add(TAIL_BYTES))?,
+        };
         Ok(match self {
-            Self::Blocks(index) => index.ends_in(&bytes, remaining),
-            Self::Containers(_) => CramIndex::is_last_container(&bytes, remaining),
+            Self::Blocks(index) => {
+                index.ends_in(&tail, remaining) && format.is_none_or(|format| index.begins_in(&head, format))
+            }
+            Self::Containers(index) => index.ends_in(&tail, remaining),
         })
     }
 
@@ -127,5 +143,15 @@ impl Parts {
             Self::Blocks(stretches) => Box::new(Stretches::new(file, stretches)),
             Self::Containers(parts) => Box::new(CramParts::new(file, parts)),
         }
+    }
+}
+
+/// Reads a range of a file, as far as the file goes; of a remote one in a single request.
+fn part(file: &Place, range: Range<u64>) -> io::Result<Bytes> {
+    let range = range.start..range.end.min(file.size());
+    match file {
+        _ if range.is_empty() => Ok(Bytes::new()),
+        Place::Here(path) => read_range(&File::open(path)?, range),
+        Place::There(file) => file.fetch(range)(),
     }
 }

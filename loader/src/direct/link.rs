@@ -28,6 +28,7 @@ use crate::{
     catalog::{
         change_together, policy::expect_own_dataset, settled, source_numbered, upgrade::expect_layout_16,
     },
+    is_url,
     lifecycle::{erasures, packs::requested},
     load::{
         publish::{free_name, now_ms, samples},
@@ -231,8 +232,17 @@ impl Described {
             return Err(refused("only BAM, CRAM, VCF and BCF files can be linked"));
         }
         if !file.is_indexed() {
+            return Err(refused(match names_version(address) {
+                true => {
+                    "a version of an object cannot be linked, since the version of its index is unknown; link the \
+                         object without `versionId`, or load that version"
+                }
+                false => "it needs an index that is not older than it; samtools or bcftools writes one",
+            }));
+        }
+        if file.has_stale_index()? {
             return Err(refused(
-                "it needs an index that is not older than it; samtools or bcftools writes one",
+                "its index does not match its records; samtools or bcftools writes a new one",
             ));
         }
         let version = version
@@ -296,6 +306,15 @@ impl Described {
         table.sources.push(source);
         Ok(())
     }
+}
+
+/// Whether the query of a URL chooses a version of its object.
+fn names_version(address: &str) -> bool {
+    let query = address.rsplit_once('?').filter(|_| is_url(address)).map_or("", |(_, query)| query);
+    query
+        .split('&')
+        .filter_map(|pair| pair.split_once('='))
+        .any(|(name, _)| name.eq_ignore_ascii_case("versionId"))
 }
 
 fn fingerprint(place: &Place, bytes: u64) -> std::io::Result<u64> {

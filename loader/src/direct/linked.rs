@@ -106,6 +106,9 @@ impl LinkedTable {
             Some(_) => {}
         }
         let mut file = open(&self.storage, &self.config, place, link.reference.as_deref())?;
+        if file.has_stale_index()? {
+            return Err(refused("has an index that does not match its records, and needs a new one"));
+        }
         if !file.is_indexed() || file.header.contigs.len() != entry.contigs.len() {
             return Err(refused("has lost its index"));
         }
