@@ -16,6 +16,7 @@ use parking_lot::Mutex;
 use super::{
     remote_url::{RemoteUrl, Service},
     store::{Purpose, Store, explained},
+    transport::attributes_of,
 };
 
 /// The size from which a file gets the time of a pack to be sent.
@@ -76,8 +77,8 @@ impl Objects for Bucket {
     fn put(&self, name: &str, bytes: Bytes) -> io::Result<()> {
         let purpose = if bytes.len() < LARGE_BYTES { Purpose::Write } else { Purpose::WritePack };
         self.request(purpose, |client| {
-            let (path, bytes) = (self.path(name), bytes.clone());
-            async move { client.put(&path, bytes.into()).await.map(drop) }
+            let (path, bytes, options) = (self.path(name), bytes.clone(), attributes_of(name).into());
+            async move { client.put_opts(&path, bytes.into(), options).await.map(drop) }
         })
     }
 

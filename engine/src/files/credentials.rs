@@ -9,7 +9,7 @@ use std::{
 };
 
 use async_trait::async_trait;
-use object_store::{CredentialProvider, aws::AwsCredential};
+use object_store::{CredentialProvider, aws::AwsCredential, gcp::GcpCredential};
 use parking_lot::Mutex;
 use serde::Deserialize;
 
@@ -18,7 +18,7 @@ use super::remote_url::Service;
 const VARIABLE: &str = "GENOMDB_FILES_CREDENTIALS";
 
 /// The sets of variables that hold credentials.
-const IN_ENVIRONMENT: [(Service, &[&str]); 15] = [
+const IN_ENVIRONMENT: [(Service, &[&str]); 16] = [
     (Service::S3, &["AWS_ACCESS_KEY_ID"]),
     (Service::S3, &["AWS_WEB_IDENTITY_TOKEN_FILE", "AWS_ROLE_ARN"]),
     (Service::S3, &["AWS_CONTAINER_CREDENTIALS_RELATIVE_URI"]),
@@ -27,6 +27,7 @@ const IN_ENVIRONMENT: [(Service, &[&str]); 15] = [
     (Service::Google, &["GOOGLE_SERVICE_ACCOUNT_PATH"]),
     (Service::Google, &["GOOGLE_SERVICE_ACCOUNT_KEY"]),
     (Service::Google, &["GOOGLE_APPLICATION_CREDENTIALS"]),
+    (Service::Google, &["GOOGLE_BEARER_TOKEN"]),
     (Service::Azure, &["AZURE_STORAGE_ACCOUNT_KEY"]),
     (Service::Azure, &["AZURE_STORAGE_ACCESS_KEY"]),
     (Service::Azure, &["AZURE_STORAGE_SAS_KEY"]),
@@ -64,6 +65,23 @@ impl Credentials {
         };
         let is_given = IN_ENVIRONMENT.iter().any(|(known, names)| *known == service && is_complete(names));
         Ok(if is_given { Self::Environment } else { fallback })
+    }
+}
+
+/// Refuses the requests to Google that need credentials. `object_store` 0.14 signs writes in spite of `skip_signature`,
+/// and would take the role of the machine or the login of `gcloud` for them.
+#[derive(Debug)]
+pub(super) struct NoGoogleCredentials;
+
+#[async_trait]
+impl CredentialProvider for NoGoogleCredentials {
+    type Credential = GcpCredential;
+
+    async fn get_credential(&self) -> object_store::Result<Arc<GcpCredential>> {
+        Err(object_store::Error::Unauthenticated {
+            path: String::new(),
+            source: "no credentials were chosen".into(),
+        })
     }
 }
 

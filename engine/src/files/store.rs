@@ -18,7 +18,7 @@ use object_store::{
 use url::Position;
 
 use super::{
-    credentials::{AwsCli, Credentials},
+    credentials::{AwsCli, Credentials, NoGoogleCredentials},
     remote_url::{RemoteUrl, Service},
     request::Request,
     transport::{Connector, Findings},
@@ -135,6 +135,7 @@ fn client(url: &RemoteUrl, purpose: Purpose, connector: &Connector) -> io::Resul
     };
     let credentials = Credentials::choose(url.service, |name| env::var(name).ok())?;
     let settings = settings(url, timeouts(idle, purpose), credentials)?;
+    let connector = Connector { revalidates: purpose != Purpose::Read, ..connector.clone() };
     /// The builders have the same methods, but no common trait.
     macro_rules! builder {
         ($builder:ty, $url:expr) => {{
@@ -171,7 +172,13 @@ fn client(url: &RemoteUrl, purpose: Purpose, connector: &Connector) -> io::Resul
             }
             Arc::new(builder.build().map_err(explained)?)
         }
-        Service::Google => Arc::new(builder!(GoogleCloudStorageBuilder, plain).build().map_err(explained)?),
+        Service::Google => {
+            let mut builder = builder!(GoogleCloudStorageBuilder, plain);
+            if credentials == Credentials::None {
+                builder = builder.with_credentials(Arc::new(NoGoogleCredentials));
+            }
+            Arc::new(builder.build().map_err(explained)?)
+        }
         Service::Azure => Arc::new(builder!(MicrosoftAzureBuilder, plain).build().map_err(explained)?),
         Service::Web => {
             let base = if is_exact(url, purpose) { plain.as_str() } else { &plain[..Position::BeforePath] };

@@ -7,13 +7,16 @@ use std::sync::{
 
 use async_trait::async_trait;
 use object_store::{
-    ClientOptions,
+    Attribute, Attributes, ClientOptions,
     client::{
         HttpClient, HttpConnector, HttpError, HttpErrorKind, HttpRequest, HttpResponse, HttpService,
         ReqwestConnector,
     },
 };
-use reqwest::StatusCode;
+use reqwest::{
+    StatusCode,
+    header::{CACHE_CONTROL, HeaderValue},
+};
 
 /// Failed connections in a row after which a host counts as absent. A busy host is retried for much longer.
 const CONNECT_FAILURES_MAX: usize = 10;
@@ -24,12 +27,27 @@ const VERSION_HEADERS: [&str; 2] = ["x-amz-version-id", "x-ms-version-id"];
 const OFFLINE_MARKS: [&str; 3] =
     ["<StorageClass>GLACIER<", "<StorageClass>DEEP_ARCHIVE<", "<AccessTier>Archive<"];
 
+/// Makes an HTTP cache ask the origin before it uses its copy (RFC 9111 § 5.2.1.4 and § 5.2.2.4).
+const NO_CACHE: &str = "no-cache";
+
+/// Whether another content may take the name of an object. A pack is named by its checksum.
+fn may_be_replaced(name: &str) -> bool {
+    !name.ends_with(".pack")
+}
+
+/// Returns the attributes of a new object. Without them, Google lets caches keep a public one for an hour.
+pub(super) fn attributes_of(name: &str) -> Attributes {
+    may_be_replaced(name).then_some((Attribute::CacheControl, NO_CACHE)).into_iter().collect()
+}
+
 /// Makes the clients of one store.
 #[derive(Clone, Debug, Default)]
 pub(super) struct Connector {
     /// The client for a web server; an object store gets the default one.
     pub(super) web: Option<reqwest::Client>,
     pub(super) findings: Arc<Findings>,
+    /// Whether caches must ask the origin for an object that may have been replaced.
+    pub(super) revalidates: bool,
 }
 
 /// The properties of a bucket that its responses have shown.
@@ -68,7 +86,11 @@ struct Transport {
 
 #[async_trait]
 impl HttpService for Transport {
-    async fn call(&self, request: HttpRequest) -> Result<HttpResponse, HttpError> {
+    async fn call(&self, mut request: HttpRequest) -> Result<HttpResponse, HttpError> {
+        // No store requires this header to be signed.
+        if self.connector.revalidates && request.method().is_safe() && may_be_replaced(request.uri().path()) {
+            request.headers_mut().insert(CACHE_CONTROL, HeaderValue::from_static(NO_CACHE));
+        }
         let (mut pairs, findings) =
             (request.uri().query().unwrap_or_default().split('&'), &self.connector.findings);
         let is_listing =

@@ -18,6 +18,7 @@ use super::{
     remote_url::RemoteUrl,
     request::Request,
     store::{Purpose, Store, explained, s3_endpoint},
+    transport::attributes_of,
 };
 
 /// The bytes of a part.
@@ -152,7 +153,10 @@ impl Parts {
             State::New => {}
         }
         let begin = |store: Store| {
-            unless(self.cancel.clone(), async move { store.client.put_multipart(&store.path()).await })
+            let options = attributes_of(store.url.path.as_ref()).into();
+            unless(self.cancel.clone(), async move {
+                store.client.put_multipart_opts(&store.path(), options).await
+            })
         };
         self.state = match self.store.first_request(begin)? {
             Ok(upload) => State::TakesParts(upload),
