@@ -1,5 +1,6 @@
 //! Attached datasets: the tables and views of a publication, or of another data directory.
 
+mod directory;
 mod files;
 mod location;
 pub(crate) mod mounts;
@@ -32,6 +33,8 @@ type AttachmentKey = (usize, String, String);
 #[derive(Debug, Default)]
 struct Attached {
     location: Option<Location>,
+    /// The location before this one, whose sources running statements may still read.
+    former: Option<Location>,
     /// The last version of the location, and the same as the attachment shows it.
     shown: Option<(Arc<Catalog>, Arc<Catalog>)>,
 }
@@ -56,12 +59,21 @@ pub fn attached(
         (storage.companion::<Locations>(), attachment);
     let own = Arc::clone(locations.open.lock().entry((position, name.clone(), address.clone())).or_default());
     let mut own = own.lock();
-    // After a failure, the location is opened anew: something else may be there by then.
+    if own.location.as_ref().is_some_and(Location::is_replaced) {
+        own.former = own.location.take();
+    }
     let mut location = match own.location.take() {
         Some(location) => location,
         None => Location::open(storage, address, locations.config.get())?,
     };
-    let version = location.read(storage, refreshes)?;
+    let version = match location.read(storage, refreshes) {
+        Ok(version) => version,
+        // After a failure, the location is opened anew: something else may be there by then.
+        Err(error) => {
+            own.former = Some(location);
+            return Err(error);
+        }
+    };
     own.location = Some(location);
     if let Some((_, shown)) = own.shown.as_ref().filter(|(known, _)| Arc::ptr_eq(known, &version)) {
         return Ok(Arc::clone(shown));

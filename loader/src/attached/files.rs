@@ -97,7 +97,7 @@ pub(super) fn within(root: &Path, name: &str) -> io::Result<PathBuf> {
     }
 }
 
-fn open_within(root: &Path, name: &str) -> io::Result<File> {
+pub(super) fn open_within(root: &Path, name: &str) -> io::Result<File> {
     let path = within(root, name)?;
     // Opening a pipe would wait for ever.
     if path.is_file() { File::open(path) } else { Err(io::Error::other("it is not a regular file")) }

@@ -6,16 +6,10 @@ use std::{
 };
 
 use bytes::Bytes;
-use genomdb_layout::{
-    catalog::{Attachment, Catalog},
-    pack::Publication,
-};
-use genomdb_storage::{Config, Storage, StorageError};
+use genomdb_layout::{catalog::Catalog, pack::Publication};
+use genomdb_storage::{Storage, StorageError};
 
-use super::{
-    files,
-    mounts::{self, Origin},
-};
+use super::{directory::Directory, files, mounts};
 use crate::{
     LoadError, OpenUrl, Target, is_url,
     lifecycle::{
@@ -23,19 +17,16 @@ use crate::{
         packs::{PackFolder, Tiers, is_absent},
     },
     load::publish::now_ms,
-    read_catalog, redacted,
+    redacted,
 };
 
 /// The time for which the manifest of a URL is used without asking again.
 const FRESH_MS: u64 = 10_000;
-/// The memory for pages of another data directory.
-const CACHE_BYTES: u64 = 16 << 20;
 
 #[derive(Debug)]
 pub(super) enum Location {
     Published(Published),
-    /// The store, and its last catalog beside the same with mounted sources.
-    Directory(String, Storage, Option<[Arc<Catalog>; 2]>),
+    Directory(Directory),
 }
 
 #[derive(Debug)]
@@ -54,8 +45,8 @@ impl Location {
         address: &str,
         config: Option<&(OpenUrl, Option<PathBuf>)>,
     ) -> Result<Self, LoadError> {
-        if !is_url(address) && Path::new(address).join("FORMAT").is_file() {
-            return Ok(Self::Directory(address.to_owned(), look_at(own, Path::new(address))?, None));
+        if is_data_directory(address) {
+            return Ok(Self::Directory(Directory::open(own, address)?));
         }
         let (open_url, cache) = (config.map(|(open, _)| *open), config.and_then(|(_, cache)| cache.clone()));
         let (target, tiers) =
@@ -63,48 +54,25 @@ impl Location {
         Ok(Self::Published(Published { address: address.to_owned(), open_url, target, tiers, seen: None }))
     }
 
+    /// Whether the address now leads to another data directory, or to another kind of location.
+    pub(super) fn is_replaced(&self) -> bool {
+        match self {
+            Self::Published(published) => is_data_directory(&published.address),
+            Self::Directory(directory) => directory.is_replaced(),
+        }
+    }
+
     /// Returns the catalog; the same value, as long as it does not change.
     pub(super) fn read(&mut self, own: &Storage, refreshes: bool) -> Result<Arc<Catalog>, LoadError> {
-        let (address, storage, seen) = match self {
-            Self::Published(published) => return published.read(own, refreshes),
-            Self::Directory(address, storage, seen) => (address, storage, seen),
-        };
-        let catalog = read_catalog(storage)?;
-        if let Some([_, mounted]) = seen.as_ref().filter(|[known, _]| Arc::ptr_eq(known, &catalog)) {
-            return Ok(Arc::clone(mounted));
+        match self {
+            Self::Published(published) => published.read(own, refreshes),
+            Self::Directory(directory) => directory.read(own),
         }
-        if catalog.tables.len() > Attachment::TABLES_MAX {
-            return Err(LoadError::refused(format!("{address} has too many tables")));
-        }
-        let mounted = Arc::new(mounts::mount(own, address, &catalog, |table, source| {
-            let origin = Origin::Directory {
-                address: address.clone(),
-                storage: storage.clone(),
-                table,
-                source: source.id,
-            };
-            (vec![catalog.lifecycle.database.into(), source.loaded_at_ms.into(), source.checksum], origin)
-        }));
-        *seen = Some([catalog, Arc::clone(&mounted)]);
-        Ok(mounted)
     }
 }
 
-/// Opens a data directory to read it; an encrypted one with the keys of the reader.
-fn look_at(own: &Storage, directory: &Path) -> Result<Storage, StorageError> {
-    for name in ["FORMAT", "LOCK", "NODE", "wal", "state/0.redb"] {
-        files::within(directory, name).map_err(|source| StorageError::Io {
-            operation: "open",
-            path: directory.join(name),
-            source: source.into(),
-        })?;
-    }
-    let config = Config { cache_bytes: CACHE_BYTES, ..Config::default() };
-    let config = match own.config().disk.keys().filter(|_| directory.join("KEYS").is_file()) {
-        Some(keys) => config.with_encryption(keys.clone()),
-        None => config,
-    };
-    Storage::share_read_only(directory, config)
+fn is_data_directory(address: &str) -> bool {
+    !is_url(address) && Path::new(address).join("FORMAT").is_file()
 }
 
 impl Published {

@@ -3,7 +3,7 @@
 //! ATTACH-1: a number stands for the same content as long as the store is open, since caches know sources by it.
 
 use std::{
-    collections::{BTreeMap, HashMap},
+    collections::{BTreeMap, BTreeSet, HashMap},
     sync::Arc,
 };
 
@@ -41,9 +41,16 @@ pub(crate) enum Origin {
 type Identity = (String, SourceId, Vec<u128>);
 
 #[derive(Debug, Default)]
-struct Mounts {
+pub(super) struct Mounts {
     numbers: HashMap<Identity, SourceId>,
     origins: HashMap<SourceId, Arc<Origin>>,
+}
+
+impl Mounts {
+    /// Forgets where the values of sources are. Their numbers are not given again.
+    pub(super) fn unmount(&mut self, sources: &BTreeSet<SourceId>) {
+        self.origins.retain(|source, _| !sources.contains(source));
+    }
 }
 
 /// Returns a catalog with the numbers of its mounted sources. `origin` gives the last part of the identity, too.
@@ -113,9 +120,18 @@ pub(crate) fn values(own: &Storage, keys: &[Bytes], stored: impl Fn(&[Bytes]) ->
         keys.push(key.clone());
     }
     let mounts = own.companion::<RwLock<Mounts>>();
-    let groups = Vec::from_iter(groups.into_iter().map(|((source, index), keys)| {
-        (source.and_then(|source| mounts.read().origins.get(&source).cloned()), index, keys)
-    }));
+    let origin = |source: SourceId| {
+        let reason = "an attached data directory was replaced while it was read; run the statement again";
+        mounts
+            .read()
+            .origins
+            .get(&source)
+            .cloned()
+            .ok_or_else(|| StorageError::Refused { reason: reason.into() })
+    };
+    let groups =
+        groups.into_iter().map(|((source, index), keys)| Ok((source.map(origin).transpose()?, index, keys)));
+    let groups = groups.collect::<Result<Vec<_>, StorageError>>()?;
     let is_remote = |origin: &Origin| matches!(origin, Origin::Packs(packs, _) if !packs.tiers.is_local());
     let is_local = !groups.iter().any(|(origin, ..)| origin.as_deref().is_some_and(is_remote));
     let found = requested(&groups, is_local, |(origin, index, (_, keys))| match origin {

@@ -7,7 +7,11 @@ mod page;
 mod schema;
 mod table;
 
-use std::{collections::HashMap, sync::Arc};
+use std::{
+    collections::HashMap,
+    hash::{DefaultHasher, Hash as _, Hasher as _},
+    sync::Arc,
+};
 
 use async_graphql::{
     Request, Response, ServerError, Variables, dynamic::Schema, parser::types::ExecutableDocument,
@@ -19,6 +23,7 @@ use axum::{
     http::HeaderMap,
 };
 use genomdb_engine::{Identity, OwnedTask};
+use genomdb_layout::catalog::{Attachment, Catalog};
 use parking_lot::Mutex;
 use serde::Deserialize;
 use serde_json::{Map, Value};
@@ -33,8 +38,9 @@ const BODY_BYTES_MAX: usize = 256 << 10;
 #[derive(Clone, Debug, Default)]
 pub(super) struct Schemas(Arc<Mutex<HashMap<SchemaKey, Schema>>>);
 
-/// A catalog version, and a restricted user with the number of its relations, which an expired grant lowers.
-type SchemaKey = (u64, Option<(u64, usize)>);
+/// A catalog version, a restricted user with the number of its relations, which an expired grant lowers, and a digest of
+/// the attached relations, which change without a new version.
+type SchemaKey = (u64, Option<(u64, usize)>, u64);
 
 /// A GraphQL request.
 #[derive(Debug, Deserialize, ToSchema)]
@@ -78,6 +84,7 @@ async fn execute(app: App, sender: Identity, sent: GraphqlRequest) -> Result<Res
     let key = (
         catalog.version,
         catalog.unrestricted.as_ref().map(|_| (sender.id(), catalog.tables.len() + catalog.views.len())),
+        digest_of_attached(&catalog),
     );
     let session = app.node.session_of(&sender);
     let known = app.schemas.0.lock().get(&key).cloned();
@@ -87,7 +94,9 @@ async fn execute(app: App, sender: Identity, sent: GraphqlRequest) -> Result<Res
             let tables = table::all(&app.node, &session, &catalog).await;
             let schema = schema::build(tables).map_err(|error| Problem::internal(&error.to_string()))?;
             let mut schemas = app.schemas.0.lock();
-            schemas.retain(|(version, _), _| *version == catalog.version);
+            schemas.retain(|(version, user, attached), _| {
+                *version == key.0 && (*user != key.1 || *attached == key.2)
+            });
             schemas.entry(key).or_insert(schema).clone()
         }
     };
@@ -97,6 +106,19 @@ async fn execute(app: App, sender: Identity, sent: GraphqlRequest) -> Result<Res
         warnings if warnings.is_empty() => response,
         warnings => response.extension("warnings", warnings.into()),
     })
+}
+
+/// Returns a digest of the attached tables and views. The number of a source stands for its content (ATTACH-1).
+fn digest_of_attached(catalog: &Catalog) -> u64 {
+    let mut hasher = DefaultHasher::new();
+    for table in catalog.tables.iter().filter(|table| Attachment::has_table(table.id)) {
+        (&table.dataset, &table.name, table.kind.name(), table.schema.fields()).hash(&mut hasher);
+        table.sources.iter().for_each(|source| source.id.hash(&mut hasher));
+    }
+    for view in catalog.views.iter().filter(|view| Attachment::is_view_text(&view.text)) {
+        (&view.dataset, &view.name, &view.text).hash(&mut hasher);
+    }
+    hasher.finish()
 }
 
 /// Validates a document as it was written, and executes its expanded operation.
