@@ -2,6 +2,7 @@
 
 mod as_of;
 mod attached;
+pub(crate) mod baselines;
 mod pinned;
 mod views;
 
@@ -10,6 +11,7 @@ use std::{collections::BTreeMap, sync::Arc, time::Instant};
 use genomdb_grammar::ast::Moment;
 use genomdb_layout::catalog::{Catalog, StoredCatalog, TableEntry, ViewEntry};
 use genomdb_loader::{CatalogTransaction, Draft, DraftReader, Garbage, VersionPin, catalog_at_version};
+use genomdb_planner::Warning;
 use genomdb_storage::{Outcome, Storage, Transaction, WriteBatch};
 
 use crate::{
@@ -20,7 +22,10 @@ use crate::{
     temporary,
 };
 
-pub(crate) use self::views::check_views;
+pub(crate) use self::{
+    attached::{Demand, Demands},
+    views::check_views,
+};
 
 /// Reads and changes the catalog.
 #[derive(Debug)]
@@ -37,6 +42,8 @@ pub(crate) struct Pin {
     moments: BTreeMap<Moment, u64>,
     /// Whether the catalog has objects that only this statement or its session knows.
     is_private: bool,
+    /// The warnings of attached datasets that the statement lists, and that cannot be read.
+    warnings: Vec<Warning>,
     _draft: Option<DraftReader>,
 }
 
@@ -53,6 +60,10 @@ impl Pin {
         self.is_private
     }
 
+    pub(crate) fn warnings(&self) -> &[Warning] {
+        &self.warnings
+    }
+
     fn of(storage: &Storage, catalog: Arc<Catalog>) -> Self {
         let stored = Draft::of(storage).map_or(&catalog, Draft::base);
         Self {
@@ -60,6 +71,7 @@ impl Pin {
             moments: BTreeMap::new(),
             is_private: !Arc::ptr_eq(stored, &catalog),
             catalog,
+            warnings: Vec::new(),
             _draft: Draft::reader(storage),
         }
     }
@@ -156,12 +168,15 @@ impl CatalogStore {
             }
             let (storage, batch) = (self.storage.clone(), writes.clone());
             let is_committed = off_reactor(move || {
+                let before = Arc::clone(&stored.catalog);
                 let mut transaction = CatalogTransaction::begin(&storage, stored);
                 transaction.add(next, Transaction { conditions: Vec::new(), batch })?;
                 let (next, began) = (Arc::clone(transaction.catalog()), Instant::now());
+                baselines::follow(&storage, &before, &next)?;
                 let is_committed = transaction.commit()? == Outcome::Committed;
                 if is_committed {
                     policy::note(&storage, &next, began);
+                    baselines::forget(&storage, &before, &next);
                 }
                 Ok::<_, QueryError>(is_committed)
             });
@@ -169,6 +184,12 @@ impl CatalogStore {
                 return Ok(result);
             }
         }
+    }
+
+    /// Lets the views of attached tables take over the changes that they may, before their grants or tables change.
+    pub(crate) async fn settle_views(&self) -> Result<(), QueryError> {
+        let (storage, catalog) = (self.storage.clone(), self.current().await?);
+        off_reactor(move || baselines::settle(&storage, &catalog)).await
     }
 
     async fn read(&self) -> Result<StoredCatalog, QueryError> {

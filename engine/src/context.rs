@@ -7,10 +7,10 @@ use arrow::array::RecordBatch;
 use datafusion::{common::ParamValues, execution::SendableRecordBatchStream};
 use futures::TryStreamExt as _;
 use genomdb_executor::{Executor, Planned, Prepared, without_unused_values};
-use genomdb_grammar::ast::Query;
+use genomdb_grammar::ast::{self, Create, CreateKind, Query};
 use genomdb_layout::catalog::Catalog;
 use genomdb_loader::{CancelToken, LoadError, LoadOptions, LoadReport, QueryRecords};
-use genomdb_planner::{Parameters, TableName};
+use genomdb_planner::{Parameters, TableName, Warning};
 use genomdb_storage::Storage;
 
 use crate::{
@@ -20,7 +20,7 @@ use crate::{
     admission::Lane,
     bind::{self, BoundStatement},
     blocking::off_reactor,
-    catalog::{Pin, retain},
+    catalog::{Pin, baselines, retain},
     heavy::HeavyThreads,
     queries::Started,
     temporary::Gathered,
@@ -85,10 +85,21 @@ impl<'a> Context<'a> {
     pub(crate) async fn pin_on(&self, node: &Node) -> Result<Pin, QueryError> {
         let pin = node.pin_catalog(self.session, &self.bound).await?;
         self.registration.query().noted.lock().show_version(pin.oldest_version());
+        self.warn(pin.warnings())?;
         if self.bound.reads_rows() {
             self.count_against_quotas(&pin).await?;
         }
         Ok(pin)
+    }
+
+    /// Reports warnings that no plan has, at the levels of the session.
+    pub(crate) fn warn(&self, warnings: &[Warning]) -> Result<(), QueryError> {
+        for warning in warnings {
+            if let Some(warning) = self.session.query_options().warnings.apply(warning.clone())? {
+                self.registration.usage().warnings().report(warning)?;
+            }
+        }
+        Ok(())
     }
 
     pub(crate) fn identity(&self) -> &Identity {
@@ -224,7 +235,16 @@ impl<'a> Context<'a> {
         if is_temporary {
             return self.session.change_temporary(|own| own.update(change));
         }
-        self.node.catalogs().update(change).await
+        self.node.catalogs().update(change).await?;
+        // The same text is no change of the catalog, yet its author accepts the present columns of attached tables.
+        if let ast::Statement::Create(Create { name, kind: CreateKind::View(..), or_replace: true, .. }) =
+            &self.statement.ast
+            && let Some(name) = TableName::resolve(name)
+        {
+            let (storage, catalog) = (self.node.storage().clone(), self.node.catalog().await?);
+            off_reactor(move || baselines::renew(&storage, &catalog, name)).await?;
+        }
+        Ok(())
     }
 
     /// Returns the future rows of a temporary table: the `first` ones, and then those of a stream.

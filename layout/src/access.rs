@@ -1,6 +1,7 @@
 //! Access control: the [`Policy`] of a catalog, the use of its quotas, and the audit log.
 
 mod audit;
+mod baseline;
 mod codec;
 mod identity;
 mod quota;
@@ -12,6 +13,7 @@ use std::{
 };
 
 pub use audit::{AuditEntry, AuditRecord, AuditWriter, SampleSet};
+pub use baseline::ViewBaseline;
 pub use identity::{Group, Identities, Login, Profile};
 pub use quota::{Counter, QuotaUse, Quotas, Rate};
 pub use revocation::Revocation;

@@ -9,14 +9,14 @@ use genomdb_executor::{Executor, Usage};
 use genomdb_formats::OnBadRecord;
 use genomdb_layout::{access::AuditEntry, catalog::Catalog};
 use genomdb_loader::expect_own_dataset;
-use genomdb_planner::{DEFAULT_DATASET, Relation, TableName};
+use genomdb_planner::{DEFAULT_DATASET, Relation, TableName, Warning};
 
 use super::{policy, quota, rights::Rights, snapshot};
 use crate::{
     Identity, IngestRequest, LoadRequest, Node, Principal, QueryError, Role, RunningQuery, Session,
     Statement,
     bind::{BoundStatement, Need},
-    catalog::Pin,
+    catalog::{Demand, Demands, Pin},
     files::redacted,
     queries::noted::Noted,
     session::Access,
@@ -40,10 +40,17 @@ impl Node {
         session: &Session,
         is_wanted: &(dyn Fn(&str) -> bool + Sync),
     ) -> Result<Arc<Catalog>, QueryError> {
-        Ok(visible(
-            self.with_attachments(self.catalog().await?, session, is_wanted).await?,
-            session.principal(),
-        ))
+        Ok(self.catalog_to_list(session, &|dataset| is_wanted(dataset).then_some(Demand::Named)).await?.0)
+    }
+
+    /// As [`Node::catalog_with`]; also returns the warnings of listed datasets that cannot be read.
+    pub(crate) async fn catalog_to_list(
+        &self,
+        session: &Session,
+        demand: Demands<'_>,
+    ) -> Result<(Arc<Catalog>, Vec<Warning>), QueryError> {
+        let (catalog, warnings) = self.with_attachments(self.catalog().await?, session, demand).await?;
+        Ok((visible(catalog, session.principal()), warnings))
     }
 
     /// Pins the catalog that a statement of a session reads.
@@ -203,7 +210,7 @@ impl Node {
         let (stored, temporary) = (self.catalog().await?, session.temporary());
         let catalog = self.catalog_of_reads(Arc::clone(&stored), (session, temporary.catalog()), bound).await;
         // The statement itself reports a location that cannot be read.
-        let catalog = catalog.unwrap_or_else(|_| Arc::clone(&stored));
+        let catalog = catalog.map_or_else(|_| Arc::clone(&stored), |(catalog, _)| catalog);
         let rights = Rights::of(&catalog.lifecycle.policy, session.principal());
         let may_read = |TableName { dataset, name }: &TableName| {
             rights.as_ref().is_none_or(|own| own.may_read(dataset, name))

@@ -1,7 +1,8 @@
 //! VIEW-1: no change of the catalog gives a column name in a view another meaning, or a granted view more columns.
 //!
 //! Each view that reads a changed object is planned before and after the change. A change that makes a view fail is
-//! allowed; the one that repairs it is compared with the last version in which the view worked.
+//! allowed; the one that repairs it is compared with the last version in which the view worked. The changes of attached
+//! tables pass no such check; [`super::baselines`] compares them when a view is read.
 
 use std::{collections::BTreeSet, sync::Arc};
 
@@ -16,7 +17,7 @@ use genomdb_loader::{LoadError, history_since};
 use genomdb_planner::{Meanings, Relation, TableName, with_large_stack};
 use genomdb_storage::Storage;
 
-use super::as_of::add_earlier_versions;
+use super::{as_of::add_earlier_versions, attached, baselines};
 
 const AGAIN: &str = "DROP the view, and create it again afterwards";
 
@@ -31,13 +32,13 @@ pub(crate) fn check_views(storage: &Storage, before: &Catalog, after: &Catalog) 
         if views.is_empty() {
             return Ok(());
         }
-        let refused = |reason| LoadError::Refused { reason };
-        // This executor opens no files.
-        let executor =
-            Executor::new(storage.clone(), Default::default()).map_err(|error| refused(error.to_string()))?;
+        let (refused, executor) = (|reason| LoadError::Refused { reason }, executor(storage)?);
+        let joined = attached::joined_for_views(storage, [before, after], &views);
         for name in &views {
             let view = View { storage, executor: &executor, name };
-            let Some(fault) = view.fault(before, after)? else { continue };
+            let [before, after] = &baselines::completed(storage, [&joined[0], &joined[1]], name)?;
+            let Some(now) = view.plan(after) else { continue };
+            let Some(fault) = view.fault(&now, before, after)? else { continue };
             // The author of the change may be a restricted user, who must not learn of the view.
             let grants = &after.lifecycle.policy.grants;
             let writes = |grant: &&Grant| {
@@ -53,11 +54,69 @@ pub(crate) fn check_views(storage: &Storage, before: &Catalog, after: &Catalog) 
     })
 }
 
-/// Returns the objects that are new, or have other column names or another text; none if there was no view.
+/// The effect of a change on one view.
+pub(super) enum Effect {
+    /// The view keeps to VIEW-1.
+    Kept,
+    /// The view cannot be planned afterwards.
+    Fails,
+    /// What the change does to the view, with the way out.
+    Fault(String),
+}
+
+/// Compares a view in two catalogs. Blocks.
+pub(super) fn compare(
+    storage: &Storage,
+    name: &TableName,
+    [before, after]: [&Catalog; 2],
+) -> Result<Effect, LoadError> {
+    with_large_stack(|| {
+        let view = View { storage, executor: &executor(storage)?, name };
+        let Some(now) = view.plan(after) else { return Ok(Effect::Fails) };
+        Ok(view.fault(&now, before, after)?.map_or(Effect::Kept, Effect::Fault))
+    })
+}
+
+/// Returns an executor that opens no files.
+fn executor(storage: &Storage) -> Result<Executor, LoadError> {
+    Executor::new(storage.clone(), Default::default())
+        .map_err(|error| LoadError::Refused { reason: error.to_string() })
+}
+
+/// Returns the fields within some columns, in lower case, each as the path from its column.
+fn nested_fields(columns: &Fields) -> Vec<Vec<String>> {
+    let mut waiting =
+        Vec::from_iter(columns.iter().map(|own| (vec![own.name().to_lowercase()], own.data_type())));
+    let mut found = Vec::new();
+    while let Some((path, data_type)) = waiting.pop() {
+        match data_type {
+            DataType::Struct(fields) => {
+                for field in fields {
+                    let path = [&path[..], &[field.name().to_lowercase()]].concat();
+                    found.push(path.clone());
+                    waiting.push((path, field.data_type()));
+                }
+            }
+            DataType::List(item)
+            | DataType::LargeList(item)
+            | DataType::FixedSizeList(item, _)
+            | DataType::Map(item, _) => {
+                waiting.push((path, item.data_type()));
+            }
+            _ => {}
+        }
+    }
+    found
+}
+
+/// Returns the objects that are new, or have other names of columns or fields, or another text; none if there was no view.
 fn redefined(before: &Catalog, after: &Catalog) -> Vec<TableName> {
-    fn columns(table: &TableEntry) -> (TableKind, Vec<&String>) {
-        let own = table.schema.fields().iter().filter(|_| table.kind == TableKind::Rows);
-        (table.kind, own.map(|field| field.name()).collect())
+    fn columns(table: &TableEntry) -> (TableKind, Vec<&String>, Vec<Vec<String>>) {
+        if table.kind != TableKind::Rows {
+            return (table.kind, Vec::new(), Vec::new());
+        }
+        let own = table.schema.fields();
+        (table.kind, own.iter().map(|field| field.name()).collect(), nested_fields(own))
     }
     if before.views.is_empty() {
         return Vec::new();
@@ -82,6 +141,8 @@ struct View<'a> {
 /// A view as one catalog version has it.
 struct Planned {
     columns: Vec<String>,
+    /// The fields within its columns.
+    nested: Vec<Vec<String>>,
     meanings: Meanings,
     /// The macros that it calls. One that is replaced is meant to change the view.
     macros: Vec<ViewEntry>,
@@ -89,8 +150,7 @@ struct Planned {
 
 impl View<'_> {
     /// Returns what a change would do to the view, with the way out.
-    fn fault(&self, before: &Catalog, after: &Catalog) -> Result<Option<String>, LoadError> {
-        let Some(now) = self.plan(after) else { return Ok(None) };
+    fn fault(&self, now: &Planned, before: &Catalog, after: &Catalog) -> Result<Option<String>, LoadError> {
         let is_granted = self.hides_tables(after);
         let then = self.last_plan(before)?;
         // The body of a macro may change, but must not lose a column to the query around it.
@@ -99,7 +159,7 @@ impl View<'_> {
             return Ok(Some(format!("is granted, and would take `{name}` from an outer query; {AGAIN}")));
         }
         let Some(then) = then else {
-            let is_open = || now.meanings.has_natural_join() || self.shows_any_column(&now, before, after);
+            let is_open = || now.meanings.has_natural_join() || self.shows_any_column(now, before, after);
             return Ok((is_granted && is_open()).then(|| {
                 format!("is granted, and the history no longer has the columns of its `*` or NATURAL JOIN; {AGAIN}")
             }));
@@ -116,9 +176,26 @@ impl View<'_> {
                 || (!now.columns.contains(column) && then.meanings.arguments().any(|own| own == column))
         };
         let gained = shown.find(|column| is_granted && !is_rename && !was_shown(column));
-        Ok(gained.map(|column| {
-            format!("is granted, and would gain the column `{column}`; list its columns in place of `*`, or REVOKE it first")
+        if let Some(column) = gained {
+            return Ok(Some(format!(
+                "is granted, and would gain the column `{column}`; list its columns in place of `*`, or REVOKE it first"
+            )));
+        }
+        let gained = (is_granted && !is_rename).then(|| self.gained_field(&then, now, after)).flatten();
+        Ok(gained.map(|field| {
+            format!("is granted, and would gain the field `{field}`; list the fields that it shows, or REVOKE it first")
         }))
+    }
+
+    /// Returns a field of a plain table that the view newly shows within a column. Tags and the fields of variants are
+    /// not meant: each load may add some.
+    fn gained_field(&self, then: &Planned, now: &Planned, after: &Catalog) -> Option<String> {
+        let tables = self.tables(after).into_iter().filter_map(|own| after.table(&own.dataset, &own.name));
+        let plain = tables.filter(|table| table.kind == TableKind::Rows);
+        let names =
+            BTreeSet::from_iter(plain.flat_map(|table| nested_fields(table.schema.fields())).flatten());
+        let mut gained = now.nested.iter().filter(|path| !then.nested.contains(path));
+        gained.find(|path| path.last().is_some_and(|name| names.contains(name))).map(|path| path.join("."))
     }
 
     /// Whether the view would show one more column of the plain tables that a change makes.
@@ -152,7 +229,8 @@ impl View<'_> {
             _ => None,
         });
         let columns = bound.plan.schema().fields().iter().map(|field| field.name().to_lowercase()).collect();
-        Some(Planned { columns, meanings: bound.meanings, macros: macros.collect() })
+        let nested = nested_fields(bound.plan.schema().fields());
+        Some(Planned { columns, nested, meanings: bound.meanings, macros: macros.collect() })
     }
 
     /// Plans the view in the newest version that allows it, as far as the history goes back.

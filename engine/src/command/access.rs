@@ -51,6 +51,10 @@ pub(super) async fn run(context: &Context<'_>, statement: &AccessControl) -> Res
     let (node, query, extension) = (context.node, context.registration.query(), statement.extension());
     let is_of_database =
         matches!(statement, AccessControl::Alter(Subject::Database, _)) && extension.is_none();
+    let changes_grants = match &extension {
+        Some(extension) => matches!(extension, Extension::Grant(..) | Extension::Revoke(..)),
+        None => matches!(statement, AccessControl::Grant(_) | AccessControl::Revoke(_)),
+    };
     let before = Arc::clone(&node.catalog().await?.lifecycle.policy);
     let mut writes = WriteBatch::new();
     match statement {
@@ -62,6 +66,7 @@ pub(super) async fn run(context: &Context<'_>, statement: &AccessControl) -> Res
             query.noted.lock().request = context.statement.audited_text(context.session);
             writes = node.queries().audit().permanent(node.storage(), query.audit_record()).await?;
         }
+        _ if changes_grants => node.catalogs().settle_views().await?,
         _ => {}
     }
     let (tokens, now_ms) = (node.accounts().list_with_users().await?, node.storage().now().0);

@@ -6,7 +6,9 @@ use genomdb_layout::catalog::{Attachment, Catalog};
 use genomdb_loader::attached;
 use genomdb_planner::{Relation, TableName};
 
-use crate::{Answer, Context, Existence, QueryError, blocking::off_reactor, files::is_url};
+use crate::{
+    Answer, Context, Existence, QueryError, blocking::off_reactor, catalog::baselines, files::is_url,
+};
 
 pub(super) async fn attach(
     context: &Context<'_>,
@@ -44,11 +46,16 @@ pub(super) async fn attach(
     }
     let (storage, files, own) =
         (context.node.storage().clone(), context.session.files().clone(), (position(&catalog)?, new.clone()));
+    let mut next = Catalog::clone(&catalog);
+    if own.0 == next.lifecycle.attachments.len() {
+        next.lifecycle.attachments.push(new.clone());
+    }
     let read = off_reactor(move || {
         files.check_location(&own.1.location)?;
-        Ok::<_, QueryError>(attached(&storage, (own.0, &own.1), true)?)
+        attached(&storage, (own.0, &own.1), true)?;
+        Ok::<_, QueryError>(baselines::admit(&storage, [&catalog, &next], &own.1.name)?)
     });
-    context.registration.unless_stopped(read).await?;
+    let warnings = context.registration.unless_stopped(read).await?;
     let change = context.node.catalogs().update(|catalog| {
         if position(catalog)? == catalog.lifecycle.attachments.len() {
             catalog.add_dataset(&new.name);
@@ -56,7 +63,7 @@ pub(super) async fn attach(
         }
         Ok(())
     });
-    change.await.map(|()| Answer::done("ATTACH"))
+    change.await.map(|()| Answer::done("ATTACH").with_warnings(warnings))
 }
 
 /// Returns the address of a location as every process finds it.
@@ -73,6 +80,8 @@ pub(super) async fn detach(
     name: &Text,
     if_exists: bool,
 ) -> Result<Answer, QueryError> {
+    // A view of an earlier release has no baseline yet, with which the next location is compared.
+    context.node.catalogs().settle_views().await?;
     let change = context.node.catalogs().update(|catalog| {
         if catalog.attachment(&name.value).is_none() {
             let unknown = QueryError::of_name(

@@ -19,6 +19,7 @@ use super::{access, history, macros, names::tables};
 use crate::{
     Answer, Context, Existence, Node, QueryError, QueryId, QuerySummary, Session,
     answer::{strings, times},
+    catalog::Demand,
     files::redacted,
     session::unknown_setting,
 };
@@ -27,8 +28,10 @@ use crate::{
 pub(crate) async fn run(context: &Context<'_>, show: &Show) -> Result<Answer, QueryError> {
     match &show.what {
         ShowWhat::Objects { object, from, like } => {
-            let is_listed = |dataset: &str| lists_dataset(*object, from.as_ref(), dataset);
-            let catalog = context.node.catalog_with(context.session, &is_listed).await?;
+            let need = if from.is_some() { Demand::Named } else { Demand::Listed };
+            let demand = |dataset: &str| lists_dataset(*object, from.as_ref(), dataset).then_some(need);
+            let (catalog, warnings) = context.node.catalog_to_list(context.session, &demand).await?;
+            context.warn(&warnings)?;
             let answer = match (object, from) {
                 (ShowObject::Columns, Some(table)) => {
                     let describe = Describe { target: DescribeTarget::Table(table.clone()), at: show.at };

@@ -91,6 +91,8 @@ pub enum WarningCode {
     DepthRows,
     /// NOT drops the rows that lack a compared field.
     NegatedField,
+    /// A list of tables lacks an attached dataset that cannot be read.
+    MissingAttachment,
 }
 
 impl WarningCode {
@@ -130,6 +132,7 @@ impl WarningCode {
         (Self::FileSpelling, "file_spelling"),
         (Self::DepthRows, "depth_rows"),
         (Self::NegatedField, "negated_field"),
+        (Self::MissingAttachment, "missing_attachment"),
     ];
 
     /// Returns the name that messages and `query.warnings` use.

@@ -88,6 +88,12 @@ impl Relation {
         Self::named_at(catalog, query, text, &|name| name)
     }
 
+    /// Returns the strings by which the functions of a query name references, whether or not these exist.
+    pub fn reference_names(catalog: &Catalog, query: &Query, text: &str) -> Vec<String> {
+        let stored = |name: TableName| Some(catalog.view(&name.dataset, &name.name)?.text.clone());
+        names_with_macros(query, text, &stored).1
+    }
+
     /// Returns what the query of a view names.
     pub fn named_by_view(catalog: &Catalog, view: &TableName) -> BTreeSet<Self> {
         let Some(ViewEntry { text, .. }) = catalog.view(&view.dataset, &view.name) else {

@@ -8,7 +8,7 @@ use std::collections::{HashMap, HashSet};
 use bytes::Bytes;
 use genomdb_layout::{
     LayoutError,
-    access::{AuditEntry, Revocation, SampleSet},
+    access::{AuditEntry, Revocation, SampleSet, ViewBaseline},
     erasure::{BackupTarget, Erasure, Lineage},
     key::{client_prefix, tokens_prefix},
     pack::ClientItem,
@@ -144,6 +144,8 @@ pub(super) fn save(
         push_values(&mut files, prefix)?;
         files.flush()?;
     }
+    push_values(&mut files, ViewBaseline::prefix())?;
+    files.flush()?;
     Ok((files.checksums, files.written))
 }
 
