@@ -21,6 +21,8 @@ pub mod masked;
 pub mod notes;
 mod other_names;
 mod position;
+#[doc(hidden)]
+pub mod pseudonyms;
 mod region;
 mod region_set;
 pub mod schema;

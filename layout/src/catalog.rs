@@ -13,6 +13,8 @@ mod lifecycle;
 mod link;
 mod merge;
 mod page;
+#[doc(hidden)]
+pub mod people;
 mod source;
 mod stored;
 mod token;
@@ -37,6 +39,7 @@ use arrow_schema::{Schema, SchemaRef};
 use genomdb_genome::{
     Contigs,
     alignment::tag::{TagKey, TagType},
+    pseudonyms::Pseudonyms,
     schema::{
         self,
         alignment::{self, TagShape},
@@ -186,6 +189,20 @@ pub struct ReadGroupEntry {
     pub id: String,
     /// `SM`.
     pub sample: Option<String>,
+}
+
+impl SourceSummary {
+    /// Returns the present names of the samples that the stored header of the source names.
+    #[doc(hidden)]
+    pub fn pseudonyms<'a>(&'a self, kind: TableKind, header: &'a [u8]) -> Pseudonyms<'a> {
+        match kind {
+            TableKind::Variants => Pseudonyms::of_variants(header, &self.samples),
+            TableKind::Alignments => Pseudonyms::of_reads(header, |id| {
+                self.read_groups.iter().find(|group| group.id == id)?.sample.as_deref()
+            }),
+            TableKind::Features | TableKind::Sequences | TableKind::Rows => Pseudonyms::default(),
+        }
+    }
 }
 
 impl Default for Catalog {

@@ -24,6 +24,9 @@ pub(crate) const WITH_IDENTITIES: u16 = 16;
 /// The first version with publications, and with attached datasets.
 pub(crate) const WITH_PUBLICATIONS: u16 = 17;
 
+/// The first version with the ids of samples, and with the owners of publications.
+pub(crate) const WITH_SAMPLE_IDS: u16 = 18;
+
 /// Frames a payload.
 pub(crate) fn seal(payload: &[u8]) -> Vec<u8> {
     seal_as(SHARED, payload)

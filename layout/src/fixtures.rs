@@ -31,6 +31,7 @@ use genomdb_genome::{
 mod access;
 mod lifecycle;
 mod modelled;
+mod people;
 mod publication;
 mod qualities;
 mod sequences;
@@ -178,6 +179,7 @@ fn write() -> Values {
     access::write(&mut catalog, &mut values);
     lifecycle::write(&mut catalog, &mut values);
     publication::write(&mut values);
+    people::write(&mut values);
     let change = StoredCatalog::default().replaced_by(catalog);
     assert!(change.puts.len() > 1);
     values.extend(change.puts.into_iter().map(|(key, value)| (key.to_bytes(), value)));
@@ -445,6 +447,9 @@ fn every_version_stays_readable() {
         }
         if version >= 17 {
             publication::check(&values);
+        }
+        if version >= 18 {
+            people::check(&values);
         }
     }
 }

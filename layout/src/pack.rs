@@ -11,6 +11,7 @@
 mod archive;
 mod backup;
 mod publication;
+mod publisher;
 #[cfg(test)]
 mod tests;
 mod writer;
@@ -21,6 +22,8 @@ pub use archive::{ArchiveEntry, ArchiveState};
 pub use backup::{Backup, BackupManifest, ClientItem, Standing, source_identity};
 use bytes::Bytes;
 pub use publication::Publication;
+#[doc(hidden)]
+pub use publisher::Publisher;
 pub use writer::{Location, Writer};
 use xxhash_rust::xxh3::{xxh3_64, xxh3_128};
 

@@ -21,6 +21,7 @@
 /// | 15 | quality scores in 32 lanes, by cycle, also in tags; AD and PL given DP and GQ |
 /// | 16 | groups, logins and ids of users; quotas of CPU time; details of audit entries; erasures; origins of tables; defaults of columns |
 /// | 17 | publications and source files; attached datasets in the catalog; linked sources |
+/// | 18 | the ids and former names of samples in the catalog; the owners of publications; revoked tokens |
 ///
 /// Any change of stored bytes raises the version, changes `docs/internals/on-disk-format.md`, and adds a fixture.
-pub const FORMAT_VERSION: u16 = 17;
+pub const FORMAT_VERSION: u16 = 18;

@@ -1,6 +1,6 @@
 //! Headers of files as tables, for a query that asks `read_groups(reads)`.
 
-use std::sync::Arc;
+use std::{borrow::Cow, sync::Arc};
 
 use arrow::{
     array::{ArrayRef, RecordBatch, StringArray},
@@ -22,6 +22,12 @@ pub(crate) fn header_table(
     table: &TableEntry,
     headers: &[Vec<u8>],
 ) -> Result<SystemTable> {
+    let named = table
+        .sources
+        .iter()
+        .zip(headers)
+        .map(|(source, text)| source.pseudonyms(table.kind, text).in_header(text));
+    let headers = &Vec::from_iter(named)[..];
     let columns = match header {
         HeaderTable::Samples => samples(table),
         HeaderTable::ReadGroups => lines(
@@ -70,7 +76,7 @@ fn samples(table: &TableEntry) -> Columns {
 
 /// Makes a row of each header line of a kind, with a column for each of its fields.
 fn lines(
-    (table, headers): (&TableEntry, &[Vec<u8>]),
+    (table, headers): (&TableEntry, &[Cow<'_, [u8]>]),
     kind: &str,
     fields: &[(&'static str, &str)],
 ) -> Columns {

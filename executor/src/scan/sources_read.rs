@@ -33,6 +33,17 @@ impl SourcesRead {
         Self { table: Arc::new(table.clone()), sources, rows: None, calls: Wanted::All }
     }
 
+    /// Returns all of a table.
+    #[doc(hidden)]
+    pub fn of_table(table: &Arc<TableEntry>) -> Self {
+        Self {
+            table: Arc::clone(table),
+            sources: (0..table.sources.len()).collect(),
+            rows: None,
+            calls: Wanted::All,
+        }
+    }
+
     /// Returns the samples of each source: those that the query names, or else all. Of a plain copy, all that it lists.
     pub fn samples(&self) -> impl Iterator<Item = &str> {
         let sources = self.sources.iter().filter_map(|index| self.table.sources.get(*index));

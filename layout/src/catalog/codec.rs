@@ -7,7 +7,9 @@ use genomdb_genome::{
     alignment::tag::{TagKey, TagType},
 };
 
-use super::{Catalog, Lifecycle, ReadGroupEntry, SourceSummary, TableEntry, TableKind, ViewEntry};
+use super::{
+    Catalog, Lifecycle, ReadGroupEntry, SourceSummary, TableEntry, TableKind, ViewEntry, people::PeoplePart,
+};
 use crate::{
     LayoutError,
     block::{TagColumn, put_tag_column, tag_column},
@@ -29,6 +31,7 @@ pub(super) enum Part<'c> {
     Contigs(&'c [Contig]),
     Source(&'c SourceSummary, Option<&'c IndexSummary>),
     View(&'c ViewEntry),
+    People(PeoplePart<'c>),
 }
 
 const DATASET: u8 = 0;
@@ -38,6 +41,7 @@ const SOURCE: u8 = 3;
 const VIEW: u8 = 4;
 const REFERENCE: u8 = 5;
 const INDEX: u8 = 6;
+const PEOPLE: u8 = 7;
 
 impl Part<'_> {
     /// Appends the part.
@@ -71,6 +75,10 @@ impl Part<'_> {
                 out.push(VIEW);
                 put_view(out, view);
             }
+            Self::People(part) => {
+                out.push(PEOPLE);
+                part.put(out);
+            }
         }
     }
 }
@@ -103,6 +111,7 @@ fn read_part(cursor: &mut Cursor<'_>, catalog: &mut Catalog) -> Result<(), Layou
             catalog.note_index(source, IndexSummary::read(cursor)?);
         }
         VIEW => catalog.views.push(read_view(cursor)?),
+        PEOPLE => catalog.people_mut().read_part(cursor)?,
         _ => return Err(cursor.corrupt("a part is of an unknown kind")),
     }
     Ok(())

@@ -8,6 +8,9 @@ use crate::envelope;
 impl Catalog {
     /// Returns the version as which the catalog is stored. An earlier release would insert NULL in place of a default.
     pub(super) fn layout_version(&self) -> u16 {
+        if !self.people().is_empty() {
+            return envelope::WITH_SAMPLE_IDS;
+        }
         if !self.lifecycle.attachments.is_empty() || self.tables.iter().any(|table| table.is_linked()) {
             return envelope::WITH_PUBLICATIONS;
         }

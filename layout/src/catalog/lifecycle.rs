@@ -5,6 +5,7 @@ use std::sync::Arc;
 use super::{
     Attachment,
     codec::{put_list, read_list, read_text},
+    people::People,
 };
 use crate::{
     LayoutError,
@@ -47,6 +48,9 @@ pub struct Lifecycle {
     pub policy: Arc<Policy>,
     /// The attached datasets, in order of their attachment.
     pub attachments: Vec<Attachment>,
+    /// The identities of the samples, which are stored in the pages.
+    #[doc(hidden)]
+    pub people: Arc<People>,
 }
 
 /// A named version, which is kept until it is dropped.
@@ -85,6 +89,7 @@ impl Default for Lifecycle {
             value_indexes: Vec::new(),
             policy: Arc::default(),
             attachments: Vec::new(),
+            people: Arc::default(),
         }
     }
 }
@@ -160,6 +165,7 @@ impl Lifecycle {
                 WITH_PUBLICATIONS.. => read_list(cursor, Attachment::read)?,
                 _ => Vec::new(),
             },
+            people: Arc::default(),
         })
     }
 }

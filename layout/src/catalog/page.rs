@@ -82,6 +82,9 @@ pub(super) fn pages(catalog: &Catalog) -> Vec<Vec<u8>> {
     for view in &catalog.views {
         pages.push(xxh3_64(view.name.as_bytes()), Part::View(view));
     }
+    for (number, part) in catalog.people().parts() {
+        pages.push(number, Part::People(part));
+    }
     pages.whole.extend(Some(pages.open).filter(|page| !page.is_empty()));
     pages.whole
 }

@@ -96,7 +96,7 @@ impl StoredCatalog {
     fn replaced_in(&self, version: u16, next: Catalog) -> CatalogChange {
         let is_same = |old: &Catalog| {
             (&old.datasets, &old.tables, &old.views) == (&next.datasets, &next.tables, &next.views)
-                && old.indexes == next.indexes
+                && (&old.indexes, &old.lifecycle.people) == (&next.indexes, &next.lifecycle.people)
         };
         // Giving out numbers changes the root alone.
         let (order, pages, mut puts) = match self.has_pages() && is_same(&self.catalog) {

@@ -70,6 +70,21 @@ impl CopiedRecords {
         })
     }
 
+    /// Returns the ascending indexes of the columns that name samples, and the same copy with only these.
+    ///
+    /// # Errors
+    ///
+    /// If the schema lacks one.
+    #[doc(hidden)]
+    pub fn of_samples_alone(&self) -> Result<(Vec<usize>, Self)> {
+        let columns = Vec::from_iter(BTreeSet::from_iter(self.genotypes.iter().copied().chain(self.sample)));
+        let position = |index: &usize| columns.partition_point(|column| column < index);
+        let (sample, genotypes) =
+            (self.sample.as_ref().map(position), self.genotypes.iter().map(position).collect());
+        let schema = Arc::new(self.schema.project(&columns)?);
+        Ok((columns, Self { schema, sample, genotypes }))
+    }
+
     /// Adds the samples of some rows to a set.
     ///
     /// # Errors

@@ -39,12 +39,11 @@ impl Client {
         Ok(())
     }
 
-    /// Returns whether every node responds that it reads layout 15.
-    pub(crate) async fn all_read_layout_15(&self) -> bool {
+    /// Returns whether every node responds with a version that has a property.
+    pub(crate) async fn all_versions(&self, has_property: fn(&Version) -> bool) -> bool {
         let nodes: Vec<NodeId> = self.transport.peers().iter().map(|peer| peer.node).collect();
         let mut versions = self.versions(&nodes).await.into_iter();
-        !nodes.is_empty()
-            && versions.all(|(_, version)| version.is_some_and(|version| version.reads_layout_15))
+        !nodes.is_empty() && versions.all(|(_, version)| version.as_ref().is_some_and(has_property))
     }
 
     /// Returns whether a node may be too old to tell its version. One that is silent may be, unless another node knows

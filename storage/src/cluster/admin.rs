@@ -98,7 +98,14 @@ impl Admin {
     /// Returns whether every node responds that it reads layout 15 of tables.
     pub fn all_read_layout_15(&self) -> Result<bool, StorageError> {
         let (client, timers) = self.0.client()?;
-        block_on(timers.run(client.all_read_layout_15()))
+        block_on(timers.run(client.all_versions(|version| version.reads_layout_15)))
+    }
+
+    /// Returns whether every node responds that it reads layout 18 of tables.
+    #[doc(hidden)]
+    pub fn all_read_layout_18(&self) -> Result<bool, StorageError> {
+        let (client, timers) = self.0.client()?;
+        block_on(timers.run(client.all_versions(|version| version.reads_layout_18)))
     }
 
     /// Returns a channel to the [extension](super::ClusterNode::extend) of the node at an address. It connects when it is

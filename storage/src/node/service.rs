@@ -120,6 +120,7 @@ impl Node {
                         knows_read_replicas: true,
                         lock,
                         reads_layout_15: true,
+                        reads_layout_18: true,
                     }
                     .encode(),
                 ))

@@ -14,6 +14,7 @@ pub(crate) struct Version {
     /// The text of `LOCK` in its directory.
     pub(crate) lock: String,
     pub(crate) reads_layout_15: bool,
+    pub(crate) reads_layout_18: bool,
 }
 
 impl Version {
@@ -25,6 +26,7 @@ impl Version {
             knows_read_replicas: false,
             lock: String::new(),
             reads_layout_15: false,
+            reads_layout_18: false,
         }
     }
 
@@ -35,7 +37,8 @@ impl Version {
             .flag(self.is_cluster_upgraded)
             .flag(self.knows_read_replicas)
             .bytes(self.lock.as_bytes())
-            .flag(self.reads_layout_15);
+            .flag(self.reads_layout_15)
+            .flag(self.reads_layout_18);
         writer.finish()
     }
 
@@ -48,6 +51,7 @@ impl Version {
             knows_read_replicas: reader.flag().unwrap_or(false),
             lock: reader.text().unwrap_or_default(),
             reads_layout_15: reader.flag().unwrap_or(false),
+            reads_layout_18: reader.flag().unwrap_or(false),
         })
     }
 }
