@@ -8,7 +8,10 @@ pub use genomdb_loader::{
     BackupInfo, Pruned, RestoreRequest, Target, Warned, Watch, check_backups, has_backups, list_backups,
     prune_backups, prune_backups_with,
 };
-use genomdb_loader::{BackupRequest, CancelToken, Erasures, LoadError, archives, check_source, read_catalog};
+use genomdb_loader::{
+    BackupRequest, CancelToken, Erasures, LoadError, archives, check_source, people::namesake_warning,
+    read_catalog,
+};
 use genomdb_planner::{Relation, TableName};
 use genomdb_storage::StorageError;
 
@@ -45,6 +48,8 @@ pub struct TakenOver {
     pub backup: Option<(BackupInfo, u64)>,
     /// Whether the target has an archive.
     pub has_archive: bool,
+    /// Whether it has a publication.
+    pub has_publication: bool,
 }
 
 impl Node {
@@ -88,12 +93,13 @@ impl Node {
         request
     }
 
-    /// Declares that no other copy of the database needs the backups and the archive at a path or URL. Writes a backup
-    /// if it has any, so that a prune works again, and deletes the packs that were left for the others. Blocks.
+    /// Declares that no other copy of the database needs the backups, the archive or the publication at a path or URL. If
+    /// it has backups, applies their erasures and revocations and writes another, so that a prune works again. Deletes the archived packs
+    /// that were left for the others. Blocks.
     ///
     /// # Errors
     ///
-    /// If the target has neither, has the backups of another database, or fails.
+    /// If the target has none of these, has the backups of another database, or fails.
     pub fn take_over(&self, address: &str, watch: Watch<'_>) -> Result<Warned<TakenOver>, LoadError> {
         let storage = self.storage();
         storage.expect_folder()?;
@@ -101,21 +107,27 @@ impl Node {
         let (mut backup, mut warnings, mut request) = (None, Vec::new(), self.backup_request());
         request.takes_over = true;
         if has_backups(&target)? {
-            let written = genomdb_loader::backup_with(storage, &target, &request, watch)?;
-            (backup, warnings) = (Some(written.value), written.warnings);
+            let erasures = genomdb_loader::learn_from_target(storage, &target)?;
+            if !erasures.is_empty() {
+                warnings = self.erase_again((&erasures, "this copy was made"), None, watch.cancel)?;
+            }
+            let mut written = genomdb_loader::backup_with(storage, &target, &request, watch)?;
+            warnings.append(&mut written.warnings);
+            backup = Some(written.value);
         }
+        let has_publication = genomdb_loader::take_over_publication(storage, &target)?;
         let archive =
             archive_address(address).map_err(|error| LoadError::Refused { reason: error.to_string() })?;
         let has_archive = genomdb_loader::take_over_archive(storage, &archive)?;
         if has_archive {
             let cleaned = genomdb_loader::clean_archives(storage)?;
             warnings.extend(cleaned.value.into_iter().chain(cleaned.warnings));
-        } else if backup.is_none() {
+        } else if backup.is_none() && !has_publication {
             return Err(LoadError::Refused {
-                reason: format!("{} has no backup and no archive", target.address()),
+                reason: format!("{} has no backup, no archive and no publication", target.address()),
             });
         }
-        Ok(Warned::new(TakenOver { backup, has_archive }, warnings))
+        Ok(Warned::new(TakenOver { backup, has_archive, has_publication }, warnings))
     }
 
     /// As [`Node::restore_with_warnings`]; the warnings go to the log.
@@ -150,39 +162,47 @@ impl Node {
             watch,
         )?;
         if !erasures.is_empty() {
-            restored.warnings.extend(self.erase_after_restore(&erasures, request, watch.cancel)?);
+            let table = request.table.as_ref().map(|table| request.rename.as_ref().unwrap_or(table));
+            restored.warnings.extend(self.erase_again((&erasures, "this backup"), table, watch.cancel)?);
         }
         crate::value_indexes::update((self.executor(), self.storage()), &|_| true, watch.cancel);
         Ok(restored)
     }
 
-    /// Applies the erasures that came after a backup to what was restored of it; returns the warnings.
-    fn erase_after_restore(
+    /// Applies the erasures that came after a state of the database to one of its tables, or to all; returns the warnings.
+    fn erase_again(
         &self,
-        erasures: &Erasures,
-        request: &RestoreRequest,
+        (erasures, since): (&Erasures, &str),
+        table: Option<&(String, String)>,
         cancel: &CancelToken,
     ) -> Result<Vec<String>, LoadError> {
-        let (eraser, table) =
-            (Eraser::of(self), request.table.as_ref().map(|table| request.rename.as_ref().unwrap_or(table)));
+        let eraser = Eraser::of(self);
         let is_restored = |own: &TableEntry| {
             table.is_none_or(|(dataset, name)| own.dataset == *dataset && own.name == *name)
         };
-        let found = eraser.erase((erasures, &[]), is_restored, cancel)?;
+        let found = eraser.complete(erasures, is_restored, cancel)?;
         let mut warnings = Vec::new();
         if !found.is_empty() {
             let tables = listed(found.iter().map(|found| name_of(&found.table)));
-            warnings
-                .push(format!("samples that were erased after this backup were erased again from {tables}"));
+            warnings.push(format!("samples that were erased after {since} were erased again from {tables}"));
         }
-        warnings.push("samples were erased after this backup; its snapshots, sample sheets, derived tables, and rejected records without their table may have them".to_owned());
+        for table in read_catalog(self.storage())?.tables.iter().filter(|table| is_restored(table)) {
+            let namesake =
+                eraser.samples_of(table, cancel)?.into_iter().find(|name| erasures.knows_name(name));
+            warnings
+                .extend(namesake.map(|name| format!("`{}`: {}", name_of(table), namesake_warning(&name))));
+        }
+        warnings.push(format!(
+            "samples were erased after {since}; its snapshots, sample sheets, derived tables, and rejected records without \
+             their table may have them"
+        ));
         // The history of the other tables is not for a restore to end.
         match table {
             Some(_) => {
                 warnings.extend((!found.is_empty()).then(|| "the history has them until VACUUM".to_owned()))
             }
             None => warnings.extend(
-                purge(&eraser, erasures, cancel)?
+                purge(&eraser, Some(erasures), cancel)?
                     .into_warnings()
                     .unwrap_or_else(|error| vec![error.to_string()]),
             ),

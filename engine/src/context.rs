@@ -78,12 +78,7 @@ impl<'a> Context<'a> {
         if let Some(pin) = self.pinned.lock().take() {
             return Ok(pin);
         }
-        self.pin_on(self.node).await
-    }
-
-    /// As [`Context::pin`], on the node of a transaction that the statement has begun itself.
-    pub(crate) async fn pin_on(&self, node: &Node) -> Result<Pin, QueryError> {
-        let pin = node.pin_catalog(self.session, &self.bound).await?;
+        let pin = self.node.pin_catalog(self.session, &self.bound).await?;
         self.registration.query().noted.lock().show_version(pin.oldest_version());
         self.warn(pin.warnings())?;
         if self.bound.reads_rows() {

@@ -1,25 +1,36 @@
-//! Taking samples out of tables: for `DROP SAMPLE`, `ERASE SAMPLE`, and the erasures that a restore or `VACUUM` completes.
+//! Taking samples out of tables: for `DROP SAMPLE`, `ERASE SAMPLE`, and the erasures that a commit, a restore, a takeover
+//! or `VACUUM` completes.
 //!
 //! ERASE-1: an erasure is stored as unfinished before anything changes, and as finished when the old data is gone. Its
 //! digests find the samples again, so any later `VACUUM` completes it.
 
+pub(crate) mod arrivals;
 pub(crate) mod lineage;
 mod mentions;
 pub(crate) mod report;
 mod set_aside;
+mod withdraw;
 
-use std::{collections::BTreeSet, sync::Arc};
+use std::{
+    collections::{BTreeSet, HashSet},
+    sync::Arc,
+};
 
 use genomdb_executor::Executor;
-use genomdb_layout::catalog::{Catalog, TableEntry, TableKind};
-use genomdb_loader::{
-    CancelToken, Config, Draft, DropSamples, EditedRows, Erasures, LoadError, Rewrite, StoredHeader,
-    VersionPin, erase_samples, finish_archiving, read_catalog, rows_of,
+use genomdb_layout::{
+    catalog::{Catalog, TableEntry},
+    key::{SourceId, TableId},
 };
-use genomdb_planner::{TableName, alleles::CopiedRecords};
+use genomdb_loader::{
+    CancelToken, Config, Erasures, LoadError, StoredHeader, VersionPin, finish_archiving,
+    people::{TableSamples, has_samples},
+    read_catalog,
+};
+use genomdb_planner::TableName;
 use genomdb_storage::Storage;
 
-use crate::{Node, catalog::retain, value_indexes};
+pub(crate) use self::withdraw::Withdrawal;
+use crate::Node;
 
 /// The most attempts at a table that others change meanwhile.
 const ATTEMPTS_MAX: usize = 3;
@@ -32,15 +43,36 @@ pub(crate) struct Eraser {
     config: Config,
 }
 
+/// The people whom some erasures mean.
+#[derive(Clone)]
+pub(crate) struct Wanted {
+    pub(crate) erasures: Erasures,
+    /// The [given names](Erasures::given_names).
+    given: HashSet<String>,
+    /// The names that are looked for in headers and rejected records.
+    pub(crate) names: Vec<String>,
+}
+
 /// The traces of samples in one table.
 pub(crate) struct Found {
     pub(crate) table: Arc<TableEntry>,
     /// Their names in the table.
     pub(crate) samples: Vec<String>,
-    /// The sources that have them.
+    /// The same, with each source that has them.
+    in_sources: HashSet<(SourceId, String)>,
+    /// The names of these sources.
     pub(crate) sources: Vec<String>,
     /// The other sources whose headers name them.
     pub(crate) headers: Vec<String>,
+}
+
+/// The outcome of [`Eraser::erase`].
+#[derive(Default)]
+pub(crate) struct Erased {
+    /// The traces that are gone.
+    pub(crate) found: Vec<Found>,
+    /// The steps that have failed, each with its table if it has one.
+    pub(crate) failures: Vec<(Option<Arc<TableEntry>>, LoadError)>,
 }
 
 pub(crate) fn name_of(table: &TableEntry) -> String {
@@ -51,8 +83,36 @@ fn refused(error: impl ToString) -> LoadError {
     LoadError::Refused { reason: error.to_string() }
 }
 
-const fn has_samples(table: &TableEntry) -> bool {
-    matches!(table.kind, TableKind::Variants | TableKind::Alignments)
+/// Returns the error of an erasure that has not reached all of its places.
+pub(crate) fn incomplete(failures: &str) -> LoadError {
+    refused(format!(
+        "the erasure is incomplete, and VACUUM or the same statement goes on with it: {failures}"
+    ))
+}
+
+impl Wanted {
+    /// Looks for some erasures in tables; without the statement, only these know the names.
+    pub(crate) fn new(erasures: Erasures, tables: &[TableSamples], names: &[String]) -> Self {
+        let given = erasures.given_names(tables);
+        let present = tables.iter().flat_map(TableSamples::iter).map(|sample| sample.name);
+        let present = present.filter(|name| given.contains(*name) || erasures.has(name)).map(str::to_owned);
+        let names = Vec::from_iter(BTreeSet::from_iter(present.chain(names.iter().cloned())));
+        Self { erasures, given, names }
+    }
+}
+
+impl Erased {
+    /// Returns what was erased, or an error that names each failure.
+    pub(crate) fn complete(self) -> Result<Vec<Found>, LoadError> {
+        let failure = |(table, error): &(Option<Arc<TableEntry>>, LoadError)| match table {
+            Some(table) => format!("`{}`: {error}", name_of(table)),
+            None => error.to_string(),
+        };
+        match self.failures.as_slice() {
+            [] => Ok(self.found),
+            failures => Err(incomplete(&Vec::from_iter(failures.iter().map(failure)).join("; "))),
+        }
+    }
 }
 
 impl Eraser {
@@ -64,212 +124,127 @@ impl Eraser {
         }
     }
 
-    /// Returns the samples of a table of records, or of a plain copy of one.
-    pub(crate) fn samples_of(
+    /// Returns the samples of a table with their ids.
+    pub(crate) fn identify(
         &self,
-        table: &TableEntry,
+        catalog: &Catalog,
+        table: &Arc<TableEntry>,
         cancel: &CancelToken,
-    ) -> Result<BTreeSet<String>, LoadError> {
-        let Some(copy) = CopiedRecords::of(table) else {
-            return Ok(table
-                .sources
-                .iter()
-                .filter(|_| has_samples(table))
-                .flat_map(|source| &source.samples)
-                .cloned()
-                .collect());
-        };
-        let mut all = CopiedRecords::listed_samples(table).map(str::to_owned).collect();
-        for rows in rows_of(&self.storage, table)? {
-            cancel.check()?;
-            copy.add_samples(&rows?, &mut all).map_err(refused)?;
-        }
-        Ok(all)
+    ) -> Result<TableSamples, LoadError> {
+        cancel.check()?;
+        TableSamples::read(&self.storage, catalog, table, self.names_in_rows(table, cancel)?)
     }
 
-    /// Finds the samples of some erasures in a table, and the headers that have one of some `names`.
-    pub(crate) fn find(
+    /// Returns the samples of the chosen tables that can be read; the erasure of another one reports its error.
+    pub(crate) fn census(
         &self,
-        table: &Arc<TableEntry>,
-        (erasures, names): (&Erasures, &[String]),
+        catalog: &Catalog,
+        is_chosen: impl Fn(&TableEntry) -> bool,
         cancel: &CancelToken,
-    ) -> Result<Option<Found>, LoadError> {
-        let mut samples = self.samples_of(table, cancel)?;
-        samples.retain(|name| erasures.has(name));
-        let (mut sources, mut headers) = (Vec::new(), Vec::new());
+    ) -> Result<Vec<TableSamples>, LoadError> {
+        let tables = catalog.tables.iter().filter(|table| is_chosen(table));
+        let all = tables.filter_map(|table| self.identify(catalog, table, cancel).ok()).collect();
+        cancel.check().map(|()| all)
+    }
+
+    /// Finds the wanted samples in a table, and the headers that have one of their names.
+    pub(crate) fn find(&self, all: &TableSamples, wanted: &Wanted) -> Result<Option<Found>, LoadError> {
+        let (table, erased) = (&all.table, wanted.erasures.erased_in(all, &wanted.given));
+        let in_sources = erased.iter().filter_map(|own| Some((own.source?.id, own.name.to_owned())));
+        let (in_sources, mut sources, mut headers) = (HashSet::from_iter(in_sources), Vec::new(), Vec::new());
+        let having = HashSet::<_>::from_iter(erased.iter().filter_map(|own| Some(own.source?.id)));
         for source in table.sources.iter().filter(|_| has_samples(table)) {
-            cancel.check()?;
-            let header = StoredHeader::of(&self.storage, table, source)?;
-            let renamed = source
-                .samples
-                .iter()
-                .zip(header.samples())
-                .filter(|(_, earlier)| erasures.has_in(source, earlier));
-            samples.extend(renamed.map(|(name, _)| name.clone()));
-            headers.extend(names.iter().any(|name| header.mentions(name)).then(|| source.name.clone()));
+            if having.contains(&source.id) {
+                sources.push(source.name.clone());
+            } else if !wanted.names.is_empty() {
+                let header = StoredHeader::of(&self.storage, table, source)?;
+                let is_mentioned = |name: &String| !source.samples.contains(name) && header.mentions(name);
+                headers.extend(wanted.names.iter().any(is_mentioned).then(|| source.name.clone()));
+            }
         }
-        for source in
-            table.sources.iter().filter(|source| source.samples.iter().any(|name| samples.contains(name)))
-        {
-            headers.retain(|name| *name != source.name);
-            sources.push(source.name.clone());
-        }
-        let found = Found { table: Arc::clone(table), samples: Vec::from_iter(samples), sources, headers };
+        let samples = Vec::from_iter(BTreeSet::from_iter(erased.iter().map(|own| own.name.to_owned())));
+        let found = Found { table: Arc::clone(table), samples, in_sources, sources, headers };
         Ok((!found.samples.is_empty() || !found.headers.is_empty()).then_some(found))
     }
 
-    /// Takes samples out of one table and its rejected records; returns the number of alleles that only they had.
-    pub(crate) fn withdraw(
-        &self,
-        table: &TableEntry,
-        request: (&[String], &[String]),
-        keeps_alleles: bool,
-        cancel: &CancelToken,
-    ) -> Result<u64, LoadError> {
-        let (samples, names) = request;
-        let alleles = match CopiedRecords::of(table) {
-            Some(copy) => self.rewrite_copy(table, &copy, (samples, keeps_alleles), cancel)?,
-            None => {
-                // Only the sources tell whose the rejected records are, so these go first.
-                set_aside::delete(self, (table, samples), cancel)?;
-                let (dataset, name, config) =
-                    (table.dataset.clone(), table.name.clone(), self.config.clone());
-                let request =
-                    DropSamples { dataset, table: name, samples: samples.to_vec(), keeps_alleles, config };
-                let (alleles, garbage) = erase_samples(&self.storage, &request, names, cancel)?;
-                retain(garbage);
-                alleles
-            }
-        };
-        value_indexes::update((&self.executor, &self.storage), &|own| own.id == table.id, cancel);
-        Ok(alleles)
-    }
-
-    fn rewrite_copy(
-        &self,
-        table: &TableEntry,
-        copy: &CopiedRecords,
-        (samples, keeps_alleles): (&[String], bool),
-        cancel: &CancelToken,
-    ) -> Result<u64, LoadError> {
-        let (schema, mut alleles) = (copy.schema_without(samples), 0);
-        self.rewrite(table, Arc::clone(&schema), cancel, |rows| {
-            let withdrawn = copy.without(&rows, samples, keeps_alleles).map_err(refused)?;
-            alleles += withdrawn.removed_alleles;
-            let rows =
-                arrow::array::RecordBatch::try_new(Arc::clone(&schema), withdrawn.rows.columns().to_vec());
-            Ok(EditedRows::replaced(rows.map_err(refused)?, withdrawn.gone))
-        })?;
-        Ok(alleles)
-    }
-
-    /// Passes all rows of a plain table through a change.
-    fn rewrite(
-        &self,
-        table: &TableEntry,
-        schema: arrow::datatypes::SchemaRef,
-        cancel: &CancelToken,
-        mut change: impl FnMut(arrow::array::RecordBatch) -> Result<EditedRows, LoadError>,
-    ) -> Result<(), LoadError> {
-        let mut rows = rows_of(&self.storage, table)?;
-        let rewrite = Rewrite {
-            table: table.clone(),
-            schema,
-            transaction: Default::default(),
-            config: self.config.clone(),
-        };
-        let garbage = rewrite.edit_in_place(
-            &self.storage,
-            &mut || rows.next().map(|rows| change(rows?)).transpose(),
-            cancel,
-        )?;
-        garbage.into_iter().for_each(retain);
-        Ok(())
-    }
-
-    /// Sends the copies of archived sources back to their archives, unless this is a transaction.
+    /// Sends the copies of archived sources back to their archives.
     pub(crate) fn archive_again(
         &self,
         cancel: &CancelToken,
         is_chosen: impl Fn(&TableEntry) -> bool,
     ) -> Result<(), LoadError> {
         let catalog = read_catalog(&self.storage)?;
-        let mut tables =
-            catalog.tables.iter().filter(|table| is_chosen(table) && Draft::of(&self.storage).is_none());
+        let mut tables = catalog.tables.iter().filter(|table| is_chosen(table));
         tables.try_for_each(|table| finish_archiving(&self.storage, table, cancel))
     }
 
-    /// Applies erasures to the chosen tables, and returns what they had. If some cannot be changed, all others are.
+    /// Takes the wanted samples out of a table as it is now.
+    fn erase_from(
+        &self,
+        table: TableId,
+        wanted: &Wanted,
+        cancel: &CancelToken,
+    ) -> Result<Option<Found>, LoadError> {
+        let attempt = |_| {
+            let (_pin, now) = VersionPin::newest(&self.storage)?;
+            let Some(own) = now.tables.iter().find(|own| own.id == table) else { return Ok(None) };
+            let Some(found) = self.find(&self.identify(&now, own, cancel)?, wanted)? else { return Ok(None) };
+            let withdrawal = Withdrawal {
+                samples: &found.samples,
+                is_in: &|source, name| found.in_sources.contains(&(source.id, name.clone())),
+                names: &wanted.names,
+                keeps_alleles: false,
+            };
+            self.withdraw(own, &withdrawal, cancel)?;
+            Ok(Some(found))
+        };
+        let outcome = (0..ATTEMPTS_MAX)
+            .map(attempt)
+            .find(|outcome| !matches!(outcome, Err(LoadError::TableChanged { .. })));
+        outcome.unwrap_or_else(|| Err(refused("it changes all the time")))
+    }
+
+    /// Applies stored erasures to the chosen tables. If some cannot be changed, all others are.
     pub(crate) fn erase(
         &self,
-        (erasures, names): (&Erasures, &[String]),
+        wanted: &Wanted,
         is_chosen: impl Fn(&TableEntry) -> bool,
         cancel: &CancelToken,
-    ) -> Result<Vec<Found>, LoadError> {
-        let (mut all, mut failures, catalog) = (Vec::new(), Vec::new(), read_catalog(&self.storage)?);
-        // Without the statement, only the tables know the names.
-        let present =
-            catalog.tables.iter().flat_map(|table| &table.sources).flat_map(|source| &source.samples);
-        let names = Vec::from_iter(BTreeSet::from_iter(
-            present.filter(|name| erasures.has(name)).chain(names).cloned(),
-        ));
+    ) -> Result<Erased, LoadError> {
+        // ERASE-2: a table that is committed later than this has been checked.
+        Erasures::announce(&self.storage)?;
+        let (mut erased, catalog) = (Erased::default(), read_catalog(&self.storage)?);
         for table in catalog.tables.iter().filter(|table| is_chosen(table)) {
-            let attempt = |_| {
-                let (_pin, now) = VersionPin::newest(&self.storage)?;
-                let own = now.tables.iter().find(|own| own.id == table.id);
-                let found = own.map(|own| self.find(own, (erasures, &names), cancel)).transpose()?.flatten();
-                found
-                    .map(|found| {
-                        self.withdraw(&found.table, (&found.samples, &names), false, cancel).map(|_| found)
-                    })
-                    .transpose()
-            };
-            let outcome = (0..ATTEMPTS_MAX)
-                .map(attempt)
-                .find(|outcome| !matches!(outcome, Err(LoadError::TableChanged { .. })));
-            match outcome.unwrap_or_else(|| Err(refused("it changes all the time"))) {
-                Ok(found) => all.extend(found),
-                Err(error) => failures.push(format!("`{}`: {error}", name_of(table))),
+            match self.erase_from(table.id, wanted, cancel) {
+                Ok(found) => erased.found.extend(found),
+                Err(error) => erased.failures.push((Some(Arc::clone(table)), error)),
             }
             cancel.check()?;
         }
-        set_aside::delete_mentions(self, &names, &is_chosen, cancel)?;
-        self.archive_again(cancel, is_chosen)?;
-        match failures.is_empty() {
-            true => Ok(all),
-            false => Err(refused(format!(
-                "the erasure is incomplete, and VACUUM or the same statement goes on with it: {}",
-                failures.join("; ")
-            ))),
-        }
+        let failed = HashSet::<_>::from_iter(
+            erased.failures.iter().flat_map(|(table, _)| table).map(|table| table.id),
+        );
+        let is_finished =
+            |id| catalog.tables.iter().any(|own| own.id == id && is_chosen(own)) && !failed.contains(&id);
+        let steps = [
+            set_aside::delete_mentions(self, &wanted.names, &is_chosen, cancel),
+            wanted.erasures.forget(&self.storage, is_finished),
+            self.archive_again(cancel, &is_chosen),
+        ];
+        erased.failures.extend(steps.into_iter().filter_map(Result::err).map(|error| (None, error)));
+        cancel.check().map(|()| erased)
     }
 
-    /// Returns the erasures of names, and of the samples that have them now under their names in the files; then all of
-    /// these names.
-    pub(crate) fn erasures_of(
+    /// As [`Eraser::erase`], for erasures whose statement is not at hand.
+    pub(crate) fn complete(
         &self,
-        catalog: &Catalog,
-        names: &[String],
-    ) -> Result<(Erasures, Vec<String>), LoadError> {
-        let (mut erasures, mut all) = (Erasures::new(catalog), BTreeSet::from_iter(names.iter().cloned()));
-        names.iter().for_each(|name| erasures.add(name));
-        for table in catalog.tables.iter().filter(|table| has_samples(table)) {
-            for source in
-                table.sources.iter().filter(|source| source.samples.iter().any(|name| names.contains(name)))
-            {
-                let header = StoredHeader::of(&self.storage, table, source)?;
-                let earlier =
-                    source.samples.iter().zip(header.samples()).filter(|(name, _)| names.contains(name));
-                for (_, earlier) in earlier {
-                    erasures.add_in(source, earlier);
-                    all.insert(earlier.clone());
-                }
-            }
-        }
-        // An earlier name may be that of somebody else by now.
-        let present =
-            catalog.tables.iter().flat_map(|table| &table.sources).flat_map(|source| &source.samples);
-        present.filter(|name| !names.contains(name)).for_each(|name| _ = all.remove(name));
-        Ok((erasures, Vec::from_iter(all)))
+        erasures: &Erasures,
+        is_chosen: impl Fn(&TableEntry) -> bool,
+        cancel: &CancelToken,
+    ) -> Result<Vec<Found>, LoadError> {
+        let (pin, catalog) = VersionPin::newest(&self.storage)?;
+        let wanted = Wanted::new(erasures.clone(), &self.census(&catalog, &is_chosen, cancel)?, &[]);
+        drop(pin);
+        self.erase(&wanted, is_chosen, cancel)?.complete()
     }
 }

@@ -6,14 +6,18 @@ use std::{
     sync::Arc,
 };
 
+use genomdb_executor::SourcesRead;
 use genomdb_layout::catalog::{Catalog, TableEntry, TableKind, ViewEntry};
 pub use genomdb_loader::{Adopted, LinkRequest, Linked, Published};
-use genomdb_loader::{CancelToken, LoadError, LoadReport, Warned, Watch, read_catalog};
+use genomdb_loader::{
+    CancelToken, LoadError, LoadReport, Warned, Watch, latest_catalog, read_catalog, redacted,
+};
 use genomdb_planner::{DEFAULT_DATASET, Relation, TableName};
 use tokio::runtime::Handle;
 
 use crate::{
-    Context, Node, Principal, QueryError, Session, Statement, backup, session::Access, value_indexes,
+    Context, Node, Outcome, Principal, QueryError, Registration, Session, Statement, backup, session::Access,
+    value_indexes,
 };
 
 fn refused(reason: impl ToString) -> LoadError {
@@ -43,8 +47,15 @@ impl Node {
         let mut warnings = Vec::new();
         let chosen =
             runtime.block_on(self.chosen(&session, &names, watch.cancel, &mut warnings)).map_err(refused);
-        let published =
-            chosen.and_then(|chosen| genomdb_loader::publish(self.storage(), &target, &chosen, watch));
+        let published = chosen.and_then(|chosen| {
+            let registration = self.register_publication(address, (&chosen, &names), &session);
+            let published = genomdb_loader::publish(self.storage(), &target, &chosen, watch);
+            match &published {
+                Ok(_) => registration.query().end(Outcome::Done),
+                Err(error) => registration.query().fail(&QueryError::invalid(error.to_string())),
+            }
+            published
+        });
         runtime.block_on(session.close());
         let mut published = published?;
         published.warnings.append(&mut warnings);
@@ -52,6 +63,27 @@ impl Node {
             published.warnings.push("the database is encrypted, but its publication is not".to_owned());
         }
         Ok(published)
+    }
+
+    /// Lists a publication among the queries, so that the audit log gets its tables, their samples and their rows.
+    fn register_publication(
+        &self,
+        address: &str,
+        (chosen, names): (&Catalog, &BTreeSet<TableName>),
+        session: &Session,
+    ) -> Registration {
+        let text = format!("genomdb publish {}", redacted(address));
+        let (registration, stored) = (
+            self.queries().begin_for(text.into(), &session.identity()),
+            latest_catalog(self.storage()).catalog,
+        );
+        let named = names.iter().map(|name| Relation::resolve(&stored, name.clone()));
+        let read =
+            Relation::closure(&stored, named).into_iter().filter(|own| !matches!(own, Relation::Macro(_)));
+        registration.query().noted.lock().read = read.map(|own| redacted(&own.name().to_string())).collect();
+        chosen.tables.iter().for_each(|table| registration.usage().note_read(SourcesRead::of_table(table)));
+        registration.query().count_written(chosen.tables.iter().map(|table| table.records()).sum());
+        registration
     }
 
     /// Returns the catalog of a transaction with only some objects, all in the default dataset.

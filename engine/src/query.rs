@@ -1,5 +1,6 @@
 //! The query path: a statement in, an answer out.
 
+mod autocommit;
 mod path;
 mod prepared;
 

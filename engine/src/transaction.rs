@@ -1,11 +1,14 @@
-//! A transaction of several statements: a node that works on a draft of the catalog.
+//! A transaction: a node that works on a draft of the catalog.
 
 use std::sync::Arc;
 
-use genomdb_layout::catalog::TableEntry;
-use genomdb_loader::{CancelToken, CommitError, Draft};
+use genomdb_layout::catalog::{Catalog, TableEntry};
+use genomdb_loader::{CancelToken, CommitError, Draft, Garbage, latest_catalog};
 
-use crate::{Node, QueryError, blocking::off_reactor, catalog::retain, value_indexes};
+use crate::{Node, QueryError, blocking::off_reactor, catalog::retain, erasure::Eraser, value_indexes};
+
+/// The most erasures that may overtake one commit.
+const REMOVALS_MAX: usize = 8;
 
 /// Changes that become visible together. Dropping it discards them.
 #[derive(Debug)]
@@ -25,24 +28,32 @@ impl Transaction {
         Ok(Self { node: node.with_storage(storage), draft })
     }
 
-    /// Makes the changes visible, all or none. It comes to its end even if the future is dropped.
-    pub(crate) async fn commit(&self) -> Result<(), QueryError> {
+    /// Makes the changes visible, all or none, and returns warnings. It comes to its end even if the future is dropped.
+    pub(crate) async fn commit(&self) -> Result<Vec<String>, QueryError> {
         let (running, draft) =
             (self.node.begin_ingest(None, &CancelToken::new()).await?, Arc::clone(&self.draft));
         let (executor, storage) = (self.node.executor().clone(), Draft::outside(self.node.storage()).clone());
+        let (inside, outside) =
+            (Eraser::of(&self.node), Eraser::of(&self.node.with_storage(storage.clone())));
         off_reactor(move || {
-            let _running = running;
-            let committed = draft.commit().map_err(|error| match error {
-                CommitError::Failed(error) => QueryError::from(error),
-                conflict => QueryError::conflict(format!("{conflict}; nothing was committed")),
-            });
-            if let Some(garbage) = committed? {
-                retain(garbage);
-                let has_changed =
-                    |table: &TableEntry| draft.base().table(&table.dataset, &table.name) != Some(table);
-                value_indexes::update((&executor, &storage), &has_changed, &CancelToken::new());
+            let (_running, cancel, mut warnings) = (running, CancelToken::new(), Vec::new());
+            let committed = commit_without_erased(&draft, &inside, &mut warnings);
+            let Some((garbage, own)) = committed.inspect_err(|_| draft.roll_back())? else {
+                return Ok(warnings);
+            };
+            retain(garbage);
+            let has_changed = |table: &TableEntry| {
+                let (dataset, name) = (&table.dataset, &table.name);
+                draft.base().table(dataset, name) != own.table(dataset, name)
+            };
+            value_indexes::update((&executor, &storage), &has_changed, &cancel);
+            if let Err(error) = outside.archive_again(&cancel, has_changed) {
+                warnings.push(format!("the new sources are not archived yet, and ARCHIVE goes on: {error}"));
             }
-            Ok::<_, QueryError>(())
+            let unchecked =
+                |error| vec![format!("the new rows were not compared with the latest erasures: {error}")];
+            warnings.extend(outside.overtaken([draft.base(), &own]).unwrap_or_else(unchecked));
+            Ok::<_, QueryError>(warnings)
         })
         .await
     }
@@ -51,5 +62,29 @@ impl Transaction {
     pub(crate) async fn roll_back(&self) {
         let draft = Arc::clone(&self.draft);
         let _stopping = tokio::task::spawn_blocking(move || draft.roll_back()).await;
+    }
+}
+
+/// Commits a draft, after removing the erased samples that it has. Returns its dropped data and its catalog, unless it has
+/// changed nothing. Blocks.
+fn commit_without_erased(
+    draft: &Draft,
+    eraser: &Eraser,
+    warnings: &mut Vec<String>,
+) -> Result<Option<(Garbage, Arc<Catalog>)>, QueryError> {
+    let mut removals = 0..REMOVALS_MAX;
+    loop {
+        let own = latest_catalog(&eraser.storage).catalog;
+        match draft.commit_unless_erased() {
+            Ok(garbage) => return Ok(garbage.map(|garbage| (garbage, own))),
+            Err(CommitError::Erased(tables)) if removals.next().is_some() => {
+                warnings.extend(eraser.remove_erased(&tables)?)
+            }
+            Err(error @ CommitError::Erased(_)) => {
+                return Err(QueryError::invalid(format!("{error}; nothing was committed")));
+            }
+            Err(CommitError::Failed(error)) => return Err(error.into()),
+            Err(conflict) => return Err(QueryError::conflict(format!("{conflict}; nothing was committed"))),
+        }
     }
 }

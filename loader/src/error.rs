@@ -8,6 +8,8 @@ use genomdb_storage::StorageError;
 
 use crate::{ColumnMismatch, ContigMismatch};
 
+const ERASED_FILE_REMEDY: &str = "only a load with --force stores it again";
+
 /// A load or a change of the catalog failed; nothing of it is visible.
 #[derive(Debug, thiserror::Error)]
 pub enum LoadError {
@@ -271,6 +273,18 @@ pub enum LoadError {
 impl LoadError {
     pub(crate) fn refused(reason: impl Into<String>) -> Self {
         Self::Refused { reason: reason.into() }
+    }
+
+    pub(crate) fn erased_file(file: &str, table: &str) -> Self {
+        Self::refused(format!(
+            "{file}: a sample of this file was erased from `{table}`; {ERASED_FILE_REMEDY}"
+        ))
+    }
+
+    /// Tells whether a file was refused because it was erased. The released variants have none for that.
+    #[doc(hidden)]
+    pub fn is_of_erased_file(&self) -> bool {
+        matches!(self, Self::Refused { reason } if reason.ends_with(ERASED_FILE_REMEDY))
     }
 
     /// Tells whether the file would load if bad records were set aside.

@@ -40,8 +40,7 @@ use cut::RowCutter;
 use keys::Keys;
 
 pub(crate) use compact::is_unnamed;
-pub use compact::rows_of;
-pub use compact::{compact, small_sources};
+pub use compact::{columns_of, compact, rows_of, small_sources};
 pub use conversion::Conversion;
 pub use edit::EditedRows;
 pub(crate) use rewrite::drop_merged_insert;

@@ -25,6 +25,8 @@ mod ingest;
 mod journal;
 mod lifecycle;
 mod load;
+#[doc(hidden)]
+pub mod people;
 mod read;
 mod references;
 mod source_file;
@@ -73,6 +75,12 @@ pub use lifecycle::keys::{ArchiveUse, archive_uses, backup_targets, publication_
 pub use lifecycle::leftovers::collect_leftovers;
 pub use lifecycle::packs::{ObjectInfo, Objects, OpenUrl, Target, is_target};
 pub use lifecycle::samples::{DropSamples, StoredHeader, drop_samples, erase_samples, rename_samples};
+#[doc(hidden)]
+pub use lifecycle::{
+    backup::{learn_from_target, nested_targets, take_over_publication},
+    erasures::forget_departed,
+    samples::{remove_samples, rename_read_groups},
+};
 pub use load::contigs::ContigMismatch;
 pub use load::progress::{Phase, Progress};
 pub use load::rejected::has_set_aside_records;
@@ -88,3 +96,5 @@ pub use read::{SourceReader, read_source};
 pub use references::{PathCheck, known_references};
 pub use source_file::write_source_file;
 pub use warned::Warned;
+#[doc(hidden)]
+pub use {catalog::upgrade::expect_layout_18, ingest::columns_of};

@@ -27,6 +27,7 @@ pub(crate) mod tabular;
 pub(crate) mod target;
 
 use std::{
+    cell::Cell,
     marker::PhantomData,
     sync::{Arc, OnceLock},
     time::Instant,
@@ -66,7 +67,7 @@ use crate::{
 
 pub use adopt::{Adopted, adopt};
 pub use of_query::{QueryRecords, RecordsFile, load_records};
-pub(crate) use replacement::replace_sources;
+pub(crate) use replacement::{Successor, replace_sources};
 
 /// Loads a file into a table: all of it at once, or nothing.
 ///
@@ -333,7 +334,6 @@ impl<'a, K: Kind> Job<'a, K> {
         self.settings.find_replaced(&self.target.storage)?;
         let (name, set_aside) = self.publish(&written, &mut content)?;
         content.slips.extend(self.settings.warning_of_name(&self.input, &name));
-        content.slips.extend(self.warning_of_erased());
         Ok(LoadReport {
             table: self.target.table,
             table_name: self.settings.table.clone(),
@@ -359,7 +359,9 @@ impl<'a, K: Kind> Job<'a, K> {
     ) -> Result<(String, Option<SetAsideRows>), LoadError> {
         let (storage, finished) = (&self.target.storage, self.finished(written, content));
         if content.set_aside.records() == 0 {
-            return Ok((publish(storage, &finished, None)?, None));
+            let (name, admitted) = publish(storage, &finished, None)?;
+            content.slips.extend(admitted.finish(&self.target, &self.settings.config));
+            return Ok((name, None));
         }
         let load = Incomplete {
             storage,
@@ -372,21 +374,18 @@ impl<'a, K: Kind> Job<'a, K> {
             is_named: self.settings.name.is_some(),
             cancel: self.cancel,
         };
+        let admitted = Cell::default();
         let named = |name: &str, rows: &Unpublished<'_>| {
-            publish(storage, &Finished { name: Some(name), ..finished.clone() }, Some(rows))
+            let (name, own) =
+                publish(storage, &Finished { name: Some(name), ..finished.clone() }, Some(rows))?;
+            admitted.set(own);
+            Ok(name)
         };
         let name_in =
             |catalog: &_| self.settings.replaced_name().map_or_else(|| finished.name_in(catalog), Ok);
         let (name, rows) = load.publish(&mut content.set_aside, name_in, named)?;
+        content.slips.extend(admitted.take().finish(&self.target, &self.settings.config));
         Ok((name, Some(rows)))
-    }
-
-    /// The load is visible by now, so a record that cannot be read does not fail it.
-    fn warning_of_erased(&self) -> Option<genomdb_formats::Slip> {
-        let catalog = crate::latest_catalog(&self.target.storage).catalog;
-        let source = crate::catalog::source_numbered(&catalog, self.target.table, self.target.source)?;
-        let header = || crate::StoredHeader::of_text(self.header.text.clone(), K::TABLE, source);
-        crate::lifecycle::erasures::warning(&self.target.storage, &catalog, source, header).ok()?
     }
 
     fn destination(&self) -> Destination<'_> {

@@ -24,7 +24,7 @@ use crate::{
     CancelToken, LoadError,
     attached::{mounts::mount_packs, read_only, read_range},
     lifecycle::{
-        backup::{contents::each_value, publish::only_objects},
+        backup::{contents::Packed, publish::only_objects},
         packs::{DRAFT_PREFIX, PackFolder, Packer, Tiers, split},
     },
     load::publish::now_ms,
@@ -70,7 +70,7 @@ pub fn write_source_file(
     let draft = tempfile::Builder::new().prefix(DRAFT_PREFIX).make_in(parent, |path| File::create_new(path));
     let (draft, mut packer) = (draft.map_err(failed)?, Packer::default());
     let append = |bytes: &[u8]| draft.as_file().write_all(bytes).map_err(failed);
-    each_value(storage, table, source, &mut |key, value| {
+    Packed::whole(table, source).each_value(storage, &mut |key, value| {
         cancel.check()?;
         Ok(packer.push(key, value).map_or(Ok(()), |(_, pack)| append(&pack))?)
     })?;

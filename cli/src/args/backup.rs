@@ -79,7 +79,7 @@ pub(crate) struct RestoreOptions {
 /// there again.
 #[derive(Args, Clone, Debug)]
 pub(crate) struct TakeOver {
-    /// The directory or URL of the backups or the archive.
+    /// The directory or URL of the backups, the archive or the publication.
     pub(crate) target: String,
     #[command(flatten)]
     pub(crate) data: Data,

@@ -58,6 +58,7 @@ pub(crate) fn take_over(TakeOver { target, data }: &TakeOver) -> ExitCode {
             .iter()
             .map(|backup| format!("took over the backups with {}", backup_line(backup)));
         let lines = backups.chain(taken.value.has_archive.then(|| "took over the archive".to_owned()));
+        let lines = lines.chain(taken.value.has_publication.then(|| "took over the publication".to_owned()));
         Ok(Warned::new(Vec::from_iter(lines).join("\n"), taken.warnings))
     })
 }

@@ -1,10 +1,9 @@
 //! `UPDATE`, `DELETE`, and `ALTER TABLE` of a column: one query reads all rows of a plain table, and changed copies take
 //! the place of its sources.
 
-pub(super) mod attempts;
 mod edit;
 mod matches;
-mod turn;
+pub(super) mod runs;
 
 use datafusion::execution::SendableRecordBatchStream;
 use futures::TryStreamExt as _;
@@ -12,17 +11,17 @@ use genomdb_grammar::ast::{
     CastStyle, Change, ChangeKind, DataType, DataTypeKind, ExprKind, Query, TableWithJoins,
 };
 use genomdb_layout::catalog::{TableEntry, TableKind};
-use genomdb_loader::{CancelToken, EditedRows, LoadError, Rewrite};
+use genomdb_loader::{CancelToken, Draft, EditedRows, LoadError, Rewrite};
 use genomdb_planner::column_index;
 use tokio::sync::mpsc;
 
-use self::{attempts::Work, edit::Edit, matches::Matches};
+use self::{edit::Edit, matches::Matches, runs::Work};
 use super::{
     defaults,
     names::{full_name, table},
 };
 use crate::{
-    Answer, Context, Node, QueryError, catalog::retain, ingest::copied::is_copy, queries::Started,
+    Answer, Context, QueryError, catalog::retain, ingest::copied::is_copy, queries::Started,
     temporary::Temporary,
 };
 
@@ -49,7 +48,7 @@ pub(crate) async fn run(context: &mut Context<'_>, change: &Change) -> Result<An
             .table(&name.dataset, &name.name)
             .is_some_and(|table| table.kind == TableKind::Variants && is_copy(table));
     let work = if becomes_plain { Work::ChangeOfCopy(change) } else { Work::Change(change) };
-    let count = attempts::run(context, &change.table, work).await?;
+    let count = runs::run(context, work).await?;
     let answer = match change.kind {
         ChangeKind::Update(_) | ChangeKind::Delete => Answer::wrote(done(&change.kind), count),
         _ => Answer::done(done(&change.kind)),
@@ -84,15 +83,14 @@ fn query(change: &Change, from: &[TableWithJoins], table: &TableEntry) -> Result
 }
 
 /// Returns the number of chosen rows. FROM may name further `tables`.
-pub(super) async fn attempt(
+pub(super) async fn run_once(
     context: &mut Context<'_>,
-    node: &Node,
     (change, from): (&Change, &[TableWithJoins]),
     tables: Option<&Temporary>,
 ) -> Result<u64, QueryError> {
     // Workers on other nodes plan only queries and inserts.
     let further = tables.and_then(Temporary::catalog).map(|own| own.tables.clone());
-    let pin = context.pin_on(node).await?.with(further.unwrap_or_default(), Vec::new());
+    let (node, pin) = (context.node, context.pin().await?.with(further.unwrap_or_default(), Vec::new()));
     let executor = tables
         .into_iter()
         .fold(context.executor(), |executor, own| executor.with_temporary_tables(own.tables().clone()));
@@ -132,9 +130,11 @@ pub(super) async fn attempt(
         return Ok(edited.iter().map(EditedRows::chosen).sum());
     }
     let cancel = CancelToken::new();
-    let transaction =
-        context.session.request().map(|request| request.once(node.storage())).unwrap_or_default();
-    let rewrite = Rewrite { table: entry, schema, transaction, config: node.loader_config() };
+    if let Some((draft, request)) = Draft::of(node.storage()).zip(context.session.request()) {
+        draft.defer(request.once(node.storage()));
+    }
+    let rewrite =
+        Rewrite { table: entry, schema, transaction: Default::default(), config: node.loader_config() };
     // The query keeps its permit until its rows are written.
     let Started { rows, permit: _permit, .. } = context.start_once(&prepared, pin.clone()).await?;
     let (sender, mut receiver) = mpsc::channel(1);

@@ -1,14 +1,16 @@
-//! `ERASE SAMPLE`.
+//! `ERASE SAMPLE`. Once the erasure is stored, a step that fails is a row of the report, and an error follows the rows.
 
-use datafusion::physical_plan::memory::MemoryStream;
+use datafusion::{error::DataFusionError, physical_plan::stream::RecordBatchStreamAdapter};
 use genomdb_grammar::ast::Text;
-use genomdb_loader::{VersionPin, expect_layout_16};
+use genomdb_loader::{
+    CancelToken, Erasures, LoadError, VersionPin, expect_layout_16, expect_layout_18, people::Choice,
+};
 
 use super::vacuum;
 use crate::{
     Answer, Context, QueryError,
     erasure::{
-        Eraser,
+        Eraser, Wanted, name_of,
         report::{REMAINS, Report, SCHEMA, Search},
     },
 };
@@ -18,51 +20,12 @@ pub(super) async fn run(context: &Context<'_>, samples: &[Text], is_dry: bool) -
     // The report counts the readers so far.
     let _later = context.node.flush_audit().await;
     let eraser = Eraser::of(context.node);
-    let (own, all) = (eraser.clone(), Vec::from_iter(samples.iter().map(|name| name.value.clone())));
-    let first = context.write(move |storage, cancel| {
-        let ((pin, catalog), mut report) = (VersionPin::newest(storage)?, Report::default());
-        let ((erasures, names), state) =
-            (own.erasures_of(&catalog, &all)?, if is_dry { "to erase" } else { "erased" });
-        let search = Search { eraser: &own, erasures: &erasures, names: &all, cancel };
-        let tables = catalog.tables.iter().map(|table| own.find(table, (&erasures, &all), cancel));
-        let found = tables.filter_map(Result::transpose).collect::<Result<Vec<_>, _>>()?;
-        for name in all.iter().filter(|name| found.iter().all(|found| !found.samples.contains(name))) {
-            report.add("not found", "sample", name, "no table has it now");
-        }
-        found.iter().for_each(|found| report.add_found(state, found));
-        search.rejected(&catalog, &found, state, &mut report)?;
-        report.add(
-            state,
-            "history",
-            "all tables",
-            "dropped data, and the stored results of earlier versions",
-        );
-        if is_dry {
-            Search { names: &names, ..search }.remains(&catalog, &found, &mut report)?;
-        } else {
-            expect_layout_16(storage, "ERASE SAMPLE")?;
-            erasures.store(storage, None)?;
-            drop(pin);
-            own.erase((&erasures, &all), |_| true, cancel)?;
-        }
-        Ok((erasures, names, report))
-    });
-    let (erasures, names, mut report) = first.await?;
+    let (own, names) = (eraser.clone(), Vec::from_iter(samples.iter().map(|name| name.value.clone())));
+    let (wanted, mut report) = context.write(move |_, cancel| erase(&own, &names, is_dry, cancel)).await?;
     if !is_dry {
-        super::index::forget_dropped(context.node).await?;
-        let (own, done) = (eraser.clone(), erasures.clone());
-        for warning in
-            context.write(move |_, cancel| vacuum::purge(&own, &done, cancel)).await?.into_warnings()?
-        {
-            report.add(REMAINS, "dropped data", "", warning);
-        }
-        let rest = context.write(move |storage, cancel| {
-            let (_pin, catalog) = VersionPin::newest(storage)?;
-            Search { eraser: &eraser, erasures: &erasures, names: &names, cancel }
-                .remains(&catalog, &[], &mut report)
-                .map(|()| report)
-        });
-        report = rest.await?;
+        let forgotten = super::index::forget_dropped(context.node).await;
+        report.attempt("indexes", "", forgotten);
+        report = context.write(move |_, cancel| finish(&eraser, &wanted, report, cancel)).await?;
     }
     report.add(
         REMAINS,
@@ -70,5 +33,69 @@ pub(super) async fn run(context: &Context<'_>, samples: &[Text], is_dry: bool) -
         "files and clients",
         "loaded files, earlier exports, temporary tables, and backups that are not listed",
     );
-    Ok(Answer::Rows(Box::pin(MemoryStream::try_new(vec![report.rows()], SCHEMA.clone(), None)?)))
+    let failure = report.failure().inspect(|error| context.registration.query().fail(error));
+    let failure = failure.map(|error| Err(DataFusionError::External(Box::new(error))));
+    let rows = futures::stream::iter([Ok(report.rows())].into_iter().chain(failure));
+    Ok(Answer::Rows(Box::pin(RecordBatchStreamAdapter::new(SCHEMA.clone(), rows))))
+}
+
+/// Takes the people out of all tables, unless it `is_dry`; returns them with all their names.
+fn erase(
+    eraser: &Eraser,
+    given: &[String],
+    is_dry: bool,
+    cancel: &CancelToken,
+) -> Result<(Wanted, Report), LoadError> {
+    let (storage, state) = (&eraser.storage, if is_dry { "to erase" } else { "erased" });
+    let ((pin, catalog), mut report) = (VersionPin::newest(storage)?, Report::default());
+    let (tables, earlier) = (eraser.census(&catalog, |_| true, cancel)?, Erasures::read(storage, &catalog)?);
+    let Choice { erasures, present_names, all_names, unknown, namesakes } =
+        Choice::of(&catalog, &tables, given, &earlier);
+    // An interrupted erasure may have forgotten the names by which the statement found its people.
+    let wanted = Wanted::new(erasures.and(earlier.unfinished_in(&earlier)), &tables, &present_names);
+    let planned = tables.iter().filter_map(|table| eraser.find(table, &wanted).ok()?);
+    let (planned, mut rejected) = (Vec::from_iter(planned), Report::default());
+    for name in unknown.iter().filter(|name| planned.iter().all(|found| !found.samples.contains(name))) {
+        report.add("not found", "sample", name, "no table has it now");
+    }
+    Search { eraser, wanted: &wanted, cancel }.rejected(&catalog, &planned, state, &mut rejected);
+    let searched = Wanted::new(wanted.erasures.clone(), &tables, &all_names);
+    if is_dry {
+        planned.iter().for_each(|found| report.add_found(state, found));
+    } else {
+        expect_layout_16(storage, "ERASE SAMPLE")?;
+        expect_layout_18(storage, "ERASE SAMPLE")?;
+        wanted.erasures.store(storage, None)?;
+        drop(pin);
+        let erased = eraser.erase(&wanted, |_| true, cancel)?;
+        erased.found.iter().for_each(|found| report.add_found(state, found));
+        for (table, error) in erased.failures {
+            report.fail("table", &table.as_deref().map(name_of).unwrap_or_default(), &error);
+        }
+    }
+    report.append(rejected);
+    report.add(state, "history", "all tables", "dropped data, and the stored results of earlier versions");
+    namesakes.iter().for_each(|(table, samples)| report.add_namesakes(table, samples));
+    if is_dry {
+        Search { eraser, wanted: &searched, cancel }.remains(&catalog, &planned, &mut report)?;
+    }
+    Ok((searched, report))
+}
+
+/// Erases the dropped data, and adds the places that may still hold the people.
+fn finish(
+    eraser: &Eraser,
+    wanted: &Wanted,
+    mut report: Report,
+    cancel: &CancelToken,
+) -> Result<Report, LoadError> {
+    let applied = Some(&wanted.erasures).filter(|_| report.failure().is_none());
+    if let Some(left) = report.attempt("dropped data", "", vacuum::purge(eraser, applied, cancel)) {
+        left.warnings.into_iter().for_each(|warning| report.add(REMAINS, "dropped data", "", warning));
+        left.failures.iter().for_each(|failure| report.fail("dropped data", "", failure));
+    }
+    if let Some((_pin, catalog)) = report.attempt("table", "", VersionPin::newest(&eraser.storage)) {
+        Search { eraser, wanted, cancel }.remains(&catalog, &[], &mut report)?;
+    }
+    Ok(report)
 }

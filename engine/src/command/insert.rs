@@ -11,7 +11,7 @@ use genomdb_planner::{Parameters, Purpose, check_insert, fit_insert, insert_warn
 
 use super::{
     change::{
-        attempts::{self, Work},
+        runs::{self, Work},
         without_samples,
     },
     copy_to, defaults,
@@ -31,10 +31,7 @@ pub(crate) async fn run(context: &mut Context<'_>, insert: &Insert) -> Result<An
     check_insert(entry, insert)?;
     if let Some(conflict) = &statement.clauses.on_conflict {
         drop(pin);
-        return Ok(Answer::wrote(
-            "INSERT",
-            attempts::run(context, &insert.table, Work::Upsert(insert, conflict)).await?,
-        ));
+        return Ok(Answer::wrote("INSERT", runs::run(context, Work::Upsert(insert, conflict)).await?));
     }
     let entry = entry.clone();
     if entry.kind == TableKind::Rows {

@@ -47,10 +47,12 @@ pub(crate) async fn run(
         MaintainKind::Archive { what, target, after } => {
             let (count, address) = (archive(context, what, target, after.as_ref()).await?, address(target)?);
             let mut warnings = clean_archives(context).await?;
-            let shared = context
-                .write(move |storage, _| Ok(loader::shared_archive_warning(storage, &address)?))
-                .await?;
-            warnings.extend(shared.filter(|shared| !warnings.contains(shared)));
+            let of_target = context.write(move |storage, _| {
+                let shared = loader::shared_archive_warning(storage, &address)?;
+                Ok((shared, loader::nested_targets(storage, |own| own == address)?))
+            });
+            let (shared, nested) = of_target.await?;
+            warnings.extend(shared.filter(|shared| !warnings.contains(shared)).into_iter().chain(nested));
             return Ok(Answer::wrote(done(kind), count).with_warnings(warnings));
         }
         MaintainKind::Access(statement) => return run_access(context, statement).await,
@@ -62,7 +64,9 @@ pub(crate) async fn run(
         MaintainKind::Rename(old, new) => {
             return Ok(Answer::done(done(kind)).with_warnings(rename::run(context, old, new).await?));
         }
-        MaintainKind::RenameSamples(table, names) => samples::rename(context, table, names).await?,
+        MaintainKind::RenameSamples(table, names) => {
+            return Ok(Answer::done(done(kind)).with_warnings(samples::rename(context, table, names).await?));
+        }
         MaintainKind::CreateIndex(create) => index::create(context, create).await?,
         MaintainKind::DropIndex(name, if_exists) => index::drop(context.node, name, *if_exists).await?,
         MaintainKind::Undrop(what) => {

@@ -1,15 +1,16 @@
 //! `DROP SAMPLE` and `ALTER TABLE … RENAME SAMPLE`.
 
-use std::collections::HashMap;
+use std::collections::{HashMap, HashSet};
 
+use genomdb_genome::pseudonyms::Pseudonyms;
 use genomdb_grammar::ast::{Name, Text};
-use genomdb_layout::catalog::TableEntry;
-use genomdb_loader::{LoadError, lineages, rename_samples};
+use genomdb_layout::catalog::{SourceSummary, TableEntry};
+use genomdb_loader::{LoadError, lineages, rename_read_groups, rename_samples};
 
 use super::names::table;
 use crate::{
     Context, Existence, QueryError,
-    erasure::{Eraser, name_of, report::listed},
+    erasure::{Eraser, Withdrawal, name_of, report::listed},
 };
 
 /// Drops samples; returns warnings if alleles went with them, or copies of the table keep them.
@@ -27,19 +28,11 @@ pub(super) async fn drop(
     let names =
         samples.iter().map(|sample| known(&entry, present.iter(), sample)).collect::<Result<Vec<_>, _>>()?;
     let dropped = context.write(move |storage, cancel| {
-        let alleles = eraser.withdraw(&entry, (&names, &[]), keeps_alleles, cancel)?;
-        let (catalog, mut warnings) = (std::sync::Arc::clone(pin.catalog()), Vec::new());
-        std::mem::drop(pin);
-        if genomdb_loader::Draft::of(storage).is_none() {
-            genomdb_loader::expire_history(storage)?;
-        } else if !genomdb_loader::archives(storage, entry.id)?.is_empty() {
-            warnings.push("in a transaction, rewritten sources leave their archive; run ARCHIVE after COMMIT".to_owned());
-        }
+        let is_in = &|_: &SourceSummary, name: &String| names.contains(name);
+        let alleles = eraser.withdraw(&entry, &Withdrawal { samples: &names, is_in, names: &[], keeps_alleles }, cancel)?;
+        let (catalog, mut warnings) = (pin.catalog(), Vec::new());
         if alleles > 0 {
             warnings.push(format!("alleles that no other sample of their file has were removed too: {alleles}; KEEP ALLELES keeps them"));
-        }
-        if let Err(error) = eraser.archive_again(cancel, |table| table.dataset == entry.dataset) {
-            warnings.push(format!("the new sources are not archived yet, and ARCHIVE goes on: {error}"));
         }
         let origins = lineages(storage)?;
         let is_copy = |table: &TableEntry| origins.get(&table.id).is_some_and(|own| own.parents.contains(&name_of(&entry)) && names.iter().any(|name| own.may_have(name)));
@@ -52,12 +45,12 @@ pub(super) async fn drop(
     dropped.await
 }
 
-/// Renames samples; each pair has the old and the new name.
+/// Renames samples; each pair has the old and the new name. Returns warnings of what keeps an old one.
 pub(super) async fn rename(
     context: &Context<'_>,
     name: &Name,
     pairs: &[[Text; 2]],
-) -> Result<(), QueryError> {
+) -> Result<Vec<String>, QueryError> {
     let catalog = context.node.catalog().await?;
     let (entry, mut names) = (table(&catalog, name)?, HashMap::new());
     for [old, new] in pairs {
@@ -77,8 +70,32 @@ pub(super) async fn rename(
             return Err(QueryError::at(old.at.0, format!("sample '{}' is renamed twice", old.value)));
         }
     }
-    let (dataset, table) = (entry.dataset.clone(), entry.name.clone());
-    context.write(move |storage, _| rename_samples(storage, (&dataset, &table), &names)).await
+    let (entry, config) = (entry.clone(), context.node.loader_config());
+    let renamed = context.write(move |storage, cancel| {
+        rename_samples(storage, (&entry.dataset, &entry.name), &names)?;
+        let having =
+            entry.sources.iter().filter(|source| source.samples.iter().any(|name| names.contains_key(name)));
+        let (ids, former) = (HashSet::<_>::from_iter(having.clone().map(|source| source.id)), names.iter());
+        let former = former.map(|(old, new)| (new.clone(), old.clone())).collect();
+        let mut warnings = rename_read_groups(
+            storage,
+            (entry.id, &|own| ids.contains(&own.id)),
+            &former,
+            (&config, cancel),
+        )?;
+        let pseudonyms = Pseudonyms::new(names.iter().map(|(old, new)| (old.as_bytes(), new.as_str())));
+        let named = Vec::from_iter(
+            having.map(|source| &source.name).filter(|name| pseudonyms.in_text(name) != **name),
+        );
+        warnings.extend((!named.is_empty()).then(|| {
+            format!(
+                "sources keep their names, which the column `source` shows with the former name: {}",
+                listed(named)
+            )
+        }));
+        Ok(warnings)
+    });
+    renamed.await
 }
 
 /// Returns the name of a sample that a table has.

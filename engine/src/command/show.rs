@@ -330,7 +330,7 @@ fn show_references(tables: &[&TableEntry]) -> Result<Answer, QueryError> {
     ])
 }
 
-/// Lists the header lines of every source, as in its file.
+/// Lists the header lines of every source, as in its file, but with the present names of its samples.
 async fn show_header(node: &Node, tables: &[&TableEntry]) -> Result<Answer, QueryError> {
     let (mut names, mut lines) = (Vec::new(), Vec::new());
     // The entry of a source of rows is no header of a file.
@@ -338,7 +338,9 @@ async fn show_header(node: &Node, tables: &[&TableEntry]) -> Result<Answer, Quer
         sources(tables).filter(|(table, source)| table.kind != TableKind::Rows && source.entry_bytes > 0)
     {
         let entry = node.source_entry(table, source).await?;
-        for line in String::from_utf8_lossy(&entry.header).lines() {
+        for line in
+            String::from_utf8_lossy(&genomdb_loader::named_header(table.kind, source, &entry.header)).lines()
+        {
             names.push(source.name.as_str());
             lines.push(line.to_owned());
         }

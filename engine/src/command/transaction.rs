@@ -16,9 +16,9 @@ pub(crate) async fn run(
         // Without its snapshot, the transaction is aborted: the next statements must not commit on their own.
         return session.enter(node, Access::Write, None).await?.end(Ok(done), None);
     }
-    if session.end_transaction(commits).await? {
+    if let Some(warnings) = session.end_transaction(commits).await? {
         node.compact_if_due();
-        return Ok(done);
+        return Ok(done.with_warnings(warnings));
     }
     if commits {
         Err(QueryError::invalid(NO_TRANSACTION).with_hint("BEGIN starts one"))

@@ -9,9 +9,9 @@ use crate::{Context, ErrorClass, QueryError, erasure::Eraser, upkeep};
 #[derive(Default)]
 pub(crate) struct Left {
     /// Those that could not be erased.
-    failures: Vec<String>,
+    pub(super) failures: Vec<String>,
     /// Those that keep it on purpose.
-    warnings: Vec<String>,
+    pub(super) warnings: Vec<String>,
 }
 
 impl Left {
@@ -39,11 +39,9 @@ pub(super) async fn run(context: &Context<'_>) -> Result<Vec<String>, QueryError
         let catalog = loader::read_catalog(storage)?;
         let all = Erasures::read(storage, &catalog)?;
         let unfinished = all.unfinished_in(&all);
-        let failure = (!unfinished.is_empty())
-            .then(|| eraser.erase((&unfinished, &[]), |_| true, cancel).err())
-            .flatten();
-        let mut left =
-            purge(&eraser, &if failure.is_some() { Erasures::new(&catalog) } else { unfinished }, cancel)?;
+        let failure =
+            (!unfinished.is_empty()).then(|| eraser.complete(&unfinished, |_| true, cancel).err()).flatten();
+        let mut left = purge(&eraser, Some(&unfinished).filter(|_| failure.is_none()), cancel)?;
         left.failures.extend(failure.map(|error| error.to_string()));
         let Some(current) = storage.config().disk.keys().map(|keys| keys.current().0) else {
             return Ok(left);
@@ -64,11 +62,12 @@ pub(super) async fn run(context: &Context<'_>) -> Result<Vec<String>, QueryError
 /// Erases the history and the dropped data; if all of it is gone, erasures that were applied are finished. Blocks.
 pub(crate) fn purge(
     Eraser { storage, .. }: &Eraser,
-    applied: &Erasures,
+    applied: Option<&Erasures>,
     cancel: &CancelToken,
 ) -> Result<Left, LoadError> {
     let mut left = Left::default();
     loader::collect_leftovers(storage)?;
+    loader::forget_departed(storage)?;
     for Kept { table, source, holder } in loader::purge_history(storage)?.kept {
         let (list, reason) = match holder {
             Holder::Snapshot(name) => (&mut left.warnings, format!("snapshot `{name}` has it")),
@@ -89,7 +88,7 @@ pub(crate) fn purge(
     left.failures.extend(nodes.filter_map(|done| {
         Some(format!("node {} may still hold dropped data: {}", done.node, done.bytes.err()?))
     }));
-    if left.failures.is_empty() {
+    if let Some(applied) = applied.filter(|_| left.failures.is_empty()) {
         applied.store(storage, Some(loader::read_catalog(storage)?.version))?;
     }
     Ok(left)

@@ -1,6 +1,11 @@
 //! Records what a table was made from, so that an erasure can name it.
 
-use genomdb_layout::{catalog::Catalog, erasure::Lineage};
+use std::sync::Arc;
+
+use genomdb_layout::{
+    catalog::{Catalog, TableEntry},
+    erasure::Lineage,
+};
 use genomdb_loader::{Draft, redacted};
 use genomdb_planner::{Relation, TableName};
 use genomdb_storage::{Condition, Key, Outcome, Storage, Transaction};
@@ -14,6 +19,28 @@ async fn stored(storage: &Storage, key: Vec<u8>) -> Result<Option<Lineage>, Quer
     Ok(storage.get(key).await?.as_deref().map(Lineage::from_bytes).transpose()?)
 }
 
+/// Returns the relations that a statement reads, also through views.
+fn relations_read(context: &Context<'_>, catalog: &Catalog) -> Vec<Relation> {
+    let read = Relation::closure(catalog, context.bound.reads(catalog));
+    // The tables below a granted view are not in the catalog of its reader.
+    let below = catalog.unrestricted.as_deref().map(|whole| {
+        Relation::closure(whole, read.iter().map(|own| Relation::resolve(whole, own.name().clone())))
+    });
+    read.into_iter().chain(below.into_iter().flatten()).collect()
+}
+
+fn table_of<'c>(catalog: &'c Catalog, name: &TableName) -> Option<&'c Arc<TableEntry>> {
+    let mut tables = catalog.tables.iter().chain(catalog.unrestricted.iter().flat_map(|whole| &whole.tables));
+    tables.find(|table| table.dataset == name.dataset && table.name == name.name)
+}
+
+/// Returns the tables that a statement reads.
+pub(super) fn tables_read(context: &Context<'_>, pin: &Pin) -> Vec<Arc<TableEntry>> {
+    let read = relations_read(context, pin.catalog()).into_iter();
+    let tables = read.filter(|relation| matches!(relation, Relation::Table(_) | Relation::Calls(_)));
+    tables.filter_map(|relation| table_of(pin.catalog(), relation.name()).cloned()).collect()
+}
+
 /// Returns the origin of the rows of a statement's query, without the table that it writes itself.
 pub(crate) async fn of_query(
     context: &Context<'_>,
@@ -21,25 +48,14 @@ pub(crate) async fn of_query(
     target: &TableName,
 ) -> Result<Lineage, QueryError> {
     let (catalog, temporary): (&Catalog, _) = (pin.catalog(), context.session.readable());
-    let read = Relation::closure(catalog, context.bound.reads(catalog));
-    // The tables below a granted view are not in the catalog of its reader.
-    let whole = catalog.unrestricted.as_deref();
-    let below = whole.map(|whole| {
-        Relation::closure(whole, read.iter().map(|own| Relation::resolve(whole, own.name().clone())))
-    });
     let mut lineage = Lineage::default();
-    for relation in read.iter().chain(below.iter().flatten()).filter(|relation| relation.name() != target) {
+    for relation in relations_read(context, catalog).iter().filter(|relation| relation.name() != target) {
         let name = relation.name();
         match relation {
             Relation::View(_) | Relation::Macro(_) | Relation::Other(_) => continue,
             _ if temporary.has(name) => lineage.is_open = true,
             Relation::Table(_) | Relation::Calls(_) => {
-                let Some(table) = catalog
-                    .table(&name.dataset, &name.name)
-                    .or_else(|| whole?.table(&name.dataset, &name.name))
-                else {
-                    continue;
-                };
+                let Some(table) = table_of(catalog, name) else { continue };
                 lineage
                     .add_samples(table.sources.iter().flat_map(|source| &source.samples).map(String::as_str));
                 stored(context.node.storage(), Lineage::key(table.id))
@@ -63,6 +79,8 @@ pub(crate) async fn record(
     let table =
         catalog.table(&target.dataset, &target.name).filter(|_| !context.session.temporary().has(target));
     let Some(key) = table.map(|table| Key::from(Lineage::key(table.id))) else { return Ok(()) };
+    let is_uncommitted =
+        |draft: &Draft| table.is_some_and(|table| draft.base().tables.iter().all(|own| own.id != table.id));
     loop {
         let old = storage.get(key.clone()).await?;
         let mut lineage = old.as_deref().map(Lineage::from_bytes).transpose()?.unwrap_or_default();
@@ -71,6 +89,12 @@ pub(crate) async fn record(
             .parents
             .extend(more.parents.iter().take(PARENTS_MAX.saturating_sub(lineage.parents.len())).cloned());
         let new = lineage.to_bytes();
+        // VACUUM deletes the origin of a table that it does not see.
+        if let Some(draft) = Draft::of(context.node.storage()).filter(|draft| is_uncommitted(draft)) {
+            let mut again = Transaction::default();
+            again.batch.put(key.clone(), new.clone());
+            draft.defer(again);
+        }
         if old.as_deref() == Some(&new) {
             return Ok(());
         }

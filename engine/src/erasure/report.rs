@@ -2,6 +2,7 @@
 
 use std::{
     collections::{BTreeMap, BTreeSet},
+    fmt::Display,
     sync::{Arc, LazyLock},
 };
 
@@ -13,17 +14,18 @@ use genomdb_layout::{
     key::client_prefix,
 };
 use genomdb_loader::{
-    CancelToken, Erasures, LoadError, archive_uses, backup_targets, has_set_aside_records, lineages,
-    publication_targets, read_snapshot, rows_of, values_with_prefix,
+    CancelToken, LoadError, archive_uses, backup_targets, has_set_aside_records, lineages,
+    people::TableSamples, publication_targets, read_snapshot, rows_of, values_with_prefix,
 };
 use genomdb_storage::{Key, Value};
 
-use super::{Eraser, Found, mentions, name_of, set_aside};
-use crate::answer::strings;
+use super::{Eraser, Found, Wanted, incomplete, mentions, name_of, set_aside};
+use crate::{QueryError, answer::strings};
 
 pub(crate) static SCHEMA: LazyLock<SchemaRef> = LazyLock::new(|| Report::default().rows().schema());
 
 pub(crate) const REMAINS: &str = "may remain";
+const FAILED: &str = "failed";
 /// The most names in one list.
 const LISTED_MAX: usize = 20;
 
@@ -42,7 +44,43 @@ impl Report {
         self.0.push([state.to_owned(), place.to_owned(), name.to_owned(), detail.into()]);
     }
 
-    pub(crate) fn add_found(&mut self, state: &str, Found { table, samples, sources, headers }: &Found) {
+    pub(crate) fn append(&mut self, mut other: Self) {
+        self.0.append(&mut other.0);
+    }
+
+    pub(crate) fn fail(&mut self, place: &str, name: &str, error: &dyn Display) {
+        self.add(FAILED, place, name, error.to_string());
+    }
+
+    /// Returns the result of a step, or notes its failure.
+    pub(crate) fn attempt<T>(
+        &mut self,
+        place: &str,
+        name: &str,
+        result: Result<T, impl Display>,
+    ) -> Option<T> {
+        result.inspect_err(|error| self.fail(place, name, error)).ok()
+    }
+
+    /// Returns the error if a step has failed. It also names the other places, since a client may show no rows before it.
+    pub(crate) fn failure(&self) -> Option<QueryError> {
+        let rows = |wanted: &'static str| self.0.iter().filter(move |[state, ..]| state == wanted);
+        let place = |[_, place, name, _]: &[String; 4]| {
+            if name.is_empty() { place.clone() } else { format!("{place} `{name}`") }
+        };
+        let failures =
+            Vec::from_iter(rows(FAILED).map(|row @ [.., detail]| format!("{}: {detail}", place(row))));
+        let remaining = Vec::from_iter(rows(REMAINS).map(place)).join(", ");
+        let reasons = format!("{}. These may remain too: {remaining}", failures.join("; "));
+        (!failures.is_empty()).then(|| incomplete(&reasons).into())
+    }
+
+    pub(crate) fn add_namesakes(&mut self, table: &TableEntry, samples: &BTreeSet<String>) {
+        let detail = format!("other samples that have or had one of its names: {}", listed(samples));
+        self.add(REMAINS, "namesakes", &name_of(table), detail);
+    }
+
+    pub(crate) fn add_found(&mut self, state: &str, Found { table, samples, sources, headers, .. }: &Found) {
         if !samples.is_empty() {
             let has = |name| table.schema.index_of(name).is_ok();
             let (place, detail) = match table.kind {
@@ -86,34 +124,26 @@ impl Report {
 /// The search for what is left of some samples.
 pub(crate) struct Search<'a> {
     pub(crate) eraser: &'a Eraser,
-    pub(crate) erasures: &'a Erasures,
-    pub(crate) names: &'a [String],
+    pub(crate) wanted: &'a Wanted,
     pub(crate) cancel: &'a CancelToken,
 }
 
 impl Search<'_> {
     /// Adds the rejected records that an erasure of what was found deletes.
-    pub(crate) fn rejected(
-        &self,
-        catalog: &Catalog,
-        found: &[Found],
-        state: &str,
-        report: &mut Report,
-    ) -> Result<(), LoadError> {
+    pub(crate) fn rejected(&self, catalog: &Catalog, found: &[Found], state: &str, report: &mut Report) {
         for table in catalog.tables.iter().filter(|table| has_set_aside_records(table)) {
             let own = found.iter().filter(|found| found.table.dataset == table.dataset);
             let tests =
-                Vec::from_iter(own.map(|found| set_aside::of_samples(catalog, &found.table, &found.samples)));
-            let is_named = set_aside::with_names(self.names);
+                Vec::from_iter(own.map(|found| set_aside::of_sources(catalog, &found.table, &found.sources)));
+            let is_named = set_aside::with_names(&self.wanted.names);
             let is_chosen = |name: &str, source: &str, texts: &[&str]| {
                 is_named(name, source, texts) || tests.iter().any(|test| test(name, source, texts))
             };
-            let count = set_aside::count(self.eraser, table, &is_chosen)?;
-            if count > 0 {
+            // The erasure itself reports a table that cannot be read.
+            if let Ok(count @ 1..) = set_aside::count(self.eraser, table, &is_chosen) {
                 report.add(state, "rejected records", &name_of(table), format!("rows: {count}"));
             }
         }
-        Ok(())
     }
 
     /// Adds all places that may still hold the samples. Those that are `planned` are about to lose them.
@@ -123,17 +153,16 @@ impl Search<'_> {
         planned: &[Found],
         report: &mut Report,
     ) -> Result<(), LoadError> {
-        let (lineages, mut unknown) = (lineages(&self.eraser.storage)?, Vec::new());
+        let lineages =
+            report.attempt("derived table", "", lineages(&self.eraser.storage)).unwrap_or_default();
+        let mut unknown = Vec::new();
         for table in &catalog.tables {
-            let is_planned = planned.iter().any(|found| found.table.id == table.id);
-            if !is_planned {
-                self.eraser
-                    .find(table, (self.erasures, self.names), self.cancel)?
-                    .inspect(|found| report.add_found(REMAINS, found));
-            }
-            self.in_table(catalog, table, is_planned, report)?;
+            let searched =
+                self.in_table(catalog, table, planned.iter().find(|own| own.table.id == table.id), report);
+            self.cancel.check()?;
+            report.attempt("search", &name_of(table), searched);
             match lineages.get(&table.id) {
-                Some(lineage) if self.names.iter().any(|name| lineage.may_have(name)) => {
+                Some(lineage) if self.wanted.names.iter().any(|name| lineage.may_have(name)) => {
                     report.add(REMAINS, "derived table", &name_of(table), made_from(lineage))
                 }
                 None if table.kind == TableKind::Rows
@@ -158,26 +187,35 @@ impl Search<'_> {
         for view in catalog.views.iter().filter(|view| self.is_in(view.text.as_bytes())) {
             report.add(REMAINS, "view", &view.name, "its definition has the name");
         }
-        self.in_snapshots(catalog, report)?;
-        self.in_targets(catalog, report)?;
-        self.in_keys(report)?;
-        self.in_audit_log(report)
+        let searched = [
+            ("snapshots", self.in_snapshots(catalog, report)),
+            ("targets", self.in_targets(catalog, report)),
+            ("system.keys", self.in_keys(report)),
+            ("system.audit_log", self.in_audit_log(report)),
+        ];
+        searched.into_iter().for_each(|(name, searched)| _ = report.attempt("search", name, searched));
+        self.cancel.check()
     }
 
     fn is_in(&self, text: &[u8]) -> bool {
-        mentions::in_text(text, self.names)
+        mentions::in_text(text, &self.wanted.names)
     }
 
     fn in_table(
         &self,
         catalog: &Catalog,
         table: &Arc<TableEntry>,
-        is_planned: bool,
+        planned: Option<&Found>,
         report: &mut Report,
     ) -> Result<(), LoadError> {
         let (name, mut columns) = (name_of(table), BTreeSet::new());
+        if planned.is_none() {
+            let found = self.eraser.find(&self.eraser.identify(catalog, table, self.cancel)?, self.wanted)?;
+            found.inspect(|found| report.add_found(REMAINS, found));
+        }
         let goes = |samples: &[String]| {
-            is_planned && !samples.is_empty() && samples.iter().all(|name| self.erasures.has(name))
+            !samples.is_empty()
+                && planned.is_some_and(|found| samples.iter().all(|name| found.samples.contains(name)))
         };
         let named = table
             .sources
@@ -205,10 +243,10 @@ impl Search<'_> {
                     format!("rows of sources that were dropped: {count}"),
                 );
             }
-        } else if table.kind == TableKind::Rows && !is_planned {
+        } else if table.kind == TableKind::Rows && planned.is_none() {
             for rows in rows_of(&self.eraser.storage, table)? {
                 self.cancel.check()?;
-                columns.extend(mentions::in_columns(&rows?, self.names).cloned());
+                columns.extend(mentions::in_columns(&rows?, &self.wanted.names).cloned());
             }
         }
         if !columns.is_empty() {
@@ -220,12 +258,15 @@ impl Search<'_> {
     fn in_snapshots(&self, catalog: &Catalog, report: &mut Report) -> Result<(), LoadError> {
         for snapshot in &catalog.lifecycle.snapshots {
             let then = read_snapshot(&self.eraser.storage, snapshot)?;
-            let has = |table: &&Arc<TableEntry>| {
-                table.sources.iter().flat_map(|source| &source.samples).any(|name| self.erasures.has(name))
-            };
-            let tables = Vec::from_iter(then.tables.iter().filter(has).map(|table| name_of(table)));
+            let mut tables = Vec::new();
+            for table in &then.tables {
+                let all = TableSamples::read(&self.eraser.storage, catalog, table, [])?;
+                let has = !self.wanted.erasures.erased_in(&all, &self.wanted.given).is_empty()
+                    || all.iter().any(|sample| self.wanted.names.iter().any(|name| name == sample.name));
+                tables.extend(has.then(|| name_of(table)));
+            }
             let detail = match tables.is_empty() {
-                true => "its plain tables and earlier names were not searched".to_owned(),
+                true => "its plain tables were not searched".to_owned(),
                 false => format!("tables with the sample: {}", listed(tables)),
             };
             report.add(REMAINS, "snapshot", &snapshot.name, detail + "; DROP SNAPSHOT and VACUUM erase it");
@@ -285,7 +326,7 @@ impl Search<'_> {
         let (mut sets, mut has_name, mut readers) = (BTreeSet::new(), false, BTreeMap::<_, [u64; 2]>::new());
         for found in self.stored(SampleSet::prefix()) {
             let set = SampleSet::from_bytes(&found?.1)?;
-            sets.extend(set.names.iter().any(|name| self.names.contains(name)).then_some(set.id));
+            sets.extend(set.names.iter().any(|name| self.wanted.names.contains(name)).then_some(set.id));
         }
         for found in self.stored(AuditEntry::prefix()) {
             for AuditRecord { entry, parameters, sample_set, .. } in AuditRecord::from_bytes(&found?.1)? {

@@ -47,15 +47,13 @@ fn delete_chosen(
     Ok(())
 }
 
-/// Returns the test for the rows of a table's sources that have some samples. The table may have been renamed since.
-pub(super) fn of_samples<'a>(
+/// Returns the test for the rows of some sources of a table. The table may have been renamed since.
+pub(super) fn of_sources<'a>(
     catalog: &'a genomdb_layout::catalog::Catalog,
     table: &'a TableEntry,
-    samples: &'a [String],
+    sources: &'a [String],
 ) -> impl Fn(&str, &str, &[&str]) -> bool + 'a {
-    let sources =
-        table.sources.iter().filter(|source| source.samples.iter().any(|name| samples.contains(name)));
-    let sources = std::collections::HashSet::<&str>::from_iter(sources.map(|source| source.name.as_str()));
+    let sources = std::collections::HashSet::<&str>::from_iter(sources.iter().map(String::as_str));
     move |name, source, _| {
         sources.contains(source) && (name == table.name || catalog.table(&table.dataset, name).is_none())
     }
@@ -72,11 +70,11 @@ pub(super) fn with_names(names: &[String]) -> impl Fn(&str, &str, &[&str]) -> bo
 
 pub(super) fn delete(
     eraser: &Eraser,
-    (table, samples): (&TableEntry, &[String]),
+    (table, sources): (&TableEntry, &[String]),
     cancel: &CancelToken,
 ) -> Result<(), LoadError> {
     let catalog = genomdb_loader::read_catalog(&eraser.storage)?;
-    delete_chosen(eraser, |own| own.dataset == table.dataset, &of_samples(&catalog, table, samples), cancel)
+    delete_chosen(eraser, |own| own.dataset == table.dataset, &of_sources(&catalog, table, sources), cancel)
 }
 
 pub(super) fn delete_mentions(

@@ -326,6 +326,12 @@ impl RunningQuery {
         self.written.fetch_add(rows, Ordering::Relaxed);
     }
 
+    /// Forgets the rows and the warnings of an attempt that has changed nothing.
+    pub(crate) fn start_again(&self) {
+        self.written.store(0, Ordering::Relaxed);
+        self.usage.warnings().clear();
+    }
+
     /// Sets the outcome of the query, unless it has one.
     pub fn end(&self, outcome: Outcome) {
         self.usage.end();

@@ -10,12 +10,14 @@ use genomdb_layout::erasure::Lineage;
 use genomdb_loader::{Draft, latest_catalog};
 use genomdb_planner::{Parameters, TableName};
 
+use super::autocommit;
 use crate::{
     Answer, Context, Effect, Node, Observer, Outcome, QueryError, Registration, Role, Session, Statement,
     bind::{Action, Need},
     blocking::off_reactor,
+    catalog::Pin,
     command,
-    erasure::lineage,
+    erasure::{arrivals, lineage},
     missing_directory,
     queries::Started,
     session::Access,
@@ -98,8 +100,13 @@ fn run(context: Context<'_>) -> BoxFuture<'_, Result<Answer, QueryError>> {
         {
             (context.bound.role, context.bound.needs) = (Role::Reader, Vec::new());
         }
-        let begun = begin(&mut context).await;
-        let answer = finish(begun, { context }.registration);
+        let commits_itself = access == Access::Write && Draft::of(context.node.storage()).is_none();
+        let (begun, registration) = match admit(&mut context).await {
+            Ok(()) if commits_itself => autocommit::run(context).await,
+            Ok(()) => (begin(&mut context).await, { context }.registration),
+            Err(error) => (Err(error), { context }.registration),
+        };
+        let answer = finish(begun, registration);
         scope.end(answer.map_err(|error| statement.error(error)), Some(statement))
     })
 }
@@ -119,6 +126,15 @@ pub(super) enum Begun {
     Answer(Answer),
     /// A query whose rows are to come.
     Rows(Started),
+}
+
+impl Begun {
+    pub(super) fn with_warnings(self, warnings: impl IntoIterator<Item = String>) -> Self {
+        match self {
+            Self::Answer(answer) => Self::Answer(answer.with_warnings(warnings)),
+            rows @ Self::Rows(_) => rows,
+        }
+    }
 }
 
 /// Returns the answer to a statement, and notes the outcome if the statement has ended.
@@ -163,9 +179,13 @@ pub(super) async fn admit(context: &mut Context<'_>) -> Result<(), QueryError> {
     Ok(())
 }
 
-async fn begin(context: &mut Context<'_>) -> Result<Begun, QueryError> {
-    admit(context).await?;
-    // A change pins its version only when it has its turn.
+/// Runs an admitted statement, in the transaction of its node if that has one.
+pub(super) fn begin<'a>(context: &'a mut Context<'_>) -> BoxFuture<'a, Result<Begun, QueryError>> {
+    Box::pin(begin_with_origin(context))
+}
+
+async fn begin_with_origin(context: &mut Context<'_>) -> Result<Begun, QueryError> {
+    // A change pins a version for each of its runs.
     let mut is_deep = matches!(context.bound.action, Action::Change(_));
     if !is_deep && context.bound.query.is_some() {
         let pin = context.pin().await?;
@@ -175,14 +195,15 @@ async fn begin(context: &mut Context<'_>) -> Result<Begun, QueryError> {
     let origin = origin(context).await?;
     // A table that gets rows may have those of a sample from then on; a new one has its id only afterwards.
     let is_new = matches!(context.bound.action, Action::CreateTable);
-    if let Some((table, origin)) = origin.as_ref().filter(|(_, origin)| !is_new && !origin.parents.is_empty())
+    if let Some((table, origin, _)) =
+        origin.as_ref().filter(|(_, origin, _)| !is_new && !origin.parents.is_empty())
     {
         lineage::record(context, table, origin).await?;
     }
     let usage = context.registration.usage();
     // Each future that holds this large one by value takes its size on the stack again.
     let begun = with_stack(is_deep, usage.timed(Box::pin(execute(context)))).await;
-    if let Some((table, origin)) = origin.as_ref().filter(|_| is_new && begun.is_ok())
+    if let Some((table, origin, _)) = origin.as_ref().filter(|_| is_new && begun.is_ok())
         && let Err(error) = lineage::record(context, table, origin).await
     {
         tracing::warn!(%error, "the origin of a new table was not recorded");
@@ -191,11 +212,16 @@ async fn begin(context: &mut Context<'_>) -> Result<Begun, QueryError> {
         let version = latest_catalog(context.node.storage()).catalog.version;
         context.registration.query().noted.lock().show_version(version);
     }
-    begun
+    match (begun?, origin) {
+        (begun, Some((table, _, pin))) => {
+            Ok(begun.with_warnings(arrivals::note(context, pin, &table).await?))
+        }
+        (begun, None) => Ok(begun),
+    }
 }
 
-/// Returns the stored table into which a statement writes the rows of a query, and their origin.
-async fn origin(context: &Context<'_>) -> Result<Option<(TableName, Lineage)>, QueryError> {
+/// Returns the stored table into which a statement writes the rows of a query, their origin, and the version that it reads.
+async fn origin(context: &Context<'_>) -> Result<Option<(TableName, Lineage, Pin)>, QueryError> {
     let (
         Action::CreateTable | Action::Insert(_) | Action::Change(_),
         [Need::Write(table) | Need::Define(table)],
@@ -211,7 +237,7 @@ async fn origin(context: &Context<'_>) -> Result<Option<(TableName, Lineage)>, Q
         Some(pin) => pin,
         None => context.node.pin_catalog(context.session, &context.bound).await?,
     };
-    Ok(Some((table.clone(), lineage::of_query(context, &pin, table).await?)))
+    Ok(Some((table.clone(), lineage::of_query(context, &pin, table).await?, pin)))
 }
 
 async fn execute(context: &mut Context<'_>) -> Result<Begun, QueryError> {

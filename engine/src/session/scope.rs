@@ -115,20 +115,20 @@ impl Session {
         }
     }
 
-    /// Commits or rolls back; returns whether there was a transaction. After an error, too, there is none.
-    pub(crate) async fn end_transaction(&self, commits: bool) -> Result<bool, QueryError> {
+    /// Commits or rolls back; returns the warnings, if there was a transaction. After an error, too, there is none.
+    pub(crate) async fn end_transaction(&self, commits: bool) -> Result<Option<Vec<String>>, QueryError> {
         let _turn = self.shared.turn.lock().await;
         let Some(block) = self.shared.block.lock().take_if(|block| block.id == self.transaction_id) else {
-            return if self.transaction_id.is_some() { Err(QueryError::invalid(ENDED)) } else { Ok(false) };
+            return if self.transaction_id.is_some() { Err(QueryError::invalid(ENDED)) } else { Ok(None) };
         };
         let status = std::mem::replace(&mut *block.status.lock(), Status::Ended);
         let committed = async {
             match (status, block.transaction.get()) {
-                _ if !commits => Ok(false),
-                (Status::Open, None) => Ok(true),
+                _ if !commits => Ok(None),
+                (Status::Open, None) => Ok(Some(Vec::new())),
                 (Status::Open, Some(transaction)) => {
                     snapshot::check_grants(transaction.node.storage(), &self.principal).await?;
-                    transaction.commit().await.map(|()| true)
+                    transaction.commit().await.map(Some)
                 }
                 _ => Err(QueryError::invalid(
                     "the transaction was rolled back, because one of its changes failed",
@@ -136,13 +136,13 @@ impl Session {
             }
         };
         let committed = committed.await;
-        if !matches!(committed, Ok(true)) {
+        if !matches!(committed, Ok(Some(_))) {
             self.restore_temporary(&block.temporary);
             if let Some(transaction) = block.transaction.get() {
                 transaction.roll_back().await;
             }
         }
-        committed.map(|_| true)
+        committed.map(|warnings| Some(warnings.unwrap_or_default()))
     }
 
     /// Joins the transaction, if there is one. Its writes take turns.

@@ -8,9 +8,12 @@ mod commit;
 mod merge;
 mod sources;
 
-use std::sync::Arc;
+use std::{collections::HashSet, sync::Arc};
 
-use genomdb_layout::catalog::{Catalog, StoredCatalog};
+use genomdb_layout::{
+    catalog::{Catalog, StoredCatalog},
+    key::TableId,
+};
 use genomdb_storage::{Outcome, Storage, StorageError, Transaction};
 use parking_lot::Mutex;
 
@@ -32,6 +35,8 @@ pub struct Draft {
     catalog: Mutex<Arc<Catalog>>,
     /// The loads that run in the draft.
     pub(crate) running: Arc<Running>,
+    /// The tables whose rows were replaced; the sources do not tell that of an empty one.
+    pub(crate) replaced: Mutex<HashSet<TableId>>,
     readers: Arc<()>,
     state: Mutex<State>,
 }
@@ -45,6 +50,10 @@ struct State {
     spare_numbers: u32,
     sources: Sources,
     pin: Option<VersionPin>,
+    /// The conditions and writes that belong to the commit.
+    deferred: Transaction,
+    /// Whether it has only one statement, which may write any number of sources.
+    is_of_one_statement: bool,
 }
 
 /// Keeps the uncommitted sources of a [`Draft`] from being erased.
@@ -69,10 +78,25 @@ impl Draft {
             catalog: Mutex::new(Arc::clone(&base.catalog)),
             base,
             running: Arc::default(),
+            replaced: Mutex::default(),
             readers: Arc::default(),
             state: Mutex::new(state),
         });
         Ok((Arc::clone(&draft), storage.with_attachment(Some(draft))))
+    }
+
+    /// Lifts the limit on the number of sources, for the transaction of a single statement.
+    #[doc(hidden)]
+    pub fn end_with_statement(&self) {
+        self.state.lock().is_of_one_statement = true;
+    }
+
+    /// Adds conditions and writes to the commit, if that changes the catalog.
+    #[doc(hidden)]
+    pub fn defer(&self, mut writes: Transaction) {
+        let deferred = &mut self.state.lock().deferred;
+        deferred.conditions.append(&mut writes.conditions);
+        deferred.batch.append(writes.batch);
     }
 
     /// Returns the draft on which a handle works. Does not block.

@@ -5,8 +5,8 @@ use std::{ops::Range, sync::Arc};
 use genomdb_layout::catalog::{Catalog, StoredCatalog};
 use genomdb_storage::{Outcome, Storage, StorageError, Transaction};
 
-use super::{Draft, check_change, note_catalog, policy, record, swap};
-use crate::{LoadError, expect_layout_16, is_held_back};
+use super::{Draft, check_change, note_catalog, policy, record, swap, upgrade};
+use crate::{LoadError, expect_layout_16, is_held_back, people::admission};
 
 /// Changes of the catalog that take effect together, unless another transaction came first. All methods block.
 #[derive(Debug)]
@@ -61,6 +61,12 @@ impl CatalogTransaction {
             policy::apply(&self.catalog, &mut next)?;
         } else {
             next.version += 1;
+            admission::check(&self.storage, (&self.catalog, &next), &mut own.batch)?;
+            next.expire_sample_ids();
+            // Without the lists, the ids of files still follow from their headers.
+            if !next.people().is_empty() && !upgrade::all_read_layout_18(&self.storage, &self.catalog) {
+                next.lifecycle.people = Arc::default();
+            }
             record(&mut own, &self.catalog, &mut next, self.is_held_back)?;
         }
         let first = self.writes.conditions.len();

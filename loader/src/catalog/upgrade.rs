@@ -44,6 +44,21 @@ pub fn expect_layout_16(storage: &Storage, feature: &str) -> Result<(), LoadErro
     if all_read_layout_16(storage) { Ok(()) } else { Err(refusal(feature)) }
 }
 
+/// Returns whether all nodes read the identities of samples. Blocks.
+pub(crate) fn all_read_layout_18(storage: &Storage, catalog: &Catalog) -> bool {
+    !catalog.people().is_empty()
+        || storage.admin().is_none_or(|admin| admin.all_read_layout_18().unwrap_or(false))
+}
+
+/// Refuses a feature that needs the identities of samples while a node could not read them. Blocks.
+///
+/// # Errors
+///
+/// If a node may run an earlier release.
+pub fn expect_layout_18(storage: &Storage, feature: &str) -> Result<(), LoadError> {
+    if all_read_layout_18(storage, &read(storage)?.catalog) { Ok(()) } else { Err(refusal(feature)) }
+}
+
 /// Returns the error of a feature that the previous release could not read.
 pub(crate) fn refusal(feature: &str) -> LoadError {
     LoadError::refused(format!(

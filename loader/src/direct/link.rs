@@ -21,18 +21,23 @@ use genomdb_layout::{
 };
 use genomdb_storage::{Storage, Transaction};
 
-use self::known::{Met, OldSource, meet_all};
+use self::known::{Met, meet_all};
 use super::{Place, Stopped, data_file::unreadable, distinct_names, linked};
 use crate::{
-    Config, LoadError, StoredHeader, Warned, Watch,
+    Config, LoadError, Warned, Watch,
     catalog::{
         change_together, policy::expect_own_dataset, settled, source_numbered, upgrade::expect_layout_16,
     },
     is_url,
-    lifecycle::{erasures, packs::requested},
+    lifecycle::packs::requested,
     load::{
         publish::{free_name, now_ms, samples},
+        replace::name_taken,
         reserve::Destination,
+    },
+    people::{
+        admission::{NewFile, admit_file},
+        names::Predecessor,
     },
     read_catalog, redacted,
 };
@@ -130,37 +135,43 @@ fn commit(
     let table = catalog.table(&request.dataset, &linked.table).filter(|table| table.is_linked());
     let (met, mut new, mut warnings) = (meet_all(storage, table, &files, request)?, Vec::new(), Vec::new());
     for (mut file, met) in files.into_iter().zip(met) {
-        let address = redacted(&file.link.address);
-        let replaced = match met {
-            Met::Again => continue,
-            Met::First => None,
-            Met::Successor(old) => Some(file.follow(old, request)),
-        };
-        let header = || StoredHeader::of_text(file.header.clone(), file.kind, &file.summary);
-        let erased = erasures::warning(storage, &catalog, &file.summary, header)?;
-        warnings.extend(erased.map(|warning| format!("{address}: {}", warning.reason)));
-        new.push((file, replaced));
+        match met {
+            Met::Again => {}
+            Met::First => new.push((file, None)),
+            Met::Successor((old, _)) => {
+                file.summary.name.clone_from(&old.name);
+                new.push((file, Some(old.id)));
+            }
+        }
     }
     if !new.is_empty() {
         // Successors come first, and so keep their names.
         new.sort_by_key(|(_, replaced)| replaced.is_none());
-        add(storage, (&request.dataset, &linked.table), &new)?;
+        warnings = add(storage, (request, &linked.table), &new)?;
     }
     (linked.sources, linked.skipped) = (linked.sources + new.len(), linked.skipped + count - new.len());
     Ok(warnings)
 }
 
-/// Adds files to a table, each in the place of a source or none.
+/// Adds files to a table, each in the place of a source or none; returns their warnings.
 fn add(
     storage: &Storage,
-    (dataset, name): (&str, &str),
+    (request, name): (&LinkRequest, &str),
     files: &[(Described, Option<SourceId>)],
-) -> Result<(), LoadError> {
+) -> Result<Vec<String>, LoadError> {
+    let (dataset, mut warnings) = (request.dataset.as_str(), Vec::new());
     let changed = || LoadError::TableChanged { dataset: dataset.to_owned(), table: name.to_owned() };
     let mut last = None;
     let added = change_together(storage, |catalog, transaction| {
         expect_own_dataset(catalog, dataset)?;
         let old = BTreeSet::from_iter(files.iter().filter_map(|(_, old)| *old));
+        let (mut predecessors, mut erasures) = (HashMap::new(), None);
+        if let Some(table) = catalog.table(dataset, name) {
+            for source in table.sources.iter().filter(|source| old.contains(&source.id)) {
+                predecessors.insert(source.id, Predecessor::read(storage, catalog, (table, source))?);
+            }
+        }
+        warnings.clear();
         // Another command may have dropped a source, or linked a file, meanwhile.
         if catalog.table_mut(dataset, name).map_or(0, |table| table.remove_sources(&old)) < old.len() {
             return Err(changed());
@@ -172,7 +183,7 @@ fn add(
             return Err(changed());
         }
         let mut names = HashSet::<_>::from_iter(sources.iter().map(|source| source.name.clone()));
-        for (file, _) in files {
+        for (file, old) in files {
             let shown = redacted(&file.link.address);
             let to = Destination { dataset, table: name, file: &shown, kind: file.kind };
             let id = catalog.take_source_id();
@@ -186,7 +197,20 @@ fn add(
             };
             names.insert(name.clone());
             last = Some((table.id, id, file.summary.checksum));
+            let is_numbered = name != file.summary.name && !request.force;
             file.add_to(table, to, (id, name), transaction)?;
+            let new = NewFile {
+                file: &shown,
+                ids: (table.id, id),
+                header: &file.header,
+                predecessor: old.and_then(|old| predecessors.get(&old)),
+                is_named: request.sample.is_some(),
+                is_forced: request.force,
+            };
+            let reasons =
+                admit_file(storage, catalog, &mut erasures, &new)?.warnings.into_iter().map(|own| own.reason);
+            let reasons = reasons.chain(is_numbered.then(|| name_taken(&file.summary.name)));
+            warnings.extend(reasons.map(|reason| format!("{shown}: {reason}")));
         }
         Ok(())
     });
@@ -194,29 +218,11 @@ fn add(
         let (table, id, checksum) = last?;
         (source_numbered(catalog, table, id)?.checksum == checksum).then_some(())
     };
-    settled(storage, added, find).map(drop)
+    settled(storage, added, find)?;
+    Ok(warnings)
 }
 
 impl Described {
-    /// Takes the names that the source which it replaces has for itself and its samples; returns the number of that.
-    fn follow(&mut self, (old, header): OldSource<'_>, request: &LinkRequest) -> SourceId {
-        let SourceSummary { name, samples, read_groups, .. } = &mut self.summary;
-        name.clone_from(&old.name);
-        if request.sample.is_none() {
-            let header = StoredHeader::of_text(header, self.kind, old);
-            let names = HashMap::<_, _>::from_iter(header.samples().iter().zip(&old.samples));
-            for sample in
-                samples.iter_mut().chain(read_groups.iter_mut().filter_map(|group| group.sample.as_mut()))
-            {
-                names.get(&*sample).copied().inspect(|renamed| sample.clone_from(renamed));
-            }
-            if samples.is_empty() && self.kind == TableKind::Alignments && old.samples.len() == 1 {
-                samples.clone_from(&old.samples);
-            }
-        }
-        old.id
-    }
-
     fn of(
         storage: &Storage,
         (address, place): &(String, Place),

@@ -3,6 +3,7 @@
 use std::sync::Arc;
 
 use arrow_array::RecordBatch;
+use arrow_schema::ArrowError;
 use bytes::Bytes;
 use genomdb_layout::{
     block::{BlockEntry, BlockReader, RowRanges},
@@ -112,10 +113,31 @@ pub fn rows_of<'a>(
     blocks(storage, table, &table.sources)
 }
 
+/// As [`rows_of`], and decodes only the columns with some indexes, which ascend.
+///
+/// # Errors
+///
+/// As [`rows_of`].
+pub fn columns_of<'a>(
+    storage: &Storage,
+    table: &'a TableEntry,
+    columns: &'a [usize],
+) -> Result<impl Iterator<Item = Result<RecordBatch, LoadError>> + use<'a>, LoadError> {
+    projected_blocks(storage, (table, Some(columns)), &table.sources)
+}
+
 /// Reads the rows of sources, a block at a time, with few requests.
 pub(super) fn blocks<'a>(
     storage: &Storage,
     table: &'a TableEntry,
+    sources: &[SourceSummary],
+) -> Result<impl Iterator<Item = Result<RecordBatch, LoadError>> + use<'a>, LoadError> {
+    projected_blocks(storage, (table, None), sources)
+}
+
+fn projected_blocks<'a>(
+    storage: &Storage,
+    (table, columns): (&'a TableEntry, Option<&'a [usize]>),
     sources: &[SourceSummary],
 ) -> Result<impl Iterator<Item = Result<RecordBatch, LoadError>> + use<'a>, LoadError> {
     let stored =
@@ -132,18 +154,28 @@ pub(super) fn blocks<'a>(
             blocks.iter().map(|(stored, entry)| (stored.clone(), stored.keys_of(entry).collect())).collect();
         let (values, error) = values_of_sources(&wanted, "a block")
             .map_or_else(|error| (Vec::new(), Some(error)), |values| (values, None));
-        let batches =
-            blocks.into_iter().zip(values).map(move |((_, entry), values)| decode(table, entry, values));
+        let batches = blocks
+            .into_iter()
+            .zip(values)
+            .map(move |((_, entry), values)| decode((table, columns), entry, values));
         batches.chain(error.map(Err))
     }))
 }
 
-fn decode(table: &TableEntry, entry: BlockEntry, values: Vec<Bytes>) -> Result<RecordBatch, LoadError> {
+fn decode(
+    (table, wanted): (&TableEntry, Option<&[usize]>),
+    entry: BlockEntry,
+    values: Vec<Bytes>,
+) -> Result<RecordBatch, LoadError> {
     let pieces = entry.directory.all_pieces();
     let mut reader = BlockReader::new(entry);
     pieces.into_iter().zip(values).for_each(|(piece, value)| reader.insert(piece, value));
-    let rows = RowRanges::all(reader.rows());
-    let columns = (0..).zip(table.schema.fields()).map(|(place, field)| reader.value(place, field, &rows));
-    let batch = RecordBatch::try_new(Arc::clone(&table.schema), columns.collect::<Result<_, _>>()?);
-    batch.map_err(|error| LoadError::refused(error.to_string()))
+    let (rows, refused) =
+        (RowRanges::all(reader.rows()), |error: ArrowError| LoadError::refused(error.to_string()));
+    let fields = (0..).zip(table.schema.fields().iter().enumerate());
+    let fields = fields.filter(|(_, (index, _))| wanted.is_none_or(|wanted| wanted.contains(index)));
+    let columns = fields.map(|(place, (_, field))| reader.value(place, field, &rows));
+    let schema =
+        wanted.map_or(Ok(Arc::clone(&table.schema)), |wanted| table.schema.project(wanted).map(Arc::new));
+    RecordBatch::try_new(schema.map_err(refused)?, columns.collect::<Result<_, _>>()?).map_err(refused)
 }

@@ -2,7 +2,10 @@
 
 use arrow_array::RecordBatch;
 use arrow_schema::SchemaRef;
-use genomdb_layout::catalog::{Catalog, TableEntry};
+use genomdb_layout::catalog::{
+    Catalog, TableEntry,
+    people::{Listed, NameHash, Roster},
+};
 use genomdb_storage::Storage;
 
 use super::{IngestMode, IngestReport, IngestRequest, NextRows, Unpublished, write};
@@ -65,6 +68,7 @@ impl<'a> Conversion<'a> {
             if catalog.table(dataset, name) != Some(&self.table) || new.job.reservation.table != *id {
                 return Err(LoadError::TableChanged { dataset: dataset.clone(), table: name.clone() });
             }
+            keep_sample_ids(catalog, &self.table);
             old.add_to(catalog, transaction)?;
             Ok(new.job.push_source(catalog, transaction, (&new.written, new.job.request.name.as_deref())))
         });
@@ -73,5 +77,17 @@ impl<'a> Conversion<'a> {
         };
         let (catalog, source) = settled(storage, changed, find)?;
         Ok(new.report(source, Some(Garbage::new(storage, catalog.version))))
+    }
+}
+
+/// Gives the plain table the ids of the samples of its records.
+fn keep_sample_ids(catalog: &mut Catalog, table: &TableEntry) {
+    let mut roster = Roster::new();
+    for source in &table.sources {
+        let names = source.samples.iter().map(|name| NameHash::of(name));
+        roster.extend(names.zip(catalog.people().ids(source, &source.samples).iter().copied()));
+    }
+    if !roster.is_empty() {
+        catalog.people_mut().rosters.insert(table.id, Listed::new(roster));
     }
 }

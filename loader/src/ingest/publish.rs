@@ -11,7 +11,7 @@ use genomdb_storage::{StorageError, Transaction};
 
 use super::{IngestMode, Job, Unpublished, Written, compact::is_merged};
 use crate::{
-    Garbage, LoadError, VersionPin,
+    Draft, Garbage, LoadError, VersionPin,
     catalog::{read_catalog, settled, source_numbered, try_change_together},
     journal::lease::Lease,
     load::{
@@ -167,6 +167,7 @@ impl Job<'_> {
         }
         if self.request.mode == IngestMode::Replace {
             *table = TableEntry::new(table.id, dataset, name, TableKind::Rows);
+            Draft::of(self.storage).inspect(|draft| _ = draft.replaced.lock().insert(table.id));
         }
         table.schema = self.schema.clone();
         Ok(self.push_source(catalog, transaction, (written, source_name)))

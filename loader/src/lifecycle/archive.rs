@@ -41,7 +41,7 @@ use crate::{
 
 pub(crate) use direct::DirectUpload;
 pub use marker::{CheckNodes, check_archives_with, create_archive, expect_archive};
-pub(crate) use marker::{MARKER, check_readable};
+pub(crate) use marker::{MARKER, check_readable, is_archive};
 pub use owner::{clean_archives, note_directory, take_over_archive};
 pub(crate) use owner::{inherit, writer};
 pub use tiered::TieredStore;
@@ -142,13 +142,13 @@ pub(crate) fn carry_over(
     table: TableId,
     copies: impl Iterator<Item = (SourceId, SourceId)>,
 ) -> Result<WriteBatch, LoadError> {
-    // A rollback could not take an entry back.
-    let copies = copies.filter(|_| crate::Draft::of(storage).is_none());
     let (mut copies, mut batch) = (copies.peekable(), WriteBatch::new());
     let entries = copies.peek().map(|_| archives(storage, table)).transpose()?.unwrap_or_default();
     for (old, new) in copies {
+        let uncommitted = crate::Draft::of(storage).and_then(|draft| draft.archive_of(old));
         let entry = entries
             .get(&old)
+            .or(uncommitted.as_ref())
             .filter(|entry| !matches!(entry.state, ArchiveState::Restoring | ArchiveState::Restored));
         entry.inspect(|entry| _ = batch.put(archive_key(table, new), new_entry(&entry.target).to_bytes()));
     }

@@ -30,7 +30,7 @@ use std::{
 };
 
 use genomdb_layout::{
-    catalog::{Catalog, SourceSummary, TableEntry},
+    catalog::Catalog,
     erasure::BackupTarget,
     key::SourceId,
     pack::{Backup, BackupManifest, PackManifest, Standing},
@@ -38,10 +38,13 @@ use genomdb_layout::{
 use genomdb_storage::Storage;
 use parking_lot::Mutex;
 
+use self::contents::Packed;
 use crate::{
     CancelToken, LoadError, Target, VersionPin, Warned,
     lifecycle::{
-        archive, location,
+        archive,
+        keys::address_of,
+        location,
         packs::{PackFiles, PackWriter},
     },
     load::publish::now_ms,
@@ -53,9 +56,9 @@ pub use inspect::{BackupInfo, check_backups, list_backups};
 pub use names::has_backups;
 pub(crate) use names::is_timestamp;
 pub use prune::{Pruned, prune_backups, prune_backups_with};
-pub use publish::{Published, publish};
+pub use publish::{Published, nested_targets, publish, take_over_publication};
 pub(crate) use restore::is_staging;
-pub use restore::{RestoreRequest, restore, restore_for_erasures, restore_with};
+pub use restore::{RestoreRequest, learn_from_target, restore, restore_for_erasures, restore_with};
 
 /// The sources that are copied or checked at the same time.
 const THREADS: usize = 4;
@@ -131,6 +134,11 @@ pub fn backup_with(
 ) -> Result<Warned<(BackupInfo, u64)>, LoadError> {
     storage.expect_folder()?;
     let target = &target.for_store(storage);
+    // An earlier release has written backups beside a publication, and these must go on.
+    let exposure = publish::has_publication(target)?.then(|| publish::exposure(target.address(), "backups"));
+    if let Some(reason) = exposure.as_ref().filter(|_| !has_backups(target).unwrap_or(true)) {
+        return Err(LoadError::refused(reason));
+    }
     lock::holding(target, lock::BACKUP, || {
         key::claim(target)?;
         super::keys::note_target(storage, target, BackupTarget::stored_key)?;
@@ -154,6 +162,11 @@ pub fn backup_with(
                 true => standing,
                 false => owner::standing(storage, target, &now, request.takes_over)?,
             };
+        let mut warnings = Vec::from_iter(exposure);
+        if backup.standing == Standing::Shared {
+            warnings.push(owner::warning(target));
+            warnings.extend(owner::carry_erasures(storage, target, &mut backup));
+        }
         (backup.name, backup.location) = (Some(name.clone()), location::of(storage));
         (backup.writer, backup.archives) =
             (archive::writer(storage)?, archive::all_archives(storage)?.into_iter().collect());
@@ -162,21 +175,23 @@ pub fn backup_with(
             .retain(|source, entry| entry.state.needs_packs() && backup.packs.contains_key(source));
         owner::note(storage, &name, backup.standing == Standing::Shared)?;
         target.put(&names::file(&name), backup.to_bytes())?;
-        let mut warnings =
-            Vec::from_iter((backup.standing == Standing::Shared).then(|| owner::warning(target)));
+        warnings.extend(nested_targets(storage, |address| address == address_of(target))?);
         if let Some(table) = catalog.tables.iter().find(|table| is_staging(table)) {
             warnings.push(format!(
                 "a restore is unfinished, so the backup has the partial table `{}`",
                 table.name
             ));
         }
-        if target.has_offline_files() {
-            warnings.push(format!(
-                "{} has files in an archive storage class; a restore or a check fails until they are retrieved",
-                target.address()
-            ));
-        }
+        warnings.extend(offline_warning(target, "a restore or a check"));
         Ok(Warned::new((BackupInfo::of(&name, &backup.manifest.catalog), written), warnings))
+    })
+}
+
+/// Warns if a target has files that a `reader` cannot get at once.
+fn offline_warning(target: &Target, reader: &str) -> Option<String> {
+    let address = target.address();
+    target.has_offline_files().then(|| {
+        format!("{address} has files in an archive storage class; {reader} fails until they are retrieved")
     })
 }
 
@@ -188,7 +203,9 @@ fn copy(
     verifies: bool,
     watch: Watch<'_>,
 ) -> Result<u64, LoadError> {
-    let sources = contents::sources(backup);
+    let sources = Vec::from_iter(
+        contents::sources(backup).into_iter().map(|(table, source)| Packed::whole(table, source)),
+    );
     let written;
     (backup.packs, written) = Copy::all(storage, contents::pack_files(target)?, &sources, verifies, watch)?;
     let item_bytes;
@@ -215,16 +232,14 @@ impl Copy<'_> {
     fn all(
         storage: &Storage,
         files: Arc<PackFiles>,
-        sources: &[(&TableEntry, &SourceSummary)],
+        sources: &[Packed<'_>],
         verifies: bool,
         watch: Watch<'_>,
     ) -> Result<(BTreeMap<SourceId, PackManifest>, u64), LoadError> {
-        let meter = Meter::new(watch, sources.iter().map(|(_, source)| source.bytes).sum());
+        let meter = Meter::new(watch, sources.iter().map(|own| own.source.bytes).sum());
         let copy = Copy { storage, files, verifies, meter };
         let noted = Vec::from_iter(sources.iter().zip(contents::noted(storage, sources)?));
-        let copied = each(&noted, |((table, source), noted)| {
-            Ok((source.id, copy.source(table, source, noted.as_ref())?))
-        })?;
+        let copied = each(&noted, |(own, noted)| Ok((own.source.id, copy.source(**own, noted.as_ref())?)))?;
         let written = copied.iter().map(|(_, (_, written))| written).sum();
         Ok((copied.into_iter().map(|(source, (packs, _))| (source, packs)).collect(), written))
     }
@@ -232,22 +247,21 @@ impl Copy<'_> {
     /// Copies a source unless the target has it; returns its packs, and the bytes written.
     fn source(
         &self,
-        table: &TableEntry,
-        source: &SourceSummary,
+        own: Packed<'_>,
         noted: Option<&PackManifest>,
     ) -> Result<(PackManifest, u64), LoadError> {
         if let Some(packs) = noted
             && packs.0.iter().all(|pack| self.files.has(pack, self.verifies))
         {
-            return self.meter.add(source.bytes).map(|()| (packs.clone(), 0));
+            return self.meter.add(own.source.bytes).map(|()| (packs.clone(), 0));
         }
         let mut writer = PackWriter::new(Arc::clone(&self.files), self.verifies);
-        contents::each_value(self.storage, table, source, &mut |key, value| {
+        own.each_value(self.storage, &mut |key, value| {
             self.meter.add(value.len() as u64)?;
             Ok(writer.push(key, value)?)
         })?;
         let (packs, written) = writer.finish()?;
-        contents::note(self.storage, table, source, &packs);
+        own.note(self.storage, &packs);
         Ok((packs, written))
     }
 }

@@ -1,9 +1,10 @@
 //! The record of erasures, which has digests in place of names, and the other records that an erasure needs.
 
-use std::collections::{BTreeMap, HashMap};
+mod records;
+
+use std::collections::{BTreeMap, HashMap, HashSet};
 
 use bytes::Bytes;
-use genomdb_formats::{Place, Slip};
 use genomdb_layout::{
     catalog::{Catalog, SourceSummary},
     erasure::{Erasure, Lineage, Purge},
@@ -13,7 +14,10 @@ use genomdb_storage::{Storage, WriteBatch};
 use sha2::{Digest as _, Sha256};
 
 use crate::{
-    Draft, LoadError, StoredHeader, catalog::read_catalog, load::publish::now_ms,
+    Draft, LoadError,
+    catalog::{change_catalog, read_catalog},
+    load::publish::now_ms,
+    people::has_samples,
     read::pages::values_with_prefix,
 };
 
@@ -61,35 +65,36 @@ impl Erasures {
         Erasure::key(&digest.finalize().into()).into()
     }
 
-    /// Returns the keys of a sample by its name in the header: of any file with this content, and of this source.
-    fn keys_in(&self, source: &SourceSummary, name: &str) -> [Bytes; 2] {
-        let content = source.checksum.to_le_bytes();
-        [
-            self.key(&[name.as_bytes(), &content]),
-            self.key(&[name.as_bytes(), &content, source.name.as_bytes()]),
-        ]
+    fn add_parts(&mut self, parts: &[&[u8]]) {
+        self.records.insert(self.key(parts), Erasure::new(now_ms(), None));
+    }
+
+    fn has_parts(&self, parts: &[&[u8]]) -> bool {
+        !self.is_empty() && self.records.contains_key(&self.key(parts))
     }
 
     /// Begins the erasure of a name.
     pub fn add(&mut self, name: &str) {
-        self.records.insert(self.key(&[name.as_bytes()]), Erasure::new(now_ms(), None));
+        self.add_parts(&[name.as_bytes()]);
     }
 
     /// Begins the erasure of the sample that has a name in the header of a source, whatever its name is or was in a table.
     pub fn add_in(&mut self, source: &SourceSummary, name: &str) {
-        let keys = self.keys_in(source, name).into_iter().filter(|_| source.records > 0);
-        self.records.extend(keys.map(|key| (key, Erasure::new(now_ms(), None))));
+        if source.records > 0 {
+            let content = source.checksum.to_le_bytes();
+            self.add_parts(&[name.as_bytes(), &content]);
+            self.add_parts(&[name.as_bytes(), &content, source.name.as_bytes()]);
+        }
     }
 
     /// Whether a name is erased.
     pub fn has(&self, name: &str) -> bool {
-        !self.is_empty() && self.records.contains_key(&self.key(&[name.as_bytes()]))
+        self.has_parts(&[name.as_bytes()])
     }
 
     /// Whether the sample is erased that has a name in the header of a source.
     pub fn has_in(&self, source: &SourceSummary, name: &str) -> bool {
-        let [_, of_source] = self.keys_in(source, name);
-        self.records.contains_key(&of_source)
+        self.has_parts(&[name.as_bytes(), &source.checksum.to_le_bytes(), source.name.as_bytes()])
     }
 
     /// Whether there are none.
@@ -111,6 +116,11 @@ impl Erasures {
         }
     }
 
+    /// Returns the keys and values of the records.
+    pub(crate) fn stored(&self) -> impl Iterator<Item = (Bytes, Bytes)> {
+        self.records.iter().map(|(key, own)| (key.clone(), own.to_bytes().into()))
+    }
+
     /// Stores the erasures: as finished by a catalog version, or as unfinished. Blocks.
     ///
     /// # Errors
@@ -127,29 +137,6 @@ impl Erasures {
         }
         Ok(())
     }
-}
-
-/// Warns of the samples of a new source that were erased before.
-pub(crate) fn warning(
-    storage: &Storage,
-    catalog: &Catalog,
-    source: &SourceSummary,
-    header: impl FnOnce() -> StoredHeader,
-) -> Result<Option<Slip>, LoadError> {
-    let all = Erasures::read(storage, catalog)?;
-    let Some(header) = (!all.is_empty()).then(header) else { return Ok(None) };
-    let is_erased = |(name, earlier): &(&String, &String)| {
-        all.has(name) || all.keys_in(source, earlier).iter().any(|key| all.records.contains_key(key))
-    };
-    let erased = Vec::from_iter(source.samples.iter().zip(header.samples()).filter(is_erased));
-    Ok(erased.first().map(|(name, _)| Slip {
-        kind: "erased samples",
-        first: Place::Header(None),
-        reason: format!(
-            "sample '{name}' was erased from this database, and is stored again; ERASE SAMPLE removes it"
-        ),
-        count: erased.len() as u64,
-    }))
 }
 
 /// Returns the origins of the tables that have one recorded. Blocks.
@@ -180,6 +167,47 @@ pub(crate) fn follow_renames(storage: &Storage, names: &HashMap<String, String>)
         storage.write_blocking(batch)?;
     }
     Ok(())
+}
+
+/// Removes the texts of the names of people who have left all tables. Blocks.
+///
+/// # Errors
+///
+/// If the storage fails.
+pub fn forget_departed(storage: &Storage) -> Result<(), LoadError> {
+    let forget = |catalog: &mut Catalog| {
+        if catalog.people().renamed.is_empty() {
+            return;
+        }
+        let (people, mut present) = (catalog.people(), HashSet::new());
+        for table in &catalog.tables {
+            let sources = table.sources.iter().filter(|_| has_samples(table));
+            sources.for_each(|source| present.extend(people.ids(source, &source.samples).iter().copied()));
+            present.extend(
+                people.rosters.get(&table.id).iter().flat_map(|own| own.ids.iter()).map(|(_, id)| *id),
+            );
+        }
+        catalog.people_mut().forget_names(|person, _| !person.ids.iter().any(|id| present.contains(id)));
+    };
+    change_people(storage, forget)
+}
+
+/// Changes the identities in the catalog, also on a full disk, unless that would change nothing.
+fn change_people(storage: &Storage, change: impl Fn(&mut Catalog)) -> Result<(), LoadError> {
+    let before = read_catalog(storage)?;
+    let mut after = Catalog::clone(&before);
+    change(&mut after);
+    if after.people() == before.people() {
+        return Ok(());
+    }
+    let changed = change_catalog(storage, |catalog, transaction| {
+        if Draft::of(storage).is_none() {
+            transaction.batch.for_deleting();
+        }
+        change(catalog);
+        Ok(())
+    });
+    changed.map(drop)
 }
 
 /// After the history has gone: ends the results of earlier versions, and deletes the origins of dropped tables. Blocks.

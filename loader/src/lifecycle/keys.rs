@@ -72,17 +72,24 @@ fn targets(storage: &Storage, prefix: Vec<u8>) -> Result<Vec<BackupTarget>, Load
     values_with_prefix(storage, prefix).map(|found| Ok(BackupTarget::from_bytes(&found?.1)?)).collect()
 }
 
+/// Returns the absolute path of a target, or its URL without credentials.
+pub(crate) fn address_of(target: &Target) -> String {
+    let address = target.address();
+    let path = std::path::absolute(address).ok().filter(|_| !crate::is_url(address));
+    path.map_or_else(|| redacted(address), |path| path.to_string_lossy().into_owned())
+}
+
 /// Records that a target has data of the database; its `key` tells backups from publications.
 pub(crate) fn note_target(
     storage: &Storage,
     target: &Target,
     key: fn(&BackupTarget) -> Vec<u8>,
 ) -> Result<(), StorageError> {
-    let address = target.address();
-    let path = std::path::absolute(address).ok().filter(|_| !crate::is_url(address));
-    let address = path.map_or_else(|| redacted(address), |path| path.to_string_lossy().into_owned());
-    let record =
-        BackupTarget::new(address, now_ms(), target.keys().map(Keyring::current).map(|KeyId(id)| id));
+    let record = BackupTarget::new(
+        address_of(target),
+        now_ms(),
+        target.keys().map(Keyring::current).map(|KeyId(id)| id),
+    );
     let mut batch = WriteBatch::new();
     batch.put(key(&record), record.to_bytes()).for_deleting();
     storage.write_blocking(batch)

@@ -128,7 +128,7 @@ pub(crate) fn erase(
     };
     for (table, source) in sources {
         named.delete_range(KeyRange::prefix(value_indexes_prefix(table, source)));
-        named.delete(packs_key(table, source));
+        named.delete_range(KeyRange::prefix(packs_key(table, source)));
         let mut next = Some(KeyRange::prefix(journal_prefix(table, source)));
         while let Some(range) = next {
             let page = storage.scan_blocking(&range, limit)?;

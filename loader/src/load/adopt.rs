@@ -24,13 +24,18 @@ use super::{
     kind::Layout,
     pipeline::write_source,
     publish::{free_name, now_ms},
+    replace::name_taken,
     reserve::{Destination, Reservation, reserve},
 };
 use crate::{
-    Config, LoadError, StoredHeader, Warned, Watch,
+    Config, Erasures, LoadError, StoredHeader, Warned, Watch,
     catalog::{change_together, policy::StorageQuota, settled, source_numbered, upgrade},
     journal::JournaledWriter,
-    lifecycle::{backup::Meter, erasures, leftovers},
+    lifecycle::{backup::Meter, leftovers},
+    people::{
+        admission::{NewFile, admit_file},
+        has_samples,
+    },
     read::stored::Stored,
     read_catalog, source_file,
 };
@@ -54,6 +59,7 @@ struct SourceFile {
     path: String,
     table: TableEntry,
     source: SourceSummary,
+    header: Vec<u8>,
 }
 
 /// A source that is written, but not visible.
@@ -90,42 +96,55 @@ pub fn adopt(
         .cloned()
         .unwrap_or_else(|| TableEntry::new(TableId(0), dataset, &name, first.kind));
     files.first().map(|first| first.destination((dataset, &name)).find(&catalog)).transpose()?;
-    let files = new_files(files, &planned)?;
+    let mut warnings = Vec::new();
+    let files = new_files((storage, &catalog), files, &planned, &mut warnings)?;
+    // Each file so far that has a warning is left out, but not because the table has it.
+    let skipped = paths.len() - files.len() - warnings.len();
     leftovers::tidy(storage);
     let meter = Meter::new(watch, files.iter().map(|file| file.source.bytes).sum());
-    let (mut reserved, mut warnings) = (Vec::new(), Vec::new());
+    let mut reserved = Vec::new();
     let copied = files.iter().map(|file| {
         let copied = file.copy(storage, &planned, (config, &meter), &mut reserved)?;
-        warnings.extend(file.warnings(storage, &catalog, &planned)?);
+        warnings.extend(file.warnings(&catalog, &planned));
         planned.contigs = copied.contigs.contigs.clone();
         copied.join(&mut planned)?;
         Ok(copied)
     });
     let published = copied.collect::<Result<Vec<_>, LoadError>>().and_then(|copied| {
         watch.cancel.check()?;
-        publish(storage, (dataset, &name), &copied)
-            .map(|()| copied.iter().map(|own| own.summary.records).sum())
+        warnings.extend(publish(storage, (dataset, &name), &copied)?);
+        Ok(copied.iter().map(|own| own.summary.records).sum())
     });
     let records = published.inspect_err(|error| {
         reserved.into_iter().for_each(|(table, source)| leftovers::undo(storage, table, source, error));
     })?;
-    Ok(Warned::new(
-        Adopted { table: name, sources: files.len(), records, skipped: paths.len() - files.len() },
-        warnings,
-    ))
+    Ok(Warned::new(Adopted { table: name, sources: files.len(), records, skipped }, warnings))
 }
 
-/// Leaves out the files of repeated jobs and commands: those with the content and the name of a source.
-fn new_files(files: Vec<SourceFile>, table: &TableEntry) -> Result<Vec<SourceFile>, LoadError> {
+/// Leaves out the files of repeated jobs and commands: those with the content and the name of a source, and with a warning
+/// those that were erased.
+fn new_files(
+    (storage, catalog): (&Storage, &Catalog),
+    files: Vec<SourceFile>,
+    table: &TableEntry,
+    warnings: &mut Vec<String>,
+) -> Result<Vec<SourceFile>, LoadError> {
+    let erasures = Erasures::read(storage, catalog)?;
     let mut known: HashMap<_, _> =
         table.sources.iter().map(|source| (source.checksum, source.name.clone())).collect();
     // Such a source may be an earlier version of a file.
     let given = HashSet::<_>::from_iter(files.iter().map(|file| file.source.checksum));
     let absent = table.sources.iter().filter(|source| !given.contains(&source.checksum));
-    let absent = HashSet::<_>::from_iter(absent.map(|source| (&source.name, &source.samples)));
+    let absent = HashMap::<_, _>::from_iter(absent.map(|source| (&source.name, source)));
     let mut new = Vec::new();
     for file in files {
         let (SourceSummary { name, checksum, samples, .. }, kind) = (&file.source, file.table.kind);
+        let header = StoredHeader::of_text(file.header.clone(), kind, &file.source);
+        let has_samples_of = |old: &SourceSummary| {
+            let is_renamed =
+                || Ok::<_, LoadError>(StoredHeader::of(storage, table, old)?.samples() == samples);
+            Ok::<_, LoadError>(old.samples == *samples || has_samples(table) && is_renamed()?)
+        };
         let reason = match known.get(checksum) {
             _ if kind != table.kind => {
                 format!("it holds {}, and the table {}", kind.name(), table.kind.name())
@@ -133,7 +152,11 @@ fn new_files(files: Vec<SourceFile>, table: &TableEntry) -> Result<Vec<SourceFil
             // A source whose name was taken has got a number.
             Some(other) if other == name || other.starts_with(&format!("{name}#")) => continue,
             Some(other) => format!("source `{other}` has the same content; leave one of them out"),
-            None if absent.contains(&(name, samples)) => format!(
+            None if erasures.has_file((table, !table.sources.is_empty()), &file.source, header.samples()) => {
+                warnings.push(format!("skipped {}", LoadError::erased_file(&file.path, &table.name)));
+                continue;
+            }
+            None if absent.get(name).map(|old| has_samples_of(old)).transpose()? == Some(true) => format!(
                 "source `{name}` has the same name and samples, but other content; remove it with DROP SOURCE '{name}' \
                  FROM {}, or keep both with `genomdb pack --name`",
                 table.name
@@ -149,18 +172,36 @@ fn new_files(files: Vec<SourceFile>, table: &TableEntry) -> Result<Vec<SourceFil
     Ok(new)
 }
 
-/// LOAD-1: one transaction makes all sources visible.
+/// LOAD-1: one transaction makes all sources visible. Returns their warnings.
 fn publish(
     storage: &Storage,
     (dataset, table): (&str, &str),
     copied: &[Copied<'_>],
-) -> Result<(), LoadError> {
-    let Some(Copied { reservation: first, .. }) = copied.first() else { return Ok(()) };
+) -> Result<Vec<String>, LoadError> {
+    let mut warnings = Vec::new();
+    let Some(Copied { reservation: first, .. }) = copied.first() else { return Ok(warnings) };
     let changed = change_together(storage, |catalog, transaction| {
-        copied.iter().try_for_each(|own| own.add_to((dataset, table), catalog, transaction))
+        let mut erasures = None;
+        warnings.clear();
+        for own in copied {
+            own.add_to((dataset, table), catalog, transaction)?;
+            let (SourceFile { path, header, source, .. }, ids) =
+                (own.file, (own.reservation.table, own.summary.id));
+            let file =
+                NewFile { file: path, ids, header, predecessor: None, is_named: true, is_forced: false };
+            let reasons = admit_file(storage, catalog, &mut erasures, &file)?
+                .warnings
+                .into_iter()
+                .map(|own| own.reason);
+            let is_numbered =
+                source_numbered(catalog, ids.0, ids.1).is_some_and(|added| added.name != source.name);
+            let reasons = reasons.chain(is_numbered.then(|| name_taken(&source.name)));
+            warnings.extend(reasons.map(|reason| format!("{path}: {reason}")));
+        }
+        Ok(())
     });
-    settled(storage, changed, |catalog| source_numbered(catalog, first.table, first.source).map(drop))
-        .map(drop)
+    settled(storage, changed, |catalog| source_numbered(catalog, first.table, first.source).map(drop))?;
+    Ok(warnings)
 }
 
 impl SourceFile {
@@ -168,7 +209,15 @@ impl SourceFile {
         let mut table = source_file::open(storage, path)?;
         let (path, source) = (path.display().to_string(), table.sources.pop());
         match source.filter(|_| table.kind != TableKind::Sequences) {
-            Some(source) => Ok(Self { path, table, source }),
+            Some(source) => {
+                let stored = Stored { storage: storage.clone(), table: table.id, source: source.id };
+                let header = if source.samples.is_empty() || !has_samples(&table) {
+                    Vec::new()
+                } else {
+                    stored.entry(&source)?.header
+                };
+                Ok(Self { path, table, source, header })
+            }
             None => Err(LoadError::refused(format!("{path}: a reference cannot be adopted"))),
         }
     }
@@ -202,23 +251,13 @@ impl SourceFile {
     }
 
     /// Returns the warnings of a load that depend on its database, which the job of this file did not have.
-    fn warnings(
-        &self,
-        storage: &Storage,
-        catalog: &Catalog,
-        table: &TableEntry,
-    ) -> Result<Vec<String>, LoadError> {
+    fn warnings(&self, catalog: &Catalog, table: &TableEntry) -> Vec<String> {
         let mut found =
             Vec::from_iter(conflicts::contig_lengths(catalog, &table.dataset, &self.table.contigs));
         if table.kind == TableKind::Variants && !table.sources.is_empty() {
             found.extend(conflicts::field_types(table, &self.fields()));
         }
-        if table.kind != TableKind::Rows {
-            let text = self.stored(storage).entry(&self.source)?.header;
-            let header = || StoredHeader::of_text(text, table.kind, &self.source);
-            found.extend(erasures::warning(storage, catalog, &self.source, header)?);
-        }
-        Ok(found.into_iter().map(|warning| format!("{}: {}", self.path, warning.reason)).collect())
+        found.into_iter().map(|warning| format!("{}: {}", self.path, warning.reason)).collect()
     }
 
     /// Writes the values of the source for a table, which the transaction will have changed or created by then.

@@ -23,6 +23,7 @@ use crate::{
         replace::Replaced,
         reserve::{Destination, Reservation},
     },
+    people::admission::{Admitted, NewFile, admit_file},
 };
 
 /// A load that is written, but not visible.
@@ -46,27 +47,37 @@ pub(crate) struct Finished<'a> {
     pub(crate) sample: Option<&'a str>,
 }
 
-/// Makes a load visible, with the rows that it set aside, and returns the name of its source.
+/// Makes a load visible, with the rows that it set aside; returns the name of its source, and how its samples were admitted.
 ///
 /// LOAD-1: this one transaction makes the load visible, and all values that it names are written before.
 pub(crate) fn publish(
     storage: &Storage,
     load: &Finished<'_>,
     set_aside: Option<&Unpublished<'_>>,
-) -> Result<String, LoadError> {
-    let Reservation { table, source, .. } = *load.reservation;
+) -> Result<(String, Admitted), LoadError> {
+    let (Reservation { table, source, .. }, mut admitted) = (load.reservation, Admitted::default());
     let changed = change_together(storage, |catalog, transaction| {
         if let Some(rows) = set_aside {
             rows.add_to(catalog, transaction)?;
         }
-        if let Some(replaced) = load.replaced {
-            replaced.remove(catalog);
-        }
-        load.add_to(catalog, transaction)
+        let predecessor =
+            load.replaced.map(|replaced| replaced.predecessor(storage, catalog)).transpose()?.flatten();
+        load.replaced.inspect(|replaced| replaced.remove(catalog));
+        let name = load.add_to(catalog, transaction)?;
+        let file = NewFile {
+            file: load.to.file,
+            ids: (*table, *source),
+            header: &load.header.text,
+            predecessor: predecessor.as_ref(),
+            is_named: load.sample.is_some(),
+            is_forced: load.force,
+        };
+        admitted = admit_file(storage, catalog, &mut None, &file)?;
+        Ok(name)
     });
-    let find = |catalog: &Catalog| Some(source_numbered(catalog, table, source)?.name.clone());
+    let find = |catalog: &Catalog| Some(source_numbered(catalog, *table, *source)?.name.clone());
     let (_, name) = settled(storage, changed, find)?;
-    Ok(name)
+    Ok((name, admitted))
 }
 
 /// The time of the machine's clock, in milliseconds since 1970.

@@ -10,12 +10,21 @@ use parking_lot::Mutex;
 
 use crate::{
     Garbage, LoadError,
-    catalog::read_catalog,
+    catalog::{read_catalog, source_numbered},
     load::{LoadSettings, input::Input},
+    people::{has_samples, names::Predecessor},
 };
 
 /// The kind of the warning for a file whose name another source has.
 pub(crate) const NAME_TAKEN: &str = "name of the source";
+
+/// Returns the warning for a file that is stored beside a source of its name, however it came.
+pub(crate) fn name_taken(name: &str) -> String {
+    format!(
+        "the table keeps its other source '{name}'; if this is a new version of it, DROP SOURCE removes the old one, as a \
+         load with --replace does"
+    )
+}
 
 /// The source that a load replaces, once it is found.
 #[derive(Debug)]
@@ -28,6 +37,18 @@ pub(crate) struct Replaced {
 impl Replaced {
     pub(crate) fn new(is_named: bool) -> Self {
         Self { old: Mutex::default(), is_named }
+    }
+
+    /// Returns the source with its samples, if it can have any.
+    pub(crate) fn predecessor(
+        &self,
+        storage: &Storage,
+        catalog: &Catalog,
+    ) -> Result<Option<Predecessor>, LoadError> {
+        let Some((table, source)) = *self.old.lock() else { return Ok(None) };
+        let entry = catalog.tables.iter().find(|known| known.id == table && has_samples(known));
+        let old = entry.zip(source_numbered(catalog, table, source));
+        old.map(|(table, source)| Predecessor::read(storage, catalog, (table, source))).transpose()
     }
 
     /// Removes the source in the transaction that publishes its successor.
@@ -74,10 +95,7 @@ impl LoadSettings {
         (is_file && self.name.is_none() && !self.force && name != own).then(|| Slip {
             kind: NAME_TAKEN,
             first: Place::Header(None),
-            reason: format!(
-                "the table keeps its other source '{own}'; if this is a new version of it, DROP SOURCE removes the old one, \
-                 as a load with --replace does"
-            ),
+            reason: name_taken(&own),
             count: 1,
         })
     }

@@ -2,7 +2,10 @@
 
 use genomdb_formats::{AlignmentCodec, ReadOptions, VariantCodec};
 use genomdb_layout::{
-    catalog::{Catalog, SourceSummary, TableEntry, TableKind},
+    catalog::{
+        Catalog, ReadGroupEntry, SourceSummary, TableEntry, TableKind,
+        people::{Listed, SampleId},
+    },
     key::{SourceId, TableId},
 };
 use genomdb_storage::{Storage, TempFile};
@@ -15,8 +18,16 @@ use crate::{
     load::{input::Input, kind::Kind, progress::Reporter},
 };
 
-/// A source, and the file that takes its place if one does, with the names that its samples have in the table.
-type Change<'a> = (&'a SourceSummary, Option<(TempFile, Vec<String>)>);
+/// A source, and the file that takes its place if one does.
+type Change<'a> = (&'a SourceSummary, Option<(TempFile, Successor)>);
+
+/// The samples of a changed copy as the table knows them; its header has the names that the file had.
+pub(crate) struct Successor {
+    pub(crate) samples: Vec<String>,
+    pub(crate) ids: Vec<SampleId>,
+    /// The read groups that it may have.
+    pub(crate) read_groups: Vec<ReadGroupEntry>,
+}
 
 /// Removes sources of a table. A file that stands for one gets its place, name, format, checksum and archive. Blocks.
 pub(crate) fn replace_sources(
@@ -41,7 +52,7 @@ fn replace<K: Kind>(
 ) -> Result<Garbage, LoadError> {
     let mut loads = Vec::new();
     for (old, file) in changes {
-        let load = file.map(|(file, samples)| {
+        let load = file.map(|(file, successor)| {
             let settings = LoadSettings::to_read(storage, config, ReadOptions::default(), None);
             let settings = LoadSettings {
                 dataset: table.dataset.clone(),
@@ -55,7 +66,7 @@ fn replace<K: Kind>(
                 Job::<K>::prepare(storage, (input, settings), None, Reporter::new(&|_| ()), cancel)?;
             job.target.follows_rule = false;
             reserved.push((job.target.table, job.target.source));
-            job.write(reader).map(|(written, content, _)| (job, written, content, samples))
+            job.write(reader).map(|(written, content, _)| (job, written, content, successor))
         });
         loads.push((old, load.transpose()?));
     }
@@ -67,7 +78,7 @@ fn replace<K: Kind>(
         for (old, load) in &loads {
             let new = load.as_ref().map(|(job, written, content, _)| job.finished(written, content));
             new.as_ref().map(|new| new.add_to(catalog, transaction)).transpose()?;
-            take_place(catalog, (table, old), load.as_ref().map(|(.., samples)| samples.as_slice()))?;
+            take_place(catalog, (table, old), load.as_ref().map(|(.., successor)| successor))?;
         }
         Ok(())
     });
@@ -77,11 +88,11 @@ fn replace<K: Kind>(
     Ok(Garbage::new(storage, settled(storage, changed, find)?.0.version))
 }
 
-/// Removes a source, and moves the last one to its place if that is a copy, which has these `samples`.
+/// Removes a source, and moves the last one to its place if that is its `successor`.
 fn take_place(
     catalog: &mut Catalog,
     (table, old): (&TableEntry, &SourceSummary),
-    samples: Option<&[String]>,
+    successor: Option<&Successor>,
 ) -> Result<(), LoadError> {
     let changed = || LoadError::TableChanged { dataset: table.dataset.clone(), table: table.name.clone() };
     let entry = catalog
@@ -90,15 +101,23 @@ fn take_place(
         .ok_or_else(changed)?;
     let place = entry.sources.iter().position(|source| source == old).ok_or_else(changed)?;
     entry.remove_source(old.id);
-    if let Some((mut new, samples)) = entry.sources.pop_if(|_| samples.is_some()).zip(samples) {
-        let (name, format) = (old.name.clone(), old.format.clone());
-        // The header has the names that the file had.
-        new.samples = samples.to_vec();
+    if let Some((mut new, successor)) = entry.sources.pop_if(|_| successor.is_some()).zip(successor) {
+        let (id, name, format) = (new.id, old.name.clone(), old.format.clone());
+        new.samples.clone_from(&successor.samples);
         for group in &mut new.read_groups {
-            group.sample =
-                old.read_groups.iter().find(|own| own.id == group.id).and_then(|own| own.sample.clone());
+            group.sample = successor
+                .read_groups
+                .iter()
+                .find(|own| own.id == group.id)
+                .and_then(|own| own.sample.clone());
         }
-        entry.sources.insert(place, SourceSummary { name, format, checksum: old.checksum, ..new });
+        let new = SourceSummary { name, format, checksum: old.checksum, ..new };
+        let follows_from_names =
+            new.samples.iter().map(|name| SampleId::in_file(&new, name)).eq(successor.ids.iter().copied());
+        entry.sources.insert(place, new);
+        if !follows_from_names || catalog.people().sources.contains_key(&old.id) {
+            catalog.people_mut().sources.insert(id, Listed::new(successor.ids.clone()));
+        }
     }
     Ok(())
 }

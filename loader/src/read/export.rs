@@ -87,13 +87,18 @@ pub struct Written {
     pub index: Option<Beside>,
 }
 
-/// Returns the header of a source with the names that its samples were given.
+/// Returns the header of a source with the names that its samples were given, wherever it has those of the file.
 pub fn named_header<'a>(kind: TableKind, source: &SourceSummary, header: &'a [u8]) -> Cow<'a, [u8]> {
     let is_of_all = |sample| source.read_groups.iter().all(|group| group.sample.as_ref() == Some(sample));
-    match (kind, source.samples.as_slice()) {
-        (TableKind::Variants, [_, ..]) => with_sample_of_calls(header, &source.samples),
-        (TableKind::Alignments, [sample]) if is_of_all(sample) => with_sample_of_reads(header, sample),
-        _ => header.into(),
+    let mentions = source.pseudonyms(kind, header).in_header(header);
+    let named = match (kind, source.samples.as_slice()) {
+        (TableKind::Variants, [_, ..]) => with_sample_of_calls(&mentions, &source.samples),
+        (TableKind::Alignments, [sample]) if is_of_all(sample) => with_sample_of_reads(&mentions, sample),
+        _ => Cow::Borrowed(&*mentions),
+    };
+    match named {
+        Cow::Owned(named) => named.into(),
+        Cow::Borrowed(_) => mentions,
     }
 }
 

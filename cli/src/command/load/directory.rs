@@ -254,6 +254,7 @@ impl Follower<'_> {
             Err(LoadError::Duplicate { existing, .. }) => {
                 eprintln!("{shown}: the table has its records, from {existing}")
             }
+            Err(error) if error.is_of_erased_file() => eprintln!("warning: {error}"),
             // Its writer may not have finished, or has renamed it.
             Err(error) if is_of_content(&error) && !loader.cancel.is_cancelled() => {
                 eprintln!("warning: {shown} is not loaded until it changes: {}", exit::chain(&error));

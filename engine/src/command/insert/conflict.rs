@@ -19,7 +19,7 @@ use genomdb_planner::{TableName, column_index, written};
 
 use super::{prepare_resolved, resolved};
 use crate::{
-    Context, IngestMode, IngestRequest, Node, QueryError,
+    Context, IngestMode, IngestRequest, QueryError,
     catalog::Pin,
     command::{
         change,
@@ -42,14 +42,13 @@ struct KeyValues {
     stored: HashSet<Vec<u8>>,
 }
 
-/// Runs the statement in the transaction of a node; returns the number of added and updated rows.
-pub(in crate::command) async fn attempt(
+/// Runs the statement with one row of parameters; returns the number of added and updated rows.
+pub(in crate::command) async fn run_once(
     context: &mut Context<'_>,
-    node: &Node,
     (insert, conflict): (&Insert, &OnConflict),
 ) -> Result<u64, QueryError> {
     // Workers on other nodes do not see the transaction.
-    let pin = context.pin_on(node).await?.with(Vec::new(), Vec::new());
+    let pin = context.pin().await?.with(Vec::new(), Vec::new());
     let (entry, name) = (table(pin.catalog(), &insert.table)?, full_name(&insert.table)?);
     if let Some(rows) = context.session.rows_before(pin.catalog(), &name.dataset, &name.name) {
         return Ok(rows);
@@ -92,7 +91,7 @@ pub(in crate::command) async fn attempt(
             &key,
             &given,
         );
-        count += change::attempt(context, node, (&update, &from), Some(&tables)).await?;
+        count += change::run_once(context, (&update, &from), Some(&tables)).await?;
     }
     if new.num_rows() > 0 {
         let request = IngestRequest { dataset: name.dataset, table: name.name, mode: IngestMode::Append };
@@ -100,7 +99,7 @@ pub(in crate::command) async fn attempt(
             (CancelToken::new(), MemoryStream::try_new(vec![new.clone()], new.schema(), None)?);
         context
             .registration
-            .write(&cancel, node.write_rows(context.session, request, Box::pin(new), &cancel))
+            .write(&cancel, context.node.write_rows(context.session, request, Box::pin(new), &cancel))
             .await?;
     }
     Ok(count)

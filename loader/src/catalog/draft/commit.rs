@@ -2,7 +2,7 @@
 
 use std::sync::Arc;
 
-use genomdb_layout::{catalog::Catalog, history::HistoryEntry};
+use genomdb_layout::{catalog::Catalog, history::HistoryEntry, key::TableId};
 use genomdb_storage::{Outcome, StorageError, Transaction};
 
 use super::{Draft, merge::merge, sources::ids};
@@ -13,6 +13,7 @@ use crate::{
         round::{Writers, back_off},
     },
     history_since,
+    people::admission::erased_arrivals,
 };
 
 /// The reasons for which a draft is not committed.
@@ -22,6 +23,10 @@ pub enum CommitError {
     /// Another change came first; the same statements may succeed in a new transaction.
     #[error("{0} was changed by another transaction")]
     Conflict(String),
+    /// These tables would get back samples that were erased.
+    #[doc(hidden)]
+    #[error("the transaction has copied a sample that was erased")]
+    Erased(Vec<TableId>),
     /// A rule refused the changes, or the store failed. After [`StorageError::Unknown`], they may still take effect.
     #[error(transparent)]
     Failed(#[from] LoadError),
@@ -34,14 +39,28 @@ impl Draft {
     ///
     /// See [`CommitError`].
     pub fn commit(&self) -> Result<Option<Garbage>, CommitError> {
+        self.commit_unless_erased().inspect_err(|_| self.roll_back())
+    }
+
+    /// As [`Draft::commit`], but the draft stays open after [`CommitError::Erased`], so that the samples can be removed.
+    ///
+    /// # Errors
+    ///
+    /// See [`CommitError`].
+    #[doc(hidden)]
+    pub fn commit_unless_erased(&self) -> Result<Option<Garbage>, CommitError> {
         let mut state = self.state.lock();
         let own = self.read().catalog;
         let used = ids(&own);
         let published = match std::mem::take(&mut state.is_open) {
             false => Err(LoadError::Cancelled.into()),
             true if Arc::ptr_eq(&own, self.base()) => Ok(None),
-            true => self.publish(&own, &state.sources.publication(&used)).map(Some),
+            true => self.publish(&own, &state.sources.publication(&used, state.deferred.clone())).map(Some),
         };
+        if matches!(published, Err(CommitError::Erased(_))) {
+            state.is_open = true;
+            return published;
+        }
         // After an unknown outcome, the collection of leftovers finds out whether the sources are needed.
         if matches!(
             published,
@@ -61,7 +80,11 @@ impl Draft {
             back_off(refusals);
             let mut transaction = CatalogTransaction::begin(&self.storage, read(&self.storage)?);
             let before = Arc::clone(transaction.catalog());
-            let merged = merge(self.base(), own, &before)?;
+            let merged = merge([self.base(), own, &before], &self.replaced.lock())?;
+            let erased = erased_arrivals(&self.storage, &before, &merged)?;
+            if !erased.is_empty() {
+                return Err(CommitError::Erased(erased.iter().map(|own| own.table.id).collect()));
+            }
             self.check_views(own, &before, &merged)?;
             let leases = transaction.add_checked(merged, writes.clone())?;
             let after = Arc::clone(transaction.catalog());

@@ -8,16 +8,25 @@ use std::{
     sync::Arc,
 };
 
-use genomdb_layout::catalog::{Catalog, SourceSummary, TableEntry, TableKind, unique_keys};
+use genomdb_layout::{
+    catalog::{
+        Catalog, SourceSummary, TableEntry, TableKind,
+        people::{Listed, People, Roster},
+        unique_keys,
+    },
+    key::TableId,
+};
 
 use super::{CommitError, sources::ids};
 
-/// Returns `theirs` with the changes from `base` to `ours`.
-pub(super) fn merge(base: &Catalog, ours: &Catalog, theirs: &Catalog) -> Result<Catalog, CommitError> {
-    let (sides, mut merged) = ([base, ours, theirs], theirs.clone());
+/// Returns `theirs` with the changes from `base` to `ours`, which has `replaced` the rows of some tables.
+pub(super) fn merge(sides: [&Catalog; 3], replaced: &HashSet<TableId>) -> Result<Catalog, CommitError> {
+    let [base, ours, theirs] = sides;
+    let mut merged = theirs.clone();
     let conflict = |kind: &str, name: &str| CommitError::Conflict(format!("{kind} `{name}`"));
-    merged.tables = list(sides.map(|side| &side.tables[..]), |table| table.id, table)
-        .map_err(|table| conflict("table", &table.name))?;
+    merged.tables =
+        list(sides.map(|side| &side.tables[..]), |table| table.id, |sides| table(sides, replaced))
+            .map_err(|table| conflict("table", &table.name))?;
     merged.views = list(sides.map(|side| &side.views[..]), |view| (&view.dataset, &view.name), |_| None)
         .map_err(|view| conflict("view", &view.name))?;
     merged.datasets = list(sides.map(|side| &side.datasets[..]), |name| name, |_| None)
@@ -36,7 +45,35 @@ pub(super) fn merge(base: &Catalog, ours: &Catalog, theirs: &Catalog) -> Result<
         ours.indexes.iter().filter(|(id, _)| added.contains(id)).map(|(id, summary)| (*id, *summary)),
     );
     grants(sides, &mut merged).ok_or_else(|| CommitError::Conflict("a grant".to_owned()))?;
+    people(sides.map(Catalog::people), &mut merged)
+        .ok_or_else(|| CommitError::Conflict("a sample".to_owned()))?;
     Ok(merged)
+}
+
+/// Adds the ids and names that `ours` has recorded. Two renames of one person conflict, in whichever tables.
+fn people([base, ours, theirs]: [&People; 3], merged: &mut Catalog) -> Option<()> {
+    if std::ptr::eq(base, ours) {
+        return Some(());
+    }
+    let merged = merged.people_mut();
+    let sources = ours.sources.iter().filter(|(id, _)| !base.sources.contains_key(id));
+    merged.sources.extend(sources.map(|(id, listed)| (*id, listed.clone())));
+    for table in base.rosters.keys().chain(ours.rosters.keys()) {
+        let [base, ours, theirs] = [base, ours, theirs]
+            .map(|side| side.rosters.get(table).map(|own| Arc::clone(&own.ids)).unwrap_or_default());
+        if ours != base {
+            // Rows that the other side has added may rely on the earlier pairs.
+            let roster = if theirs == base { Roster::clone(&ours) } else { &(&*ours - &*base) | &*theirs };
+            merged.rosters.insert(*table, Listed::new(roster));
+        }
+    }
+    for (id, person) in ours.renamed.iter().filter(|(id, person)| base.renamed.get(id) != Some(person)) {
+        if theirs.renamed.get(id) != base.renamed.get(id) && theirs.renamed.get(id) != Some(person) {
+            return None;
+        }
+        merged.put(Arc::clone(person));
+    }
+    Some(())
 }
 
 /// Returns the dataset and the name of each table and view, and the number of a table.
@@ -62,7 +99,7 @@ fn grants(sides: [&Catalog; 3], merged: &mut Catalog) -> Option<()> {
 fn list<'a, T: Clone + PartialEq, K: Eq + Hash>(
     sides: [&'a [T]; 3],
     key: fn(&'a T) -> K,
-    both: fn([&T; 3]) -> Option<T>,
+    both: impl Fn([&T; 3]) -> Option<T>,
 ) -> Result<Vec<T>, &'a T> {
     let by_key = sides.map(|side| side.iter().map(|item| (key(item), item)).collect::<HashMap<_, _>>());
     let (mut merged, mut seen) = (Vec::new(), HashSet::new());
@@ -78,8 +115,12 @@ fn list<'a, T: Clone + PartialEq, K: Eq + Hash>(
 }
 
 /// Merges two changes of a table, one of which only adds sources.
-fn table(sides: [&Arc<TableEntry>; 3]) -> Option<Arc<TableEntry>> {
+fn table(sides: [&Arc<TableEntry>; 3], replaced: &HashSet<TableId>) -> Option<Arc<TableEntry>> {
     let [base, ours, theirs] = sides;
+    // The other side may have replaced the rows too.
+    if base.sources.is_empty() && replaced.contains(&base.id) {
+        return None;
+    }
     let added = [ours, theirs].map(|side| side.sources.strip_prefix(&base.sources[..]));
     let (kept, more) = match added {
         [Some(more), _] => (&theirs.sources, more),

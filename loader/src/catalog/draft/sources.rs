@@ -5,11 +5,12 @@ use std::collections::{BTreeMap, HashSet};
 use bytes::Bytes;
 use genomdb_layout::{
     catalog::{Catalog, JournalEntry},
-    key::{Key, SourceId, TableId},
+    key::{Key, SourceId, TableId, archive_key, archive_of_key},
+    pack::ArchiveEntry,
 };
 use genomdb_storage::{Operation, Outcome, Storage, StorageError, Transaction, WriteBatch};
 
-use super::Draft;
+use super::{Draft, State};
 use crate::{
     LoadError,
     journal::{lease::Lease, live::Live},
@@ -29,6 +30,8 @@ struct Source {
     table: TableId,
     live: Live,
     journal: Vec<Bytes>,
+    /// The entry that sends a copy of an archived source to its archive after the commit.
+    archive: Option<Bytes>,
 }
 
 /// Returns the sources of all tables.
@@ -39,14 +42,19 @@ pub(super) fn ids(catalog: &Catalog) -> HashSet<SourceId> {
 impl Draft {
     /// Takes over the entry of a new source in the list of the whole store.
     pub(crate) fn hold(&self, table: TableId, source: SourceId, live: Live) -> Result<(), LoadError> {
-        let sources = &mut self.state.lock().sources.0;
-        if sources.len() >= SOURCES_MAX {
+        let State { sources: Sources(sources), is_of_one_statement, .. } = &mut *self.state.lock();
+        if sources.len() >= SOURCES_MAX && !*is_of_one_statement {
             return Err(LoadError::refused(format!(
                 "a transaction takes at most {SOURCES_MAX} loads and INSERTs; insert many rows with one statement"
             )));
         }
-        sources.insert(source, Source { table, live, journal: Vec::new() });
+        sources.insert(source, Source { table, live, journal: Vec::new(), archive: None });
         Ok(())
+    }
+
+    /// Returns the archive entry that a source of the draft will get.
+    pub(crate) fn archive_of(&self, source: SourceId) -> Option<ArchiveEntry> {
+        ArchiveEntry::from_bytes(self.state.lock().sources.0.get(&source)?.archive.as_ref()?).ok()
     }
 
     /// Erases the sources that the draft has written and no longer has, unless a query may read them.
@@ -77,6 +85,9 @@ impl Sources {
                     named.entry(source).or_default().push(own.journal_name());
                     batch.put(key, value);
                 }
+                (_, Operation::Put(key, entry)) if let Ok((_, source)) = archive_of_key(&key) => {
+                    self.0.entry(source).and_modify(|source| source.archive = Some(entry));
+                }
                 _ => {
                     return Err(StorageError::Unavailable {
                         reason: "a rollback could not undo this change".into(),
@@ -99,10 +110,13 @@ impl Sources {
         self.0.entry(source).and_modify(|source| source.journal.push(key));
     }
 
-    /// Returns the conditions and writes that make some sources permanent (LOAD-3).
-    pub(super) fn publication(&self, used: &HashSet<SourceId>) -> Transaction {
-        let mut writes = Transaction::default();
-        for (_, source) in self.0.iter().filter(|(id, _)| used.contains(id)) {
+    /// Adds the conditions and writes that make some sources permanent (LOAD-3).
+    pub(super) fn publication(&self, used: &HashSet<SourceId>, mut writes: Transaction) -> Transaction {
+        for (id, source) in self.0.iter().filter(|(id, _)| used.contains(id)) {
+            source
+                .archive
+                .iter()
+                .for_each(|entry| _ = writes.batch.put(archive_key(source.table, *id), entry.clone()));
             writes.conditions.extend(source.live.lease().map(Lease::is_held));
             source.journal.iter().for_each(|key| _ = writes.batch.delete(key.clone()));
         }

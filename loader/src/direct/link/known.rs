@@ -6,7 +6,7 @@ use genomdb_layout::catalog::{Link, SourceSummary, TableEntry};
 use genomdb_storage::Storage;
 
 use super::{Described, LinkRequest};
-use crate::{LoadError, read::stored::source_link, redacted};
+use crate::{LoadError, StoredHeader, read::stored::source_link, redacted};
 
 /// The relation of a file to the linked ones.
 pub(super) enum Met<'c> {
@@ -63,6 +63,12 @@ pub(super) fn meet_all<'c>(
     let mut met = met.collect::<Result<Vec<_>, LoadError>>()?;
     met.sort_by_key(|(index, _)| *index);
     Ok(met.into_iter().map(|(_, met)| met).collect())
+}
+
+/// Whether a file has the samples of a source, under their present names or those in its header.
+fn has_same_samples((old, header): &OldSource<'_>, file: &Described) -> bool {
+    let samples = &file.summary.samples;
+    old.samples == *samples || StoredHeader::of_text(header.clone(), file.kind, old).samples() == samples
 }
 
 impl<'c> Known<'c> {
@@ -152,9 +158,7 @@ impl<'c> Known<'c> {
                     "seems to be a copy of {other}; --replace links a moved file again, and --force links both"
                 )
             }
-            Mark::Name(_)
-                if old.source.as_ref().is_some_and(|(own, _)| own.samples == file.summary.samples) =>
-            {
+            Mark::Name(_) if old.source.as_ref().is_some_and(|old| has_same_samples(old, file)) => {
                 format!(
                     "has the name of {other}, and its samples; --replace links it in its place, and --force links both"
                 )

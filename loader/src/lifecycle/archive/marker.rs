@@ -17,6 +17,7 @@ use super::{entries, folder_of, owner};
 use crate::{
     Target,
     lifecycle::{
+        backup::publish::{exposure, has_publication},
         location,
         packs::{Tiers, is_absent},
     },
@@ -77,6 +78,11 @@ pub(super) fn read(target: &Target) -> Result<Option<Bytes>, StorageError> {
     }
 }
 
+/// Tells whether a target has the marker of an archive.
+pub(crate) fn is_archive(target: &Target) -> Result<bool, StorageError> {
+    read(target).map(|marker| marker.is_some())
+}
+
 /// Returns the marker of a target that must be there: in an absent one, writes and deletes would seem to succeed.
 pub(super) fn reach(storage: &Storage, address: &str) -> Result<Bytes, StorageError> {
     let target = open(storage, address)?;
@@ -122,6 +128,9 @@ pub fn create_archive(storage: &Storage, target: &str) -> Result<(), StorageErro
             && !folder_of(storage, &entry)?.list()?.lists(&entry.packs)
         {
             return Err(not_mounted(&target));
+        }
+        if has_publication(&target)? {
+            return Err(StorageError::Refused { reason: exposure(target.address(), "an archive").into() });
         }
         target.put_raw(MARKER, TEXT)?;
     }

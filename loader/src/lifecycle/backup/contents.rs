@@ -7,11 +7,13 @@ use std::{collections::HashSet, sync::Arc};
 
 use bytes::Bytes;
 use genomdb_layout::{
+    block::cut,
     catalog::{SourceSummary, TableEntry},
     key::{Key, packs_key, packs_prefix},
     pack::{Backup, PackManifest, PackSummary, source_identity},
 };
 use genomdb_storage::{KeyRange, Storage, StorageError, WriteBatch};
+use xxhash_rust::xxh3::xxh3_128;
 
 use crate::{
     LoadError, Target,
@@ -68,40 +70,65 @@ pub(super) fn saved(
     }
 }
 
-/// Gives all values of a stored source to `sink`, in the order of its packs.
-pub(crate) fn each_value(
-    storage: &Storage,
-    table: &TableEntry,
-    source: &SourceSummary,
-    sink: &mut dyn FnMut(Key, Bytes) -> Result<(), LoadError>,
-) -> Result<(), LoadError> {
-    let stored = Stored { storage: storage.clone(), table: table.id, source: source.id };
-    stored.copy_blocks(table.kind, source, sink)?;
-    stored.copy_index(table.kind, source, sink)
+/// A stored source, as it goes into packs.
+#[derive(Clone, Copy)]
+pub(crate) struct Packed<'a> {
+    pub(crate) table: &'a TableEntry,
+    pub(crate) source: &'a SourceSummary,
+    /// The entry that takes the place of the stored one.
+    pub(crate) entry: Option<&'a Bytes>,
+}
+
+impl<'a> Packed<'a> {
+    pub(crate) const fn whole(table: &'a TableEntry, source: &'a SourceSummary) -> Self {
+        Self { table, source, entry: None }
+    }
+
+    /// Gives all values to `sink`, in the order of the packs.
+    pub(crate) fn each_value(
+        self,
+        storage: &Storage,
+        sink: &mut dyn FnMut(Key, Bytes) -> Result<(), LoadError>,
+    ) -> Result<(), LoadError> {
+        let Self { table, source, entry } = self;
+        let stored = Stored { storage: storage.clone(), table: table.id, source: source.id };
+        stored.copy_blocks(table.kind, source, sink)?;
+        let Some(entry) = entry else { return stored.copy_index(table.kind, source, sink) };
+        stored.copy_index(table.kind, &SourceSummary { entry_bytes: 0, ..source.clone() }, sink)?;
+        source
+            .entry_keys(table.id)
+            .into_iter()
+            .zip(cut(entry.clone()))
+            .try_for_each(|(key, piece)| sink(key, piece))
+    }
+
+    fn key(self) -> Vec<u8> {
+        let of_entry = self.entry.into_iter().flat_map(|entry| xxh3_128(entry).to_be_bytes());
+        packs_key(self.table.id, self.source.id).into_iter().chain(of_entry).collect()
+    }
+
+    /// Notes the packs; a directory that is read-only or full is read again by its next backup.
+    pub(super) fn note(self, storage: &Storage, packs: &PackManifest) {
+        let mut batch = WriteBatch::new();
+        batch.put(self.key(), packs.to_bytes());
+        if let Err(error) = storage.write_blocking(batch) {
+            tracing::debug!(%error, "the packs of a source were not noted");
+        }
+    }
 }
 
 /// Returns the packs of each stored source, if a backup or a restore has noted them.
 pub(super) fn noted(
     storage: &Storage,
-    sources: &[(&TableEntry, &SourceSummary)],
+    sources: &[Packed<'_>],
 ) -> Result<Vec<Option<PackManifest>>, StorageError> {
     let mut noted = Vec::with_capacity(sources.len());
     for sources in sources.chunks(KEYS_PER_READ) {
-        let keys =
-            Vec::from_iter(sources.iter().map(|(table, source)| packs_key(table.id, source.id).into()));
+        let keys = Vec::from_iter(sources.iter().map(|source| source.key().into()));
         let stored = storage.batch_get_blocking(&keys)?.into_iter();
         noted.extend(stored.map(|stored| PackManifest::from_bytes(&stored?).ok()));
     }
     Ok(noted)
-}
-
-/// Notes the packs of a source; a directory that is read-only or full is read again by its next backup.
-pub(super) fn note(storage: &Storage, table: &TableEntry, source: &SourceSummary, packs: &PackManifest) {
-    let mut batch = WriteBatch::new();
-    batch.put(packs_key(table.id, source.id), packs.to_bytes());
-    if let Err(error) = storage.write_blocking(batch) {
-        tracing::debug!(%error, "the packs of a source were not noted");
-    }
 }
 
 /// Forgets the packs of all sources. After a recovery from an older catalog, their numbers are given out again. Blocks.
@@ -122,11 +149,11 @@ pub(super) fn has_content(
     source: &SourceSummary,
     packs: &PackManifest,
 ) -> Result<bool, LoadError> {
-    let mut packer = Packer::default();
-    if let Some(own) = noted(storage, &[(table, source)])?.pop().flatten() {
+    let (mut packer, source) = (Packer::default(), Packed::whole(table, source));
+    if let Some(own) = noted(storage, &[source])?.pop().flatten() {
         packer.manifest = own;
     } else {
-        each_value(storage, table, source, &mut |key, value| {
+        source.each_value(storage, &mut |key, value| {
             packer.push(key, value);
             Ok(())
         })?;

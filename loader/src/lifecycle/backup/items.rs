@@ -1,7 +1,7 @@
 //! Tokens, the keys of clients and the audit log in a backup. A file ends at keys that their hashes choose, so that a
 //! change of one key changes one file.
 
-mod revocations;
+pub(super) mod revocations;
 
 use std::collections::{HashMap, HashSet};
 
@@ -11,7 +11,7 @@ use genomdb_layout::{
     access::{AuditEntry, Revocation, SampleSet, ViewBaseline},
     erasure::{BackupTarget, Erasure, Lineage},
     key::{client_prefix, tokens_prefix},
-    pack::ClientItem,
+    pack::{ClientItem, Publisher},
 };
 use genomdb_storage::{End, KeyRange, ScanLimit, Storage, StorageError, Timestamp, WriteBatch};
 use xxhash_rust::xxh3::{xxh3_64, xxh3_128};
@@ -139,8 +139,9 @@ pub(super) fn save(
     }
     files.flush()?;
     let published = BackupTarget::prefix_of_publications();
-    for prefix in [AuditEntry::prefix(), SampleSet::prefix(), Erasure::prefix(), Lineage::prefix(), published]
-    {
+    let prefixes =
+        [AuditEntry::prefix(), SampleSet::prefix(), Erasure::prefix(), Lineage::prefix(), published];
+    for prefix in prefixes.into_iter().chain([Publisher::prefix()]) {
         push_values(&mut files, prefix)?;
         files.flush()?;
     }

@@ -4,14 +4,22 @@
 //! knowledge along when it is moved or copied. So two directories write to the target if the newest backup is
 //! unknown, or if another directory has written it and still exists.
 
+use std::sync::Arc;
+
 use genomdb_layout::{
     key::{known_backup_key, restore_key},
-    pack::{Backup, Standing},
+    pack::{Backup, ClientItem, Standing},
 };
 use genomdb_storage::{Storage, StorageError, WriteBatch};
+use xxhash_rust::xxh3::xxh3_128;
 
-use super::names::{self, Listed};
+use super::{
+    items,
+    names::{self, Listed},
+};
 use crate::{LoadError, Target, latest_catalog, lifecycle::location};
+
+const ERASURES_PER_FILE: usize = 4096;
 
 /// Returns the standing of a new backup. Refuses a target of another database, or one whose owner cannot be read.
 pub(super) fn standing(
@@ -68,6 +76,30 @@ pub(super) fn note(storage: &Storage, name: &str, is_shared: bool) -> Result<(),
     // A full disk is a reason for a backup.
     batch.put(known_backup_key(name), vec![u8::from(is_shared)]).for_deleting();
     storage.write_blocking(batch)
+}
+
+/// Adds the erasures that the database lacks from the target's newest backup to the next one, so that restores still apply
+/// them. Returns a warning if there are any, or they cannot be read.
+pub(super) fn carry_erasures(storage: &Storage, target: &Arc<Target>, backup: &mut Backup) -> Option<String> {
+    let address = target.address();
+    let carried = super::restore::erasures_of_target(storage, target).and_then(|erasures| {
+        let items = Vec::from_iter(erasures.stored().map(|(key, value)| ClientItem::Value(key, value, None)));
+        for items in items.chunks(ERASURES_PER_FILE) {
+            let file = ClientItem::to_bytes(items);
+            backup.manifest.item_files.push(xxh3_128(&file));
+            target.put(&items::name(xxh3_128(&file)), file)?;
+        }
+        Ok(!items.is_empty())
+    });
+    match carried {
+        Ok(has_any) => has_any.then(|| {
+            format!(
+                "the other copy has erased samples that this one may still have; restores apply these erasures, and \
+                 `genomdb take-over {address}` applies them here"
+            )
+        }),
+        Err(error) => Some(format!("the erasures of the other copy were not read, and restores may miss them: {error}")),
+    }
 }
 
 /// Tells from the standings of a target's backups, newest first, whether two directories may need them.

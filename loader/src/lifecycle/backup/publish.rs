@@ -6,6 +6,9 @@
 //! locks/                     keep two publishers apart
 //! ```
 
+mod owner;
+mod pseudonyms;
+
 use std::{
     collections::{BTreeMap, HashSet},
     sync::Arc,
@@ -19,12 +22,15 @@ use genomdb_layout::{
 };
 use genomdb_storage::{Storage, StorageError};
 
-use super::{Copy, Watch, has_backups, lock};
+pub use self::owner::nested_targets;
+pub use self::owner::take_over_publication;
+pub(crate) use self::owner::{exposure, has_publication};
+use super::{Copy, Packed, Watch, lock, offline_warning};
 use crate::{
     LoadError, Target, Warned,
     lifecycle::{
-        keys::note_target,
-        packs::{PackFiles, PackFolder, PackWriter, is_absent, is_draft, split},
+        keys::{address_of, note_target},
+        packs::{PackFiles, PackFolder, PackWriter, is_absent, is_draft, split, versions_warning},
     },
     load::publish::now_ms,
     values_with_prefix,
@@ -60,36 +66,36 @@ pub fn publish(
     watch: Watch<'_>,
 ) -> Result<Warned<Published>, LoadError> {
     chosen.tables.iter().try_for_each(|table| crate::expect_stored(table, "be published"))?;
-    if has_backups(target)? {
-        let reason = format!(
-            "{} has backups, which its readers must not get; use another directory",
-            target.address()
-        );
-        return Err(LoadError::refused(reason));
-    }
-    note_target(storage, target, BackupTarget::key_of_publication)?;
+    owner::check_content(target)?;
     lock::holding(target, lock::PUBLISH, || {
-        let (mut publication, mut warnings) = (Publication::new(0, only_objects(chosen)), Vec::new());
-        let earlier = earlier(target)?;
-        if earlier
-            .as_ref()
-            .is_some_and(|earlier| earlier.catalog.lifecycle.database != chosen.lifecycle.database)
-        {
-            warnings.push("the publication that this one replaces came from another database".to_owned());
-        }
+        let (mut publication, earlier) = (Publication::new(0, only_objects(chosen)), earlier(target)?);
+        let is_shared = owner::is_shared(storage, target, (earlier.as_ref(), chosen))?;
+        note_target(storage, target, BackupTarget::key_of_publication)?;
+        let mut warnings = nested_targets(storage, |address| address == address_of(target))?;
+        warnings.extend(is_shared.then(|| owner::warning(target)));
+        let entries = pseudonyms::apply(storage, &mut publication.catalog, &mut warnings)?;
         let folder = PackFolder { target: Arc::clone(target), path: PACKS.to_owned() };
-        let (files, tables) = (folder.list()?, chosen.tables.iter().map(|table| &**table));
-        let sources =
-            Vec::from_iter(tables.flat_map(|table| table.sources.iter().map(move |source| (table, source))));
+        let (files, entries) = (folder.list()?, &entries);
+        let sources = publication.catalog.tables.iter().flat_map(|table| {
+            table.sources.iter().map(move |source| Packed { table, source, entry: entries.get(&source.id) })
+        });
         let mut written;
-        (publication.packs, written) = Copy::all(storage, Arc::clone(&files), &sources, false, watch)?;
+        (publication.packs, written) =
+            Copy::all(storage, Arc::clone(&files), &Vec::from_iter(sources), false, watch)?;
         written += copy_indexes(storage, &files, &mut publication, watch)?;
         publication.time_ms = now_ms();
-        let retired = earlier.map(|earlier| earlier.retired).unwrap_or_default();
-        let expired = retire(target, &mut publication, &retired, chosen.lifecycle.retention_ms)?;
+        let (replaced_ms, retired) =
+            earlier.map(|earlier| (earlier.time_ms, earlier.retired)).unwrap_or_default();
+        let retention_ms = if is_shared { u64::MAX } else { chosen.lifecycle.retention_ms };
+        let expired = retire(target, &mut publication, &retired, retention_ms)?;
         watch.cancel.check()?;
+        owner::note(storage, target, [publication.time_ms, replaced_ms], is_shared)?;
         target.put(MANIFEST, publication.to_bytes())?;
         warnings.extend(target.delete(&expired).err().map(|error| format!("replaced packs stay: {error}")));
+        warnings.extend(
+            (!expired.is_empty() && target.keeps_versions()).then(|| versions_warning(target.address())),
+        );
+        warnings.extend(offline_warning(target, "a query"));
         let (tables, views) = (chosen.tables.len(), chosen.views.len());
         let bytes = publication.all_packs().map(|pack| pack.bytes).sum();
         Ok(Warned::new(Published { tables, views, bytes, written }, warnings))

@@ -25,6 +25,8 @@ use crate::{
     read::stored::summarize_indexes,
 };
 use later::Later;
+pub(super) use later::erasures_of_target;
+pub use later::learn_from_target;
 use table::{Job, Staged};
 
 pub(crate) use table::is_staging;
@@ -241,6 +243,9 @@ fn finish_all(
         let views: Vec<_> = views.cloned().collect();
         catalog.views.extend(views);
         restore_grants(catalog, &policy);
+        let people = catalog.people_mut();
+        people.renamed.extend(saved.people().renamed.clone());
+        people.erasures += saved.people().erasures;
         for table in &saved.tables {
             // A reference may be younger than the table that names it.
             let reference = table::reference(catalog, saved, table);

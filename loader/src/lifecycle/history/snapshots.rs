@@ -23,7 +23,10 @@ pub fn create_snapshot(storage: &Storage, name: &str) -> Result<bool, LoadError>
         let is_free = catalog.lifecycle.snapshots.iter().all(|snapshot| snapshot.name != name);
         if is_free {
             let version = catalog.version;
-            records::put(&mut transaction.batch, Record::Snapshot, version, catalog.to_bytes());
+            // The ids of its sources stay in the catalog, where an erasure reaches the names.
+            let mut saved = catalog.clone();
+            saved.lifecycle.people = Default::default();
+            records::put(&mut transaction.batch, Record::Snapshot, version, saved.to_bytes());
             catalog.lifecycle.snapshots.push(SnapshotEntry {
                 name: name.to_owned(),
                 version,

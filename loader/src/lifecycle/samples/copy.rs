@@ -1,7 +1,7 @@
-//! A source without some samples, as a temporary file.
+//! A source without some samples, or with other IDs of read groups, as a temporary file.
 
 use std::{
-    collections::BTreeMap,
+    collections::{BTreeMap, HashMap},
     fs,
     io::{self, BufWriter, Write},
 };
@@ -9,22 +9,26 @@ use std::{
 use genomdb_formats::{
     AlignmentFile, AlignmentForm, AlignmentWriter, BgzfWriter, Withdrawal, with_read_groups, without_mentions,
 };
-use genomdb_genome::alignment::tag::tags;
+use genomdb_genome::alignment::{Record, tag::tags};
 use genomdb_layout::catalog::{Catalog, SourceSummary, TableEntry, TableKind};
 use genomdb_storage::{Storage, TempFile};
 
-use super::{DropSamples, StoredHeader};
-use crate::{CancelToken, Export, ExportError, LoadError, Recipient, SourceReader, write_with_notes};
+use super::StoredHeader;
+use crate::{CancelToken, Config, Export, ExportError, LoadError, Recipient, SourceReader, write_with_notes};
 
 pub(super) struct Request<'a> {
     pub(super) storage: &'a Storage,
-    pub(super) catalog: &'a Catalog,
     pub(super) table: &'a TableEntry,
     pub(super) source: &'a SourceSummary,
     pub(super) header: &'a StoredHeader,
     /// The names that leave the header.
     pub(super) words: &'a [String],
-    pub(super) drop: &'a DropSamples,
+    /// The samples that are left out, by their names in the table.
+    pub(super) gone: &'a [String],
+    /// The new IDs of read groups.
+    pub(super) group_ids: &'a HashMap<&'a str, &'a str>,
+    pub(super) keeps_alleles: bool,
+    pub(super) config: &'a Config,
 }
 
 /// Whether a header has names at places from which they can be taken.
@@ -47,7 +51,7 @@ pub(super) fn changes_header(
 impl Request<'_> {
     /// Returns the file, and the number of removed alleles.
     pub(super) fn write(&self, cancel: &CancelToken) -> Result<(TempFile, u64), LoadError> {
-        let folder = &self.drop.config.spill_folder;
+        let folder = &self.config.spill_folder;
         let written = (|| {
             let mut file =
                 BufWriter::new(fs::create_dir_all(folder).and_then(|()| TempFile::new_in(folder))?);
@@ -68,15 +72,13 @@ impl Request<'_> {
         file: &mut BufWriter<TempFile>,
         cancel: &CancelToken,
     ) -> Result<u64, ExportError> {
-        let DropSamples { dataset, table, keeps_alleles, config, .. } = self.drop;
+        let (TableEntry { dataset, name: table, .. }, config) = (self.table, self.config);
         // The copy keeps the names of the header, which its other lines use too.
-        let mut catalog = self.catalog.clone();
-        let sources = catalog.table_mut(dataset, table).into_iter().flat_map(|table| &mut table.sources);
-        sources
-            .filter(|own| own.id == self.source.id)
-            .for_each(|own| own.samples.clone_from(&self.header.samples));
+        let source = SourceSummary { samples: self.header.samples.clone(), ..self.source.clone() };
+        let only = TableEntry { sources: vec![source], ..self.table.without_sources() };
+        let catalog = Catalog { tables: vec![only.into()], ..Catalog::default() };
         let mut copy = Copy {
-            withdrawal: Withdrawal::new(&self.header.samples, self.words, *keeps_alleles),
+            withdrawal: Withdrawal::new(&self.header.samples, self.words, self.keeps_alleles),
             output: BgzfWriter::with_threads(file, config.threads),
             line: Vec::new(),
             rest: Vec::new(),
@@ -97,17 +99,18 @@ impl Request<'_> {
     }
 
     fn write_reads(&self, file: &mut BufWriter<TempFile>, cancel: &CancelToken) -> Result<(), ExportError> {
-        let mut reader = SourceReader::open(self.storage, self.table, self.source, self.drop.config.clone())?;
+        let mut reader = SourceReader::open(self.storage, self.table, self.source, self.config.clone())?;
         let groups = self.source.read_groups.iter().map(|group| (group.id.as_str(), group.sample.as_deref()));
         let (gone, kept): (BTreeMap<_, _>, BTreeMap<_, _>) = groups.partition(|(_, sample)| {
-            sample.is_some_and(|sample| self.drop.samples.iter().any(|name| name == sample))
+            sample.is_some_and(|sample| self.gone.iter().any(|name| name == sample))
         });
         let header = if gone.is_empty() {
             self.header.text.clone()
         } else {
             with_read_groups(&self.header.text, &kept)
         };
-        let (header, contigs) = (without_mentions(&header, self.words), reader.contigs().clone());
+        let (header, contigs) =
+            (self.with_new_ids(&without_mentions(&header, self.words)), reader.contigs().clone());
         let bam = AlignmentFile {
             form: AlignmentForm::Bam,
             header: &header,
@@ -118,7 +121,8 @@ impl Request<'_> {
         };
         let mut writer = AlignmentWriter::new(file, bam)?;
         let leaves_one = !gone.is_empty()
-            && self.source.samples.iter().filter(|name| !self.drop.samples.contains(name)).count() == 1;
+            && self.source.samples.iter().filter(|name| !self.gone.contains(name)).count() == 1;
+        let mut new_tags = Vec::new();
         while let Some(records) = reader.next_batch()? {
             cancel.check()?;
             for record in records.iter() {
@@ -137,11 +141,42 @@ impl Request<'_> {
                         self.source.name
                     )).into());
                 }
-                writer.write(&record)?;
+                match self.group_ids.get(group).zip(tag.and_then(|tag| around(record.tags, tag.value))) {
+                    Some((id, [before, after])) => {
+                        new_tags.clear();
+                        [before, id.as_bytes(), after]
+                            .into_iter()
+                            .for_each(|part| new_tags.extend_from_slice(part));
+                        writer.write(&Record { tags: &new_tags, ..record })?;
+                    }
+                    None => writer.write(&record)?,
+                }
             }
         }
         Ok(writer.finish().map(drop)?)
     }
+
+    /// Returns a SAM header with the new IDs of read groups.
+    fn with_new_ids(&self, header: &[u8]) -> Vec<u8> {
+        let renamed = |field: &[u8]| {
+            let new = self.group_ids.get(str::from_utf8(field.strip_prefix(b"ID:")?).ok()?)?;
+            Some(format!("ID:{new}").into_bytes())
+        };
+        let lines = header.split_inclusive(|byte| *byte == b'\n').flat_map(|line| {
+            let (text, end) = line.split_at(line.trim_ascii_end().len());
+            let fields = text.split(|byte| *byte == b'\t');
+            let fields = fields
+                .map(|own| renamed(own).filter(|_| text.starts_with(b"@RG")).unwrap_or_else(|| own.to_vec()));
+            [Vec::from_iter(fields).join(&b'\t'), end.to_vec()].concat()
+        });
+        lines.collect()
+    }
+}
+
+/// Returns the bytes of a record's tags before and after one of their values.
+fn around<'t>(tags: &'t [u8], value: &[u8]) -> Option<[&'t [u8]; 2]> {
+    let (before, rest) = tags.split_at_checked(tags.element_offset(value.first()?)?)?;
+    Some([before, rest.get(value.len()..)?])
 }
 
 /// Takes the text of a VCF, and writes what remains of it.

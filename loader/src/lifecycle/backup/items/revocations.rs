@@ -1,4 +1,4 @@
-//! The revocations of tokens in a restore: those of the database, of the restored backup and of the newest one all hold.
+//! The revocations of tokens in a restore or a takeover: those of the database, of the restored backup and of the newest one all hold.
 
 use bytes::Bytes;
 use genomdb_layout::{access::Revocation, catalog::TokenEntry, key::tokens_prefix, pack::ClientItem};
@@ -8,7 +8,7 @@ use super::{super::names, read};
 use crate::{LoadError, Target, read::pages::values_with_prefix};
 
 /// Stores the revocations among some files and those of the target's newest backup, and deletes the tokens they name.
-pub(super) fn restore(storage: &Storage, target: &Target, files: &[u128]) -> Result<(), LoadError> {
+pub(crate) fn restore(storage: &Storage, target: &Target, files: &[u128]) -> Result<(), LoadError> {
     // The restore has already warned of a later backup that cannot be read.
     let newest = names::list(target)?.into_iter().rev().find_map(|listed| {
         of_files(target, &names::read(target, &listed.name).ok()?.manifest.item_files).ok()

@@ -8,7 +8,7 @@ use genomdb_layout::{
     catalog::Catalog,
     erasure::Erasure,
     key::tokens_prefix,
-    pack::{Backup, ClientItem},
+    pack::{Backup, ClientItem, Standing},
 };
 use genomdb_storage::Storage;
 
@@ -49,8 +49,10 @@ impl Later {
             values_with_prefix(storage, Erasure::prefix())
                 .try_for_each(|found| later.erasures.add_stored(found?))?;
         }
-        if !later.erasures.is_empty() {
-            later.erasures = later.erasures.unfinished_in(&read_items(target, backup)?.0);
+        // The backup itself may have unfinished ones; it then has a table that they have yet to reach, or has carried them.
+        if !later.erasures.is_empty() || saved.people().erasures > 0 || backup.standing == Standing::Shared {
+            let own = read_items(target, backup)?.0;
+            later.erasures = later.erasures.unfinished_in(&own).and(own.unfinished_in(&own));
         }
         Ok(later)
     }
@@ -98,6 +100,36 @@ impl Later {
         policy.key_ttls = old.key_ttls.clone();
         policy
     }
+}
+
+/// Returns the newest backup of a target, if it is one of this database.
+fn newest_own(target: &Target, catalog: &Catalog) -> Result<Option<Backup>, LoadError> {
+    let newest = names::list(target)?.pop().map(|newest| names::read(target, &newest.name)).transpose()?;
+    Ok(newest.filter(|newest| newest.manifest.catalog.lifecycle.database == catalog.lifecycle.database))
+}
+
+/// Returns, as unfinished ones, the erasures of a target's newest backup that its database has not finished here.
+pub(crate) fn erasures_of_target(storage: &Storage, target: &Arc<Target>) -> Result<Erasures, LoadError> {
+    let (catalog, target) = (read_catalog(storage)?, &target.for_store(storage));
+    match newest_own(target, &catalog)? {
+        Some(newest) => Ok(read_items(target, &newest)?.0.unfinished_in(&Erasures::read(storage, &catalog)?)),
+        None => Ok(Erasures::new(&catalog)),
+    }
+}
+
+/// Revokes the tokens that a target's newest backup has revoked, and stores its erasures; returns the unfinished ones. Blocks.
+///
+/// # Errors
+///
+/// If the storage fails, or the backup cannot be read.
+pub fn learn_from_target(storage: &Storage, target: &Arc<Target>) -> Result<Erasures, LoadError> {
+    let own = &target.for_store(storage);
+    if newest_own(own, &*read_catalog(storage)?)?.is_some() {
+        items::revocations::restore(storage, own, &[])?;
+    }
+    let erasures = erasures_of_target(storage, target)?;
+    erasures.store(storage, None)?;
+    Ok(erasures)
 }
 
 /// Returns the erasures and the tokens of a backup.

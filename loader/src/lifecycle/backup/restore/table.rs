@@ -3,7 +3,7 @@
 use std::{collections::HashSet, sync::Arc};
 
 use genomdb_layout::{
-    catalog::{Catalog, JournalEntry, SourceSummary, TableEntry, TableKind},
+    catalog::{Catalog, JournalEntry, SourceSummary, TableEntry, TableKind, people::People},
     key::{Key, SourceId, TableId, archive_key, packs_key},
     pack::Backup,
     value_index::ValueIndex,
@@ -103,6 +103,20 @@ pub(super) fn reference(catalog: &Catalog, saved: &Catalog, table: &TableEntry) 
     (new.kind == TableKind::Sequences && new.contigs == old.contigs).then_some(new.id)
 }
 
+/// Gives a restored table its roster, and the database the names of those of its people whom it does not know.
+fn keep_people(catalog: &mut Catalog, (saved, entry): (&People, &TableEntry), table: TableId) {
+    let (roster, known) = (saved.rosters.get(&entry.id), Arc::clone(&catalog.lifecycle.people));
+    let listed = entry.sources.iter().filter_map(|source| saved.sources.get(&source.id));
+    let ids = listed
+        .flat_map(|own| own.ids.iter())
+        .chain(roster.iter().flat_map(|own| own.ids.iter()).map(|(_, id)| id));
+    let (saved, known, people) = (saved.by_id(), known.by_id(), catalog.people_mut());
+    for person in ids.filter(|id| !known.contains_key(id)).filter_map(|id| saved.get(id)) {
+        people.put(Arc::clone(person));
+    }
+    people.rosters.extend(roster.map(|roster| (table, roster.clone())));
+}
+
 pub(super) struct Job<'a> {
     pub(super) storage: &'a Storage,
     pub(super) target: &'a Arc<Target>,
@@ -195,6 +209,7 @@ impl Job<'_> {
         };
         own.sources.truncate(table.own_sources.unwrap_or(0));
         own.renumber_sources(&Vec::from_iter(filled.sources.iter().map(|source| source.id)));
+        keep_people(catalog, (saved.people(), entry), filled.id);
         for index in saved.lifecycle.value_indexes.iter().filter(|index| index.table == entry.id) {
             // The table that was backed up may still be here.
             let is_taken = catalog
@@ -250,6 +265,9 @@ impl Job<'_> {
                     return Err(table.changed());
                 }
                 own.sources.push(SourceSummary { id: ids.1, ..source.clone() });
+                if let Some(listed) = self.backup.manifest.catalog.people().sources.get(&source.id) {
+                    catalog.people_mut().sources.insert(ids.1, listed.clone());
+                }
                 Ok(())
             });
             settled(storage, changed, |catalog| source_numbered(catalog, ids.0, ids.1).map(drop))

@@ -1,0 +1,126 @@
+//! The identities of samples: where they are stored, how they pass to new sources, and whom a name means.
+
+pub(crate) mod admission;
+mod choice;
+mod copies;
+pub(crate) mod names;
+
+use std::sync::Arc;
+
+use genomdb_layout::catalog::{
+    Catalog, SourceSummary, TableEntry, TableKind,
+    people::{NameHash, Roster, SampleId},
+};
+use genomdb_storage::Storage;
+
+pub use self::{
+    admission::namesake_warning,
+    choice::Choice,
+    copies::{Copied, note_copy},
+};
+use crate::{LoadError, StoredHeader};
+
+/// A sample in one source, or in the rows of a plain copy.
+#[derive(Clone, Copy, Debug)]
+pub struct Sample<'a> {
+    /// The source, unless the table is plain.
+    pub source: Option<&'a SourceSummary>,
+    /// Its name in the table.
+    pub name: &'a str,
+    /// Its name in the stored header.
+    pub name_in_file: &'a str,
+    /// Its id, unless it is in plain rows of an unknown origin.
+    pub id: Option<SampleId>,
+}
+
+/// The samples of a table with their ids.
+#[derive(Debug)]
+pub struct TableSamples {
+    /// The table.
+    pub table: Arc<TableEntry>,
+    sources: Vec<SourceSamples>,
+    rows: Vec<(String, Option<SampleId>)>,
+}
+
+/// The samples of a source, in their order.
+#[derive(Debug)]
+pub(crate) struct SourceSamples {
+    pub(crate) ids: Arc<[SampleId]>,
+    /// `None` if the samples still have these names.
+    names_in_file: Option<Vec<String>>,
+}
+
+/// Whether the sources of a table have samples with ids.
+pub const fn has_samples(table: &TableEntry) -> bool {
+    matches!(table.kind, TableKind::Variants | TableKind::Alignments)
+}
+
+/// Returns the ids that a roster has for a name.
+fn ids_in(roster: &Roster, name: &str) -> impl Iterator<Item = SampleId> {
+    let name = NameHash::of(name);
+    roster.range((name, SampleId(0))..=(name, SampleId(u64::MAX))).map(|(_, id)| *id)
+}
+
+impl SourceSamples {
+    /// Reads the header of a source that has samples.
+    pub(crate) fn read(
+        storage: &Storage,
+        catalog: &Catalog,
+        (table, source): (&TableEntry, &SourceSummary),
+    ) -> Result<Self, LoadError> {
+        if source.samples.is_empty() {
+            return Ok(Self { ids: Arc::default(), names_in_file: None });
+        }
+        let header = StoredHeader::of(storage, table, source)?;
+        Ok(Self {
+            ids: catalog.people().ids(source, header.samples()),
+            names_in_file: (header.samples() != source.samples).then(|| header.samples().to_vec()),
+        })
+    }
+
+    pub(crate) fn iter<'a>(&'a self, source: &'a SourceSummary) -> impl Iterator<Item = Sample<'a>> {
+        let names = source.samples.iter().zip(self.names_in_file.as_ref().unwrap_or(&source.samples));
+        names.zip(self.ids.iter()).map(move |((name, name_in_file), id)| Sample {
+            source: Some(source),
+            name,
+            name_in_file,
+            id: Some(*id),
+        })
+    }
+}
+
+impl TableSamples {
+    /// Reads the headers of a table. The caller has found the names in the rows of a plain copy. Blocks.
+    ///
+    /// # Errors
+    ///
+    /// If a header cannot be read.
+    pub fn read(
+        storage: &Storage,
+        catalog: &Catalog,
+        table: &Arc<TableEntry>,
+        names_in_rows: impl IntoIterator<Item = String>,
+    ) -> Result<Self, LoadError> {
+        let sources = table.sources.iter().filter(|_| has_samples(table));
+        let sources = sources.map(|source| SourceSamples::read(storage, catalog, (table, source)));
+        let (roster, mut rows) = (catalog.people().rosters.get(&table.id), Vec::new());
+        for name in names_in_rows {
+            let ids = Vec::from_iter(roster.iter().flat_map(|roster| ids_in(&roster.ids, &name)));
+            rows.extend(ids.iter().map(|id| (name.clone(), Some(*id))));
+            rows.extend(ids.is_empty().then_some((name, None)));
+        }
+        Ok(Self { table: Arc::clone(table), sources: sources.collect::<Result<_, _>>()?, rows })
+    }
+
+    /// Iterates over the samples of each source, or of the rows.
+    pub fn iter(&self) -> impl Iterator<Item = Sample<'_>> {
+        let of_sources =
+            self.sources.iter().zip(&self.table.sources).flat_map(|(own, source)| own.iter(source));
+        of_sources.chain(self.rows.iter().map(|(name, id)| Sample {
+            source: None,
+            name,
+            name_in_file: name,
+            id: *id,
+        }))
+    }
+}
