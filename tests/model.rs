@@ -1,7 +1,8 @@
 //! Random sequences of operations that change data, against a simple model.
 //!
 //! After each step, every table, snapshot and retained backup must equal the model, and other people's files in the
-//! targets must be untouched; a user must get what the grants allow, and no more. A sequence that fails is shrunk, and printed with its seed and its statements.
+//! targets must be untouched; a user must get what the grants allow, and no more; and an erased person must be nowhere that
+//! no message has named. A sequence that fails is shrunk, and printed with its seed and its statements.
 //!
 //! `GENOMDB_MODEL_SEEDS=0..5000` runs other seeds than the fixed ones. A seed decides where its sequence runs: see
 //! [`Setting::of`].
@@ -9,11 +10,15 @@
 #![expect(clippy::unwrap_used, clippy::print_stdout, reason = "a test may panic, and prints its seeds")]
 
 mod access;
+mod attachments;
 mod changes;
 mod copies;
 mod database;
 mod erasure;
+mod people;
+mod races;
 mod shared;
+mod standby;
 mod state;
 mod step;
 mod target;

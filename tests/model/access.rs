@@ -1,6 +1,9 @@
 //! Users, tokens, a group, grants and consent views: nobody gets what the model forbids, and each read is in the audit log.
 
-use std::{collections::BTreeMap, sync::Arc};
+use std::{
+    collections::{BTreeMap, BTreeSet},
+    sync::Arc,
+};
 
 use genomdb_engine::{Identity, Role, Token};
 
@@ -28,6 +31,8 @@ pub(crate) struct User {
 pub(crate) struct Access {
     users: BTreeMap<String, User>,
     has_group: bool,
+    /// The names of the tokens that were revoked.
+    revoked: BTreeSet<String>,
 }
 
 impl User {
@@ -37,6 +42,12 @@ impl User {
 }
 
 impl Access {
+    /// Ends the tokens that another copy of the database has revoked.
+    pub(crate) fn revoke_tokens_as(&mut self, other: &Self) {
+        self.revoked.extend(other.revoked.iter().cloned());
+        self.users.values_mut().for_each(|user| user.tokens.retain(|name, _| !other.revoked.contains(name)));
+    }
+
     /// Returns each holder of grants, with its name in GQL.
     fn holders(&self) -> impl Iterator<Item = (usize, &str)> {
         let users = self.users.iter().map(|(name, user)| (user.number, name.as_str()));
@@ -52,6 +63,7 @@ impl State {
         for user in self.access.users.values_mut() {
             user.tokens.retain(|name, _| old.users.values().any(|own| own.tokens.contains_key(name)));
         }
+        self.access.revoke_tokens_as(&old);
         let mut statements = Vec::new();
         for (name, table) in &mut self.tables {
             table.grants.retain(|holder, grant| {
@@ -109,11 +121,12 @@ impl World {
         match step.form % 5 {
             0 => {
                 tables.values_mut().for_each(|table| _ = table.grants.remove(&user.number));
-                access.users.remove(&name);
+                access.revoked.extend(access.users.remove(&name).unwrap().tokens.into_keys());
                 self.run(format!("DROP USER {name}"))?;
                 return self.check_tokens();
             }
             1 if let Some((label, _)) = user.tokens.pop_first() => {
+                access.revoked.insert(label.clone());
                 self.log.push(format!("token revoke {label}"));
                 block_on(self.database.node().accounts().revoke(&label))?;
                 self.check_tokens()?;
@@ -144,8 +157,7 @@ impl World {
         let excluded = pick(table.rows(), step.form).unwrap();
         let others = Vec::from_iter(table.rows().filter(|row| row.sample != excluded.sample));
         let Some(sender) = self.sender(&user)?.filter(|_| !others.is_empty()) else { return Ok(()) };
-        let samples =
-            std::collections::BTreeSet::from_iter(others.iter().map(|row| format!("('{}')", row.sample)));
+        let samples = BTreeSet::from_iter(others.iter().map(|row| format!("('{}')", row.sample)));
         let samples = Vec::from_iter(samples).join(", ");
         self.run(format!(
             "CREATE VIEW consenting AS FROM trim_alleles((FROM {name} SAMPLES (VALUES {samples})))"
@@ -153,8 +165,9 @@ impl World {
         self.run(format!("GRANT SELECT ON consenting TO {user}"))?;
         let rows = self.read(&sender, "FROM consenting", true)?;
         let export = self.read(&sender, "COPY consenting TO STDOUT (FORMAT vcf)", true)?;
+        let traces = self.traces(excluded.person);
         for text in [rows, export].map(|lines| lines.join("\n")) {
-            let shown = excluded.traces().into_iter().find(|trace| text.contains(trace));
+            let shown = traces.iter().find(|trace| text.contains(*trace));
             let hidden = others.iter().find(|row| row.is_private && !text.contains(&row.private_allele()));
             if shown.is_some() || hidden.is_some() {
                 return Err(format!("the view shows {shown:?} and hides {hidden:?}:\n{text}").into());

@@ -1,6 +1,6 @@
 //! The statements that change tables, each with its effect on the model.
 
-use std::{collections::BTreeMap, fs, path::PathBuf};
+use std::{fs, path::PathBuf};
 
 use genomdb_layout::{catalog::unique_keys, history::Action as Change};
 use genomdb_loader::{history_since, read_catalog};
@@ -8,7 +8,7 @@ use genomdb_loader::{history_since, read_catalog};
 use crate::model::{
     Outcome,
     state::{Kind, Row, Source, Table, sample_name},
-    step::{Action, Step, pick},
+    step::{Step, pick},
     world::World,
 };
 
@@ -34,28 +34,30 @@ impl World {
             .map(str::to_owned)
     }
 
-    fn table(&mut self, name: &str) -> &mut Table {
+    pub(crate) fn table(&mut self, name: &str) -> &mut Table {
         self.state.tables.get_mut(name).unwrap()
     }
 
-    fn new_rows(&mut self, kind: Kind, count: usize, value: usize) -> Vec<Row> {
+    pub(crate) fn new_rows(&mut self, kind: Kind, count: usize, value: usize) -> Vec<Row> {
         let samples = if kind == Kind::Variants { 1 + value % 3 } else { 1 };
         let people = Vec::from_iter((0..samples).map(|_| self.number()));
+        self.rows_of(&people, kind, count, value)
+    }
+
+    /// Returns new rows of up to three people, under their first names. Each person has a private allele among variants.
+    pub(crate) fn rows_of(&mut self, people: &[usize], kind: Kind, count: usize, value: usize) -> Vec<Row> {
         let mut rows = Vec::new();
-        for _ in 0..count {
+        for _ in 0..if kind == Kind::Variants { count.max(3) } else { count } {
             let id = self.number();
-            for (number, &person) in people.iter().enumerate() {
-                let flag = (value >> ((id + number) % 16)) & 1 == 1;
-                rows.push(Row {
-                    id,
-                    flag,
-                    month: 1 + (id + value / 7) % 4,
-                    extra: id % 5,
-                    sample: sample_name(person),
-                    person,
-                    is_private: kind == Kind::Variants && id % 3 == number,
-                });
-            }
+            rows.extend(people.iter().enumerate().map(|(number, &person)| Row {
+                id,
+                flag: (value >> ((id + number) % 16)) & 1 == 1,
+                month: 1 + (id + value / 7) % 4,
+                extra: id % 5,
+                sample: sample_name(person),
+                person,
+                is_private: kind == Kind::Variants && id % 3 == number,
+            }));
         }
         rows
     }
@@ -77,27 +79,23 @@ impl World {
     }
 
     pub(crate) fn create_as(&mut self, step: Step) -> Outcome {
-        let can_copy = |table: &Table| {
-            ![Kind::Variants, Kind::Sequences].contains(&table.kind) && table.rows().count() > 0
-        };
+        let can_copy = |table: &Table| table.kind != Kind::Sequences && table.rows().count() > 0;
         let Some((old, new)) = self.table_where(step, can_copy).zip(self.free_name(step.value)) else {
             return Ok(());
         };
-        let mut copy = Table { is_copy: true, grants: BTreeMap::new(), ..self.table(&old).clone() };
+        let mut copy = self.table(&old).copy();
         let omitted = pick(copy.rows(), step.form).unwrap().clone();
-        self.run(format!(
-            "CREATE TABLE {new} AS FROM {old} WHERE {} <> '{}'",
-            copy.name_column,
-            omitted.name()
-        ))?;
+        let condition = match copy.kind {
+            Kind::Variants | Kind::Calls => format!("pos <> {}", omitted.id),
+            _ => format!("{} <> '{}'", copy.name_column, omitted.name()),
+        };
         copy.retain(|row| row.id != omitted.id);
-        copy.sources.iter_mut().for_each(|source| source.name = None);
-        self.state.tables.insert(new, copy);
-        Ok(())
+        self.state.tables.insert(new.clone(), copy);
+        self.run(format!("CREATE TABLE {new} AS FROM {old} WHERE {condition}"))
     }
 
     pub(crate) fn load(&mut self, step: Step) -> Outcome {
-        let name = self.table_where(step, |table| table.kind != Kind::Sequences);
+        let name = self.table_where(step, |table| ![Kind::Sequences, Kind::Calls].contains(&table.kind));
         name.map_or(Ok(()), |name| self.load_into(&name, step.value))
     }
 
@@ -281,28 +279,9 @@ impl World {
         Ok(())
     }
 
-    pub(crate) fn change_sample(&mut self, step: Step) -> Outcome {
-        let has_samples = |table: &Table| {
-            [Kind::Variants, Kind::Alignments].contains(&table.kind) && table.rows().count() > 0
-        };
-        let Some(name) = self.table_where(step, |table| has_samples(table) && !table.is_copy) else {
-            return Ok(());
-        };
-        let (old, new) =
-            (pick(self.table(&name).rows(), step.value).unwrap().sample.clone(), sample_name(self.number()));
-        if step.action == Action::DropSample {
-            self.table(&name).retain(|row| row.sample != old);
-            return self.run(format!("DROP SAMPLE '{old}' FROM {name}"));
-        }
-        self.table(&name)
-            .rows_mut()
-            .filter(|row| row.sample == old)
-            .for_each(|row| row.sample.clone_from(&new));
-        self.run(format!("ALTER TABLE {name} RENAME SAMPLE '{old}' TO '{new}'"))
-    }
-
     pub(crate) fn index(&mut self, step: Step) -> Outcome {
-        let Some(name) = self.table_where(step, |table| ![Kind::Sequences, Kind::Rows].contains(&table.kind))
+        let Some(name) =
+            self.table_where(step, |table| ![Kind::Sequences, Kind::Rows, Kind::Calls].contains(&table.kind))
         else {
             return Ok(());
         };
@@ -343,6 +322,7 @@ impl World {
 
     pub(crate) fn vacuum(&mut self) -> Outcome {
         self.dropped.clear();
+        self.may_keep_erased &= self.has_transaction;
         self.run("VACUUM")
     }
 }

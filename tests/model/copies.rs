@@ -7,18 +7,24 @@ use genomdb_engine::backup::{self, RestoreRequest, check_backups, list_backups, 
 use crate::model::{
     Outcome,
     database::{Database, unwatched},
+    erasure::expect_warning,
     state::State,
     step::{Step, pick},
     world::{Backups, World, drops_of},
 };
 
 impl World {
-    fn in_use(&mut self) -> &mut Backups {
+    pub(crate) fn in_use(&mut self) -> &mut Backups {
         self.backups.last_mut().unwrap()
     }
 
-    fn target(&self) -> Outcome<Arc<backup::Target>> {
+    pub(crate) fn target(&self) -> Outcome<Arc<backup::Target>> {
         Ok(backup::target(&self.backups.last().unwrap().target.address)?.with_keys(self.keyring()))
+    }
+
+    /// Returns the content of the newest backup.
+    fn newest(&mut self) -> State {
+        self.in_use().retained.last().unwrap().1.clone()
     }
 
     pub(crate) fn archive(&mut self, step: Step) -> Outcome {
@@ -81,9 +87,12 @@ impl World {
             return Ok(());
         }
         self.log.push("take-over".to_owned());
-        let (address, state) = (self.in_use().target.address.clone(), self.state.clone());
-        let (info, _) = self.database.node().take_over(&address, unwatched())?.value.backup.unwrap();
-        self.in_use().retained.push((info.name, state));
+        let (address, newest) = (self.in_use().target.address.clone(), self.newest());
+        let taken = self.database.node().take_over(&address, unwatched())?;
+        self.state.access.revoke_tokens_as(&newest.access);
+        self.erase_again(&newest, &taken.warnings)?;
+        let state = self.state.clone();
+        self.in_use().retained.push((taken.value.backup.unwrap().0.name, state));
         self.in_use().is_shared = false;
         for archive in &self.archives {
             if archive.own_files()?.iter().any(|(name, _)| name.ends_with("GENOMDB")) {
@@ -95,7 +104,7 @@ impl World {
 
     /// Loses the directory, and goes on with a backup.
     pub(crate) fn restore(&mut self, step: Step) -> Outcome {
-        let Some((name, mut state)) = pick(&self.in_use().retained, step.object).cloned() else {
+        let Some((name, state)) = pick(&self.in_use().retained, step.object).cloned() else {
             return Ok(());
         };
         let mut request = RestoreRequest::default();
@@ -104,11 +113,11 @@ impl World {
         self.database.close()?;
         fs::remove_dir_all(&self.directory)?;
         self.open()?;
-        self.database.node().restore(&self.target()?, &request, unwatched())?;
-        let newest = self.in_use().retained.last().unwrap().1.clone();
-        state.erase_as(&newest);
-        let statements = state.revoke_as(&newest);
-        (self.state, self.dropped, self.has_orphans) = (state, Vec::new(), true);
+        let restored = self.database.node().restore_with_warnings(&self.target()?, &request, unwatched())?;
+        (self.state, self.dropped, self.has_orphans, self.may_keep_erased) = (state, Vec::new(), true, false);
+        let newest = self.newest();
+        self.erase_again(&newest, &restored.warnings)?;
+        let statements = self.state.revoke_as(&newest);
         statements.into_iter().try_for_each(|statement| self.run(statement))?;
         self.check_access(step, true)
     }
@@ -119,13 +128,8 @@ impl World {
             return Ok(());
         };
         let Some((old, mut table)) = pick(state.tables, step.value) else { return Ok(()) };
-        let newest = &self.backups.last().unwrap().retained.last().unwrap().1;
-        newest
-            .erased
-            .iter()
-            .chain(&self.state.erased)
-            .filter(|row| !state.erased.contains(row))
-            .for_each(|row| table.erase(row));
+        let (erased, saved) = (&self.newest().erased | &self.state.erased, table.clone());
+        table.retain(|row| !erased.contains(&row.person));
         let new =
             self.free_name(step.value).filter(|_| step.form.is_multiple_of(2)).unwrap_or_else(|| old.clone());
         let mut request = RestoreRequest::default();
@@ -139,7 +143,18 @@ impl World {
             Ok(restored) if restored.value.1 == exists => {
                 return Err("the restore misreports whether it changed the table".into());
             }
-            Ok(_) => drop(self.state.tables.insert(new, table)),
+            Ok(restored) => {
+                if !exists && saved.sources != table.sources {
+                    expect_warning(&restored.warnings, "the history has them until VACUUM")?;
+                    self.may_keep_erased = true;
+                }
+                for (person, name) in
+                    state.names.into_iter().filter(|(person, _)| !exists && table.holds(*person))
+                {
+                    self.state.names.entry(person).or_insert(name);
+                }
+                self.state.tables.insert(new, table);
+            }
             Err(error) if exists && error.to_string().contains("exists") => {}
             Err(error) => return Err(error.into()),
         }
@@ -174,7 +189,7 @@ impl World {
             request.backup = Some(name.clone());
             trial.node().restore(&target, &request, unwatched())?;
             let mut state = state.clone();
-            state.erase_as(&retained.last().unwrap().1);
+            state.erase(&retained.last().unwrap().1.erased);
             trial.check(&state).map_err(|error| format!("backup {name}: {error}"))?;
             trial.close()?;
             fs::remove_dir_all(directory)?;

@@ -3,7 +3,8 @@
 use std::{
     cell::Cell,
     path::Path,
-    sync::{Arc, LazyLock},
+    sync::{Arc, Barrier, LazyLock},
+    thread,
     time::Duration,
 };
 
@@ -11,8 +12,8 @@ use arrow::{array::AsArray as _, compute::cast, datatypes::DataType, util::displ
 use bytes::Bytes;
 use futures::TryStreamExt as _;
 use genomdb_engine::{
-    Answer, CancelToken, Config, Identity, Keyring, Node, Observer, Principal, REVOKED_WITHIN, Session,
-    Silent, Statement, backup::Watch,
+    Answer, CancelToken, Config, Context, Identity, Keyring, Node, Principal, REVOKED_WITHIN, Session,
+    Statement, backup::Watch,
 };
 use genomdb_layout::{access::AuditEntry, key::client_key};
 use genomdb_storage::{ClusterNode, KeyRange, NodeConfig, NodeId, ScanLimit};
@@ -46,6 +47,43 @@ pub(crate) struct Database {
     requests: Cell<usize>,
     /// The session that gets all statements, and its node.
     pub(crate) session: Option<(Arc<Node>, Session)>,
+}
+
+/// The answer to a statement.
+#[derive(Debug)]
+pub(crate) struct Reply {
+    pub(crate) rows: Vec<String>,
+    pub(crate) warnings: Vec<String>,
+}
+
+fn reply(node: &Node, session: &Session, text: &str) -> Result<Reply, String> {
+    let answer = async {
+        let (statement, mut rows) = (Statement::parse(text)?, Vec::new());
+        let registration = node.queries().begin_for(text.into(), &session.identity());
+        let query = Arc::clone(registration.query());
+        let (batches, mut warnings) =
+            match Context::new(node, session, &statement, registration).answer().await? {
+                Answer::Rows(batches) => (batches.try_collect().await?, Vec::new()),
+                Answer::Done(message) => (Vec::new(), message.lines().skip(1).map(str::to_owned).collect()),
+            };
+        for batch in batches {
+            if text.contains("TO STDOUT") {
+                let pieces = cast(batch.column(0), &DataType::Utf8)?;
+                rows.extend(pieces.as_string::<i32>().iter().flatten().map(str::to_owned));
+                continue;
+            }
+            let line = |row| {
+                Vec::from_iter(
+                    batch.columns().iter().map(|column| array_value_to_string(column, row).unwrap()),
+                )
+                .join(",")
+            };
+            rows.extend((0..batch.num_rows()).map(line));
+        }
+        warnings.extend(query.warnings().into_iter().map(|own| own.message));
+        Outcome::Ok(Reply { rows, warnings })
+    };
+    RUNTIME.block_on(answer).map_err(|error| format!("{text}: {error}"))
 }
 
 /// Returns a configuration with which even small sources have several blocks, and the log several segments.
@@ -114,30 +152,29 @@ impl Database {
 
     /// As [`Self::run`], for a client. The rows of an export are pieces of its file.
     pub(crate) fn run_as(&self, sender: Option<&Identity>, text: &str) -> Outcome<Vec<String>> {
-        let (node, observer) = (self.node(), Arc::new(Silent) as Arc<dyn Observer>);
-        let answer = async {
-            let session = sender.map_or_else(|| self.session(node), |sender| node.session_of(sender));
-            let Answer::Rows(rows) = node.query(&session, &Statement::parse(text)?, &observer).await? else {
-                return Outcome::Ok(Vec::new());
-            };
-            let mut lines = Vec::new();
-            for batch in rows.try_collect::<Vec<_>>().await? {
-                if text.contains("TO STDOUT") {
-                    let pieces = cast(batch.column(0), &DataType::Utf8)?;
-                    lines.extend(pieces.as_string::<i32>().iter().flatten().map(str::to_owned));
-                    continue;
-                }
-                let line = |row| {
-                    Vec::from_iter(
-                        batch.columns().iter().map(|column| array_value_to_string(column, row).unwrap()),
-                    )
-                    .join(",")
-                };
-                lines.extend((0..batch.num_rows()).map(line));
-            }
-            Ok(lines)
-        };
-        RUNTIME.block_on(answer).map_err(|error| format!("{text}: {error}").into())
+        Ok(self.reply(sender, text)?.rows)
+    }
+
+    pub(crate) fn reply(&self, sender: Option<&Identity>, text: &str) -> Outcome<Reply> {
+        let node = self.node();
+        let session = sender.map_or_else(|| self.session(node), |sender| node.session_of(sender));
+        Ok(reply(node, &session, text)?)
+    }
+
+    /// Runs two statements at the same time, each in a session of its own.
+    pub(crate) fn run_both(&self, texts: [&str; 2]) -> Outcome<[Reply; 2]> {
+        let start = &Barrier::new(2);
+        let [first, second] = thread::scope(|scope| {
+            let threads = texts.map(|text| (self.node(), text)).map(|(node, text)| {
+                scope.spawn(move || {
+                    let session = node.session(Principal::local());
+                    start.wait();
+                    reply(node, &session, text)
+                })
+            });
+            threads.map(|thread| thread.join().unwrap())
+        });
+        Ok([first?, second?])
     }
 
     pub(crate) fn put(&self, value: &str) -> Outcome {
@@ -162,7 +199,7 @@ impl Database {
     /// Waits for as long as another node may accept a revoked token.
     pub(crate) fn wait_for_revocations(&self) {
         if self.nodes.len() > 1 {
-            std::thread::sleep(REVOKED_WITHIN);
+            thread::sleep(REVOKED_WITHIN);
         }
     }
 
@@ -193,7 +230,8 @@ impl Database {
     pub(crate) fn check(&self, state: &State) -> Outcome {
         let node = self.node();
         let catalog = RUNTIME.block_on(node.catalog_in(&self.session(node)))?;
-        let mut names = Vec::from_iter(catalog.tables.iter().map(|table| &table.name));
+        let stored = catalog.tables.iter().filter(|table| table.dataset == "main");
+        let mut names = Vec::from_iter(stored.map(|table| &table.name));
         names.extend(catalog.lifecycle.snapshots.iter().map(|snapshot| &snapshot.name));
         names.sort();
         if !names.iter().copied().eq(state.snapshots.keys().chain(state.tables.keys())) {
@@ -225,7 +263,7 @@ impl Database {
     /// Looks the first row of each source up.
     pub(crate) fn check_index(&self, name: &str, table: &Table) -> Outcome {
         let rows = Vec::from_iter(table.sources.iter().filter_map(|source| source.rows.first()));
-        if rows.is_empty() || table.kind == Kind::Variants {
+        if rows.is_empty() || [Kind::Variants, Kind::Calls].contains(&table.kind) {
             return Ok(());
         }
         let names = Vec::from_iter(rows.iter().map(|row| format!("'{}'", row.name()))).join(", ");

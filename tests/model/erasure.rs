@@ -1,4 +1,5 @@
-//! `ERASE SAMPLE`: afterwards, the person's names and private allele are only in places that the report names (ERASE-1).
+//! `ERASE SAMPLE`: afterwards, the person's names and private allele are only in places that a message names (ERASE-1,
+//! ERASE-2).
 
 use std::{collections::BTreeSet, fs};
 
@@ -7,11 +8,12 @@ use zstd::zstd_safe::find_frame_compressed_size;
 
 use crate::model::{
     Outcome,
-    state::{Kind, Row, State, Table},
+    state::{State, Table},
     step::{Step, pick},
     world::{Setting, World},
 };
 
+const AUDIT_LOG: &str = "audit log";
 const ZSTD_MAGIC: [u8; 4] = [0x28, 0xb5, 0x2f, 0xfd];
 
 /// Returns bytes as text, with the content of each compressed frame in its place: the literals of a frame may spell the
@@ -33,33 +35,36 @@ fn decoded(mut bytes: &[u8]) -> String {
     String::from_utf8_lossy(&plain).into_owned()
 }
 
-impl Table {
-    /// Erases a person. A copy knows only the name that the person had when it was made.
-    pub(crate) fn erase(&mut self, erased: &Row) {
-        let is_copy = self.is_copy;
-        self.retain(|row| row.sample != erased.sample && (is_copy || row.person != erased.person));
+pub(crate) fn expect_warning(warnings: &[String], text: &str) -> Outcome {
+    match warnings.iter().any(|warning| warning.contains(text)) {
+        true => Ok(()),
+        false => Err(format!("none of the warnings {warnings:?} says: {text}").into()),
     }
 }
 
+/// Whether a report names a place among those that may still hold a person.
+pub(crate) fn names(report: &[String], place: &str) -> bool {
+    report.iter().any(|line| line.starts_with(&format!("may remain,{place},")))
+}
+
 impl State {
-    /// Applies the erasures that the newest backup has to an earlier one.
-    pub(crate) fn erase_as(&mut self, newest: &Self) {
-        for row in newest.erased.iter().filter(|row| !self.erased.contains(row)).cloned().collect::<Vec<_>>()
-        {
-            self.tables.values_mut().for_each(|table| table.erase(&row));
-            self.erased.push(row);
-        }
+    /// Erases some people; returns whether a table had one.
+    pub(crate) fn erase(&mut self, people: &BTreeSet<usize>) -> bool {
+        let had_one = self.tables.values().flat_map(Table::rows).any(|row| people.contains(&row.person));
+        self.tables.values_mut().for_each(|table| table.retain(|row| !people.contains(&row.person)));
+        self.erased.extend(people);
+        had_one
     }
 }
 
 impl World {
-    /// Returns the places whose decoded values have a trace of a person.
-    fn places_with(&self, row: &Row) -> Outcome<BTreeSet<(String, String)>> {
+    /// Returns the places whose decoded values have one of some traces, each with that trace.
+    fn places_with(&self, traces: &[String]) -> Outcome<BTreeSet<(String, String)>> {
         let mut values = Vec::new();
         for (key, value) in self.database.stored()? {
             let is_audit =
                 [AuditEntry::prefix(), SampleSet::prefix()].iter().any(|prefix| key.starts_with(prefix));
-            let place = if is_audit { "audit log".to_owned() } else { format!("key {}", key.escape_ascii()) };
+            let place = if is_audit { AUDIT_LOG.to_owned() } else { format!("key {}", key.escape_ascii()) };
             values.push((place, decoded(&[key, value].concat())));
         }
         for archive in self.archives.iter().filter(|_| self.setting != Setting::S3 && !self.has_orphans) {
@@ -67,37 +72,52 @@ impl World {
                 values.push((name.clone(), decoded(&fs::read(name)?)));
             }
         }
-        let traces = row.traces();
         let found = values.iter().flat_map(|(place, text)| {
             traces.iter().filter(|trace| text.contains(*trace)).map(|trace| (place.clone(), trace.clone()))
         });
         Ok(found.collect())
     }
 
+    /// Checks that no erased person has come back to a stored value or an archive.
+    pub(crate) fn check_erased(&mut self) -> Outcome {
+        // The data of a snapshot has no key that tells it from the rest.
+        self.may_keep_erased |= !self.state.snapshots.is_empty();
+        let traces = Vec::from_iter(self.state.erased.iter().flat_map(|person| self.traces(*person)));
+        if traces.is_empty() || self.may_keep_erased {
+            return Ok(());
+        }
+        match self.places_with(&traces)?.into_iter().find(|(place, _)| place != AUDIT_LOG) {
+            Some((place, trace)) => Err(format!("{place} has {trace}, of a person who was erased").into()),
+            None => Ok(()),
+        }
+    }
+
+    /// Applies the erasures of the newest backup, which a restore or a takeover must have reported.
+    pub(crate) fn erase_again(&mut self, newest: &State, warnings: &[String]) -> Outcome {
+        if !newest.erased.is_subset(&self.state.erased) {
+            self.dropped.clear();
+        }
+        if self.state.erase(&newest.erased) { expect_warning(warnings, "were erased again") } else { Ok(()) }
+    }
+
     pub(crate) fn erase(&mut self, step: Step) -> Outcome {
-        let has_samples = |table: &Table| {
-            [Kind::Variants, Kind::Alignments].contains(&table.kind)
-                && !table.is_copy
-                && table.rows().count() > 0
-        };
-        let Some(name) = self.table_where(step, has_samples) else { return Ok(()) };
+        let Some(name) = self.table_where(step, Table::has_samples) else { return Ok(()) };
         let table = self.state.tables.get(&name).unwrap();
         let row = pick(table.rows(), step.value).unwrap().clone();
+        let Some(statement) = self.erasure_of(row.person, step) else { return Ok(()) };
         // The search must find what is there.
-        let (before, has_allele) =
-            (self.places_with(&row)?, table.rows().any(|own| own.person == row.person && own.is_private));
+        let before = self.places_with(&[row.sample.clone(), row.private_allele()])?;
+        let has_allele = table.rows().any(|own| own.person == row.person && own.is_private);
         let finds = |text: &str| before.iter().any(|(_, trace)| trace == text);
         let was_archived = self.log.iter().any(|line| line.starts_with("ARCHIVE"));
         if !finds(&row.sample) || has_allele && !was_archived && !finds(&row.private_allele()) {
             return Err(format!("of {row:?}, the search finds only {before:?}").into());
         }
-        let statement = format!("ERASE SAMPLE '{}'", row.sample);
         let planned = self.database.run(&format!("{statement} DRY RUN"))?;
         if step.form.is_multiple_of(3) {
             self.database.check(&self.state)?;
         }
-        self.log.push(statement.clone());
-        let report = self.database.run(&statement)?;
+        let report = self.reply(statement)?.rows;
         let has = |lines: &[String], start: &str| lines.iter().any(|line| line.starts_with(start));
         if !has(&planned, &format!("to erase,table,{name},"))
             || !has(&report, &format!("erased,table,{name},"))
@@ -105,26 +125,25 @@ impl World {
             return Err(format!("the reports are {planned:?} and {report:?}").into());
         }
         self.dropped.clear();
-        self.state.tables.values_mut().for_each(|table| table.erase(&row));
-        self.state.erased.push(row.clone());
-
-        let holds = |table: &Table| table.rows().any(|own| own.person == row.person);
-        let copies =
-            self.state.tables.iter().filter(|(_, table)| holds(table)).map(|(name, _)| format!(",{name},"));
-        let snapshots = self.state.snapshots.iter().filter(|(_, tables)| tables.values().any(holds));
-        let holders = Vec::from_iter(copies.chain(snapshots.map(|(name, _)| format!("snapshot,{name},"))));
-        let is_named =
-            |place: &str| report.iter().any(|line| line.starts_with("may remain") && line.contains(place));
-        let mut places = Vec::from_iter(self.places_with(&row)?.into_iter().map(|(place, _)| place));
-        // The data of a snapshot or a copy has no key that tells it from the rest.
-        places.retain(|place| place == "audit log" || holders.is_empty() && self.state.snapshots.is_empty());
-        places.extend(
-            self.backups.iter().any(|backups| !backups.retained.is_empty()).then(|| "backups".to_owned()),
-        );
-        places.extend(self.state.has_publication.then(|| "publication".to_owned()));
-        match holders.iter().chain(&places).find(|place| !is_named(place)) {
+        self.state.erase(&[row.person].into());
+        self.may_keep_erased = self.has_transaction && names(&report, "dropped data");
+        match self.places_outside(row.person)?.iter().find(|place| !names(&report, place)) {
             Some(place) => Err(format!("{place} has {row:?}, but the report is {report:?}").into()),
-            None => Ok(()),
+            None => self.check_erased(),
         }
+    }
+
+    /// Returns the places that an erasure leaves to the user, as its report must name them.
+    fn places_outside(&self, person: usize) -> Outcome<Vec<String>> {
+        let snapshots = self.state.snapshots.iter();
+        let holding = snapshots.filter(|(_, tables)| tables.values().any(|table| table.holds(person)));
+        let others = [
+            (AUDIT_LOG, self.places_with(&self.traces(person))?.iter().any(|(place, _)| place == AUDIT_LOG)),
+            ("backups", self.backups.iter().any(|backups| !backups.retained.is_empty())),
+            ("publication", self.state.has_publication),
+            ("attached dataset", self.is_attached),
+        ];
+        let others = others.into_iter().filter(|(_, exists)| *exists).map(|(place, _)| place.to_owned());
+        Ok(holding.map(|(name, _)| format!("snapshot,{name}")).chain(others).collect())
     }
 }

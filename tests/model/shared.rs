@@ -23,19 +23,27 @@ impl World {
         Ok(fs::remove_dir_all(directory)?)
     }
 
+    /// Returns the path of the publication.
+    pub(crate) fn publication(&self) -> String {
+        self.directory.with_file_name("publication").display().to_string()
+    }
+
     /// Replaces the publication by some tables, which another database must find there, and nothing else.
     pub(crate) fn publish(&mut self, step: Step) -> Outcome {
         let tables = self.state.tables.keys().enumerate().filter(|(number, _)| (step.form >> number) & 3 > 0);
         let names = Vec::from_iter(tables.map(|(_, name)| ("main".to_owned(), name.clone())));
-        let address = self.directory.with_file_name("publication").display().to_string();
+        let address = self.publication();
         self.log.push(format!("publish {names:?}"));
         self.database.node().publish(runtime(), &address, &names, unwatched())?;
         self.state.has_publication = true;
+        self.published = self.state.tables.clone();
+        self.published.retain(|name, _| names.iter().any(|own| own.1 == *name));
         self.with_other(|world, reader| {
             reader.run(&format!("ATTACH '{address}' AS p"))?;
             for (name, table) in &world.state.tables {
-                let (attached, is_chosen) = (format!("p.{name}"), names.iter().any(|own| own.1 == *name));
-                if is_chosen {
+                let attached = format!("p.{name}");
+                if world.published.contains_key(name) {
+                    world.check_names(reader, &attached, table)?;
                     reader.expect(&table.query(&attached), table.rows().map(|row| table.line(row)))?;
                     reader.check_index(&attached, table)?;
                 } else if reader.run(&table.query(&attached)).is_ok() {
@@ -71,7 +79,8 @@ impl World {
 
     /// Converts a new file in another database, and adopts it twice.
     pub(crate) fn adopt(&mut self, step: Step) -> Outcome {
-        let name = self.table_where(step, |table| ![Kind::Rows, Kind::Sequences].contains(&table.kind));
+        let name =
+            self.table_where(step, |table| ![Kind::Rows, Kind::Sequences, Kind::Calls].contains(&table.kind));
         let Some(name) = name else { return Ok(()) };
         let (path, source) = self.new_file(&name, step.value)?;
         let packed = [path.with_extension("gdb")];

@@ -1,6 +1,6 @@
 //! The model: tables as lists of rows, and the files and queries that stand for them.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 
 use crate::model::access::Access;
 
@@ -11,6 +11,8 @@ pub(crate) enum Kind {
     Variants,
     Features,
     Sequences,
+    /// A plain copy of the calls of variants.
+    Calls,
 }
 
 /// A row of any kind of table; of variants, one call.
@@ -22,7 +24,7 @@ pub(crate) struct Row {
     pub(crate) month: usize,
     pub(crate) extra: usize,
     pub(crate) sample: String,
-    /// The number in the sample's first name.
+    /// The person whose genotypes or reads these are, whatever the name. The first name has this number.
     pub(crate) person: usize,
     /// Whether the call has an allele that nobody else has.
     pub(crate) is_private: bool,
@@ -60,8 +62,9 @@ pub(crate) struct State {
     /// The value of a client's key.
     pub(crate) value: Option<String>,
     pub(crate) access: Access,
-    /// A row of each person who was erased.
-    pub(crate) erased: Vec<Row>,
+    /// The name that each renamed person was given last, in whichever table.
+    pub(crate) names: BTreeMap<usize, String>,
+    pub(crate) erased: BTreeSet<usize>,
     pub(crate) has_publication: bool,
 }
 
@@ -72,6 +75,11 @@ pub(crate) fn sample_name(number: usize) -> String {
 
 fn bases_of(number: usize) -> String {
     format!("{number:b}").replace('0', "AC").replace('1', "GT")
+}
+
+/// Returns the allele that only one person has.
+pub(crate) fn private_allele(person: usize) -> String {
+    format!("AGGGCCC{}TTTAAA", bases_of(person))
 }
 
 impl Row {
@@ -96,12 +104,7 @@ impl Row {
     }
 
     pub(crate) fn private_allele(&self) -> String {
-        format!("AGGGCCC{}TTTAAA", bases_of(self.person))
-    }
-
-    /// Returns the texts that only the person's data has.
-    pub(crate) fn traces(&self) -> [String; 3] {
-        [self.sample.clone(), sample_name(self.person), self.private_allele()]
+        private_allele(self.person)
     }
 }
 
@@ -112,7 +115,7 @@ impl Table {
             Kind::Alignments => "qname",
             Kind::Variants => "id",
             Kind::Features => "name",
-            Kind::Sequences => "chrom",
+            Kind::Sequences | Kind::Calls => "chrom",
         };
         Self {
             kind,
@@ -132,6 +135,21 @@ impl Table {
         self.sources.iter_mut().flat_map(|source| &mut source.rows)
     }
 
+    /// Whether statements can change its samples.
+    pub(crate) fn has_samples(&self) -> bool {
+        [Kind::Variants, Kind::Alignments].contains(&self.kind) && self.rows().count() > 0
+    }
+
+    pub(crate) fn holds(&self, person: usize) -> bool {
+        self.rows().any(|row| row.person == person)
+    }
+
+    /// Returns the table that a query of all its rows creates.
+    pub(crate) fn copy(&self) -> Self {
+        let sources = self.sources.iter().map(|source| Source { name: None, ..source.clone() }).collect();
+        Self { sources, is_copy: true, grants: BTreeMap::new(), ..*self }
+    }
+
     pub(crate) fn retain(&mut self, keeps: impl Fn(&Row) -> bool) {
         self.sources.iter_mut().for_each(|source| source.rows.retain(&keeps));
         self.sources.retain(|source| !source.rows.is_empty());
@@ -143,6 +161,7 @@ impl Table {
             Kind::Rows => format!("SELECT * FROM {name}"),
             Kind::Alignments => format!("SELECT qname, pos, seq, sample FROM {name}"),
             Kind::Variants => format!("SELECT pos, sample, format.GT FROM {name}_calls"),
+            Kind::Calls => format!("SELECT pos, sample, genotype FROM {name}"),
             Kind::Features => format!("SELECT name, start FROM {name}"),
             Kind::Sequences => format!("SELECT chrom, seq FROM {name}"),
         }
@@ -155,7 +174,7 @@ impl Table {
             Kind::Rows if self.has_extra => format!("{id},{flag},{},{name},{extra}", row.day()),
             Kind::Rows => format!("{id},{flag},{},{name}", row.day()),
             Kind::Alignments => format!("{name},{id},{},{sample}", row.bases()),
-            Kind::Variants => format!("{id},{sample},{}", row.genotype()),
+            Kind::Variants | Kind::Calls => format!("{id},{sample},{}", row.genotype()),
             Kind::Features => format!("{name},{id}"),
             Kind::Sequences => format!("{name},{}", row.bases()),
         }
@@ -172,11 +191,24 @@ impl Table {
                 ("csv", format!("id,flag,day,{}{extra}\n{}", self.name_column, lines(&|row| self.line(row))))
             }
             Kind::Alignments => {
+                let group =
+                    if first.person % 2 == 1 { format!("{}.1", first.sample) } else { "g".to_owned() };
                 let read = |row: &Row| {
                     let (name, bases) = (row.name(), row.bases());
-                    format!("{name}\t0\tchr1\t{}\t60\t{}M\t*\t0\t0\t{bases}\t*\tRG:Z:g", row.id, bases.len())
+                    format!(
+                        "{name}\t0\tchr1\t{}\t60\t{}M\t*\t0\t0\t{bases}\t*\tRG:Z:{group}",
+                        row.id,
+                        bases.len()
+                    )
                 };
-                ("sam", format!("@SQ\tSN:chr1\tLN:1000000\n@RG\tID:g\tSM:{}\n{}", first.sample, lines(&read)))
+                (
+                    "sam",
+                    format!(
+                        "@SQ\tSN:chr1\tLN:1000000\n@RG\tID:{group}\tSM:{}\n{}",
+                        first.sample,
+                        lines(&read)
+                    ),
+                )
             }
             Kind::Variants => {
                 let samples: String = rows
@@ -205,6 +237,7 @@ impl Table {
                 ("bed", lines(&|row| format!("chr1\t{}\t{}\t{}", row.id, row.id + 9, row.name())))
             }
             Kind::Sequences => ("fa", lines(&|row| format!(">{}\n{}", row.name(), row.bases()))),
+            Kind::Calls => unreachable!("only a query makes such a table"),
         }
     }
 }

@@ -45,11 +45,17 @@ pub(crate) enum Action {
     Publish,
     Adopt,
     Link,
+    Swap,
+    Replace,
+    CopyCalls,
+    Attach,
+    Standby,
+    Race,
 }
 
-const WEIGHTS: [(Action, u32); 41] = [
+const WEIGHTS: [(Action, u32); 47] = [
     (Action::Create, 6),
-    (Action::CreateAs, 2),
+    (Action::CreateAs, 4),
     (Action::Load, 6),
     (Action::Insert, 5),
     (Action::InsertUntilMerged, 1),
@@ -61,7 +67,7 @@ const WEIGHTS: [(Action, u32); 41] = [
     (Action::Undrop, 3),
     (Action::DropSource, 4),
     (Action::DropSample, 3),
-    (Action::RenameSample, 2),
+    (Action::RenameSample, 4),
     (Action::Index, 2),
     (Action::Macro, 2),
     (Action::PutKey, 1),
@@ -89,6 +95,12 @@ const WEIGHTS: [(Action, u32); 41] = [
     (Action::Publish, 6),
     (Action::Adopt, 4),
     (Action::Link, 3),
+    (Action::Swap, 5),
+    (Action::Replace, 4),
+    (Action::CopyCalls, 2),
+    (Action::Attach, 3),
+    (Action::Standby, 3),
+    (Action::Race, 8),
 ];
 
 #[derive(Clone, Copy, Debug)]
@@ -115,6 +127,14 @@ pub(crate) fn sequence(seed: u64, length: usize) -> Vec<Step> {
         }
     };
     (0..length).map(step).collect()
+}
+
+impl Step {
+    /// Returns the steps that happen within this one, each with one of some actions.
+    pub(crate) fn inner(self, actions: &[Action], count: usize) -> Vec<Self> {
+        let steps = sequence(self.value as u64, 2 + count).into_iter().skip(2);
+        steps.map(|step| Self { action: *pick(actions, step.object / 1001).unwrap(), ..step }).collect()
+    }
 }
 
 /// Chooses one of some items by a number.

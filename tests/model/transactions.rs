@@ -8,7 +8,8 @@ use genomdb_engine::Principal;
 
 use crate::model::{
     Outcome,
-    state::{State, Table, Tables},
+    erasure::expect_warning,
+    state::{Kind, State, Table, Tables},
     step::{Action, Step, sequence},
     world::{Setting, World},
 };
@@ -21,24 +22,22 @@ struct Side {
 
 impl World {
     pub(crate) fn transaction(&mut self, step: Step) -> Outcome {
-        let (base, node) = (self.state.tables.clone(), Arc::clone(self.database.node()));
-        let [mut ours, mut theirs] =
-            [(); 2].map(|()| Side { state: self.state.clone(), words: BTreeSet::new() });
+        let (base, node) = (self.state.clone(), Arc::clone(self.database.node()));
+        let [mut ours, mut theirs] = [(); 2].map(|()| Side { state: base.clone(), words: BTreeSet::new() });
         let session = node.session(Principal::local());
-        self.database.session = Some((node, session));
+        (self.database.session, self.has_transaction) = (Some((node, session)), true);
         self.run("BEGIN")?;
-        for inner in sequence(step.value as u64, 4 + step.object % 8).into_iter().skip(2) {
-            use Action as A;
+        use Action as A;
+        let inner_steps = match step.object % 4 {
+            0 => step.inner(&[A::CreateAs, A::CopyCalls, A::Swap, A::Erase, A::Erase], 3),
+            _ => sequence(step.value as u64, 4 + step.object % 8).split_off(2),
+        };
+        for inner in inner_steps {
             let is_ours = match inner.action {
                 A::Load | A::Insert | A::Update | A::Delete | A::Drop | A::Create => inner.value % 4 > 0,
-                A::CreateAs
-                | A::Alter
-                | A::Rename
-                | A::DropSource
-                | A::DropSample
-                | A::RenameSample
-                | A::Macro => true,
-                A::Vacuum | A::Backup => false,
+                A::CreateAs | A::CopyCalls | A::Alter | A::Rename | A::DropSource | A::Macro => true,
+                A::DropSample | A::RenameSample | A::Swap | A::Replace => true,
+                A::Vacuum | A::Backup | A::Erase => false,
                 _ => continue,
             };
             self.as_session(is_ours, if is_ours { &mut ours } else { &mut theirs }, |world| {
@@ -48,15 +47,16 @@ impl World {
             self.as_session(false, &mut theirs, Self::check)?;
         }
         (self.state, self.dropped) = (theirs.state, Vec::new());
+        if self.state.erased != base.erased {
+            let with_samples = base.tables.iter().filter(|(_, table)| table.kind != Kind::Rows);
+            theirs.words.extend(with_samples.map(|(name, _)| name.clone()));
+        }
         match step.form % 6 {
             0 => self.run("ROLLBACK")?,
             1 if self.setting != Setting::ThreeNodes => self.reopen()?,
             1 | 2 => self.log.push("the session is abandoned".to_owned()),
-            _ => match self.run("COMMIT") {
-                Ok(()) => {
-                    self.state.tables = merge(&base, &ours.state.tables, &self.state.tables)?;
-                    self.state.shift = ours.state.shift;
-                }
+            _ => match self.reply("COMMIT") {
+                Ok(reply) => self.commit(base, ours.state, &reply.warnings)?,
                 Err(error) => {
                     let mut common = ours.words.intersection(&theirs.words);
                     if !error.to_string().contains("another transaction")
@@ -67,7 +67,21 @@ impl World {
                 }
             },
         }
-        self.database.session = None;
+        (self.database.session, self.has_transaction) = (None, false);
+        Ok(())
+    }
+
+    /// Adds the changes of a transaction to the model, without the people who were erased since it began.
+    fn commit(&mut self, mut base: State, mut ours: State, warnings: &[String]) -> Outcome {
+        for (name, table) in ours.tables.iter().filter(|(name, _)| !base.tables.contains_key(*name)) {
+            if table.rows().any(|row| self.state.erased.contains(&row.person)) {
+                expect_warning(warnings, &format!("erased samples were removed from `{name}`"))?;
+            }
+        }
+        base.erase(&self.state.erased);
+        ours.erase(&self.state.erased);
+        self.state.tables = merge(&base.tables, &ours.tables, &self.state.tables)?;
+        (self.state.shift, self.state.names) = (ours.shift, ours.names);
         Ok(())
     }
 

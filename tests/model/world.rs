@@ -1,13 +1,17 @@
 //! A database with its targets, beside the model of what they should hold.
 
-use std::{collections::BTreeMap, path::PathBuf, sync::Arc};
+use std::{
+    collections::{BTreeMap, BTreeSet},
+    path::PathBuf,
+    sync::Arc,
+};
 
 use genomdb_engine::{Keyring, Token};
 use tempfile::TempDir;
 
 use crate::model::{
     Outcome,
-    database::Database,
+    database::{Database, Reply},
     state::{State, Table, Tables},
     step::{Action, Step},
     target::Target,
@@ -60,6 +64,15 @@ pub(crate) struct World {
     pub(crate) archives: Vec<Target>,
     /// Whether the archives may have packs that only another directory knows.
     pub(crate) has_orphans: bool,
+    /// The people who were ever given a name by a rename.
+    pub(crate) bearers: BTreeMap<String, BTreeSet<usize>>,
+    /// Whether a message has said that the history or dropped data may have an erased person.
+    pub(crate) may_keep_erased: bool,
+    pub(crate) has_transaction: bool,
+    /// The tables of the publication.
+    pub(crate) published: Tables,
+    /// Whether the database has attached its own publication.
+    pub(crate) is_attached: bool,
     /// All tokens so far, also the revoked ones.
     pub(crate) tokens: Vec<Arc<Token>>,
     /// The statements and commands so far.
@@ -84,6 +97,11 @@ impl World {
             backups: Vec::new(),
             archives: archives.into_iter().collect::<Outcome<_>>()?,
             has_orphans: false,
+            bearers: BTreeMap::new(),
+            may_keep_erased: false,
+            has_transaction: false,
+            published: Tables::new(),
+            is_attached: false,
             tokens: Vec::new(),
             log: Vec::new(),
             numbers: 0,
@@ -135,8 +153,12 @@ impl World {
     }
 
     pub(crate) fn run(&mut self, statement: impl Into<String>) -> Outcome {
+        self.reply(statement).map(drop)
+    }
+
+    pub(crate) fn reply(&mut self, statement: impl Into<String>) -> Outcome<Reply> {
         self.log.push(statement.into());
-        self.database.run(self.log.last().unwrap()).map(drop)
+        self.database.reply(None, self.log.last().unwrap())
     }
 
     pub(crate) fn apply(&mut self, step: Step) -> Outcome {
@@ -163,7 +185,12 @@ impl World {
             Action::Drop => self.drop_table(step),
             Action::Undrop => self.undrop(step),
             Action::DropSource => self.drop_source(step),
-            Action::DropSample | Action::RenameSample => self.change_sample(step),
+            Action::DropSample | Action::RenameSample | Action::Swap => self.change_sample(step),
+            Action::Replace => self.replace(step),
+            Action::CopyCalls => self.copy_calls(step),
+            Action::Attach => self.attach(step),
+            Action::Race => self.race(step),
+            Action::Standby if is_directory => self.fail_over(step),
             Action::Index => self.index(step),
             Action::Macro => self.define_macro(step),
             Action::PutKey => self.put_key(),
@@ -183,6 +210,7 @@ impl World {
             Action::MoveDirectory if is_directory => self.move_directory(step),
             Action::Reopen if is_directory => self.reopen(),
             Action::MoveArchive
+            | Action::Standby
             | Action::RotateKey
             | Action::CopyDirectory
             | Action::MoveDirectory
@@ -192,6 +220,7 @@ impl World {
 
     pub(crate) fn check(&mut self) -> Outcome {
         self.database.check(&self.state)?;
+        self.check_erased()?;
         self.archives
             .iter()
             .chain(self.backups.iter().map(|backups| &backups.target))
