@@ -24,8 +24,12 @@ fn released(release: &str, file: &str) -> PathBuf {
 }
 
 fn unpack(release: &str) -> TempDir {
+    unpack_file(&released(release, "folder.tar.zst"))
+}
+
+fn unpack_file(file: &Path) -> TempDir {
     let directory = tempfile::tempdir().unwrap();
-    let plain = zstd::Decoder::new(File::open(released(release, "folder.tar.zst")).unwrap()).unwrap();
+    let plain = zstd::Decoder::new(File::open(file).unwrap()).unwrap();
     tar::Archive::new(plain).unpack(directory.path()).unwrap();
     directory
 }
@@ -82,18 +86,16 @@ fn the_data_directory_of_2026_12_25() {
     check_script(&released("2026-12-25", "exports.sh"), unpacked.path());
 }
 
-#[test]
-fn the_directories_and_backups_of_2026_12_29() {
-    let unpacked = unpack("2026-12-29");
-    let sql = |data: &Path, query| output_of(GENOMDB, data, &["query", query]);
-    let consents = "SELECT count(*) AS n FROM consent AS OF SNAPSHOT paper WHERE given";
+/// Checks the plain and the encrypted directory of a release, and their backups. The plain one also has a snapshot.
+fn check_directories_and_backups(release: &str, (of_snapshot, count): (&str, u64)) {
+    let unpacked = unpack(release);
     for (name, target) in [("data", "backup"), ("encrypted", "encrypted-backup")] {
         let [data, old, new] = ["", "-old", "-new"].map(|end| unpacked.path().join(name.to_owned() + end));
         let target = unpacked.path().join(target);
         let target = target.to_str().unwrap();
         output_of(GENOMDB, &old, &["backup", "check", target]);
         output_of(GENOMDB, &old, &["restore", target]);
-        check_directory("2026-12-29", &old);
+        check_directory(release, &old);
 
         // The next backup uses the packs of the release, and a prune keeps them.
         let written = output_of(GENOMDB, &data, &["backup", target]);
@@ -101,11 +103,79 @@ fn the_directories_and_backups_of_2026_12_29() {
         assert_eq!(output_of(GENOMDB, &data, &["backup", "prune", target, "--keep", "1"]).lines().count(), 2);
         output_of(GENOMDB, &new, &["restore", target]);
         for data in [&data, &new] {
-            check_directory("2026-12-29", data);
-            assert!(name != "data" || sql(data, consents) == "n\n3\n");
+            check_directory(release, data);
+            let query = format!("SELECT count(*) AS n FROM {of_snapshot}");
+            assert!(
+                name != "data" || output_of(GENOMDB, data, &["query", &query]) == format!("n\n{count}\n")
+            );
         }
         output_of(GENOMDB, &new, &["backup", target]);
         output_of(GENOMDB, &new, &["backup", "check", target]);
+    }
+}
+
+#[test]
+fn the_directories_and_backups_of_2026_12_29() {
+    check_directories_and_backups("2026-12-29", ("consent AS OF SNAPSHOT paper WHERE given", 3));
+}
+
+#[test]
+fn the_directories_and_backups_of_2027_01_04() {
+    check_directories_and_backups(
+        "2027-01-04",
+        ("runs AS OF SNAPSHOT paper WHERE id = 1 AND state = 'new'", 1),
+    );
+}
+
+#[test]
+fn the_publication_and_the_source_file_of_2027_01_04() {
+    let unpacked = unpack("2027-01-04");
+    let [data, publication, packed] =
+        ["data", "publication", "kg.gdb"].map(|name| unpacked.path().join(name));
+    let publication = publication.to_str().unwrap();
+    output_of(GENOMDB, &data, &["adopt", packed.to_str().unwrap(), "--into", "adopted"]);
+    output_of(GENOMDB, &data, &["query", &format!("ATTACH '{publication}' AS p")]);
+    let alleles = |table| {
+        output_of(
+            GENOMDB,
+            &data,
+            &["query", &format!("SELECT sum(allele_count(genotypes)) AS n FROM {table}")],
+        )
+    };
+    assert_eq!(["adopted", "p.kg"].map(alleles), ["n\n402152\n"; 2]);
+    output_of(GENOMDB, &data, &["publish", publication, "--table", "kg"]);
+    assert_eq!(alleles("p.kg"), "n\n402152\n");
+}
+
+/// `erasures.sh` has erased the people with the depths 100, after a swap, and 300, and has renamed the one with 400.
+#[test]
+fn the_erasures_of_2027_01_04_still_apply() {
+    let unpacked = unpack_file(&released("2027-01-04", "erasures.tar.zst"));
+    let path = |name: &str| unpacked.path().join(name).display().to_string();
+    let run = |data: &str, arguments: &[&str]| output_of(GENOMDB, path(data).as_ref(), arguments);
+    let depths = |data, table| {
+        run(data, &["query", "--no-header", &format!("SELECT format.DP FROM {table}_calls ORDER BY 1")])
+    };
+    let (backups, names) = (path("backups"), fs::read_dir(path("backups/backups")).unwrap());
+    let first = names.map(|file| file.unwrap().file_name().into_string().unwrap()).min().unwrap();
+    let restore = ["restore", &backups, "--backup", &first];
+    run("new", &restore);
+    run("data", &[&restore[..], &["--table", "calls", "--as", "restored"]].concat());
+    run("standby", &["take-over", &backups]);
+    for (data, table) in [("data", "calls"), ("new", "calls"), ("data", "restored"), ("standby", "calls")] {
+        assert_eq!(depths(data, table), "200\n400\n500\n", "{table} of {data}");
+    }
+    let load = ["load", "--data", &path("data"), "--into", "calls", &path("joint.vcf")];
+    let loaded = Command::new(GENOMDB).args(load).output().unwrap();
+    assert!(String::from_utf8_lossy(&[loaded.stdout, loaded.stderr].concat()).contains("--force"));
+    assert_eq!(depths("data", "calls"), "200\n400\n500\n");
+
+    // The pseudonym and the first backup are older than the ids of samples.
+    run("data", &["query", "ERASE SAMPLE 'fourth4'"]);
+    run("data", &["take-over", &backups]);
+    run("later", &restore);
+    for (data, table) in [("data", "calls"), ("data", "restored"), ("later", "calls")] {
+        assert_eq!(depths(data, table), "200\n500\n", "{table} of {data}");
     }
 }
 

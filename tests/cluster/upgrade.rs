@@ -83,12 +83,6 @@ fn a_rolling_upgrade_loses_nothing() {
                 let versions = [1, 2, 3].map(|id| cluster.node(id)["version"].to_string());
                 assert!(versions[0].contains('+') && versions[2] != versions[0], "{versions:?}");
                 expect_mixed_releases_to_work(&cluster);
-                // A release without a build id has no snapshots either.
-                if versions[2].contains("no build id") {
-                    let (code, _, refusal) =
-                        genomdb(&[&["query", "CREATE SNAPSHOT early"][..], &connect].concat());
-                    assert!(code == 1 && refusal.contains("until every node has been upgraded"), "{refusal}");
-                }
                 *old_clients.lock().unwrap() = false;
             }
             let node = cluster.nodes.remove(index).restart(&[]);
@@ -101,7 +95,6 @@ fn a_rolling_upgrade_loses_nothing() {
     });
 
     let run = |arguments: &[&str]| succeed(&[arguments, &connect].concat());
-    run(&["query", "CREATE SNAPSHOT upgraded"]);
     let count =
         |query: &str| run(&["query", "--format", "csv", &format!("SELECT count(*) AS n FROM {query}")]);
     for (round, [key, row, load]) in &acknowledged {
@@ -118,11 +111,13 @@ fn a_rolling_upgrade_loses_nothing() {
         acknowledged.len()
     );
     assert!(refused < acknowledged.len());
+    assert!(run(&["query", "ERASE SAMPLE 'NA12878'"]).contains("erased"));
+    assert_eq!(count("reads"), "n\n0\n");
     run(&["cluster", "check", "--all"]);
 }
 
 /// Checks the features that the last node, which is not upgraded yet, does not know.
-fn expect_mixed_releases_to_work(Cluster { nodes, folder }: &Cluster) {
+fn expect_mixed_releases_to_work(Cluster { nodes, .. }: &Cluster) {
     let (new, old) = (nodes.first().unwrap(), nodes.last().unwrap());
     for (from, to) in [(new, old), (old, new)] {
         let position = position(from);
@@ -130,8 +125,10 @@ fn expect_mixed_releases_to_work(Cluster { nodes, folder }: &Cluster) {
         let (status, events) = resume(to, &position);
         assert_eq!((status, events.matches("once").count()), (200, 1), "{events}");
     }
-    let data = folder.path().join("reader");
-    let join = ["--read-replica", "--listen=127.0.0.1:0", "--http=off", "--join", &new.address];
-    let (code, _, refusal) = genomdb(&[&["serve", "--data", data.to_str().unwrap()][..], &join].concat());
-    assert!(code == 3 && refusal.contains("upgrade it first"), "{refusal}");
+    let query = |node: &Node, text| genomdb(&["query", "--no-header", text, "--connect", &node.address]);
+    assert_eq!(query(new, "ALTER TABLE reads RENAME SAMPLE 'NA12878' TO 'P1'").0, 0);
+    let count = "SELECT count(*) AS n FROM reads WHERE sample = 'P1'";
+    assert!(old.request("POST /v1/query", count).1.contains(&READS.to_string()));
+    let (code, _, refusal) = query(new, "ERASE SAMPLE 'P1'");
+    assert!(code == 1 && refusal.contains("until every node has been upgraded"), "{refusal}");
 }

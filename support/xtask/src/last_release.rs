@@ -14,7 +14,7 @@ use crate::{
 };
 
 /// The commit of the last release.
-const COMMIT: &str = "089b5a2c";
+const COMMIT: &str = "7b6e6176";
 
 /// Returns the directory that keeps the build products of the release, and creates it.
 pub(crate) fn directory(root: &Path) -> Result<PathBuf, TaskError> {
