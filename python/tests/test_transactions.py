@@ -1,5 +1,8 @@
 """Transactions over loads, data frames and statements."""
 
+import threading
+from concurrent.futures import ThreadPoolExecutor
+
 import pandas as pd
 import pytest
 from conftest import VCF
@@ -37,3 +40,43 @@ def test_a_change_that_fails_in_the_client_aborts(db):
             change()
         with pytest.raises(genomdb.Error, match="rolled back"):
             db.commit()
+
+
+@pytest.mark.parametrize(
+    ("other", "expected"),
+    [
+        ("INSERT INTO t VALUES (3)", [1, 2, 3]),
+        ("DROP TABLE t; CREATE TABLE t AS SELECT 3::BIGINT AS id", [3]),
+    ],
+)
+def test_a_single_statement_loses_no_change_that_came_while_it_ran(tmp_path, other, expected):
+    """TXN-4."""
+    reading, changed = threading.Event(), threading.Event()
+
+    def slow(ids):
+        reading.set()
+        assert changed.wait(60)
+        return ids
+
+    with genomdb.connect(tmp_path / "data") as tidy, genomdb.connect(tmp_path / "data") as job:
+        tidy.sql("CREATE TABLE t (id BIGINT); INSERT INTO t VALUES (1), (1), (2)")
+        tidy.create_function("slow", slow, int, volatile=True)
+        with ThreadPoolExecutor() as pool:
+            rewrite = pool.submit(tidy.sql, "CREATE OR REPLACE TABLE t AS SELECT DISTINCT slow(id) AS id FROM t")
+            assert reading.wait(60)
+            job.sql(other)
+            changed.set()
+            rewrite.result()
+        assert [id for (id,) in job.sql("FROM t ORDER BY id").fetchall()] == expected
+
+
+def test_a_commit_brings_back_nobody_who_was_erased_meanwhile(tmp_path):
+    with genomdb.connect(tmp_path / "data") as job, genomdb.connect(tmp_path / "data") as admin:
+        admin.load(VCF, "calls")
+        samples = "SELECT DISTINCT sample FROM {}_calls ORDER BY 1"
+        (gone,), *others = admin.sql(samples.format("calls")).fetchall()
+        job.sql("BEGIN; CREATE TABLE release AS FROM calls")
+        admin.sql(f"ERASE SAMPLE '{gone}'").fetchall()
+        with pytest.warns(genomdb.Warning, match="erased samples were removed from `release`"):
+            job.commit()
+        assert admin.sql(samples.format("release")).fetchall() == others

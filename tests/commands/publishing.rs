@@ -28,9 +28,13 @@ const ALL_READS: &str = "SELECT count(*), sum(pos), sum(length(seq) + length(qua
 pub(super) struct Lab(TempDir);
 
 impl Lab {
+    pub(super) fn empty() -> Self {
+        Self(tempfile::tempdir().unwrap())
+    }
+
     /// Begins with the database `owner`, which has `reads`.
     pub(super) fn new() -> Self {
-        let lab = Self(tempfile::tempdir().unwrap());
+        let lab = Self::empty();
         lab.run("owner", &["load", BAM]);
         lab
     }

@@ -91,3 +91,13 @@ def test_a_kill_leaves_a_gap_and_a_change_of_the_retention_stays(start):
     node.sql("ALTER DATABASE SET audit_retention = 0")
     until(lambda: not node.sql("FROM system.audit_log WHERE outcome = 'gap'"))
     assert entries(node, "true", "user, request") == [("admin", "ALTER DATABASE SET audit_retention = 0")]
+
+
+def test_a_publication_names_its_tables_and_samples(node, tmp_path):
+    run(GENOMDB, "publish", "--connect", node.address, tmp_path / "out", "--table", "secret_variants")
+    condition = "request LIKE '%publish%' AND array_has(read, 'secret_variants')"
+    assert [outcome for _, outcome in entries(node, condition)] == ["done"]
+    samples = node.sql(
+        f"SELECT sample FROM system.audit_log JOIN system.audit_samples USING (sample_set) WHERE {condition}"
+    )
+    assert "secret_sample" in {sample for (sample,) in samples}

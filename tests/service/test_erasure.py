@@ -157,10 +157,12 @@ def test_vacuum_completes_an_erasure_that_has_failed(data, tmp_path):
     assert run(*CALLS, "-", input=query(data, "COPY variants TO STDOUT (FORMAT vcf)")) == expected_calls()
 
 
-def test_a_transaction_warns_that_it_takes_a_source_out_of_its_archive(data, tmp_path):
+def test_a_commit_returns_a_rewritten_source_to_its_archive(data, tmp_path):
     query(data, f"ARCHIVE TABLE variants TO '{tmp_path}/cold'")
-    script = "BEGIN; DROP SAMPLE 'Meier' FROM variants; COMMIT"
-    assert "run ARCHIVE after COMMIT" in run(GENOMDB, "query", "--data", data, script, check=False)
+    query(data, "BEGIN; DROP SAMPLE 'Meier' FROM variants; COMMIT; VACUUM")
+    (tmp_path / "cold").rename(tmp_path / "away")
+    assert "cold" in run(GENOMDB, "query", "--data", data, "FROM variants", check=False)
+    (tmp_path / "away").rename(tmp_path / "cold")
     assert run(*CALLS, "-", input=query(data, "COPY variants TO STDOUT (FORMAT vcf)")) == expected_calls()
 
 

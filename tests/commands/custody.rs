@@ -1,0 +1,263 @@
+//! A sample keeps its identity through renames, copies, new versions of its file and backups (ERASE-2).
+
+use std::{fmt::Write as _, fs, path::Path};
+
+use super::publishing::Lab;
+
+/// The people are told apart by their calls: a name ends in a digit n, and has the depth 100 n plus the file's version.
+impl Lab {
+    fn write_vcf(&self, file: &str, samples: &[&str], version: u32) {
+        let depth = |name: &str| 100 * name.chars().last().unwrap().to_digit(10).unwrap() + version;
+        let calls = Vec::from_iter(samples.iter().map(|name| format!("0/1:{}", depth(name)))).join(" ");
+        let mut text = format!(
+            "##fileformat=VCFv4.2\n##contig=<ID=chr1,length=1000>\n\
+             ##FORMAT=<ID=GT,Number=1,Type=String,Description=\"Genotype\">\n\
+             ##FORMAT=<ID=DP,Number=1,Type=Integer,Description=\"Depth\">\n##command=merge_{}\n\
+             #CHROM POS ID REF ALT QUAL FILTER INFO FORMAT {}\n",
+            samples.join("_"),
+            samples.join(" ")
+        );
+        (1..=4).for_each(|site| writeln!(text, "chr1 {site}00 . A C . . . GT:DP {calls}").unwrap());
+        fs::write(self.path(file), text.replace(' ', "\t")).unwrap();
+    }
+
+    fn write_sam(&self, file: &str, sample: &str) {
+        let text = format!(
+            "@HD VN:1.6 SO:coordinate\n@SQ SN:chr1 LN:1000\n@RG ID:{sample}.lane1 SM:{sample} LB:{sample}-a\n\
+             r1 0 chr1 5 60 4M * 0 0 ACGT IIII RG:Z:{sample}.lane1\n"
+        );
+        fs::write(self.path(file), text.replace(' ', "\t")).unwrap();
+    }
+
+    /// Begins with the database `data`, whose table `calls` has the file `joint.vcf`.
+    fn with_calls(samples: &[&str]) -> Self {
+        let lab = Self::empty();
+        lab.write_vcf("joint.vcf", samples, 0);
+        lab.run("data", &["load", "@joint.vcf", "--into=calls"]);
+        lab
+    }
+
+    /// Returns the name, the number of calls and the depth of each sample.
+    #[track_caller]
+    fn people(&self, data: &str, table: &str) -> String {
+        let query =
+            format!("SELECT sample, count(*), max(format.DP) FROM calls({table}) GROUP BY 1 ORDER BY 1");
+        self.query(data, &query).replace('\n', " ")
+    }
+
+    #[track_caller]
+    fn warns(&self, data: &str, arguments: &[&str], text: &str) {
+        let (code, out, err) = self.attempt(data, arguments);
+        assert!(code == 0 && err.contains(text), "{arguments:?}: {code} {out} {err}");
+    }
+
+    /// Restores the oldest backup of the target `backups`.
+    fn restore_first(&self, data: &str, more: &[&str]) {
+        let files = fs::read_dir(self.path("backups/backups")).unwrap();
+        let first = files.map(|file| file.unwrap().file_name().into_string().unwrap()).min().unwrap();
+        self.run(data, &[&["restore", "@backups", "--backup", &first], more].concat());
+    }
+}
+
+fn has_text(path: &Path, text: &str) -> bool {
+    match fs::read_dir(path) {
+        Ok(mut entries) => entries.any(|entry| has_text(&entry.unwrap().path(), text)),
+        Err(_) => fs::read(path).unwrap().windows(text.len()).any(|part| part == text.as_bytes()),
+    }
+}
+
+#[test]
+fn an_erasure_after_a_swap_means_one_person_in_copies_and_backups() {
+    let lab = Lab::with_calls(&["ANNA1", "BERT2", "CARL4"]);
+    lab.query("data", "CREATE TABLE earlier AS FROM calls");
+    lab.run("data", &["backup", "@backups"]);
+    lab.query("data", "ALTER TABLE calls RENAME SAMPLE 'ANNA1' TO 'BERT2', 'BERT2' TO 'ANNA1'");
+    assert!(lab.query("data", "ERASE SAMPLE 'BERT2'").contains("may remain,namesakes,earlier"));
+    assert_eq!(lab.people("data", "calls"), "ANNA1,4,200 CARL4,4,400");
+    lab.run("data", &["backup", "@backups"]);
+    lab.restore_first("new", &[]);
+    lab.restore_first("data", &["--table=calls", "--as=restored"]);
+    for (data, table) in [("data", "earlier"), ("new", "calls"), ("new", "earlier"), ("data", "restored")] {
+        assert_eq!(lab.people(data, table), "BERT2,4,200 CARL4,4,400", "{table} of {data}");
+    }
+}
+
+#[test]
+fn a_pseudonym_hides_nobody_from_an_erasure() {
+    for name in ["GONE3", "P3"] {
+        let lab = Lab::with_calls(&["ANNA1", "GONE3"]);
+        lab.query(
+            "data",
+            "CREATE TABLE before AS FROM calls; ALTER TABLE calls RENAME SAMPLE 'GONE3' TO 'P3'",
+        );
+        lab.query(
+            "data",
+            "CREATE TABLE sorted AS FROM calls ORDER BY pos DESC; CREATE TABLE after AS FROM calls",
+        );
+        lab.query("data", &format!("ALTER TABLE after RENAME SAMPLE 'P3' TO 'Q3'; ERASE SAMPLE '{name}'"));
+        for table in ["calls", "before", "sorted", "after"] {
+            assert_eq!(lab.people("data", table), "ANNA1,4,100", "{table}, by {name}");
+        }
+    }
+}
+
+#[test]
+fn a_new_version_of_a_file_keeps_the_pseudonyms_and_the_identities() {
+    let lab = Lab::with_calls(&["MEIER1", "GONE3"]);
+    lab.run("data", &["backup", "@backups"]);
+    lab.query("data", "ALTER TABLE calls RENAME SAMPLE 'MEIER1' TO 'P1', 'GONE3' TO 'P3'");
+    let replace = ["load", "--replace", "@joint.vcf", "--into=calls"];
+    lab.write_vcf("joint.vcf", &["GONE3", "MEIER1"], 1);
+    lab.run("data", &replace);
+    assert_eq!(lab.people("data", "calls"), "P1,4,101 P3,4,301");
+
+    lab.query("data", "ERASE SAMPLE 'P3'");
+    lab.run("data", &["backup", "@backups"]);
+    lab.restore_first("new", &[]);
+    assert_eq!(lab.people("new", "calls"), "MEIER1,4,100");
+
+    lab.write_vcf("joint.vcf", &["MEIER1", "GONE3"], 2);
+    lab.warns("data", &replace, "'GONE3' was erased");
+    assert_eq!(lab.people("data", "calls"), "GONE3,4,302 P1,4,102");
+}
+
+#[test]
+fn an_erased_file_is_not_adopted_again_and_is_loaded_only_by_force() {
+    let lab = Lab::empty();
+    let files = [("j", &["ANNA1", "GONE3"][..]), ("g", &["GONE3"]), ("b", &["BERT2"]), ("c", &["CARL4"])];
+    for (name, samples) in files {
+        lab.write_vcf(&format!("{name}.vcf"), samples, 0);
+        lab.run("data", &["pack", &format!("@{name}.vcf"), &format!("@{name}.gdb")]);
+    }
+    let adopt = ["adopt", "--into=calls", "@j.gdb", "@g.gdb", "@b.gdb", "@c.gdb"];
+    lab.run("data", &adopt[..5]);
+    lab.query("data", "ERASE SAMPLE 'GONE3'");
+    lab.warns("data", &adopt, "erased");
+    lab.refuses("data", &["load", "@g.vcf", "--into=calls"], "--force");
+    assert_eq!(lab.people("data", "calls"), "ANNA1,4,100 BERT2,4,200 CARL4,4,400");
+
+    lab.warns("data", &["load", "@g.vcf", "--into=calls", "--force"], "'GONE3' was erased");
+    lab.query("data", "VACUUM");
+    assert_eq!(lab.people("data", "calls"), "ANNA1,4,100 BERT2,4,200 CARL4,4,400 GONE3,4,300");
+}
+
+#[test]
+fn adopt_and_load_give_the_same_warning_for_another_version_of_a_file() {
+    let lab = Lab::with_calls(&["ANNA1", "BERT2"]);
+    lab.query("data", "ALTER TABLE calls RENAME SAMPLE 'ANNA1' TO 'P1'");
+    lab.write_vcf("joint.vcf", &["ANNA1", "BERT2", "CARL4"], 0);
+    lab.run("data", &["pack", "@joint.vcf", "@joint.gdb"]);
+    let warning = "the table keeps its other source 'joint.vcf'";
+    lab.warns("data", &["adopt", "@joint.gdb", "--into=calls"], warning);
+    lab.write_vcf("joint.vcf", &["ANNA1"], 1);
+    lab.warns("data", &["load", "@joint.vcf", "--into=calls"], warning);
+}
+
+#[test]
+fn a_standby_learns_the_erasures_and_revocations_of_its_target() {
+    let lab = Lab::with_calls(&["ANNA1", "GONE3"]);
+    lab.run("data", &["token", "create", "leaked", "--role=reader"]);
+    lab.run("data", &["backup", "@backups"]);
+    lab.run("standby", &["restore", "@backups"]);
+    lab.query("standby", "ALTER TABLE calls RENAME SAMPLE 'GONE3' TO 'P3'");
+    lab.query("data", "ERASE SAMPLE 'GONE3'");
+    lab.run("data", &["token", "revoke", "leaked"]);
+    lab.run("data", &["backup", "@backups"]);
+    fs::remove_dir_all(lab.path("data")).unwrap();
+
+    lab.warns("standby", &["take-over", "@backups"], "erased again from calls");
+    lab.run("standby", &["backup", "prune", "@backups", "--keep=1"]);
+    lab.run("new", &["restore", "@backups"]);
+    for data in ["standby", "new"] {
+        assert_eq!(lab.people(data, "calls"), "ANNA1,4,100");
+        assert!(!lab.run(data, &["token", "list"]).contains("leaked"));
+    }
+}
+
+#[test]
+fn no_export_and_no_publication_has_a_name_that_a_pseudonym_has_replaced() {
+    let lab = Lab::with_calls(&["MEIER1", "SMITH2"]);
+    lab.write_sam("MEIER1.sam", "MEIER1");
+    lab.run("data", &["load", "@MEIER1.sam"]);
+    lab.query("data", "ALTER TABLE calls RENAME SAMPLE 'MEIER1' TO 'P1', 'SMITH2' TO 'P2'");
+    lab.query("data", "ALTER TABLE reads RENAME SAMPLE 'MEIER1' TO 'P1'");
+    lab.run("data", &["publish", "@out", "--table", "calls", "reads"]);
+    lab.query("reader", &format!("ATTACH '{}' AS p", lab.path("out").display()));
+    let reads = "COPY _reads TO STDOUT (FORMAT sam)";
+    let queries =
+        [reads, "COPY _calls TO STDOUT (FORMAT vcf)", "SHOW HEADER FROM _calls", "FROM samples(_calls)"];
+    for query in queries.into_iter().chain(["SHOW HEADER FROM _reads", "FROM read_groups(_reads)"]) {
+        let [own, attached] = [("data", " "), ("reader", " p.")].map(|(data, dataset)| {
+            lab.run(data, &["query", &query.replace(" _", dataset).replace("(_", &format!("({dataset}"))])
+        });
+        // The owner still sees the name of the file.
+        for text in [own.replace("MEIER1.sam", ""), attached] {
+            assert!(
+                text.contains("P1") && !text.contains("MEIER1") && !text.contains("SMITH2"),
+                "{query}: {text}"
+            );
+            assert!(
+                query != reads || text.contains("ID:P1.lane1") && text.contains("RG:Z:P1.lane1"),
+                "{text}"
+            );
+        }
+    }
+    assert!(!has_text(&lab.path("out"), "MEIER1") && !has_text(&lab.path("out"), "SMITH2"));
+}
+
+#[test]
+fn an_erasure_ends_with_its_report_although_an_archive_is_offline() {
+    let lab = Lab::with_calls(&["ANNA1", "GONE3"]);
+    lab.write_sam("gone.sam", "GONE3");
+    let [sam, bam, tape] = ["gone.sam", "gone.bam", "tape"].map(|name| lab.path(name).display().to_string());
+    lab.query("data", &format!("COPY (FROM '{sam}') TO '{bam}'"));
+    lab.run("data", &["load", "--link", &bam]);
+    lab.query(
+        "data",
+        &format!("CREATE TABLE runs AS SELECT 'run 1' AS name; ARCHIVE TABLE runs TO '{tape}'"),
+    );
+    fs::rename(&tape, lab.path("unmounted")).unwrap();
+    let (code, report, err) = lab.attempt("data", &["query", "--format=csv", "ERASE SAMPLE 'GONE3'"]);
+    assert!(code != 0 && err.contains("incomplete"), "{code} {report} {err}");
+    for row in ["erased,table,calls", "may remain,linked files", "may remain,shared records", "\nfailed,"] {
+        assert!(report.contains(row), "{row}: {report}");
+    }
+    assert_eq!(lab.people("data", "calls"), "ANNA1,4,100");
+}
+
+#[test]
+fn a_location_has_one_kind_of_content() {
+    let lab = Lab::with_calls(&["ANNA1"]);
+    let archive = |name| format!("ARCHIVE TABLE calls TO '{}'", lab.path(name).display());
+    lab.run("data", &["publish", "@out", "--table=calls"]);
+    lab.refuses("data", &["backup", "@out"], "has a publication");
+    lab.refuses("data", &["query", &archive("out")], "has a publication");
+    lab.warns("data", &["backup", "@out/backups"], "may also get the backups");
+    lab.refuses("data", &["publish", "@out/backups", "--table=calls"], "has backups");
+    lab.warns("data", &["query", &archive("out/cold")], "may also get the archive");
+    lab.refuses("data", &["publish", "@out/cold", "--table=calls"], "has an archive");
+}
+
+#[test]
+fn a_publication_has_one_owner() {
+    let (lab, publish) = (Lab::with_calls(&["ANNA1"]), ["publish", "@out", "--table=calls"]);
+    lab.run("data", &publish);
+    lab.run("data", &["backup", "@backups"]);
+    lab.run("copy", &["restore", "@backups"]);
+    lab.warns("copy", &publish, "two copies of this database");
+
+    lab.run("other", &["load", "@joint.vcf", "--into=calls"]);
+    lab.refuses("other", &publish, "another database");
+    lab.run("other", &["take-over", "@out"]);
+    assert_eq!(lab.attempt("other", &publish).2, "");
+    lab.refuses("data", &publish, "another database");
+}
+
+#[test]
+fn a_copy_of_several_files_loads_all_or_none() {
+    let lab = Lab::with_calls(&["ANNA1"]);
+    lab.write_vcf("good.vcf", &["BERT2"], 0);
+    fs::write(lab.path("torn.vcf"), "##fileformat=VCFv4.2\n#CHROM\tPOS\nchr1\tx\n").unwrap();
+    lab.refuses("data", &["query", "COPY calls FROM '@good.vcf', '@torn.vcf'"], "torn.vcf");
+    assert_eq!(lab.people("data", "calls"), "ANNA1,4,100");
+}
