@@ -5,7 +5,7 @@ mod choice;
 mod copies;
 pub(crate) mod names;
 
-use std::sync::Arc;
+use std::{collections::HashSet, sync::Arc};
 
 use genomdb_layout::catalog::{
     Catalog, SourceSummary, TableEntry, TableKind,
@@ -40,6 +40,8 @@ pub struct TableSamples {
     pub table: Arc<TableEntry>,
     sources: Vec<SourceSamples>,
     rows: Vec<(String, Option<SampleId>)>,
+    /// The ids that the catalog has seen renamed, in whichever table.
+    renamed: HashSet<SampleId>,
 }
 
 /// The samples of a source, in their order.
@@ -109,7 +111,14 @@ impl TableSamples {
             rows.extend(ids.iter().map(|id| (name.clone(), Some(*id))));
             rows.extend(ids.is_empty().then_some((name, None)));
         }
-        Ok(Self { table: Arc::clone(table), sources: sources.collect::<Result<_, _>>()?, rows })
+        let sources: Vec<_> = sources.collect::<Result<_, _>>()?;
+        let people = catalog.people().renamed.values().filter(|_| !sources.is_empty() || !rows.is_empty());
+        let renamed = people.flat_map(|person| &person.ids).copied().collect();
+        Ok(Self { table: Arc::clone(table), sources, rows, renamed })
+    }
+
+    pub(crate) fn was_renamed(&self, id: SampleId) -> bool {
+        self.renamed.contains(&id)
     }
 
     /// Iterates over the samples of each source, or of the rows.

@@ -159,7 +159,9 @@ fn a_standby_learns_the_erasures_and_revocations_of_its_target() {
     lab.run("data", &["token", "create", "leaked", "--role=reader"]);
     lab.run("data", &["backup", "@backups"]);
     lab.run("standby", &["restore", "@backups"]);
+    lab.query("standby", "CREATE TABLE swapped AS FROM calls; CREATE TABLE plain AS FROM calls");
     lab.query("standby", "ALTER TABLE calls RENAME SAMPLE 'GONE3' TO 'P3'");
+    lab.query("standby", "ALTER TABLE swapped RENAME SAMPLE 'GONE3' TO 'ANNA1', 'ANNA1' TO 'GONE3'");
     lab.query("data", "ERASE SAMPLE 'GONE3'");
     lab.run("data", &["token", "revoke", "leaked"]);
     lab.run("data", &["backup", "@backups"]);
@@ -170,6 +172,7 @@ fn a_standby_learns_the_erasures_and_revocations_of_its_target() {
     lab.run("new", &["restore", "@backups"]);
     for data in ["standby", "new"] {
         assert_eq!(lab.people(data, "calls"), "ANNA1,4,100");
+        assert_eq!(lab.people(data, "swapped"), "GONE3,4,100");
         assert!(!lab.run(data, &["token", "list"]).contains("leaked"));
     }
 }

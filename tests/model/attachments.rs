@@ -37,20 +37,15 @@ impl World {
         })
     }
 
-    /// Copies each attached table that has an erased person. The copy lacks nobody else, and the statement warns.
+    /// Copies each attached table that has an erased person. It may be another person of that name, so a warning says so.
     fn import_erased(&mut self) -> Outcome {
         for (name, table) in self.published.clone() {
-            let rows = table.rows().map(|row| (table.line(row), self.state.erased.contains(&row.person)));
-            let (erased, others): (Vec<_>, Vec<_>) = rows.partition(|(_, is_erased)| *is_erased);
-            if erased.is_empty() || table.kind == Kind::Calls {
+            if table.kind == Kind::Calls || !table.rows().any(|row| self.state.erased.contains(&row.person)) {
                 continue;
             }
             let reply = self.reply(format!("CREATE TABLE imported AS FROM p.{name}"))?;
-            expect_warning(&reply.warnings, "erased")?;
-            let found = self.database.run(&table.query("imported"))?;
-            if let Some((line, _)) = others.iter().find(|(line, _)| !found.contains(line)) {
-                return Err(format!("the copy lacks {line}").into());
-            }
+            expect_warning(&reply.warnings, "was erased from this database")?;
+            self.database.expect(&table.query("imported"), table.rows().map(|row| table.line(row)))?;
             self.run("DROP TABLE imported")?;
             self.vacuum()?;
         }

@@ -46,7 +46,10 @@ struct Parents<'a> {
 impl<'a> Parents<'a> {
     fn new(storage: &'a Storage, copied: &'a Copied<'a>, names: &HashSet<&str>) -> Self {
         let mut by_name = HashMap::<_, Vec<_>>::new();
-        for table in copied.parents.iter().filter(|table| has_samples(table)) {
+        // A publication has pseudonyms and no ids, so its samples are new data, as those of a file are.
+        for table in
+            copied.parents.iter().filter(|table| has_samples(table) && !Attachment::has_table(table.id))
+        {
             for source in &table.sources {
                 for (index, name) in
                     source.samples.iter().enumerate().filter(|(_, name)| names.contains(name.as_str()))
@@ -76,10 +79,6 @@ impl<'a> Parents<'a> {
                 .filter_map(|table| self.copied.read.people().rosters.get(&table.id));
             return Ok(rosters.flat_map(|roster| ids_in(&roster.ids, name)).next());
         };
-        // The numbers of attached sources are not those of the catalog.
-        if Attachment::has_table(table.id) {
-            return Ok(Some(SampleId::in_file(source, name)));
-        }
         let ids = match self.ids.entry(source.id) {
             Entry::Occupied(known) => known.into_mut(),
             Entry::Vacant(free) => {
@@ -93,7 +92,7 @@ impl<'a> Parents<'a> {
     fn is_stored(&self, name: &str) -> bool {
         let rosters =
             self.copied.parents.iter().filter_map(|table| self.copied.read.people().rosters.get(&table.id));
-        self.by_name.get(name).into_iter().flatten().any(|(table, ..)| !Attachment::has_table(table.id))
+        self.by_name.contains_key(name)
             || rosters.flat_map(|roster| ids_in(&roster.ids, name)).next().is_some()
     }
 }

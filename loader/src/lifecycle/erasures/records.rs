@@ -135,22 +135,18 @@ impl Erasures {
         // Where an earlier release has recorded the person's column, the name may be that of the other half of a swap.
         let exact =
             HashSet::<_>::from_iter(table.iter().filter(is_in_file).filter_map(|own| Some(own.source?.id)));
-        // A source that has the person's id is no other version of their file.
-        let known = table.iter().filter(|own| own.id.is_some_and(|id| self.has_id(id)));
-        let known = HashSet::<_>::from_iter(known.filter_map(|own| Some(own.source?.id)));
-        let is_other_version = |source: &SourceSummary, name| {
-            !known.contains(&source.id) && self.has_parts(&[SOURCE, name, source.name.as_bytes()])
-        };
-        let is_erased = |own: &Sample<'t>| {
+        let is_erased = |own: &Sample<'_>| {
             let name = own.name.as_bytes();
             let Some(id) = own.id else { return self.has(own.name) || self.has_parts(&[GIVEN, name]) };
             let is_exact = own.source.is_some_and(|source| exact.contains(&source.id));
-            let is_named = || {
-                self.has(own.name) && !is_exact
-                    || given.contains(own.name)
-                    || own.source.is_some_and(|source| is_other_version(source, name))
-                        && self.has_parts(&[GIVEN, name])
+            let is_in_version = |source: &SourceSummary| {
+                self.has_parts(&[SOURCE, name, source.name.as_bytes()]) && self.has_parts(&[GIVEN, name])
             };
+            // The erasure has the ids of the renames that it saw. Another one, as on a standby, may be a swap.
+            let is_in_other_file = || {
+                !table.was_renamed(id) && (given.contains(own.name) || own.source.is_some_and(is_in_version))
+            };
+            let is_named = || self.has(own.name) && !is_exact || is_in_other_file();
             self.has_id(id)
                 || is_exact && is_in_file(own)
                 || is_named() && self.spared_ms(id, own.name).is_none()
