@@ -186,11 +186,9 @@ impl Node {
             let tables = listed(found.iter().map(|found| name_of(&found.table)));
             warnings.push(format!("samples that were erased after {since} were erased again from {tables}"));
         }
-        for table in read_catalog(self.storage())?.tables.iter().filter(|table| is_restored(table)) {
-            let namesake =
-                eraser.samples_of(table, cancel)?.into_iter().find(|name| erasures.knows_name(name));
-            warnings
-                .extend(namesake.map(|name| format!("`{}`: {}", name_of(table), namesake_warning(&name))));
+        for table in eraser.census(&*read_catalog(self.storage())?, is_restored, cancel)? {
+            let warning = namesake_warning(erasures.unreported_namesakes(&table));
+            warnings.extend(warning.map(|warning| format!("`{}`: {warning}", name_of(&table.table))));
         }
         warnings.push(format!(
             "samples were erased after {since}; its snapshots, sample sheets, derived tables, and rejected records without \

@@ -51,6 +51,8 @@ pub(crate) struct Wanted {
     given: HashSet<String>,
     /// The names that are looked for in headers and rejected records.
     pub(crate) names: Vec<String>,
+    /// These, and those that other people have too, which may still lead to derived tables and sample sheets.
+    pub(crate) all_names: Vec<String>,
 }
 
 /// The traces of samples in one table.
@@ -97,7 +99,7 @@ impl Wanted {
         let present = tables.iter().flat_map(TableSamples::iter).map(|sample| sample.name);
         let present = present.filter(|name| given.contains(*name) || erasures.has(name)).map(str::to_owned);
         let names = Vec::from_iter(BTreeSet::from_iter(present.chain(names.iter().cloned())));
-        Self { erasures, given, names }
+        Self { erasures, given, all_names: names.clone(), names }
     }
 }
 

@@ -14,6 +14,8 @@ pub struct Pseudonyms<'a> {
     /// Also has the names that stay, since one may begin with another.
     names: HashMap<&'a [u8], &'a str>,
     name_bytes_max: usize,
+    /// Those of the other files of the table, which a header may mention too.
+    others: Option<&'a Self>,
 }
 
 /// Returns the samples that the header of a VCF names.
@@ -35,7 +37,7 @@ impl<'a> Pseudonyms<'a> {
             return Self::default();
         }
         let names: HashMap<_, _> = pairs.collect();
-        Self { name_bytes_max: names.keys().map(|name| name.len()).max().unwrap_or(0), names }
+        Self { name_bytes_max: names.keys().map(|name| name.len()).max().unwrap_or(0), names, others: None }
     }
 
     /// Pairs the samples of a VCF with their present names, in their order.
@@ -50,9 +52,20 @@ impl<'a> Pseudonyms<'a> {
         Self::new(Vec::from_iter(pairs).into_iter())
     }
 
+    /// Adds those of the whole table, for the names that this file does not have.
+    #[must_use]
+    pub fn within(self, table: &'a Self) -> Self {
+        let name_bytes_max = self.name_bytes_max.max(table.name_bytes_max);
+        Self { name_bytes_max, others: Some(table), ..self }
+    }
+
     /// Whether all samples have the names of their file.
     pub fn is_empty(&self) -> bool {
-        self.names.is_empty()
+        self.names.is_empty() && self.others.is_none_or(Self::is_empty)
+    }
+
+    fn present(&self, name: &[u8]) -> Option<&'a str> {
+        self.names.get(name).copied().or_else(|| self.others?.present(name))
     }
 
     /// Replaces a text that is a name, or else the names that are whole words of it.
@@ -102,7 +115,7 @@ impl<'a> Pseudonyms<'a> {
     }
 
     fn in_bytes(&self, text: &[u8]) -> Vec<u8> {
-        self.names.get(text).map_or_else(|| self.in_words(text), |present| present.as_bytes().to_vec())
+        self.present(text).map_or_else(|| self.in_words(text), |present| present.as_bytes().to_vec())
     }
 
     fn in_words(&self, mut text: &[u8]) -> Vec<u8> {
@@ -113,7 +126,7 @@ impl<'a> Pseudonyms<'a> {
             let mut words = ends.filter(|end| !text.get(*end).is_some_and(u8::is_ascii_alphanumeric));
             let found = words.find_map(|end| {
                 let word = text.get(..end).filter(|word| is_telling(word))?;
-                Some((end, self.names.get(word)?.as_bytes()))
+                Some((end, self.present(word)?.as_bytes()))
             });
             let (end, new) = found.unwrap_or_else(|| {
                 let end = text.iter().take_while(|byte| byte.is_ascii_alphanumeric()).count().max(1);

@@ -87,8 +87,8 @@ pub use load::rejected::has_set_aside_records;
 pub use load::request::{LoadOptions, LoadReport, LoadRequest, SetAsideRows};
 pub use load::{Adopted, QueryRecords, RecordsFile, adopt, load, load_records, load_with};
 pub use read::export::{
-    Export, ExportError, Recipient, SourceForm, Written, indexed, lines_of, named_header, packed_lines_of,
-    used_names, write_source, write_with_notes,
+    Export, ExportError, Recipient, SourceForm, Written, indexed, lines_of, named_header,
+    named_header_within, packed_lines_of, used_names, write_source, write_with_notes,
 };
 pub use read::pages::values_with_prefix;
 pub use read::stored::{check_source, count_blocks, source_entry, summarize_indexes};

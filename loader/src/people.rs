@@ -5,11 +5,11 @@ mod choice;
 mod copies;
 pub(crate) mod names;
 
-use std::{collections::HashSet, sync::Arc};
+use std::{collections::HashMap, sync::Arc};
 
 use genomdb_layout::catalog::{
     Catalog, SourceSummary, TableEntry, TableKind,
-    people::{NameHash, Roster, SampleId},
+    people::{NameHash, Person, Roster, SampleId, SampleName},
 };
 use genomdb_storage::Storage;
 
@@ -40,8 +40,8 @@ pub struct TableSamples {
     pub table: Arc<TableEntry>,
     sources: Vec<SourceSamples>,
     rows: Vec<(String, Option<SampleId>)>,
-    /// The ids that the catalog has seen renamed, in whichever table.
-    renamed: HashSet<SampleId>,
+    /// The samples that the catalog has seen renamed, in whichever table.
+    renamed: HashMap<SampleId, Arc<Person>>,
 }
 
 /// The samples of a source, in their order.
@@ -113,12 +113,14 @@ impl TableSamples {
         }
         let sources: Vec<_> = sources.collect::<Result<_, _>>()?;
         let people = catalog.people().renamed.values().filter(|_| !sources.is_empty() || !rows.is_empty());
-        let renamed = people.flat_map(|person| &person.ids).copied().collect();
+        let renamed =
+            people.flat_map(|person| person.ids.iter().map(|id| (*id, Arc::clone(person)))).collect();
         Ok(Self { table: Arc::clone(table), sources, rows, renamed })
     }
 
-    pub(crate) fn was_renamed(&self, id: SampleId) -> bool {
-        self.renamed.contains(&id)
+    /// Returns all names of a sample that was renamed; of any other, none.
+    pub(crate) fn recorded_names(&self, id: SampleId) -> &[SampleName] {
+        self.renamed.get(&id).map_or(&[], |person| &person.names)
     }
 
     /// Iterates over the samples of each source, or of the rows.

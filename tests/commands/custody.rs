@@ -264,3 +264,98 @@ fn a_copy_of_several_files_loads_all_or_none() {
     lab.refuses("data", &["query", "COPY calls FROM '@good.vcf', '@torn.vcf'"], "torn.vcf");
     assert_eq!(lab.people("data", "calls"), "ANNA1,4,100");
 }
+
+#[test]
+fn a_corrected_file_gets_a_warning_if_its_samples_were_swapped_under_any_name() {
+    let pseudonyms = "ALTER TABLE calls RENAME SAMPLE 'ANNA1' TO 'P1', 'BERT2' TO 'P2'";
+    let swap =
+        |one, other| format!("ALTER TABLE calls RENAME SAMPLE '{one}' TO '{other}', '{other}' TO '{one}'");
+    let orders =
+        [format!("{}; {pseudonyms}", swap("ANNA1", "BERT2")), format!("{pseudonyms}; {}", swap("P1", "P2"))];
+    for renames in orders {
+        let lab = Lab::with_calls(&["ANNA1", "BERT2"]);
+        lab.query("data", &renames);
+        lab.write_vcf("joint.vcf", &["ANNA1", "BERT2"], 1);
+        lab.warns("data", &["load", "--replace", "@joint.vcf", "--into=calls"], "stay swapped");
+    }
+}
+
+#[test]
+fn an_original_name_finds_its_person_or_is_refused_as_unclear() {
+    let rename = |table, pairs| format!("ALTER TABLE {table} RENAME SAMPLE {pairs};");
+    let [calls, more] = ["calls", "more"].map(|table| rename(table, "'ANNA1' TO 'P1', 'BERT2' TO 'P2'"));
+    let erased = |[before, after]: [&str; 2]| {
+        let lab = Lab::with_calls(&["ANNA1", "BERT2"]);
+        lab.query("data", before);
+        lab.write_vcf("more.vcf", &["ANNA1", "BERT2"], 1);
+        lab.run("data", &["load", "@more.vcf", "--into=more"]);
+        lab.query("data", &format!("{after} CREATE TABLE sheet AS SELECT 'P1' AS id"));
+        let (_, report, err) = lab.attempt("data", &["query", "--format=csv", "ERASE SAMPLE 'ANNA1'"]);
+        (lab.people("data", "more"), report + &err)
+    };
+    let other_pseudonym = rename("more", "'ANNA1' TO 'Q1'");
+    assert_eq!(erased([&format!("{calls} DROP TABLE calls"), &other_pseudonym]).0, "BERT2,4,201");
+
+    let swap = rename("calls", "'ANNA1' TO 'BERT2', 'BERT2' TO 'ANNA1'");
+    let (people, report) = erased([&format!("{swap} {calls}"), &more]);
+    assert!(people == "P2,4,201" && report.contains("sample sheet,sheet"), "{people} {report}");
+
+    let (people, error) =
+        erased([&format!("{calls} {}", rename("calls", "'P1' TO 'P2', 'P2' TO 'P1'")), &more]);
+    assert!(
+        people == "P1,4,101 P2,4,201" && error.contains("unclear whom 'ANNA1' means"),
+        "{people} {error}"
+    );
+}
+
+#[test]
+fn a_restore_warns_of_each_namesake_that_no_report_has_listed() {
+    let lab = Lab::with_calls(&["ANNA1", "BERT2", "CARL4", "DORA5"]);
+    lab.query("data", "ALTER TABLE calls RENAME SAMPLE 'ANNA1' TO 'P1', 'BERT2' TO 'P2', 'CARL4' TO 'DORA5', 'DORA5' TO 'CARL4'");
+    lab.run("data", &["backup", "@backups"]);
+    lab.query("data", "DROP SAMPLE 'P1', 'P2' FROM calls");
+    lab.write_vcf("again.vcf", &["ANNA1", "BERT2"], 1);
+    lab.run("data", &["load", "@again.vcf", "--into=again"]);
+    lab.query("data", "ERASE SAMPLE 'ANNA1', 'BERT2', 'CARL4'");
+    lab.warns("data", &["restore", "@backups", "--table=calls", "--as=old"], "samples 'P1', 'P2' was erased");
+    assert_eq!(lab.people("data", "old"), "DORA5,4,400 P1,4,100 P2,4,200");
+}
+
+#[test]
+fn a_pseudonym_reaches_the_headers_of_other_files_and_the_sources_of_copies() {
+    let lab = Lab::empty();
+    for sample in ["MEIER1", "SMITH2"] {
+        let file = lab.path(&format!("{sample}.sam"));
+        lab.write_sam(file.to_str().unwrap(), sample);
+        let program = "@PG\tID:split\tCL:split MEIER1.bam SMITH2.bam\n@RG";
+        fs::write(&file, fs::read_to_string(&file).unwrap().replacen("@RG", program, 1)).unwrap();
+        lab.run("data", &["load", file.to_str().unwrap()]);
+    }
+    lab.query("data", "ALTER TABLE reads RENAME SAMPLE 'MEIER1' TO 'P1', 'SMITH2' TO 'P2'");
+    lab.query(
+        "data",
+        "CREATE TABLE copied AS FROM reads; CREATE VIEW first AS FROM reads WHERE sample = 'P1'",
+    );
+    lab.run("data", &["export", "reads", "@one.sam", "--source=SMITH2.sam"]);
+    let queries = ["COPY reads TO STDOUT (FORMAT sam)", "SHOW HEADER FROM reads", "FROM programs(reads)"];
+    let texts = queries.map(|query| lab.run("data", &["query", query]));
+    for text in texts.into_iter().chain([fs::read_to_string(lab.path("one.sam")).unwrap()]) {
+        assert!(
+            text.contains("split P1.bam P2.bam")
+                && !text.contains("MEIER1.bam")
+                && !text.contains("SMITH2.bam"),
+            "{text}"
+        );
+    }
+    lab.run("data", &["publish", "@out", "--table", "copied", "first"]);
+    assert_eq!(
+        lab.query(
+            "reader",
+            "ATTACH '@out' AS p; SELECT source FROM p.copied UNION ALL SELECT source FROM p.first ORDER BY 1"
+        ),
+        "P1.sam\nP1.sam\nP2.sam"
+    );
+
+    lab.query("data", "ERASE SAMPLE 'P1'");
+    assert!(!lab.query("data", "SHOW HEADER FROM reads").contains("MEIER1"));
+}

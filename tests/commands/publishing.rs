@@ -161,6 +161,7 @@ fn a_server_does_not_take_another_publication_for_the_cached_one() {
     for (data, start) in [("one", 11), ("two", 22)] {
         fs::write(lab.path("t.bed"), format!("c\t{start}\t99\n")).unwrap();
         lab.run(data, &["load", "@t.bed"]);
+        assert_eq!(lab.attempt(data, &["take-over", "@out"]).0 == 0, data == "two");
         lab.run(data, &["publish", "@out", "--table", "features"]);
         let query = "ATTACH IF NOT EXISTS '@out' AS p; SELECT start FROM p.features";
         assert_eq!(

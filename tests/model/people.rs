@@ -53,7 +53,9 @@ impl World {
         let (first, name) = (sample_name(person), latest(person));
         let has_rival =
             self.bearers_of(&name).into_iter().any(|other| other != person && latest(other) == name);
-        let first = (step.form / 3).is_multiple_of(2).then_some(first);
+        let has_swapped =
+            self.bearers.iter().any(|(name, own)| own.contains(&person) && self.bearers_of(name).len() > 1);
+        let first = (step.form / 3).is_multiple_of(2).then_some(first).filter(|_| !has_swapped);
         let name =
             first.filter(|first| self.own_names(person).contains(first)).or((!has_rival).then_some(name));
         name.map(|name| format!("ERASE SAMPLE '{name}'"))

@@ -49,17 +49,17 @@ fn erase(
     let (storage, state) = (&eraser.storage, if is_dry { "to erase" } else { "erased" });
     let ((pin, catalog), mut report) = (VersionPin::newest(storage)?, Report::default());
     let (tables, earlier) = (eraser.census(&catalog, |_| true, cancel)?, Erasures::read(storage, &catalog)?);
-    let Choice { erasures, present_names, all_names, unknown, namesakes } =
-        Choice::of(&catalog, &tables, given, &earlier);
+    let Choice { erasures, own_names, all_names, unknown, namesakes } =
+        Choice::of(&catalog, &tables, given, &earlier)?;
     // An interrupted erasure may have forgotten the names by which the statement found its people.
-    let wanted = Wanted::new(erasures.and(earlier.unfinished_in(&earlier)), &tables, &present_names);
+    let mut wanted = Wanted::new(erasures.and(earlier.unfinished_in(&earlier)), &tables, &own_names);
+    wanted.all_names.extend(all_names);
     let planned = tables.iter().filter_map(|table| eraser.find(table, &wanted).ok()?);
     let (planned, mut rejected) = (Vec::from_iter(planned), Report::default());
     for name in unknown.iter().filter(|name| planned.iter().all(|found| !found.samples.contains(name))) {
         report.add("not found", "sample", name, "no table has it now");
     }
     Search { eraser, wanted: &wanted, cancel }.rejected(&catalog, &planned, state, &mut rejected);
-    let searched = Wanted::new(wanted.erasures.clone(), &tables, &all_names);
     if is_dry {
         planned.iter().for_each(|found| report.add_found(state, found));
     } else {
@@ -77,9 +77,9 @@ fn erase(
     report.add(state, "history", "all tables", "dropped data, and the stored results of earlier versions");
     namesakes.iter().for_each(|(table, samples)| report.add_namesakes(table, samples));
     if is_dry {
-        Search { eraser, wanted: &searched, cancel }.remains(&catalog, &planned, &mut report)?;
+        Search { eraser, wanted: &wanted, cancel }.remains(&catalog, &planned, &mut report)?;
     }
-    Ok((searched, report))
+    Ok((wanted, report))
 }
 
 /// Erases the dropped data, and adds the places that may still hold the people.

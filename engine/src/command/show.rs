@@ -101,7 +101,7 @@ async fn show_objects(
         ShowObject::Sources => show_sources(&tables(catalog, from)?),
         ShowObject::Samples => show_samples(&tables(catalog, from)?),
         ShowObject::Contigs => show_contigs(&tables(catalog, from)?),
-        ShowObject::Header => show_header(context.node, &tables(catalog, from)?).await,
+        ShowObject::Header => show_header(context.node, catalog, &tables(catalog, from)?).await,
         ShowObject::Columns => {
             let at = context.statement.ast.at().0;
             Err(QueryError::at(at, "SHOW COLUMNS needs a table").with_hint("SHOW COLUMNS FROM reads"))
@@ -331,18 +331,18 @@ fn show_references(tables: &[&TableEntry]) -> Result<Answer, QueryError> {
 }
 
 /// Lists the header lines of every source, as in its file, but with the present names of its samples.
-async fn show_header(node: &Node, tables: &[&TableEntry]) -> Result<Answer, QueryError> {
+async fn show_header(node: &Node, catalog: &Catalog, tables: &[&TableEntry]) -> Result<Answer, QueryError> {
     let (mut names, mut lines) = (Vec::new(), Vec::new());
     // The entry of a source of rows is no header of a file.
-    for (table, source) in
-        sources(tables).filter(|(table, source)| table.kind != TableKind::Rows && source.entry_bytes > 0)
-    {
-        let entry = node.source_entry(table, source).await?;
-        for line in
-            String::from_utf8_lossy(&genomdb_loader::named_header(table.kind, source, &entry.header)).lines()
-        {
-            names.push(source.name.as_str());
-            lines.push(line.to_owned());
+    for table in tables.iter().filter(|table| table.kind != TableKind::Rows) {
+        let pseudonyms = catalog.people().pseudonyms(table);
+        for source in table.sources.iter().filter(|source| source.entry_bytes > 0) {
+            let entry = node.source_entry(table, source).await?;
+            let header = genomdb_loader::named_header_within(&pseudonyms, table.kind, source, &entry.header);
+            for line in String::from_utf8_lossy(&header).lines() {
+                names.push(source.name.as_str());
+                lines.push(line.to_owned());
+            }
         }
     }
     Answer::from_columns([("source", strings(names)), ("line", strings(lines))])

@@ -73,7 +73,7 @@ pub(crate) fn purge(
             Holder::Snapshot(name) => (&mut left.warnings, format!("snapshot `{name}` has it")),
             Holder::Reader => (
                 &mut left.warnings,
-                "a query or backup that began before the drop is still running".to_owned(),
+                "a query, transaction or backup that began before the drop is still running".to_owned(),
             ),
             Holder::Archive(error) => (&mut left.failures, format!("its archive was not deleted: {error}")),
         };

@@ -80,8 +80,8 @@ impl Eraser {
         let (mut warnings, mut derived) = (Vec::new(), Vec::new());
         for table in own.tables.iter().filter(is_new) {
             let new = table.sources.iter().filter(|source| !known.contains(&source.id));
-            let namesake = new.flat_map(|source| &source.samples).find(|name| erasures.knows_name(name));
-            warnings.extend(namesake.map(|name| format!("`{}`: {}", name_of(table), namesake_warning(name))));
+            let namesakes = new.flat_map(|source| &source.samples).filter(|name| erasures.knows_name(name));
+            warnings.extend(namesake_warning(namesakes).map(|text| format!("`{}`: {text}", name_of(table))));
             let origin = lineages.get(&table.id);
             if origin.is_some_and(|origin| origin.is_open || erased.iter().any(|name| origin.may_have(name)))
             {

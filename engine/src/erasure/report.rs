@@ -162,7 +162,7 @@ impl Search<'_> {
             self.cancel.check()?;
             report.attempt("search", &name_of(table), searched);
             match lineages.get(&table.id) {
-                Some(lineage) if self.wanted.names.iter().any(|name| lineage.may_have(name)) => {
+                Some(lineage) if self.wanted.all_names.iter().any(|name| lineage.may_have(name)) => {
                     report.add(REMAINS, "derived table", &name_of(table), made_from(lineage))
                 }
                 None if table.kind == TableKind::Rows
@@ -246,7 +246,7 @@ impl Search<'_> {
         } else if table.kind == TableKind::Rows && planned.is_none() {
             for rows in rows_of(&self.eraser.storage, table)? {
                 self.cancel.check()?;
-                columns.extend(mentions::in_columns(&rows?, &self.wanted.names).cloned());
+                columns.extend(mentions::in_columns(&rows?, &self.wanted.all_names).cloned());
             }
         }
         if !columns.is_empty() {

@@ -8,6 +8,7 @@ use arrow::{
 };
 use datafusion::common::Result;
 use genomdb_genome::header_lines;
+use genomdb_genome::pseudonyms::Pseudonyms;
 use genomdb_layout::catalog::TableEntry;
 use genomdb_planner::HeaderTable;
 
@@ -19,14 +20,14 @@ const SOURCE: &str = "source";
 /// Makes a table of a part of the headers. `headers` has one for each source of the table.
 pub(crate) fn header_table(
     header: HeaderTable,
-    table: &TableEntry,
+    (table, pseudonyms): (&TableEntry, &Pseudonyms<'_>),
     headers: &[Vec<u8>],
 ) -> Result<SystemTable> {
     let named = table
         .sources
         .iter()
         .zip(headers)
-        .map(|(source, text)| source.pseudonyms(table.kind, text).in_header(text));
+        .map(|(source, text)| source.pseudonyms(table.kind, text).within(pseudonyms).in_header(text));
     let headers = &Vec::from_iter(named)[..];
     let columns = match header {
         HeaderTable::Samples => samples(table),

@@ -195,7 +195,9 @@ impl Tables for SnapshotTables<'_> {
             };
             (entry, headers)
         };
-        Ok(Some(provider_as_source(Arc::new(header_table(header, &entry, &headers)?))))
+        let people = Some(self.snapshot.catalog.people()).filter(|_| of.dataset != FILES);
+        let pseudonyms = people.map(|people| people.pseudonyms(&entry)).unwrap_or_default();
+        Ok(Some(provider_as_source(Arc::new(header_table(header, (&entry, &pseudonyms), &headers)?))))
     }
 
     fn metadata(&self, table: &Arc<dyn TableSource>) -> Result<TableMetadata> {

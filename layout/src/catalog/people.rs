@@ -11,10 +11,11 @@ use std::{
     sync::Arc,
 };
 
+use genomdb_genome::pseudonyms::Pseudonyms;
 use xxhash_rust::xxh3::{xxh3_64, xxh3_64_with_seed};
 
 pub(super) use self::codec::PeoplePart;
-use super::{Catalog, SourceSummary};
+use super::{Attachment, Catalog, SourceSummary, TableEntry};
 use crate::key::{SourceId, TableId};
 
 /// The identity of a sample.
@@ -129,6 +130,22 @@ impl People {
     pub fn put(&mut self, person: impl Into<Arc<Person>>) {
         let person = person.into();
         self.renamed.extend(person.ids.first().copied().map(|first| (first, person)));
+    }
+
+    /// Returns the present name for each former one of a table's samples, unless another sample has that now.
+    pub fn pseudonyms<'a>(&'a self, table: &'a TableEntry) -> Pseudonyms<'a> {
+        let listed = table.sources.iter().filter_map(|source| Some((source, self.sources.get(&source.id)?)));
+        if self.renamed.is_empty() || Attachment::has_table(table.id) || listed.clone().next().is_none() {
+            return Pseudonyms::default();
+        }
+        let (people, mut pairs) = (self.by_id(), Vec::new());
+        let whole = listed.filter(|(source, own)| source.samples.len() == own.ids.len());
+        for (present, id) in whole.flat_map(|(source, own)| source.samples.iter().zip(own.ids.iter())) {
+            let names = people.get(id).into_iter().flat_map(|person| &person.names);
+            pairs.extend(names.filter_map(|name| Some((name.text.as_ref()?.as_bytes(), present.as_str()))));
+        }
+        let present = table.sources.iter().flat_map(|source| &source.samples);
+        Pseudonyms::new(pairs.into_iter().chain(present.map(|name| (name.as_bytes(), name.as_str()))))
     }
 
     /// Removes the texts of some names.

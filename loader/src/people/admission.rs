@@ -3,7 +3,7 @@
 //! A file is new data, which [`admit_file`] gives its ids. All other rows bring theirs, and [`check`] sees every commit.
 
 use std::{
-    collections::{HashMap, HashSet},
+    collections::{BTreeSet, HashMap, HashSet},
     sync::Arc,
 };
 
@@ -19,12 +19,15 @@ use genomdb_storage::{Storage, WriteBatch};
 
 use super::{
     has_samples,
-    names::{Predecessor, rename_in},
+    names::{Predecessor, rename_in, swapped},
 };
 use crate::{
     CancelToken, Config, Erasures, LoadError, StoredHeader, catalog::source_numbered, journal::lease::random,
     lifecycle::backup::is_staging, load::target::Target, rename_read_groups,
 };
+
+/// The most names in a warning.
+const NAMES_MAX: usize = 50;
 
 /// A file that has just become a source of a catalog.
 pub(crate) struct NewFile<'a> {
@@ -59,22 +62,34 @@ impl Admitted {
             );
             let reasons = renamed
                 .unwrap_or_else(|error| vec![format!("its read groups keep the name in the file: {error}")]);
-            self.warnings.extend(reasons.into_iter().map(|reason| warning("read groups", reason, 1)));
+            self.warnings.extend(reasons.into_iter().map(|reason| warning("read groups", reason)));
         }
         self.warnings
     }
 }
 
-fn warning(kind: &'static str, reason: String, count: usize) -> Slip {
-    Slip { kind, first: Place::Header(None), reason, count: count as u64 }
+fn warning(kind: &'static str, reason: String) -> Slip {
+    Slip { kind, first: Place::Header(None), reason, count: 1 }
 }
 
-/// Returns the warning for a stored sample that has a name of an erased one.
-pub fn namesake_warning(name: &str) -> String {
-    format!(
-        "sample '{name}' was erased from this database, and is stored again; ERASE SAMPLE removes it, unless it is another \
-         person of that name"
-    )
+/// Returns the warning for stored samples that have or had a name of an erased person, unless there are none.
+pub fn namesake_warning(names: impl IntoIterator<Item = impl AsRef<str>>) -> Option<String> {
+    let names = BTreeSet::from_iter(names.into_iter().map(|name| format!("'{}'", name.as_ref())));
+    let shown = Vec::from_iter(names.iter().take(NAMES_MAX).map(String::as_str)).join(", ");
+    let more =
+        names.len().checked_sub(NAMES_MAX).filter(|more| *more > 0).map(|more| format!(" and {more} more"));
+    match names.len() {
+        0 => None,
+        1 => Some(format!(
+            "sample {shown} was erased from this database, and is stored again; ERASE SAMPLE removes it, unless it is another \
+             person of that name"
+        )),
+        _ => Some(format!(
+            "each of the samples {shown}{} was erased from this database, and is stored again; ERASE SAMPLE removes them, \
+             unless they are other people of these names",
+            more.unwrap_or_default()
+        )),
+    }
 }
 
 /// Gives the samples of a file their ids, and the names that they had in its predecessor. Refuses a file that was erased
@@ -103,9 +118,8 @@ pub(crate) fn admit_file(
     let erased = source.samples.iter().zip(header.samples()).zip(&ids).filter(|((name, in_file), id)| {
         erasures.has_id(**id) || erasures.knows_name(name) || erasures.knows_in(&source, in_file)
     });
-    if let [(name, _), ..] = &Vec::from_iter(erased.clone().map(|(names, _)| names))[..] {
-        admitted.warnings.push(warning("erased samples", namesake_warning(name), erased.count()));
-    }
+    let reason = namesake_warning(erased.map(|((name, _), _)| name));
+    admitted.warnings.extend(reason.map(|reason| warning("erased samples", reason)));
     // The erasure is not to find what the user has stored again.
     ids.iter_mut().filter(|id| erasures.has_id(**id)).for_each(|id| *id = SampleId(random()));
     if let Some(old) = new.predecessor {
@@ -133,13 +147,16 @@ fn succeed(
         (source.samples, *ids) = (vec![name.clone()], vec![id]);
         return Ok(());
     }
-    let mut names = HashMap::new();
+    let (mut names, mut continued) = (HashMap::new(), Vec::new());
     for ((name, id), old) in
         source.samples.iter().zip(ids).zip(old.continued(catalog.people(), header.samples()))
     {
         let Some(old) = old.filter(|old| !new.is_named || old.name == name) else { continue };
         *id = old.id.unwrap_or(*id);
-        names.extend((old.name != name).then(|| (name.clone(), old.name.to_owned())));
+        if old.name != name {
+            names.insert(name.clone(), old.name.to_owned());
+            continued.push(old);
+        }
     }
     rename_in(source, &names);
     let mut seen = HashSet::new();
@@ -150,12 +167,12 @@ fn succeed(
             new.file
         )));
     }
-    if let Some(name) = names.values().filter(|name| names.contains_key(*name)).min() {
+    if let Some(name) = swapped(catalog.people(), &continued) {
         let reason = format!(
             "samples such as '{name}' stay swapped, as in the replaced source; if the new file has the right names, DROP \
              SOURCE it and load it again"
         );
-        admitted.warnings.push(warning("swapped samples", reason, 1));
+        admitted.warnings.push(warning("swapped samples", reason));
     }
     admitted.has_pseudonyms = !names.is_empty();
     Ok(())

@@ -1,9 +1,10 @@
 //! Whom the names of `ERASE SAMPLE` mean.
 //!
 //! A name means everybody who has it or had it. But an erasure cannot be undone, so of people who are told apart, as after
-//! a swap, only the one with the best claim is erased, and the report names the others.
+//! a swap, only the one with the best claim is erased, and the report names the others. If no claim is best, it is refused.
 
 use std::{
+    cmp::Reverse,
     collections::{BTreeMap, BTreeSet, HashMap, HashSet},
     sync::Arc,
 };
@@ -14,16 +15,19 @@ use genomdb_layout::catalog::{
 };
 
 use super::{Sample, TableSamples};
-use crate::Erasures;
+use crate::{Erasures, LoadError};
+
+/// The most samples that an error lists.
+const SHOWN_MAX: usize = 20;
 
 /// The people that some names mean.
 #[derive(Debug)]
 pub struct Choice {
     /// The records that find them, in this database and in its backups.
     pub erasures: Erasures,
-    /// The given names, and the other ones that only these people have in a table now.
-    pub present_names: Vec<String>,
-    /// These, and the former names that nobody else has now.
+    /// The given names, and the present and former ones that no other sample has in a table or its file.
+    pub own_names: Vec<String>,
+    /// These, and those that they share.
     pub all_names: Vec<String>,
     /// The given names that mean no sample of a table.
     pub unknown: Vec<String>,
@@ -88,7 +92,9 @@ impl Candidate<'_> {
             NameHash::of(own) != latest && shown.get(*table).is_some_and(|names| names.contains(&latest))
         });
         let arrived_ms = rival.given_ms(name).max(rival.loaded_ms.unwrap_or(0));
-        let had_left = self.split_after(name).1.first().is_some_and(|next| next.given_ms <= arrived_ms);
+        // Two files that both had the name, and both got pseudonyms, are most likely of one person.
+        let had_left = rival.claim(name) > self.claim(name)
+            && self.split_after(name).1.first().is_some_and(|next| next.given_ms <= arrived_ms);
         self.shown.iter().any(is_beside)
             || has_swapped
             || !self.is_shown_as(name) && (has_moved_to_neighbour || had_left)
@@ -162,43 +168,85 @@ impl<'a> Census<'a> {
         alike.into_values().collect()
     }
 
+    /// Whether a candidate has taken the name of another person since it gave up a name. That may correct a swap of tubes,
+    /// after which its former name is the other's, or one of pseudonyms, after which it is not.
+    fn has_swapped_since(&self, own: &Candidate<'a>, name: NameHash) -> bool {
+        let has_left = |other: &Person, later: &SampleName| {
+            other.names.last().map(|last| last.hash) != own.latest()
+                && other
+                    .names
+                    .iter()
+                    .rev()
+                    .skip(1)
+                    .any(|its| its.hash == later.hash && its.given_ms < later.given_ms)
+        };
+        let mut later = own.split_after(name).1.iter();
+        !own.is_shown_as(name) && later.any(|later| self.renamed.values().any(|other| has_left(other, later)))
+    }
+
     /// Returns those of the candidates whom a name means, and those who only share it.
     fn divide<'c>(
         &self,
         candidates: &'c [Candidate<'a>],
         text: &str,
         earlier: &Erasures,
-    ) -> (Vec<&'c Candidate<'a>>, Vec<&'c Candidate<'a>>) {
-        let name = NameHash::of(text);
-        let all = Vec::from_iter(
+    ) -> Result<[Vec<&'c Candidate<'a>>; 2], LoadError> {
+        let (name, mut meant, mut spared) = (NameHash::of(text), Vec::<&Candidate<'a>>::new(), Vec::new());
+        let mut all = Vec::from_iter(
             candidates.iter().filter(|own| own.is_shown_as(name) || !own.split_after(name).0.is_empty()),
         );
-        let is_meant = |own: &&Candidate<'a>| {
-            let loses_to = |rival: &&Candidate<'a>| {
-                !std::ptr::eq(*own, *rival)
-                    && rival.claim(name) >= own.claim(name)
-                    && (own.differs_from(rival, name, &self.shown)
-                        || rival.differs_from(own, name, &self.shown))
-            };
+        all.sort_by_key(|own| Reverse((own.claim(name), !own.shown.is_empty())));
+        for &own in &all {
+            let rival = meant.iter().find(|rival| {
+                own.differs_from(rival, name, &self.shown) || rival.differs_from(own, name, &self.shown)
+            });
             // A repeated statement no longer finds the rival.
             let was_spared =
                 own.ids.iter().any(|id| earlier.spared_ms(*id, text) >= Some(own.given_ms(name)));
-            own.names.len() < 2 || !was_spared && !all.iter().any(loses_to)
-        };
-        all.iter().copied().partition(is_meant)
+            let is_spared = own.names.len() > 1 && (was_spared || rival.is_some());
+            let is_unclear = match rival {
+                Some(rival) => rival.claim(name) == own.claim(name),
+                None => meant.is_empty() && self.has_swapped_since(own, name),
+            };
+            if is_unclear && own.names.len() > 1 && !was_spared && !own.shown.is_empty() {
+                return Err(self.ambiguity(text, &all));
+            }
+            if is_spared { &mut spared } else { &mut meant }.push(own);
+        }
+        Ok([meant, spared])
+    }
+
+    fn ambiguity(&self, name: &str, candidates: &[&Candidate<'a>]) -> LoadError {
+        let shown = candidates.iter().flat_map(|own| &own.shown);
+        let shown = shown
+            .filter_map(|(table, own)| Some(format!("'{own}' in `{}`", self.tables.get(*table)?.table.name)));
+        LoadError::refused(format!(
+            "nothing was erased: renames have left it unclear whom '{name}' means. It was a name of {}; give the present name \
+             of the person",
+            Vec::from_iter(shown.take(SHOWN_MAX)).join(", ")
+        ))
     }
 }
 
 impl Choice {
     /// Decides whom some names mean in a catalog whose tables have these samples.
-    pub fn of(catalog: &Catalog, tables: &[TableSamples], given: &[String], earlier: &Erasures) -> Self {
+    ///
+    /// # Errors
+    ///
+    /// If a name could mean either of two people.
+    pub fn of(
+        catalog: &Catalog,
+        tables: &[TableSamples],
+        given: &[String],
+        earlier: &Erasures,
+    ) -> Result<Self, LoadError> {
         let (census, mut erasures) = (Census::new(catalog, tables), Erasures::new(catalog));
         let candidates = census.candidates(&given.iter().map(|name| NameHash::of(name)).collect());
-        let (mut ids, mut former, mut unknown) = (HashSet::new(), BTreeSet::new(), Vec::new());
+        let (mut ids, mut names, mut unknown) = (HashSet::new(), BTreeSet::new(), Vec::new());
         for name in given {
-            let (meant, spared) = census.divide(&candidates, name, earlier);
+            let [meant, spared] = census.divide(&candidates, name, earlier)?;
             ids.extend(meant.iter().flat_map(|own| &own.ids).copied());
-            former.extend(meant.iter().flat_map(|own| &own.names).filter_map(|name| name.text.as_deref()));
+            names.extend(meant.iter().flat_map(|own| &own.names).filter_map(|name| name.text.as_deref()));
             spared.iter().flat_map(|own| &own.ids).for_each(|id| erasures.spare(*id, name));
             erasures.add_given(name);
             let is_in_rows = || census.samples().any(|(_, own)| own.id.is_none() && own.name == name);
@@ -211,39 +259,32 @@ impl Choice {
         let is_erased = |own: &Sample<'_>| {
             own.id.map_or_else(|| given.iter().any(|name| name == own.name), |id| ids.contains(&id))
         };
-        let mut present = BTreeSet::new();
         for (samples, sample) in
             tables.iter().flat_map(|table| table.iter().filter(is_erased).map(move |own| (table, own)))
         {
-            present.insert(sample.name);
-            former.extend([sample.name, sample.name_in_file]);
+            names.extend([sample.name, sample.name_in_file]);
             sample.source.inspect(|source| erasures.add_file(&samples.table, source, sample.name));
         }
         ids.iter().for_each(|id| erasures.add_id(*id));
-        former.iter().for_each(|name| erasures.add_former(name));
-        let hashes = HashSet::<_>::from_iter(
-            former.iter().copied().chain(given.iter().map(String::as_str)).map(NameHash::of),
-        );
-        let mut namesakes = Vec::new();
+        names.iter().for_each(|name| erasures.add_former(name));
+        let with_given = |names: &BTreeSet<&str>| {
+            let all = names.iter().map(|name| (*name).to_owned()).chain(given.iter().cloned());
+            Vec::from_iter(BTreeSet::from_iter(all))
+        };
+        let (all_names, mut namesakes) = (with_given(&names), Vec::new());
+        let hashes = HashSet::<_>::from_iter(all_names.iter().map(|name| NameHash::of(name)));
         for table in tables {
-            let others = table
+            let mut others = BTreeSet::new();
+            for own in table
                 .iter()
-                .filter(|own| !is_erased(own) && census.has_had(own, |name| hashes.contains(&name)));
-            let others = BTreeSet::from_iter(others.map(|own| own.name.to_owned()));
-            others.iter().for_each(|name| _ = (present.remove(name.as_str()), former.remove(name.as_str())));
+                .filter(|own| !is_erased(own) && census.has_had(own, |name| hashes.contains(&name)))
+            {
+                names.retain(|name| ![own.name, own.name_in_file].contains(name));
+                own.id.inspect(|id| erasures.add_reported(*id));
+                others.insert(own.name.to_owned());
+            }
             namesakes.extend((!others.is_empty()).then(|| (Arc::clone(&table.table), others)));
         }
-        let with_given = |names: BTreeSet<&str>| {
-            Vec::from_iter(BTreeSet::from_iter(
-                names.into_iter().map(str::to_owned).chain(given.iter().cloned()),
-            ))
-        };
-        Self {
-            erasures,
-            present_names: with_given(present),
-            all_names: with_given(former),
-            unknown,
-            namesakes,
-        }
+        Ok(Self { erasures, own_names: with_given(&names), all_names, unknown, namesakes })
     }
 }

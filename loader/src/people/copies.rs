@@ -136,5 +136,5 @@ pub fn note_copy(storage: &Storage, copied: &Copied<'_>) -> Result<Option<String
     let Some(erasures) = foreign.peek().map(|_| Erasures::read(storage, read)).transpose()? else {
         return Ok(None);
     };
-    Ok(foreign.find(|name| erasures.knows_name(name)).map(namesake_warning))
+    Ok(namesake_warning(foreign.filter(|name| erasures.knows_name(name))))
 }

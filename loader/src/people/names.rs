@@ -73,6 +73,17 @@ pub(crate) fn note_renames(
     Ok(())
 }
 
+/// Returns one of some samples that has had a name of another.
+pub(super) fn swapped<'a>(people: &People, samples: &[Sample<'a>]) -> Option<&'a str> {
+    let (renamed, mut bearers) = (people.by_id(), HashMap::new());
+    samples.iter().find_map(|sample| {
+        let person = sample.id.and_then(|id| renamed.get(&id));
+        let recorded = person.into_iter().flat_map(|person| &person.names).map(|name| name.hash);
+        let mut names = recorded.chain([sample.name, sample.name_in_file].map(NameHash::of));
+        names.any(|name| *bearers.entry(name).or_insert(sample.name) != sample.name).then_some(sample.name)
+    })
+}
+
 /// A source that a new version of its file replaces.
 #[derive(Debug)]
 pub(crate) struct Predecessor {

@@ -17,6 +17,7 @@ use genomdb_formats::{
     with_sample_of_calls, with_sample_of_reads,
 };
 use genomdb_genome::alignment::tag::TagKey;
+use genomdb_genome::pseudonyms::Pseudonyms;
 use genomdb_layout::catalog::{Catalog, SourceSummary, TableKind};
 use genomdb_storage::Storage;
 
@@ -89,8 +90,19 @@ pub struct Written {
 
 /// Returns the header of a source with the names that its samples were given, wherever it has those of the file.
 pub fn named_header<'a>(kind: TableKind, source: &SourceSummary, header: &'a [u8]) -> Cow<'a, [u8]> {
+    named_header_within(&Pseudonyms::default(), kind, source, header)
+}
+
+/// As [`named_header`], also for the samples of other sources that the header mentions.
+#[doc(hidden)]
+pub fn named_header_within<'a>(
+    of_table: &Pseudonyms<'_>,
+    kind: TableKind,
+    source: &SourceSummary,
+    header: &'a [u8],
+) -> Cow<'a, [u8]> {
     let is_of_all = |sample| source.read_groups.iter().all(|group| group.sample.as_ref() == Some(sample));
-    let mentions = source.pseudonyms(kind, header).in_header(header);
+    let mentions = source.pseudonyms(kind, header).within(of_table).in_header(header);
     let named = match (kind, source.samples.as_slice()) {
         (TableKind::Variants, [_, ..]) => with_sample_of_calls(&mentions, &source.samples),
         (TableKind::Alignments, [sample]) if is_of_all(sample) => with_sample_of_reads(&mentions, sample),
@@ -147,11 +159,11 @@ pub fn write_with_notes(
 ) -> Result<Written, ExportError> {
     let (entry, summary) = find_source(catalog, dataset, table, source)?;
     let stored = Stored { storage: storage.clone(), table: entry.id, source: summary.id };
-    let mut index = None;
+    let (pseudonyms, mut index) = (catalog.people().pseudonyms(entry), None);
     match entry.kind {
         TableKind::Alignments => {
             let mut reader = SourceReader::open(storage, entry, summary, config.clone())?;
-            let header = named_header(entry.kind, summary, reader.header_text());
+            let header = named_header_within(&pseudonyms, entry.kind, summary, reader.header_text());
             let file = AlignmentFile {
                 form: match &export.form {
                     SourceForm::Bam => AlignmentForm::Bam,
@@ -172,7 +184,13 @@ pub fn write_with_notes(
             index = writer.finish()?;
         }
         TableKind::Variants | TableKind::Features => {
-            index = lines::write(stored, (entry, summary), (export, recipient), (config, cancel), output)?;
+            index = lines::write(
+                stored,
+                (entry, summary, &pseudonyms),
+                (export, recipient),
+                (config, cancel),
+                output,
+            )?;
         }
         TableKind::Sequences => sequences::write_reference(&stored, entry, summary, output)?,
         TableKind::Rows

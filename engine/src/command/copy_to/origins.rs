@@ -11,7 +11,7 @@ use genomdb_genome::{
     variant::Section,
 };
 use genomdb_layout::catalog::{Catalog, SourceSummary, TableEntry, TableKind};
-use genomdb_loader::{LoadError, named_header, used_names};
+use genomdb_loader::{LoadError, named_header_within, used_names};
 use genomdb_planner::{FILES, TableName};
 
 use super::refused;
@@ -89,7 +89,7 @@ impl Origins {
             } else if let Some(table) =
                 catalog.table(&name.dataset, &name.name).filter(|table| table.kind == kind)
             {
-                found.push(Self::stored(context.node, table).await?);
+                found.push(Self::stored(context.node, catalog, table).await?);
             }
         }
         let mut found = found.into_iter();
@@ -97,14 +97,15 @@ impl Origins {
         found.try_fold(first, Self::and)
     }
 
-    async fn stored(node: &Node, table: &TableEntry) -> Result<Self, QueryError> {
+    async fn stored(node: &Node, catalog: &Catalog, table: &TableEntry) -> Result<Self, QueryError> {
+        let pseudonyms = catalog.people().pseudonyms(table);
         let mut files = Vec::with_capacity(table.sources.len());
         for summary in &table.sources {
             let entry = node.source_entry(table, summary).await?;
             files.push(Origin {
                 table: (!summary.is_linked()).then(|| TableName::new(Some(&table.dataset), &table.name)),
                 summary: summary.clone(),
-                header: named_header(table.kind, summary, &entry.header).into_owned(),
+                header: named_header_within(&pseudonyms, table.kind, summary, &entry.header).into_owned(),
                 contigs: entry.contigs_as_named(&table.contigs),
                 listed: entry.contigs,
             });

@@ -73,7 +73,7 @@ pub fn publish(
         note_target(storage, target, BackupTarget::key_of_publication)?;
         let mut warnings = nested_targets(storage, |address| address == address_of(target))?;
         warnings.extend(is_shared.then(|| owner::warning(target)));
-        let entries = pseudonyms::apply(storage, &mut publication.catalog, &mut warnings)?;
+        let entries = pseudonyms::apply(storage, (chosen, &mut publication.catalog), &mut warnings)?;
         let folder = PackFolder { target: Arc::clone(target), path: PACKS.to_owned() };
         let (files, entries) = (folder.list()?, &entries);
         let sources = publication.catalog.tables.iter().flat_map(|table| {

@@ -5,7 +5,7 @@
 //! | id | the sample is erased, under any name |
 //! | given | the statement had this name: it also means other samples that have it beside an erased one |
 //! | source | an erased sample had this name in a source of this name, as in another version of its file |
-//! | spared | this id only shares a given name |
+//! | spared | this id only shares a given name; without a name, the report has listed it as a namesake |
 //! | former | an erased person had this name, so new data with it gets a warning |
 //! | file | the file was erased from this table |
 //! | name | everybody with this name is erased: no table had it, or an earlier release wrote the record |
@@ -15,7 +15,7 @@ use std::collections::{BTreeMap, HashSet};
 use genomdb_layout::{
     catalog::{
         Catalog, SourceSummary, TableEntry,
-        people::{Listed, Roster, SampleId},
+        people::{Listed, NameHash, Roster, SampleId},
     },
     erasure::Erasure,
     key::TableId,
@@ -52,7 +52,7 @@ impl Erasures {
     }
 
     pub(crate) fn add_former(&mut self, name: &str) {
-        self.add_parts(&[FORMER, name.as_bytes()]);
+        self.add_parts(&[FORMER, &NameHash::of(name).0.to_le_bytes()]);
     }
 
     /// Erases everybody with a name, unless the statement only repeats one that has found its person.
@@ -73,6 +73,21 @@ impl Erasures {
         self.add_parts(&[SPARED, &id.0.to_le_bytes(), name.as_bytes()]);
     }
 
+    pub(crate) fn add_reported(&mut self, id: SampleId) {
+        self.spare(id, "");
+    }
+
+    /// Returns the samples of a table that have or had a name of an erased person, and that no report has listed.
+    #[doc(hidden)]
+    pub fn unreported_namesakes<'t>(&self, table: &'t TableSamples) -> Vec<&'t str> {
+        let had_name = |id| table.recorded_names(id).iter().any(|name| self.knows_hash(name.hash));
+        let is_namesake = |own: &Sample<'_>| {
+            (self.knows_name(own.name) || self.knows_name(own.name_in_file) || own.id.is_some_and(had_name))
+                && own.id.is_none_or(|id| self.spared_ms(id, "").is_none())
+        };
+        table.iter().filter(is_namesake).map(|own| own.name).collect()
+    }
+
     /// Returns the time at which an erasure of a name has left a sample alone.
     pub(crate) fn spared_ms(&self, id: SampleId, name: &str) -> Option<u64> {
         self.records.get(&self.key(&[SPARED, &id.0.to_le_bytes(), name.as_bytes()])).map(|own| own.time_ms)
@@ -87,7 +102,11 @@ impl Erasures {
     /// Whether an erased person had a name.
     #[doc(hidden)]
     pub fn knows_name(&self, name: &str) -> bool {
-        self.has(name) || self.has_parts(&[FORMER, name.as_bytes()])
+        self.has(name) || self.knows_hash(NameHash::of(name))
+    }
+
+    fn knows_hash(&self, name: NameHash) -> bool {
+        self.has_parts(&[FORMER, &name.0.to_le_bytes()])
     }
 
     /// As [`Erasures::knows_name`], for a name in a file, which an earlier release recorded only with its content.
@@ -144,7 +163,8 @@ impl Erasures {
             };
             // The erasure has the ids of the renames that it saw. Another one, as on a standby, may be a swap.
             let is_in_other_file = || {
-                !table.was_renamed(id) && (given.contains(own.name) || own.source.is_some_and(is_in_version))
+                table.recorded_names(id).is_empty()
+                    && (given.contains(own.name) || own.source.is_some_and(is_in_version))
             };
             let is_named = || self.has(own.name) && !is_exact || is_in_other_file();
             self.has_id(id)

@@ -6,6 +6,7 @@ use arrow_array::{Array as _, StringArray};
 use genomdb_formats::{
     Beside, Format, IndexedFormat, LineEnds, LineFile, LineWriter, UsedNames, put_feature,
 };
+use genomdb_genome::pseudonyms::Pseudonyms;
 use genomdb_genome::{
     Contigs, Line, LineHead, Lines,
     feature::{FeatureFormat, FeatureTexts},
@@ -16,7 +17,7 @@ use genomdb_layout::{
     catalog::{SourceSummary, TableEntry, TableKind},
 };
 
-use super::{Export, ExportError, SourceForm, named_header};
+use super::{Export, ExportError, SourceForm, named_header_within};
 use super::{
     Recipient, bcf,
     variants::{Shortcut, put_variants},
@@ -29,7 +30,7 @@ use crate::{
 /// Writes a source of variants or features, with the lines before and behind them; returns their index.
 pub(super) fn write(
     stored: Stored,
-    (table, summary): (&TableEntry, &SourceSummary),
+    (table, summary, pseudonyms): (&TableEntry, &SourceSummary, &Pseudonyms<'_>),
     (Export { form, has_index, samples, has_program, .. }, recipient): (&Export, Recipient),
     (config, cancel): (&Config, &CancelToken),
     output: &mut dyn Write,
@@ -40,7 +41,7 @@ pub(super) fn write(
     let mut around =
         entry.header.splitn(if table.kind == TableKind::Variants { 1 } else { 2 }, |&byte| byte == 0);
     let format = indexed(summary, matches!(form, SourceForm::Bcf));
-    let header = named_header(table.kind, summary, around.next().unwrap_or_default());
+    let header = named_header_within(pseudonyms, table.kind, summary, around.next().unwrap_or_default());
     let header = if recipient != Recipient::User { header.as_ref().into() } else { without_notes(&header) };
     let file = LineFile {
         format,

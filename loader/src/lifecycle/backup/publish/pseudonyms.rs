@@ -1,27 +1,30 @@
 //! The sources of a publication, without the names that their samples had before they were renamed.
 
-use std::{collections::HashMap, sync::Arc};
+use std::{
+    collections::{HashMap, HashSet},
+    sync::Arc,
+};
 
 use bytes::Bytes;
 use genomdb_layout::{catalog::Catalog, key::SourceId};
 use genomdb_storage::Storage;
 
-use crate::{LoadError, named_header, people::has_samples, read::stored::Stored};
+use crate::{LoadError, named_header_within, people::has_samples, read::stored::Stored};
 
-/// Gives the sources of a catalog the names of their samples; returns the entries that take the place of stored ones.
+/// Gives the sources in a copy of the `chosen` tables the names of their samples; returns the entries that take the place of stored ones.
 pub(super) fn apply(
     storage: &Storage,
-    Catalog { tables, views, .. }: &mut Catalog,
+    (chosen, Catalog { tables, views, .. }): (&Catalog, &mut Catalog),
     warnings: &mut Vec<String>,
 ) -> Result<HashMap<SourceId, Bytes>, LoadError> {
     let mut entries = HashMap::new();
-    for table in tables.iter_mut().filter(|table| has_samples(table)).map(Arc::make_mut) {
-        let mut names =
-            std::collections::HashSet::<_>::from_iter(table.sources.iter().map(|own| own.name.clone()));
+    for (stored, table) in chosen.tables.iter().zip(tables).filter(|(table, _)| has_samples(table)) {
+        let (of_table, table) = (chosen.people().pseudonyms(stored), Arc::make_mut(table));
+        let mut names = HashSet::<_>::from_iter(table.sources.iter().map(|own| own.name.clone()));
         for source in table.sources.iter_mut().filter(|source| !source.samples.is_empty()) {
             let stored = Stored { storage: storage.clone(), table: table.id, source: source.id };
             let (mut entry, line_ends) = stored.entry_of_text(source)?;
-            let pseudonyms = source.pseudonyms(table.kind, &entry.header);
+            let pseudonyms = source.pseudonyms(table.kind, &entry.header).within(&of_table);
             if pseudonyms.is_empty() {
                 continue;
             }
@@ -39,7 +42,11 @@ pub(super) fn apply(
                 warnings
                     .push(format!("source '{name}' of `{}` has the original name of its sample", table.name));
             }
-            entry.header = named_header(table.kind, source, &entry.header).into_owned();
+            let header = named_header_within(&of_table, table.kind, source, &entry.header).into_owned();
+            if header == entry.header && name == source.name {
+                continue;
+            }
+            entry.header = header;
             let bytes = Bytes::from(entry.to_bytes_with(&line_ends.to_bytes()));
             names.insert(name.clone());
             (source.name, source.entry_bytes) = (name, u32::try_from(bytes.len()).unwrap_or(u32::MAX));
