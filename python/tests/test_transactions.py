@@ -62,7 +62,9 @@ def test_a_single_statement_loses_no_change_that_came_while_it_ran(tmp_path, oth
         tidy.sql("CREATE TABLE t (id BIGINT); INSERT INTO t VALUES (1), (1), (2)")
         tidy.create_function("slow", slow, int, volatile=True)
         with ThreadPoolExecutor() as pool:
-            rewrite = pool.submit(tidy.sql, "CREATE OR REPLACE TABLE t AS SELECT DISTINCT slow(id) AS id FROM t")
+            rewrite = pool.submit(
+                tidy.sql, "CREATE OR REPLACE TABLE t AS SELECT DISTINCT slow(id) AS id FROM t"
+            )
             assert reading.wait(60)
             job.sql(other)
             changed.set()

@@ -8,7 +8,7 @@ use genomdb_layout::{
 };
 use genomdb_storage::{Storage, StorageError, WriteBatch};
 
-use super::{MANIFEST, earlier};
+use super::{MANIFEST, PACKS, earlier};
 use crate::{
     LoadError, Target, archive_uses, backup_targets, has_backups, latest_catalog,
     lifecycle::{archive, keys::address_of, location, packs::is_absent},
@@ -19,6 +19,8 @@ use crate::{
 pub(crate) fn has_publication(target: &Target) -> Result<bool, StorageError> {
     match target.get_raw(MANIFEST, None) {
         Err(error) if is_absent(&error) => Ok(false),
+        // The credentials of a backup may allow no reads.
+        Err(_) if target.list(PACKS)?.is_empty() => Ok(false),
         found => Ok(Publication::from_bytes(&found?).is_ok()),
     }
 }
