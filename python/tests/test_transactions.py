@@ -79,6 +79,7 @@ def test_a_commit_brings_back_nobody_who_was_erased_meanwhile(tmp_path):
         (gone,), *others = admin.sql(samples.format("calls")).fetchall()
         job.sql("BEGIN; CREATE TABLE release AS FROM calls")
         admin.sql(f"ERASE SAMPLE '{gone}'").fetchall()
-        with pytest.warns(genomdb.Warning, match="erased samples were removed from `release`"):
+        with pytest.warns(genomdb.Warning) as caught:
             job.commit()
+        assert "erased samples were removed from `release`" in str(caught[0].message)
         assert admin.sql(samples.format("release")).fetchall() == others

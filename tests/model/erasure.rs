@@ -18,7 +18,7 @@ const ZSTD_MAGIC: [u8; 4] = [0x28, 0xb5, 0x2f, 0xfd];
 
 /// Returns bytes as text, with the content of each compressed frame in its place: the literals of a frame may spell the
 /// allele of somebody else.
-fn decoded(mut bytes: &[u8]) -> String {
+pub(crate) fn decoded(mut bytes: &[u8]) -> String {
     let mut plain = Vec::new();
     while let Some((first, mut rest)) = bytes.split_first() {
         let length = bytes.starts_with(&ZSTD_MAGIC).then(|| find_frame_compressed_size(bytes).ok()).flatten();

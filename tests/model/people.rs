@@ -5,7 +5,7 @@ use std::{collections::BTreeSet, fs};
 use crate::model::{
     Outcome,
     database::Database,
-    state::{Kind, Source, State, Table, private_allele, sample_name},
+    state::{Kind, Row, Source, State, Table, private_allele, sample_name},
     step::{Action, Step, pick},
     world::World,
 };
@@ -61,13 +61,19 @@ impl World {
         name.map(|name| format!("ERASE SAMPLE '{name}'"))
     }
 
+    /// Returns the names that the people of some rows have had alone, and have in none of these rows.
+    pub(crate) fn former_names<'a>(&self, rows: impl Iterator<Item = &'a Row>) -> Vec<String> {
+        let (people, shown): (BTreeSet<_>, BTreeSet<_>) = rows.map(|row| (row.person, &row.sample)).unzip();
+        people
+            .into_iter()
+            .flat_map(|person| self.own_names(person))
+            .filter(|name| !shown.contains(name))
+            .collect()
+    }
+
     /// Checks that neither the header of a table nor its export has a name that a pseudonym has replaced.
     pub(crate) fn check_names(&self, database: &Database, name: &str, table: &Table) -> Outcome {
-        let shown = BTreeSet::from_iter(table.rows().map(|row| (row.person, &row.sample)));
-        let former = |(person, shown): (usize, &String)| {
-            Vec::from_iter(self.own_names(person).into_iter().filter(|own| own != shown))
-        };
-        let former = Vec::from_iter(shown.into_iter().flat_map(former));
+        let former = self.former_names(table.rows());
         if former.is_empty() || !table.has_samples() {
             return Ok(());
         }

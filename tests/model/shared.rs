@@ -8,8 +8,10 @@ use genomdb_loader::{LinkRequest, read_catalog, write_source_file};
 use crate::model::{
     Outcome,
     database::{Database, runtime, unwatched},
-    state::Kind,
+    erasure::decoded,
+    state::{Kind, Table},
     step::Step,
+    target::Target,
     world::World,
 };
 
@@ -33,11 +35,25 @@ impl World {
         let tables = self.state.tables.keys().enumerate().filter(|(number, _)| (step.form >> number) & 3 > 0);
         let names = Vec::from_iter(tables.map(|(_, name)| ("main".to_owned(), name.clone())));
         let address = self.publication();
+        let files = || Target { address: address.clone() }.own_files().unwrap_or_default();
+        let earlier = files();
         self.log.push(format!("publish {names:?}"));
         self.database.node().publish(runtime(), &address, &names, unwatched())?;
         self.state.has_publication = true;
         self.published = self.state.tables.clone();
         self.published.retain(|name, _| names.iter().any(|own| own.1 == *name));
+        // A copy keeps the names of samples that have no rows in it.
+        if self.published.values().all(|table| !table.is_copy) {
+            let former = self.former_names(
+                self.published.values().filter(|table| table.has_samples()).flat_map(Table::rows),
+            );
+            for (file, _) in files().into_iter().filter(|file| !earlier.contains(file)) {
+                let text = decoded(&fs::read(&file)?);
+                if let Some(name) = former.iter().find(|name| text.contains(*name)) {
+                    return Err(format!("{file} has the former name {name}").into());
+                }
+            }
+        }
         self.with_other(|world, reader| {
             reader.run(&format!("ATTACH '{address}' AS p"))?;
             for (name, table) in &world.state.tables {
