@@ -1,6 +1,6 @@
 //! `DROP SAMPLE` and `ALTER TABLE … RENAME SAMPLE`.
 
-use std::collections::{HashMap, HashSet};
+use std::collections::{BTreeSet, HashMap, HashSet};
 
 use genomdb_genome::pseudonyms::Pseudonyms;
 use genomdb_grammar::ast::{Name, Text};
@@ -26,7 +26,7 @@ pub(super) async fn drop(
     let (own, read) = (eraser.clone(), entry.clone());
     let present = context.write(move |_, cancel| own.samples_of(&read, cancel)).await?;
     let names =
-        samples.iter().map(|sample| known(&entry, present.iter(), sample)).collect::<Result<Vec<_>, _>>()?;
+        samples.iter().map(|sample| known(&entry, &present, sample)).collect::<Result<Vec<_>, _>>()?;
     let dropped = context.write(move |storage, cancel| {
         let is_in = &|_: &SourceSummary, name: &String| names.contains(name);
         let alleles = eraser.withdraw(&entry, &Withdrawal { samples: &names, is_in, names: &[], keeps_alleles }, cancel)?;
@@ -53,6 +53,7 @@ pub(super) async fn rename(
 ) -> Result<Vec<String>, QueryError> {
     let catalog = context.node.catalog().await?;
     let (entry, mut names) = (table(&catalog, name)?, HashMap::new());
+    let present = entry.sources.iter().flat_map(|source| &source.samples).cloned().collect();
     for [old, new] in pairs {
         if new.value.is_empty() || new.value.contains(char::is_control) {
             return Err(QueryError::at(
@@ -60,13 +61,7 @@ pub(super) async fn rename(
                 "the name of a sample cannot be empty, or have a tab or a line break",
             ));
         }
-        if names
-            .insert(
-                known(entry, entry.sources.iter().flat_map(|source| &source.samples), old)?,
-                new.value.clone(),
-            )
-            .is_some()
-        {
+        if names.insert(known(entry, &present, old)?, new.value.clone()).is_some() {
             return Err(QueryError::at(old.at.0, format!("sample '{}' is renamed twice", old.value)));
         }
     }
@@ -99,16 +94,15 @@ pub(super) async fn rename(
 }
 
 /// Returns the name of a sample that a table has.
-fn known<'a>(
+fn known(
     table: &TableEntry,
-    all: impl Iterator<Item = &'a String> + Clone,
+    all: &BTreeSet<String>,
     Text { value, at }: &Text,
 ) -> Result<String, QueryError> {
-    let names = || all.clone().map(String::as_str);
-    if names().any(|name| name == value) {
+    if all.contains(value) {
         return Ok(value.clone());
     }
-    let hint = genomdb_grammar::suggest(value, names())
+    let hint = genomdb_grammar::suggest(value, all.iter().map(String::as_str))
         .map_or("SHOW SAMPLES lists them".to_owned(), |near| format!("did you mean '{near}'?"));
     Err(QueryError::of_name(
         at.0,
