@@ -1,5 +1,7 @@
 //! `ERASE SAMPLE`. Once the erasure is stored, a step that fails is a row of the report, and an error follows the rows.
 
+use std::sync::Arc;
+
 use datafusion::{error::DataFusionError, physical_plan::stream::RecordBatchStreamAdapter};
 use genomdb_grammar::ast::Text;
 use genomdb_loader::{
@@ -15,8 +17,15 @@ use crate::{
     },
 };
 
+/// The erasures of one process wait for each other, since each would keep the other's dropped data from being erased.
+#[derive(Default)]
+struct Turn(tokio::sync::Mutex<()>);
+
 pub(super) async fn run(context: &Context<'_>, samples: &[Text], is_dry: bool) -> Result<Answer, QueryError> {
     context.node.storage().expect_folder()?;
+    let turn: Arc<Turn> = context.node.storage().companion();
+    let _turn =
+        context.registration.unless_stopped(async { Ok::<_, QueryError>(turn.0.lock().await) }).await?;
     // The report counts the readers so far.
     let _later = context.node.flush_audit().await;
     let eraser = Eraser::of(context.node);

@@ -159,7 +159,7 @@ const fn is_pending(entry: &ArchiveEntry) -> bool {
     matches!(entry.state, ArchiveState::Uploading | ArchiveState::Uploaded)
 }
 
-/// Completes the archiving that has begun for sources of a table. Blocks.
+/// Completes the archiving that has begun for sources of a table, unless another process takes that over. Blocks.
 ///
 /// # Errors
 ///
@@ -173,8 +173,13 @@ pub fn finish_archiving(
     if !archives(storage, table.id)?.values().any(is_pending) {
         return Ok(());
     }
-    let finish = |step: &mut Step<'_>| {
-        step.entry()?.filter(is_pending).map_or(Ok(false), |entry| step.archive(&entry.target))
+    let finish = |step: &mut Step<'_>| match step
+        .entry()?
+        .filter(is_pending)
+        .map_or(Ok(false), |entry| step.archive(&entry.target))
+    {
+        Err(_) if step.is_taken_over()? => Ok(false),
+        finished => finished,
     };
     each(storage, &sources, cancel, finish).map(drop)
 }
@@ -376,6 +381,10 @@ impl Step<'_> {
             true => Ok(()),
             false => Err(self.contended()),
         }
+    }
+
+    fn is_taken_over(&self) -> Result<bool, StorageError> {
+        Ok(self.storage.block_on(self.storage.get(self.key.clone()))? != self.stored)
     }
 
     fn contended(&self) -> LoadError {
