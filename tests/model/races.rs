@@ -76,16 +76,17 @@ impl World {
         let (path, source) = self.new_file(name, step.value)?;
         let load = format!("COPY {name} FROM '{}'", path.display());
         let mut changes = vec![change_of(name, load, move |table| table.sources.push(source.clone()))];
-        if let Some(new) = self.free_name(step.value) {
+        let mut people = Vec::from_iter(self.table(name).rows().cloned());
+        people.sort_by_key(|row| row.person);
+        people.dedup_by_key(|row| row.person);
+        // The copy of a table that has lost all its sources is a plain one.
+        if let Some(new) = self.free_name(step.value).filter(|_| people.len() > 1) {
             let (text, old) = (format!("CREATE TABLE {new} AS FROM {name}"), name.to_owned());
             let copy = move |state: &mut State| {
                 state.tables.insert(new.clone(), state.tables.get(&old).unwrap().copy());
             };
             changes.push((text, Box::new(copy)));
         }
-        let mut people = Vec::from_iter(self.table(name).rows().cloned());
-        people.sort_by_key(|row| row.person);
-        people.dedup_by_key(|row| row.person);
         for (number, Row { person, sample, .. }) in people.into_iter().enumerate().take(3) {
             if number == 1 {
                 let (new, table) = (self.new_pseudonym(person), name.to_owned());
