@@ -60,7 +60,7 @@ pub(super) enum Effect {
     Kept,
     /// The view cannot be planned afterwards.
     Fails,
-    /// What the change does to the view, with the way out.
+    /// The message that names the harm to the view, and the remedy.
     Fault(String),
 }
 

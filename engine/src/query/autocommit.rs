@@ -24,11 +24,11 @@ const APPEND_ATTEMPTS_MAX: u32 = 16;
 /// The way in which a statement becomes one version of the catalog.
 #[derive(Clone, Copy, PartialEq, Eq)]
 enum Commit {
-    /// It depends on no rows, and makes one change, which is checked against the newest catalog.
+    /// The statement depends on no rows, and makes one change, which is checked against the newest catalog.
     Direct,
     /// The same for an INSERT, which shares its commit with those of other clients.
     Append,
-    /// It reads rows, or makes several changes, and so works on a draft.
+    /// The statement reads rows, or makes several changes, and so works on a draft.
     OfDraft,
     /// The same for one that would conflict with other such changes of its table, and so waits for them.
     OfDraftInTurn,

@@ -41,9 +41,9 @@ pub(super) enum Parts {
 #[derive(Debug)]
 pub(super) enum Found {
     Fitting(Index),
-    /// It is not one for the format of the file, or knows no record.
+    /// The index is not one for the format of the file, or knows no record.
     Useless,
-    /// It is that of another version of the file; with its time and size.
+    /// The index, with this time and size, belongs to another version of the file.
     Stale(Option<SystemTime>, u64),
 }
 
