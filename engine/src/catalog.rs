@@ -11,7 +11,7 @@ use std::{collections::BTreeMap, sync::Arc, time::Instant};
 use genomdb_grammar::ast::Moment;
 use genomdb_layout::catalog::{Catalog, StoredCatalog, TableEntry, ViewEntry};
 use genomdb_loader::{CatalogTransaction, Draft, DraftReader, Garbage, VersionPin, catalog_at_version};
-use genomdb_planner::Warning;
+use genomdb_planner::{TableName, Warning};
 use genomdb_storage::{Outcome, Storage, Transaction, WriteBatch};
 
 use crate::{
@@ -54,6 +54,11 @@ impl Pin {
 
     pub(crate) fn oldest_version(&self) -> u64 {
         self.moments.values().copied().fold(self.catalog.version, u64::min)
+    }
+
+    /// Returns the number of the earlier version that a table is of.
+    pub(crate) fn version_of(&self, table: &TableName) -> Option<u64> {
+        self.moments.get(&table.moment()?.1).copied()
     }
 
     pub(crate) const fn is_private(&self) -> bool {

@@ -1,7 +1,7 @@
 //! All that a statement runs with: the node, the session, the text, the values of its parameters, and its entry
 //! in the list of running ones.
 
-use std::sync::Arc;
+use std::{collections::BTreeSet, sync::Arc};
 
 use arrow::array::RecordBatch;
 use datafusion::{common::ParamValues, execution::SendableRecordBatchStream};
@@ -35,6 +35,8 @@ pub struct Context<'a> {
     pub(crate) bound: BoundStatement<'a>,
     /// The version that the statement reads, until its command takes it.
     pub(crate) pinned: parking_lot::Mutex<Option<Pin>>,
+    /// The tables whose records it has written into a table.
+    pub(crate) copied: BTreeSet<TableName>,
     pub(crate) parameters: Parameters,
     pub(crate) observer: Arc<dyn Observer>,
     pub(crate) registration: Registration,
@@ -55,6 +57,7 @@ impl<'a> Context<'a> {
             statement,
             bound: BoundStatement::new(statement),
             pinned: Default::default(),
+            copied: BTreeSet::new(),
             parameters,
             observer,
             registration,

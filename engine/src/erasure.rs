@@ -18,12 +18,11 @@ use std::{
 
 use genomdb_executor::Executor;
 use genomdb_layout::{
-    catalog::{Catalog, TableEntry},
+    catalog::{Catalog, SourceSummary, TableEntry},
     key::{SourceId, TableId},
 };
 use genomdb_loader::{
-    CancelToken, Config, Erasures, LoadError, StoredHeader, VersionPin, finish_archiving,
-    people::{TableSamples, has_samples},
+    CancelToken, Config, Erasures, LoadError, VersionPin, finish_archiving, people::TableSamples,
     read_catalog,
 };
 use genomdb_planner::TableName;
@@ -101,6 +100,22 @@ impl Wanted {
         let names = Vec::from_iter(BTreeSet::from_iter(present.chain(names.iter().cloned())));
         Self { erasures, given, all_names: names.clone(), names }
     }
+
+    /// Returns the traces of the people in a table, if there are any.
+    pub(crate) fn found_in(&self, all: &TableSamples) -> Option<Found> {
+        let (table, erased) = (&all.table, self.erasures.erased_in(all, &self.given));
+        let having = HashSet::<_>::from_iter(erased.iter().filter_map(|own| Some(own.source?.id)));
+        let (name, has_any) =
+            (|own: &SourceSummary| own.name.clone(), |own: &&SourceSummary| having.contains(&own.id));
+        let found = Found {
+            table: Arc::clone(table),
+            samples: Vec::from_iter(BTreeSet::from_iter(erased.iter().map(|own| own.name.to_owned()))),
+            in_sources: erased.iter().filter_map(|own| Some((own.source?.id, own.name.to_owned()))).collect(),
+            sources: table.sources.iter().filter(has_any).map(name).collect(),
+            headers: all.mentioning().filter(|own| !has_any(own)).map(name).collect(),
+        };
+        (!found.samples.is_empty() || !found.headers.is_empty()).then_some(found)
+    }
 }
 
 impl Erased {
@@ -126,15 +141,16 @@ impl Eraser {
         }
     }
 
-    /// Returns the samples of a table with their ids.
+    /// Returns the samples of a table with their ids, and the headers that have one of some names.
     pub(crate) fn identify(
         &self,
         catalog: &Catalog,
         table: &Arc<TableEntry>,
+        sought: &[String],
         cancel: &CancelToken,
     ) -> Result<TableSamples, LoadError> {
         cancel.check()?;
-        TableSamples::read(&self.storage, catalog, table, self.names_in_rows(table, cancel)?)
+        TableSamples::read(&self.storage, catalog, table, self.names_in_rows(table, cancel)?, sought)
     }
 
     /// Returns the samples of the chosen tables that can be read; the erasure of another one reports its error.
@@ -145,28 +161,19 @@ impl Eraser {
         cancel: &CancelToken,
     ) -> Result<Vec<TableSamples>, LoadError> {
         let tables = catalog.tables.iter().filter(|table| is_chosen(table));
-        let all = tables.filter_map(|table| self.identify(catalog, table, cancel).ok()).collect();
+        let all = tables.filter_map(|table| self.identify(catalog, table, &[], cancel).ok()).collect();
         cancel.check().map(|()| all)
     }
 
     /// Finds the wanted samples in a table, and the headers that have one of their names.
-    pub(crate) fn find(&self, all: &TableSamples, wanted: &Wanted) -> Result<Option<Found>, LoadError> {
-        let (table, erased) = (&all.table, wanted.erasures.erased_in(all, &wanted.given));
-        let in_sources = erased.iter().filter_map(|own| Some((own.source?.id, own.name.to_owned())));
-        let (in_sources, mut sources, mut headers) = (HashSet::from_iter(in_sources), Vec::new(), Vec::new());
-        let having = HashSet::<_>::from_iter(erased.iter().filter_map(|own| Some(own.source?.id)));
-        for source in table.sources.iter().filter(|_| has_samples(table)) {
-            if having.contains(&source.id) {
-                sources.push(source.name.clone());
-            } else if !wanted.names.is_empty() {
-                let header = StoredHeader::of(&self.storage, table, source)?;
-                let is_mentioned = |name: &String| !source.samples.contains(name) && header.mentions(name);
-                headers.extend(wanted.names.iter().any(is_mentioned).then(|| source.name.clone()));
-            }
-        }
-        let samples = Vec::from_iter(BTreeSet::from_iter(erased.iter().map(|own| own.name.to_owned())));
-        let found = Found { table: Arc::clone(table), samples, in_sources, sources, headers };
-        Ok((!found.samples.is_empty() || !found.headers.is_empty()).then_some(found))
+    pub(crate) fn find(
+        &self,
+        catalog: &Catalog,
+        table: &Arc<TableEntry>,
+        wanted: &Wanted,
+        cancel: &CancelToken,
+    ) -> Result<Option<Found>, LoadError> {
+        Ok(wanted.found_in(&self.identify(catalog, table, &wanted.names, cancel)?))
     }
 
     /// Sends the copies of archived sources back to their archives.
@@ -190,7 +197,7 @@ impl Eraser {
         let attempt = |_| {
             let (_pin, now) = VersionPin::newest(&self.storage)?;
             let Some(own) = now.tables.iter().find(|own| own.id == table) else { return Ok(None) };
-            let Some(found) = self.find(&self.identify(&now, own, cancel)?, wanted)? else { return Ok(None) };
+            let Some(found) = self.find(&now, own, wanted, cancel)? else { return Ok(None) };
             let withdrawal = Withdrawal {
                 samples: &found.samples,
                 is_in: &|source, name| found.in_sources.contains(&(source.id, name.clone())),

@@ -5,18 +5,18 @@ mod choice;
 mod copies;
 pub(crate) mod names;
 
-use std::{collections::HashMap, sync::Arc};
+use std::{collections::HashSet, sync::Arc};
 
 use genomdb_layout::catalog::{
     Catalog, SourceSummary, TableEntry, TableKind,
-    people::{NameHash, Person, Roster, SampleId, SampleName},
+    people::{NameHash, People, Roster, SampleId},
 };
 use genomdb_storage::Storage;
 
 pub use self::{
     admission::namesake_warning,
     choice::Choice,
-    copies::{Copied, note_copy},
+    copies::{Copied, Parent, note_copy},
 };
 use crate::{LoadError, StoredHeader};
 
@@ -40,16 +40,17 @@ pub struct TableSamples {
     pub table: Arc<TableEntry>,
     sources: Vec<SourceSamples>,
     rows: Vec<(String, Option<SampleId>)>,
-    /// The samples that the catalog has seen renamed, in whichever table.
-    renamed: HashMap<SampleId, Arc<Person>>,
+    pub(crate) people: Arc<People>,
 }
 
 /// The samples of a source, in their order.
-#[derive(Debug)]
+#[derive(Debug, Default)]
 pub(crate) struct SourceSamples {
     pub(crate) ids: Arc<[SampleId]>,
     /// `None` if the samples still have these names.
     names_in_file: Option<Vec<String>>,
+    /// Whether the header has one of the names that were looked for, but not as that of a sample.
+    has_mention: bool,
 }
 
 /// Whether the sources of a table have samples with ids.
@@ -64,19 +65,21 @@ fn ids_in(roster: &Roster, name: &str) -> impl Iterator<Item = SampleId> {
 }
 
 impl SourceSamples {
-    /// Reads the header of a source that has samples.
+    /// Reads the header of a source, and looks for some names in it.
     pub(crate) fn read(
         storage: &Storage,
         catalog: &Catalog,
         (table, source): (&TableEntry, &SourceSummary),
+        sought: &[String],
     ) -> Result<Self, LoadError> {
-        if source.samples.is_empty() {
-            return Ok(Self { ids: Arc::default(), names_in_file: None });
+        if source.samples.is_empty() && sought.is_empty() {
+            return Ok(Self::default());
         }
         let header = StoredHeader::of(storage, table, source)?;
         Ok(Self {
             ids: catalog.people().ids(source, header.samples()),
             names_in_file: (header.samples() != source.samples).then(|| header.samples().to_vec()),
+            has_mention: sought.iter().any(|name| !source.samples.contains(name) && header.mentions(name)),
         })
     }
 
@@ -92,7 +95,8 @@ impl SourceSamples {
 }
 
 impl TableSamples {
-    /// Reads the headers of a table. The caller has found the names in the rows of a plain copy. Blocks.
+    /// Reads the headers of a table, and looks for some names in them. The caller has found the names in the rows of a
+    /// plain copy. Blocks.
     ///
     /// # Errors
     ///
@@ -102,25 +106,55 @@ impl TableSamples {
         catalog: &Catalog,
         table: &Arc<TableEntry>,
         names_in_rows: impl IntoIterator<Item = String>,
+        sought: &[String],
     ) -> Result<Self, LoadError> {
         let sources = table.sources.iter().filter(|_| has_samples(table));
-        let sources = sources.map(|source| SourceSamples::read(storage, catalog, (table, source)));
+        let sources = sources.map(|source| SourceSamples::read(storage, catalog, (table, source), sought));
+        Ok(Self::new(catalog, table, sources.collect::<Result<_, _>>()?, names_in_rows))
+    }
+
+    /// Reads only the sources that have one of some names. Of a plain copy, it has those of the names that have ids.
+    fn with_names(
+        storage: &Storage,
+        catalog: &Catalog,
+        table: &Arc<TableEntry>,
+        names: &HashSet<&str>,
+    ) -> Result<Self, LoadError> {
+        let sources = table.sources.iter().filter(|_| has_samples(table)).map(|source| {
+            match source.samples.iter().any(|name| names.contains(name.as_str())) {
+                true => SourceSamples::read(storage, catalog, (table, source), &[]),
+                false => Ok(SourceSamples::default()),
+            }
+        });
+        let roster = catalog.people().rosters.get(&table.id);
+        let in_roster =
+            |name: &&&str| roster.is_some_and(|roster| ids_in(&roster.ids, name).next().is_some());
+        let names_in_rows = names.iter().filter(in_roster).map(|name| (*name).to_owned());
+        Ok(Self::new(catalog, table, sources.collect::<Result<_, _>>()?, names_in_rows))
+    }
+
+    fn new(
+        catalog: &Catalog,
+        table: &Arc<TableEntry>,
+        sources: Vec<SourceSamples>,
+        names_in_rows: impl IntoIterator<Item = String>,
+    ) -> Self {
         let (roster, mut rows) = (catalog.people().rosters.get(&table.id), Vec::new());
         for name in names_in_rows {
             let ids = Vec::from_iter(roster.iter().flat_map(|roster| ids_in(&roster.ids, &name)));
             rows.extend(ids.iter().map(|id| (name.clone(), Some(*id))));
             rows.extend(ids.is_empty().then_some((name, None)));
         }
-        let sources: Vec<_> = sources.collect::<Result<_, _>>()?;
-        let people = catalog.people().renamed.values().filter(|_| !sources.is_empty() || !rows.is_empty());
-        let renamed =
-            people.flat_map(|person| person.ids.iter().map(|id| (*id, Arc::clone(person)))).collect();
-        Ok(Self { table: Arc::clone(table), sources, rows, renamed })
+        Self { table: Arc::clone(table), sources, rows, people: Arc::clone(&catalog.lifecycle.people) }
     }
 
-    /// Returns all names of a sample that was renamed; of any other, none.
-    pub(crate) fn recorded_names(&self, id: SampleId) -> &[SampleName] {
-        self.renamed.get(&id).map_or(&[], |person| &person.names)
+    /// Iterates over the sources whose headers have one of the names that were looked for.
+    pub fn mentioning(&self) -> impl Iterator<Item = &SourceSummary> {
+        self.sources
+            .iter()
+            .zip(&self.table.sources)
+            .filter(|(own, _)| own.has_mention)
+            .map(|(_, source)| source)
     }
 
     /// Iterates over the samples of each source, or of the rows.

@@ -165,8 +165,13 @@ fn the_erasures_of_2027_01_04_still_apply() {
     let restore = ["restore", &backups, "--backup", &first];
     run("new", &restore);
     run("data", &[&restore[..], &["--table", "calls", "--as", "restored"]].concat());
+    run("standby", &["query", "CREATE SNAPSHOT before"]);
     run("standby", &["take-over", &backups]);
-    for (data, table) in [("data", "calls"), ("new", "calls"), ("data", "restored"), ("standby", "calls")] {
+    run("standby", &["query", "CREATE TABLE copied AS FROM calls AS OF SNAPSHOT before"]);
+    let of_standby = [("standby", "calls"), ("standby", "copied")];
+    for (data, table) in
+        [("data", "calls"), ("new", "calls"), ("data", "restored")].into_iter().chain(of_standby)
+    {
         assert_eq!(depths(data, table), "200\n400\n500\n", "{table} of {data}");
     }
     let load = ["load", "--data", &path("data"), "--into", "calls", &path("joint.vcf")];

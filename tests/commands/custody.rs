@@ -83,6 +83,45 @@ fn an_erasure_after_a_swap_means_one_person_in_copies_and_backups() {
 }
 
 #[test]
+fn a_copy_has_the_identities_of_its_records_and_not_those_of_a_subquery() {
+    let lab = Lab::with_calls(&["ANNA1", "BERT2"]);
+    let condition = "WHERE pos IN (SELECT pos FROM calls)";
+    lab.query(
+        "data",
+        &format!(
+            "CREATE TABLE swapped AS FROM calls; \
+             ALTER TABLE swapped RENAME SAMPLE 'ANNA1' TO 'BERT2', 'BERT2' TO 'ANNA1'; \
+             CREATE TABLE copied AS FROM swapped {condition}; \
+             CREATE TABLE sorted AS FROM swapped {condition} ORDER BY pos DESC; \
+             ERASE SAMPLE 'BERT2'"
+        ),
+    );
+    assert_eq!(["swapped", "copied"].map(|table| lab.people("data", table)), ["ANNA1,4,200"; 2]);
+    assert!(!lab.people("data", "sorted").contains("100"));
+}
+
+#[test]
+fn a_copy_of_a_snapshot_is_checked_against_the_later_erasures() {
+    let lab = Lab::with_calls(&["ANNA1", "GONE3", "LEFT4", "SAME5"]);
+    lab.query("data", "CREATE SNAPSHOT before; DROP SAMPLE 'LEFT4', 'SAME5' FROM calls");
+    lab.write_vcf("other.vcf", &["SAME5"], 1);
+    lab.run("data", &["load", "@other.vcf", "--into=other"]);
+    // They are found by an id, by a name that no table has, and in another file.
+    lab.query("data", "ERASE SAMPLE 'GONE3', 'LEFT4', 'SAME5'");
+    for (table, order) in [("copied", ""), ("sorted", "ORDER BY pos DESC")] {
+        let copy = format!("CREATE TABLE {table} AS FROM calls AS OF SNAPSHOT before {order}");
+        let (code, _, err) = lab.attempt("data", &["query", &copy]);
+        assert!(code == 0 && err.contains("again: 2") && err.contains("'SAME5' was erased"), "{err}");
+        assert_eq!(lab.people("data", table), "ANNA1,4,100 SAME5,4,500");
+    }
+
+    lab.write_vcf("new.vcf", &["LEFT4"], 2);
+    lab.warns("data", &["load", "@new.vcf", "--into=new"], "'LEFT4' was erased");
+    lab.query("data", "CREATE SNAPSHOT after; CREATE TABLE kept AS FROM new AS OF SNAPSHOT after");
+    assert_eq!(lab.people("data", "kept"), "LEFT4,4,402");
+}
+
+#[test]
 fn a_pseudonym_hides_nobody_from_an_erasure() {
     for name in ["GONE3", "P3"] {
         let lab = Lab::with_calls(&["ANNA1", "GONE3"]);

@@ -63,7 +63,11 @@ fn erase(
     // An interrupted erasure may have forgotten the names by which the statement found its people.
     let mut wanted = Wanted::new(erasures.and(earlier.unfinished_in(&earlier)), &tables, &own_names);
     wanted.all_names.extend(all_names);
-    let planned = tables.iter().filter_map(|table| eraser.find(table, &wanted).ok()?);
+    // The census could not look for the names in the headers; an erasure does so as it reaches each table.
+    let planned = tables.iter().filter_map(|own| match is_dry {
+        true => eraser.find(&catalog, &own.table, &wanted, cancel).ok()?,
+        false => wanted.found_in(own),
+    });
     let (planned, mut rejected) = (Vec::from_iter(planned), Report::default());
     for name in unknown.iter().filter(|name| planned.iter().all(|found| !found.samples.contains(name))) {
         report.add("not found", "sample", name, "no table has it now");

@@ -34,7 +34,7 @@ pub(crate) async fn note(
     let Some(mut table) = table.filter(|table| old != Some(*table)).cloned() else { return Ok(None) };
     let known = HashSet::<_>::from_iter(old.iter().flat_map(|old| &old.sources).map(|source| source.id));
     table.sources.retain(|source| !known.contains(&source.id));
-    let (parents, eraser) = (lineage::tables_read(context, &pin), Eraser::of(context.node));
+    let (parents, eraser) = (lineage::parents(context, &pin, name), Eraser::of(context.node));
     let is_whole = matches!(context.bound.action, Action::CreateTable);
     let noted = context.write(move |storage, cancel| {
         let names_in_rows = eraser.names_in_rows(&table, cancel)?;
@@ -52,7 +52,7 @@ impl Eraser {
         let (catalog, cancel, mut warnings) = (read_catalog(&self.storage)?, CancelToken::new(), Vec::new());
         let erasures = Erasures::read(&self.storage, &catalog)?;
         for table in catalog.tables.iter().filter(|table| tables.contains(&table.id)) {
-            let of_ids = erasures.of_ids_in(&self.identify(&catalog, table, &cancel)?);
+            let of_ids = erasures.of_ids_in(&self.identify(&catalog, table, &[], &cancel)?);
             if let Some(found) = self.erase_from(table.id, &Wanted::new(of_ids, &[], &[]), &cancel)? {
                 let count = found.samples.len();
                 warnings

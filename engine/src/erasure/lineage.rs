@@ -1,12 +1,12 @@
 //! Records what a table was made from, so that an erasure can name it.
 
-use std::sync::Arc;
+use std::{collections::BTreeSet, sync::Arc};
 
 use genomdb_layout::{
     catalog::{Catalog, TableEntry},
     erasure::Lineage,
 };
-use genomdb_loader::{Draft, redacted};
+use genomdb_loader::{Draft, people::Parent, redacted};
 use genomdb_planner::{Relation, TableName};
 use genomdb_storage::{Condition, Key, Outcome, Storage, Transaction};
 
@@ -34,11 +34,16 @@ fn table_of<'c>(catalog: &'c Catalog, name: &TableName) -> Option<&'c Arc<TableE
     tables.find(|table| table.dataset == name.dataset && table.name == name.name)
 }
 
-/// Returns the tables that a statement reads.
-pub(super) fn tables_read(context: &Context<'_>, pin: &Pin) -> Vec<Arc<TableEntry>> {
-    let read = relations_read(context, pin.catalog()).into_iter();
-    let tables = read.filter(|relation| matches!(relation, Relation::Table(_) | Relation::Calls(_)));
-    tables.filter_map(|relation| table_of(pin.catalog(), relation.name()).cloned()).collect()
+/// Returns the tables that a statement reads. Those whose records it has written come first, and then its target.
+pub(super) fn parents(context: &Context<'_>, pin: &Pin, target: &TableName) -> Vec<Parent> {
+    let mut read = relations_read(context, pin.catalog());
+    read.retain(|relation| matches!(relation, Relation::Table(_) | Relation::Calls(_)));
+    let mut names = Vec::from_iter(BTreeSet::from_iter(read.iter().map(Relation::name)));
+    names.sort_by_key(|name| (!context.copied.contains(name), *name != target));
+    let parent = |name| {
+        Some(Parent { table: Arc::clone(table_of(pin.catalog(), name)?), version: pin.version_of(name) })
+    };
+    names.into_iter().filter_map(parent).collect()
 }
 
 /// Returns the origin of the rows of a statement's query, without the table that it writes itself.

@@ -210,7 +210,7 @@ impl Search<'_> {
     ) -> Result<(), LoadError> {
         let (name, mut columns) = (name_of(table), BTreeSet::new());
         if planned.is_none() {
-            let found = self.eraser.find(&self.eraser.identify(catalog, table, self.cancel)?, self.wanted)?;
+            let found = self.eraser.find(catalog, table, self.wanted, self.cancel)?;
             found.inspect(|found| report.add_found(REMAINS, found));
         }
         let goes = |samples: &[String]| {
@@ -260,7 +260,7 @@ impl Search<'_> {
             let then = read_snapshot(&self.eraser.storage, snapshot)?;
             let mut tables = Vec::new();
             for table in &then.tables {
-                let all = TableSamples::read(&self.eraser.storage, catalog, table, [])?;
+                let all = TableSamples::read(&self.eraser.storage, catalog, table, [], &[])?;
                 let has = !self.wanted.erasures.erased_in(&all, &self.wanted.given).is_empty()
                     || all.iter().any(|sample| self.wanted.names.iter().any(|name| name == sample.name));
                 tables.extend(has.then(|| name_of(table)));

@@ -72,6 +72,9 @@ pub struct People {
 }
 
 impl SampleId {
+    /// The id of a copy of a sample that an erasure has found without its id, such as by its name. No commit keeps it.
+    pub const ERASED: Self = Self(0);
+
     /// Returns the id of the sample that has a name in the file of a source.
     pub fn in_file(source: &SourceSummary, name: &str) -> Self {
         // The records of a query have no checksum.

@@ -116,6 +116,12 @@ impl Erasures {
         }
     }
 
+    /// Returns the erasures that had not reached a version of the catalog.
+    pub(crate) fn after(&self, version: u64) -> Self {
+        let later = self.records.iter().filter(|(_, own)| own.version > version);
+        Self { records: later.map(|(key, own)| (key.clone(), *own)).collect(), ..*self }
+    }
+
     /// Returns the keys and values of the records.
     pub(crate) fn stored(&self) -> impl Iterator<Item = (Bytes, Bytes)> {
         self.records.iter().map(|(key, own)| (key.clone(), own.to_bytes().into()))

@@ -203,9 +203,6 @@ pub(crate) fn erased_arrivals(
     next: &Catalog,
 ) -> Result<Vec<Arrival>, LoadError> {
     let mut arrivals = Vec::new();
-    if next.people().erasures == 0 {
-        return Ok(arrivals);
-    }
     let earlier = HashMap::<_, _>::from_iter(before.tables.iter().map(|table| (table.id, table)));
     for table in next.tables.iter().filter(|table| !is_staging(table)) {
         let [had_roster, roster] = [before, next].map(|catalog| catalog.people().rosters.get(&table.id));
@@ -225,7 +222,8 @@ pub(crate) fn erased_arrivals(
     if arrivals.is_empty() {
         return Ok(arrivals);
     }
-    let erasures = Erasures::read(storage, next)?;
+    let has_records = next.people().erasures > 0;
+    let erasures = if has_records { Erasures::read(storage, next)? } else { Erasures::new(next) };
     arrivals.retain_mut(|Arrival { table, ids, is_restored }| {
         ids.retain(|id| erasures.has_id(*id));
         if let Some(old) = earlier.get(&table.id).filter(|_| !ids.is_empty() && !*is_restored) {

@@ -1,20 +1,17 @@
 //! The samples that a query has written keep the ids that they have in the tables which it read.
 
 use std::{
-    collections::{BTreeSet, HashMap, HashSet, hash_map::Entry},
+    collections::{BTreeSet, HashMap, HashSet},
     sync::Arc,
 };
 
-use genomdb_layout::{
-    catalog::{
-        Attachment, Catalog, SourceSummary, TableEntry,
-        people::{Listed, NameHash, Roster, SampleId},
-    },
-    key::SourceId,
+use genomdb_layout::catalog::{
+    Attachment, Catalog, SourceSummary, TableEntry,
+    people::{Listed, NameHash, Roster, SampleId},
 };
 use genomdb_storage::Storage;
 
-use super::{SourceSamples, has_samples, ids_in, namesake_warning};
+use super::{Sample, TableSamples, has_samples, namesake_warning};
 use crate::{Erasures, LoadError, change_catalog};
 
 /// The rows that a statement has written.
@@ -22,8 +19,8 @@ use crate::{Erasures, LoadError, change_catalog};
 pub struct Copied<'a> {
     /// The catalog that it has read.
     pub read: &'a Catalog,
-    /// The tables that it has read.
-    pub parents: &'a [Arc<TableEntry>],
+    /// The tables that its samples may come from.
+    pub parents: &'a [Parent],
     /// Its table, with only the new sources.
     pub table: &'a TableEntry,
     /// The samples in these, if they are plain rows.
@@ -32,68 +29,69 @@ pub struct Copied<'a> {
     pub is_whole: bool,
 }
 
-/// A sample of a parent, by its index in a source.
-type Origin<'a> = (&'a TableEntry, &'a SourceSummary, usize);
-
-/// The ids of the parents' samples, whose headers are read on demand.
-struct Parents<'a> {
-    storage: &'a Storage,
-    copied: &'a Copied<'a>,
-    by_name: HashMap<&'a str, Vec<Origin<'a>>>,
-    ids: HashMap<SourceId, Arc<[SampleId]>>,
+/// A table that a statement has read.
+#[derive(Debug)]
+pub struct Parent {
+    /// The table.
+    pub table: Arc<TableEntry>,
+    /// The version of the catalog, if it is an earlier one.
+    pub version: Option<u64>,
 }
 
-impl<'a> Parents<'a> {
-    fn new(storage: &'a Storage, copied: &'a Copied<'a>, names: &HashSet<&str>) -> Self {
-        let mut by_name = HashMap::<_, Vec<_>>::new();
-        // A publication has pseudonyms and no ids, so its samples are new data, as those of a file are.
-        for table in
-            copied.parents.iter().filter(|table| has_samples(table) && !Attachment::has_table(table.id))
-        {
-            for source in &table.sources {
-                for (index, name) in
-                    source.samples.iter().enumerate().filter(|(_, name)| names.contains(name.as_str()))
-                {
-                    by_name.entry(name.as_str()).or_default().push((&**table, source, index));
-                }
-            }
+/// A sample of a parent.
+struct Origin<'a> {
+    /// The index of the parent.
+    parent: usize,
+    source: Option<&'a SourceSummary>,
+    id: SampleId,
+}
+
+/// The samples of the parents.
+#[derive(Default)]
+struct Origins<'a> {
+    by_name: HashMap<&'a str, Vec<Origin<'a>>>,
+    /// The samples of earlier versions that have a name of a person who was erased since. No report has listed them.
+    namesakes: HashSet<&'a str>,
+}
+
+impl<'a> Origins<'a> {
+    /// Adds the samples of a parent, which the `later` erasures have not reached.
+    fn add(&mut self, parent: usize, samples: &'a TableSamples, later: &Erasures) {
+        let key = |sample: &Sample<'a>| (sample.source.map(|source| source.id), sample.name);
+        let mut erased = HashSet::new();
+        if !later.is_empty() {
+            let given = later.given_names(std::slice::from_ref(samples));
+            erased.extend(later.erased_in(samples, &given).iter().map(key));
+            self.namesakes.extend(later.unreported_namesakes(samples));
+            erased.iter().for_each(|(_, name)| _ = self.namesakes.remove(name));
         }
-        Self { storage, copied, by_name, ids: HashMap::new() }
+        for sample in samples.iter() {
+            let id = if erased.contains(&key(&sample)) { Some(SampleId::ERASED) } else { sample.id };
+            let origin = id.map(|id| Origin { parent, source: sample.source, id });
+            self.by_name.entry(sample.name).or_default().extend(origin);
+        }
     }
 
-    /// Returns the id of a name: that in a source like the new one, or else the first.
-    fn id_of(&mut self, name: &str, new: Option<&SourceSummary>) -> Result<Option<SampleId>, LoadError> {
-        let origins = self.by_name.get(name).map_or(&[][..], Vec::as_slice);
+    fn of(&self, name: &str) -> &[Origin<'a>] {
+        self.by_name.get(name).map_or(&[], Vec::as_slice)
+    }
+
+    /// Returns the id of a sample of a new source: that in a source of its name, or else the first.
+    fn id_in(&self, new: &SourceSummary, name: &str) -> Option<SampleId> {
         // A source whose name was taken has got a number.
-        let is_like = |own: &SourceSummary| {
-            new.and_then(|new| new.name.strip_prefix(&own.name))
-                .is_some_and(|rest| rest.is_empty() || rest.starts_with('#'))
+        let has_name = |own: &SourceSummary| {
+            new.name.strip_prefix(&own.name).is_some_and(|rest| rest.is_empty() || rest.starts_with('#'))
         };
-        let Some(&(table, source, index)) =
-            origins.iter().find(|(_, own, _)| is_like(own)).or(origins.first())
-        else {
-            let rosters = self
-                .copied
-                .parents
-                .iter()
-                .filter_map(|table| self.copied.read.people().rosters.get(&table.id));
-            return Ok(rosters.flat_map(|roster| ids_in(&roster.ids, name)).next());
-        };
-        let ids = match self.ids.entry(source.id) {
-            Entry::Occupied(known) => known.into_mut(),
-            Entry::Vacant(free) => {
-                free.insert(SourceSamples::read(self.storage, self.copied.read, (table, source))?.ids)
-            }
-        };
-        Ok(ids.get(index).copied())
+        let origins = self.of(name);
+        origins.iter().find(|own| own.source.is_some_and(has_name)).or(origins.first()).map(|own| own.id)
     }
 
-    /// Whether a stored table has the sample, so that the user has been told of its name.
-    fn is_stored(&self, name: &str) -> bool {
-        let rosters =
-            self.copied.parents.iter().filter_map(|table| self.copied.read.people().rosters.get(&table.id));
-        self.by_name.contains_key(name)
-            || rosters.flat_map(|roster| ids_in(&roster.ids, name)).next().is_some()
+    /// Returns the ids of a name in plain rows, which may have the values of each parent. One id stands for all files of
+    /// a parent, since an erasure finds these together.
+    fn ids_in_rows(&self, name: &str) -> impl Iterator<Item = SampleId> {
+        let is_same =
+            |one: &Origin<'_>, other: &Origin<'_>| one.parent == other.parent && one.source.is_some();
+        self.of(name).chunk_by(is_same).filter_map(|origins| Some(origins.first()?.id))
     }
 }
 
@@ -103,25 +101,29 @@ impl<'a> Parents<'a> {
 ///
 /// If the storage fails.
 pub fn note_copy(storage: &Storage, copied: &Copied<'_>) -> Result<Option<String>, LoadError> {
-    let Copied { read, table, names_in_rows, is_whole, .. } = copied;
-    let sources = Vec::from_iter(
-        table.sources.iter().filter(|source| has_samples(table) && !source.samples.is_empty()),
-    );
-    let names = sources.iter().flat_map(|source| &source.samples).chain(names_in_rows).map(String::as_str);
-    let (mut parents, mut listed) = (Parents::new(storage, copied, &names.clone().collect()), Vec::new());
-    for source in &sources {
-        let inherited = source.samples.iter().map(|name| parents.id_of(name, Some(source)));
-        let inherited = inherited.collect::<Result<Vec<_>, _>>()?;
-        if inherited.iter().any(Option::is_some) {
-            let ids = inherited.into_iter().zip(&source.samples);
-            let ids = ids.map(|(id, name)| id.unwrap_or_else(|| SampleId::in_file(source, name)));
-            listed.push((source.id, Listed::new(Vec::from_iter(ids))));
-        }
+    let Copied { read, parents, table, names_in_rows, is_whole } = copied;
+    let sources = table.sources.iter().filter(|source| has_samples(table) && !source.samples.is_empty());
+    let names = sources.clone().flat_map(|source| &source.samples).chain(names_in_rows);
+    let names = HashSet::from_iter(names.map(String::as_str));
+    // A publication has pseudonyms and no ids, so its samples are new data, as those of a file are.
+    let parents = parents.iter().filter(|parent| !Attachment::has_table(parent.table.id));
+    let samples =
+        parents.clone().map(|parent| TableSamples::with_names(storage, read, &parent.table, &names));
+    let samples = samples.collect::<Result<Vec<_>, _>>()?;
+    let (erasures, mut origins) = (Erasures::read(storage, read)?, Origins::default());
+    for (index, (parent, samples)) in parents.zip(&samples).enumerate() {
+        origins.add(index, samples, &erasures.after(parent.version.unwrap_or(u64::MAX)));
+    }
+    let mut listed = Vec::new();
+    for source in sources.filter(|source| source.samples.iter().any(|name| !origins.of(name).is_empty())) {
+        let id =
+            |name: &String| origins.id_in(source, name).unwrap_or_else(|| SampleId::in_file(source, name));
+        listed.push((source.id, Listed::new(Vec::from_iter(source.samples.iter().map(id)))));
     }
     let old = read.people().rosters.get(&table.id);
     let mut roster = old.filter(|_| !is_whole).map(|old| Roster::clone(&old.ids)).unwrap_or_default();
     for name in names_in_rows {
-        roster.extend(parents.id_of(name, None)?.map(|id| (NameHash::of(name), id)));
+        roster.extend(origins.ids_in_rows(name).map(|id| (NameHash::of(name), id)));
     }
     if !listed.is_empty() || old.map_or(!roster.is_empty(), |old| *old.ids != roster) {
         change_catalog(storage, |catalog, _| {
@@ -132,9 +134,8 @@ pub fn note_copy(storage: &Storage, copied: &Copied<'_>) -> Result<Option<String
             Ok(())
         })?;
     }
-    let mut foreign = names.filter(|name| !parents.is_stored(name)).peekable();
-    let Some(erasures) = foreign.peek().map(|_| Erasures::read(storage, read)).transpose()? else {
-        return Ok(None);
+    let is_namesake = |name: &&str| {
+        origins.namesakes.contains(name) || origins.of(name).is_empty() && erasures.knows_name(name)
     };
-    Ok(namesake_warning(foreign.filter(|name| erasures.knows_name(name))))
+    Ok(namesake_warning(names.into_iter().filter(is_namesake)))
 }

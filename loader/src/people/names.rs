@@ -42,7 +42,8 @@ pub(crate) fn note_renames(
 ) -> Result<(), LoadError> {
     let sources =
         table.sources.iter().filter(|source| source.samples.iter().any(|name| names.contains_key(name)));
-    let sources = sources.map(|source| Ok((source, SourceSamples::read(storage, catalog, (table, source))?)));
+    let sources =
+        sources.map(|source| Ok((source, SourceSamples::read(storage, catalog, (table, source), &[])?)));
     let (sources, before) =
         (sources.collect::<Result<Vec<_>, LoadError>>()?, Arc::clone(&catalog.lifecycle.people));
     let (known, mut seen) = (before.by_id(), HashSet::new());
@@ -97,7 +98,10 @@ impl Predecessor {
         catalog: &Catalog,
         (table, source): (&TableEntry, &SourceSummary),
     ) -> Result<Self, LoadError> {
-        Ok(Self { samples: SourceSamples::read(storage, catalog, (table, source))?, source: source.clone() })
+        Ok(Self {
+            samples: SourceSamples::read(storage, catalog, (table, source), &[])?,
+            source: source.clone(),
+        })
     }
 
     /// Returns for each name in the new file the sample that it continues: the one with this name in the old file, or else

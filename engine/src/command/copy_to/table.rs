@@ -196,6 +196,7 @@ async fn write(
     let Some((prepared, records)) = planner.records(plan, format, kind).await? else { return Ok(None) };
     let Some(table) = table(&records) else { return Ok(None) };
     let order: Vec<_> = records.origins.files.iter().map(|file| Some(file.summary.name.clone())).collect();
+    context.copied.clone_from(&records.plan.tables);
     let planned = (prepared, Content::Records(Box::new(records)));
     let count = start(context, planned, pin, (&options, &target)).await?.end(context).await?;
     let mut files = std::mem::take(&mut *sources.files.lock());

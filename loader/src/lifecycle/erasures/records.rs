@@ -10,7 +10,10 @@
 //! | file | the file was erased from this table |
 //! | name | everybody with this name is erased: no table had it, or an earlier release wrote the record |
 
-use std::collections::{BTreeMap, HashSet};
+use std::{
+    cell::LazyCell,
+    collections::{BTreeMap, HashSet},
+};
 
 use genomdb_layout::{
     catalog::{
@@ -80,7 +83,10 @@ impl Erasures {
     /// Returns the samples of a table that have or had a name of an erased person, and that no report has listed.
     #[doc(hidden)]
     pub fn unreported_namesakes<'t>(&self, table: &'t TableSamples) -> Vec<&'t str> {
-        let had_name = |id| table.recorded_names(id).iter().any(|name| self.knows_hash(name.hash));
+        let renamed = LazyCell::new(|| table.people.by_id());
+        let had_name = |id| {
+            renamed.get(&id).is_some_and(|person| person.names.iter().any(|name| self.knows_hash(name.hash)))
+        };
         let is_namesake = |own: &Sample<'_>| {
             (self.knows_name(own.name) || self.knows_name(own.name_in_file) || own.id.is_some_and(had_name))
                 && own.id.is_none_or(|id| self.spared_ms(id, "").is_none())
@@ -96,7 +102,7 @@ impl Erasures {
     /// Whether the sample with an id is erased.
     #[doc(hidden)]
     pub fn has_id(&self, id: SampleId) -> bool {
-        self.has_parts(&[ID, &id.0.to_le_bytes()])
+        id == SampleId::ERASED || self.has_parts(&[ID, &id.0.to_le_bytes()])
     }
 
     /// Whether an erased person had a name.
@@ -154,6 +160,7 @@ impl Erasures {
         // Where an earlier release has recorded the person's column, the name may be that of the other half of a swap.
         let exact =
             HashSet::<_>::from_iter(table.iter().filter(is_in_file).filter_map(|own| Some(own.source?.id)));
+        let renamed = LazyCell::new(|| table.people.by_id());
         let is_erased = |own: &Sample<'_>| {
             let name = own.name.as_bytes();
             let Some(id) = own.id else { return self.has(own.name) || self.has_parts(&[GIVEN, name]) };
@@ -163,8 +170,8 @@ impl Erasures {
             };
             // The erasure has the ids of the renames that it saw. Another one, as on a standby, may be a swap.
             let is_in_other_file = || {
-                table.recorded_names(id).is_empty()
-                    && (given.contains(own.name) || own.source.is_some_and(is_in_version))
+                (given.contains(own.name) || own.source.is_some_and(is_in_version))
+                    && !renamed.contains_key(&id)
             };
             let is_named = || self.has(own.name) && !is_exact || is_in_other_file();
             self.has_id(id)
