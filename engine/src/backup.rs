@@ -9,7 +9,8 @@ pub use genomdb_loader::{
     prune_backups, prune_backups_with,
 };
 use genomdb_loader::{
-    BackupRequest, CancelToken, Erasures, LoadError, archives, check_source, people::namesake_warning,
+    BackupRequest, CancelToken, Erasures, LoadError, archives, check_source,
+    people::{listed, namesake_warning},
     read_catalog,
 };
 use genomdb_planner::{Relation, TableName};
@@ -18,7 +19,7 @@ use genomdb_storage::StorageError;
 use crate::{
     Node,
     command::vacuum::purge,
-    erasure::{Eraser, name_of, report::listed},
+    erasure::{Eraser, name_of},
     files::{is_url, open_bucket, redacted},
 };
 

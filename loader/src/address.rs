@@ -6,6 +6,15 @@ pub fn is_url(name: &str) -> bool {
     scheme.is_some_and(|scheme| scheme.bytes().all(|byte| byte.is_ascii_alphanumeric()))
 }
 
+/// Tells whether the query of a URL chooses a version of its object.
+pub(crate) fn names_version(name: &str) -> bool {
+    let query = name.rsplit_once('?').filter(|_| is_url(name)).map_or("", |(_, query)| query);
+    query
+        .split('&')
+        .filter_map(|pair| pair.split_once('='))
+        .any(|(key, _)| key.eq_ignore_ascii_case("versionId"))
+}
+
 /// Returns a path or a URL for a message: without credentials and without a signature.
 pub fn redacted(name: &str) -> String {
     let Some((scheme, rest)) = name.split_once("://").filter(|_| is_url(name)) else {

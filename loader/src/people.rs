@@ -58,6 +58,14 @@ pub const fn has_samples(table: &TableEntry) -> bool {
     matches!(table.kind, TableKind::Variants | TableKind::Alignments)
 }
 
+/// Returns names for a message, or the first of many.
+pub fn listed<S: AsRef<str>>(names: impl IntoIterator<Item = S>) -> String {
+    const LISTED_MAX: usize = 20;
+    let names = Vec::from_iter(names);
+    let shown = Vec::from_iter(names.iter().take(LISTED_MAX).map(AsRef::as_ref)).join(", ");
+    if names.len() > LISTED_MAX { format!("{shown} and {} more", names.len() - LISTED_MAX) } else { shown }
+}
+
 /// Returns the ids that a roster has for a name.
 fn ids_in(roster: &Roster, name: &str) -> impl Iterator<Item = SampleId> {
     let name = NameHash::of(name);

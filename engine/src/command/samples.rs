@@ -5,12 +5,12 @@ use std::collections::{BTreeSet, HashMap, HashSet};
 use genomdb_genome::pseudonyms::Pseudonyms;
 use genomdb_grammar::ast::{Name, Text};
 use genomdb_layout::catalog::{SourceSummary, TableEntry};
-use genomdb_loader::{LoadError, lineages, rename_read_groups, rename_samples};
+use genomdb_loader::{LoadError, lineages, people::listed, rename_read_groups, rename_samples};
 
 use super::names::table;
 use crate::{
     Context, Existence, QueryError,
-    erasure::{Eraser, Withdrawal, name_of, report::listed},
+    erasure::{Eraser, Withdrawal, name_of},
 };
 
 /// Drops samples; returns warnings if alleles went with them, or copies of the table keep them.

@@ -8,12 +8,12 @@ use genomdb_layout::{
 };
 use genomdb_loader::{
     CancelToken, Erasures, LoadError, latest_catalog, lineages,
-    people::{Copied, has_samples, namesake_warning, note_copy},
+    people::{Copied, has_samples, listed, namesake_warning, note_copy},
     read_catalog,
 };
 use genomdb_planner::{TableName, alleles::CopiedRecords};
 
-use super::{Eraser, Wanted, lineage, name_of, report::listed};
+use super::{Eraser, Wanted, lineage, name_of};
 use crate::{Context, QueryError, bind::Action, catalog::Pin};
 
 /// Gives the samples that a statement has written into a table the ids that they have in the version which it read.

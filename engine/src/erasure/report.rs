@@ -15,7 +15,8 @@ use genomdb_layout::{
 };
 use genomdb_loader::{
     CancelToken, LoadError, archive_uses, backup_targets, has_set_aside_records, lineages,
-    people::TableSamples, publication_targets, read_snapshot, rows_of, values_with_prefix,
+    people::{TableSamples, listed},
+    publication_targets, read_snapshot, rows_of, values_with_prefix,
 };
 use genomdb_storage::{Key, Value};
 
@@ -26,18 +27,10 @@ pub(crate) static SCHEMA: LazyLock<SchemaRef> = LazyLock::new(|| Report::default
 
 pub(crate) const REMAINS: &str = "may remain";
 const FAILED: &str = "failed";
-/// The most names in one list.
-const LISTED_MAX: usize = 20;
 
 /// Rows of state, kind of place, name and detail.
 #[derive(Default)]
 pub(crate) struct Report(Vec<[String; 4]>);
-
-pub(crate) fn listed<S: AsRef<str>>(names: impl IntoIterator<Item = S>) -> String {
-    let names = Vec::from_iter(names);
-    let shown = Vec::from_iter(names.iter().take(LISTED_MAX).map(AsRef::as_ref)).join(", ");
-    if names.len() > LISTED_MAX { format!("{shown} and {} more", names.len() - LISTED_MAX) } else { shown }
-}
 
 impl Report {
     pub(crate) fn add(&mut self, state: &str, place: &str, name: &str, detail: impl Into<String>) {

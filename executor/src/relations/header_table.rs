@@ -7,8 +7,7 @@ use arrow::{
     datatypes::{Field, Fields, Schema},
 };
 use datafusion::common::Result;
-use genomdb_genome::header_lines;
-use genomdb_genome::pseudonyms::Pseudonyms;
+use genomdb_genome::{header_lines, pseudonyms::Pseudonyms};
 use genomdb_layout::catalog::TableEntry;
 use genomdb_planner::HeaderTable;
 

@@ -2,7 +2,10 @@
 
 use std::{ops::Range, sync::Arc};
 
-use genomdb_layout::catalog::{Catalog, StoredCatalog};
+use genomdb_layout::{
+    catalog::{Catalog, StoredCatalog},
+    key::TableId,
+};
 use genomdb_storage::{Outcome, Storage, StorageError, Transaction};
 
 use super::{Draft, check_change, note_catalog, policy, record, swap, upgrade};
@@ -17,13 +20,16 @@ pub struct CatalogTransaction {
     catalog: Arc<Catalog>,
     writes: Transaction,
     is_held_back: bool,
+    /// The tables for whose erased samples the last change was refused.
+    pub(super) with_erased: Vec<TableId>,
 }
 
 impl CatalogTransaction {
     /// Begins a transaction on a catalog that was read.
     pub fn begin(storage: &Storage, read: StoredCatalog) -> Self {
         let (catalog, is_held_back) = (Arc::clone(&read.catalog), is_held_back(storage, &read));
-        Self { storage: storage.clone(), read, catalog, writes: Transaction::default(), is_held_back }
+        let (writes, with_erased) = Default::default();
+        Self { storage: storage.clone(), read, catalog, writes, is_held_back, with_erased }
     }
 
     /// Returns the catalog with the changes so far.
@@ -61,7 +67,14 @@ impl CatalogTransaction {
             policy::apply(&self.catalog, &mut next)?;
         } else {
             next.version += 1;
-            admission::check(&self.storage, (&self.catalog, &next), &mut own.batch)?;
+            let erased = admission::check(&self.storage, (&self.catalog, &next), &mut own.batch)?;
+            self.with_erased = erased.iter().map(|table| table.id).collect();
+            if let Some(table) = erased.first() {
+                return Err(LoadError::refused(format!(
+                    "`{}` would get back a sample that was erased",
+                    table.name
+                )));
+            }
             next.expire_sample_ids();
             // Without the lists, the ids of files still follow from their headers.
             if !next.people().is_empty() && !upgrade::all_read_layout_18(&self.storage, &self.catalog) {
@@ -82,7 +95,7 @@ impl CatalogTransaction {
     ///
     /// If the storage fails; after [`StorageError::Unknown`], the changes may still take effect.
     pub fn commit(self) -> Result<Outcome, StorageError> {
-        let Self { storage, read, catalog, mut writes, is_held_back } = self;
+        let Self { storage, read, catalog, mut writes, is_held_back, .. } = self;
         if Arc::ptr_eq(&catalog, &read.catalog) {
             return Ok(Outcome::Committed);
         }

@@ -25,14 +25,13 @@ use self::known::{Met, meet_all};
 use super::{Place, Stopped, data_file::unreadable, distinct_names, linked};
 use crate::{
     Config, LoadError, Warned, Watch,
+    address::names_version,
     catalog::{
         change_together, policy::expect_own_dataset, settled, source_numbered, upgrade::expect_layout_16,
     },
-    is_url,
     lifecycle::packs::requested,
     load::{
         publish::{free_name, now_ms, samples},
-        replace::name_taken,
         reserve::Destination,
     },
     people::{
@@ -207,10 +206,8 @@ fn add(
                 is_named: request.sample.is_some(),
                 is_forced: request.force,
             };
-            let reasons =
-                admit_file(storage, catalog, &mut erasures, &new)?.warnings.into_iter().map(|own| own.reason);
-            let reasons = reasons.chain(is_numbered.then(|| name_taken(&file.summary.name)));
-            warnings.extend(reasons.map(|reason| format!("{shown}: {reason}")));
+            let admitted = admit_file(storage, catalog, &mut erasures, &new)?;
+            warnings.extend(admitted.lines(&shown, is_numbered.then_some(&file.summary.name)));
         }
         Ok(())
     });
@@ -312,15 +309,6 @@ impl Described {
         table.sources.push(source);
         Ok(())
     }
-}
-
-/// Whether the query of a URL chooses a version of its object.
-fn names_version(address: &str) -> bool {
-    let query = address.rsplit_once('?').filter(|_| is_url(address)).map_or("", |(_, query)| query);
-    query
-        .split('&')
-        .filter_map(|pair| pair.split_once('='))
-        .any(|(name, _)| name.eq_ignore_ascii_case("versionId"))
 }
 
 fn fingerprint(place: &Place, bytes: u64) -> std::io::Result<u64> {

@@ -85,6 +85,11 @@ impl StoredHeader {
         &self.samples
     }
 
+    /// Whether its source has these samples, under their present or their earlier names.
+    pub(crate) fn has_samples(&self, source: &SourceSummary, samples: &[String]) -> bool {
+        source.samples == samples || self.samples == samples
+    }
+
     /// Whether the header has a name that would hardly be there by chance.
     pub fn mentions(&self, name: &str) -> bool {
         is_distinctive(name) && has_word(&self.text, name.as_bytes())

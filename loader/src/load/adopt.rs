@@ -24,7 +24,6 @@ use super::{
     kind::Layout,
     pipeline::write_source,
     publish::{free_name, now_ms},
-    replace::name_taken,
     reserve::{Destination, Reservation, reserve},
 };
 use crate::{
@@ -140,10 +139,9 @@ fn new_files(
     for file in files {
         let (SourceSummary { name, checksum, samples, .. }, kind) = (&file.source, file.table.kind);
         let header = StoredHeader::of_text(file.header.clone(), kind, &file.source);
-        let has_samples_of = |old: &SourceSummary| {
-            let is_renamed =
-                || Ok::<_, LoadError>(StoredHeader::of(storage, table, old)?.samples() == samples);
-            Ok::<_, LoadError>(old.samples == *samples || has_samples(table) && is_renamed()?)
+        let has_samples_of = |old: &SourceSummary| match has_samples(table) {
+            true => StoredHeader::of(storage, table, old).map(|header| header.has_samples(old, samples)),
+            false => Ok(old.samples == *samples),
         };
         let reason = match known.get(checksum) {
             _ if kind != table.kind => {
@@ -189,14 +187,10 @@ fn publish(
                 (own.file, (own.reservation.table, own.summary.id));
             let file =
                 NewFile { file: path, ids, header, predecessor: None, is_named: true, is_forced: false };
-            let reasons = admit_file(storage, catalog, &mut erasures, &file)?
-                .warnings
-                .into_iter()
-                .map(|own| own.reason);
+            let admitted = admit_file(storage, catalog, &mut erasures, &file)?;
             let is_numbered =
                 source_numbered(catalog, ids.0, ids.1).is_some_and(|added| added.name != source.name);
-            let reasons = reasons.chain(is_numbered.then(|| name_taken(&source.name)));
-            warnings.extend(reasons.map(|reason| format!("{path}: {reason}")));
+            warnings.extend(admitted.lines(path, is_numbered.then_some(&source.name)));
         }
         Ok(())
     });

@@ -18,16 +18,17 @@ use genomdb_layout::{
 use genomdb_storage::{Storage, WriteBatch};
 
 use super::{
-    has_samples,
+    has_samples, listed,
     names::{Predecessor, rename_in, swapped},
 };
 use crate::{
-    CancelToken, Config, Erasures, LoadError, StoredHeader, catalog::source_numbered, journal::lease::random,
-    lifecycle::backup::is_staging, load::target::Target, rename_read_groups,
+    CancelToken, Config, Erasures, LoadError, StoredHeader,
+    catalog::source_numbered,
+    journal::lease::random,
+    lifecycle::backup::is_staging,
+    load::{replace::name_taken, target::Target},
+    rename_read_groups,
 };
-
-/// The most names in a warning.
-const NAMES_MAX: usize = 50;
 
 /// A file that has just become a source of a catalog.
 pub(crate) struct NewFile<'a> {
@@ -50,6 +51,12 @@ pub(crate) struct Admitted {
 }
 
 impl Admitted {
+    /// Returns the warnings of one of several files. The name that it wanted may have been `taken`.
+    pub(crate) fn lines(self, file: &str, taken: Option<&str>) -> impl Iterator<Item = String> {
+        let reasons = self.warnings.into_iter().map(|warning| warning.reason).chain(taken.map(name_taken));
+        reasons.map(move |reason| format!("{file}: {reason}"))
+    }
+
     /// Gives the read groups of a visible source its pseudonym; returns all warnings.
     pub(crate) fn finish(mut self, target: &Target, config: &Config) -> Vec<Slip> {
         if self.has_pseudonyms {
@@ -75,9 +82,7 @@ fn warning(kind: &'static str, reason: String) -> Slip {
 /// Returns the warning for stored samples that have or had a name of an erased person, unless there are none.
 pub fn namesake_warning(names: impl IntoIterator<Item = impl AsRef<str>>) -> Option<String> {
     let names = BTreeSet::from_iter(names.into_iter().map(|name| format!("'{}'", name.as_ref())));
-    let shown = Vec::from_iter(names.iter().take(NAMES_MAX).map(String::as_str)).join(", ");
-    let more =
-        names.len().checked_sub(NAMES_MAX).filter(|more| *more > 0).map(|more| format!(" and {more} more"));
+    let shown = listed(&names);
     match names.len() {
         0 => None,
         1 => Some(format!(
@@ -85,9 +90,8 @@ pub fn namesake_warning(names: impl IntoIterator<Item = impl AsRef<str>>) -> Opt
              person of that name"
         )),
         _ => Some(format!(
-            "each of the samples {shown}{} was erased from this database, and is stored again; ERASE SAMPLE removes them, \
-             unless they are other people of these names",
-            more.unwrap_or_default()
+            "each of the samples {shown} was erased from this database, and is stored again; ERASE SAMPLE removes them, \
+             unless they are other people of these names"
         )),
     }
 }
@@ -189,67 +193,50 @@ fn ids_of(catalog: &Catalog, table: &TableEntry, earlier: Option<&TableEntry>) -
     ids
 }
 
-/// The erased ids that a change brings into a table.
-pub(crate) struct Arrival {
-    pub(crate) table: Arc<TableEntry>,
+/// The ids that a change brings into a table.
+struct Arrival<'c> {
+    table: &'c Arc<TableEntry>,
+    /// The table before the change.
+    old: Option<&'c TableEntry>,
     ids: Vec<SampleId>,
-    is_restored: bool,
 }
 
-/// Returns the tables that get erased ids. A table that an unfinished erasure has yet to reach may keep those that it has.
-pub(crate) fn erased_arrivals(
-    storage: &Storage,
-    before: &Catalog,
-    next: &Catalog,
-) -> Result<Vec<Arrival>, LoadError> {
-    let mut arrivals = Vec::new();
+fn arrivals<'c>(before: &'c Catalog, next: &'c Catalog) -> Vec<Arrival<'c>> {
     let earlier = HashMap::<_, _>::from_iter(before.tables.iter().map(|table| (table.id, table)));
+    let mut arrivals = Vec::new();
     for table in next.tables.iter().filter(|table| !is_staging(table)) {
         let [had_roster, roster] = [before, next].map(|catalog| catalog.people().rosters.get(&table.id));
         let old = earlier.get(&table.id).copied();
         let is_same =
             old.is_some_and(|old| Arc::ptr_eq(old, table) || !has_samples(table) && !is_staging(old));
         if !is_same || roster != had_roster {
-            let is_restored = old.is_some_and(|old| is_staging(old));
-            let ids = ids_of(next, table, old.filter(|_| !is_restored).map(|old| &**old));
-            arrivals.extend((!ids.is_empty()).then(|| Arrival {
-                table: Arc::clone(table),
-                ids,
-                is_restored,
-            }));
+            let old = old.map(Arc::as_ref);
+            let ids = ids_of(next, table, old.filter(|old| !is_staging(old)));
+            arrivals.extend((!ids.is_empty()).then_some(Arrival { table, old, ids }));
         }
     }
-    if arrivals.is_empty() {
-        return Ok(arrivals);
-    }
-    let has_records = next.people().erasures > 0;
-    let erasures = if has_records { Erasures::read(storage, next)? } else { Erasures::new(next) };
-    arrivals.retain_mut(|Arrival { table, ids, is_restored }| {
-        ids.retain(|id| erasures.has_id(*id));
-        if let Some(old) = earlier.get(&table.id).filter(|_| !ids.is_empty() && !*is_restored) {
-            let had = HashSet::<_>::from_iter(ids_of(before, old, None));
-            ids.retain(|id| !had.contains(id));
-        }
-        !ids.is_empty()
-    });
-    Ok(arrivals)
+    arrivals
 }
 
-/// Refuses rows with erased ids; a transaction removes them before it commits. A restore copies whole sources, so its
-/// commit makes their erasures unfinished again, and the restore or VACUUM completes them.
+/// Returns the tables that would get rows with erased ids; a transaction removes them before it commits. A restore copies
+/// whole sources, so its commit makes their erasures unfinished again, and the restore or VACUUM completes them.
 pub(crate) fn check(
     storage: &Storage,
     (before, next): (&Catalog, &Catalog),
     writes: &mut WriteBatch,
-) -> Result<(), LoadError> {
-    for Arrival { table, ids, is_restored } in erased_arrivals(storage, before, next)? {
-        if !is_restored {
-            return Err(LoadError::refused(format!(
-                "`{}` would get back a sample that was erased",
-                table.name
-            )));
+) -> Result<Vec<Arc<TableEntry>>, LoadError> {
+    let (arrivals, mut refused) = (arrivals(before, next), Vec::new());
+    let has_records = !arrivals.is_empty() && next.people().erasures > 0;
+    let erasures = if has_records { Erasures::read(storage, next)? } else { Erasures::new(next) };
+    for Arrival { table, old, mut ids } in arrivals {
+        ids.retain(|id| erasures.has_id(*id));
+        if old.is_some_and(is_staging) {
+            erasures.reopen(&ids, writes);
+        } else if !ids.is_empty() {
+            // A table that an unfinished erasure has yet to reach may keep the ids that it has.
+            let had = HashSet::<_>::from_iter(old.iter().flat_map(|old| ids_of(before, old, None)));
+            refused.extend(ids.iter().any(|id| !had.contains(id)).then(|| Arc::clone(table)));
         }
-        Erasures::read(storage, next)?.reopen(&ids, writes);
     }
-    Ok(())
+    Ok(refused)
 }

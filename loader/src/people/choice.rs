@@ -14,11 +14,8 @@ use genomdb_layout::catalog::{
     people::{NameHash, Person, SampleId, SampleName},
 };
 
-use super::{Sample, TableSamples};
+use super::{Sample, TableSamples, listed};
 use crate::{Erasures, LoadError};
-
-/// The most samples that an error lists.
-const SHOWN_MAX: usize = 20;
 
 /// The people that some names mean.
 #[derive(Debug)]
@@ -223,7 +220,7 @@ impl<'a> Census<'a> {
         LoadError::refused(format!(
             "nothing was erased: renames have left it unclear whom '{name}' means. It was a name of {}; give the present name \
              of the person",
-            Vec::from_iter(shown.take(SHOWN_MAX)).join(", ")
+            listed(shown)
         ))
     }
 }

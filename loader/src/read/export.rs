@@ -16,8 +16,7 @@ use genomdb_formats::{
     AlignmentFile, AlignmentForm, AlignmentWriter, Beside, CramOptions, Format, UsedNames,
     with_sample_of_calls, with_sample_of_reads,
 };
-use genomdb_genome::alignment::tag::TagKey;
-use genomdb_genome::pseudonyms::Pseudonyms;
+use genomdb_genome::{alignment::tag::TagKey, pseudonyms::Pseudonyms};
 use genomdb_layout::catalog::{Catalog, SourceSummary, TableKind};
 use genomdb_storage::Storage;
 

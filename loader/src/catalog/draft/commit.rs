@@ -13,7 +13,6 @@ use crate::{
         round::{Writers, back_off},
     },
     history_since,
-    people::admission::erased_arrivals,
 };
 
 /// The reasons for which a draft is not committed.
@@ -81,12 +80,13 @@ impl Draft {
             let mut transaction = CatalogTransaction::begin(&self.storage, read(&self.storage)?);
             let before = Arc::clone(transaction.catalog());
             let merged = merge([self.base(), own, &before], &self.replaced.lock())?;
-            let erased = erased_arrivals(&self.storage, &before, &merged)?;
-            if !erased.is_empty() {
-                return Err(CommitError::Erased(erased.iter().map(|own| own.table.id).collect()));
-            }
             self.check_views(own, &before, &merged)?;
-            let leases = transaction.add_checked(merged, writes.clone())?;
+            let leases = match transaction.add_checked(merged, writes.clone()) {
+                Err(_) if !transaction.with_erased.is_empty() => {
+                    return Err(CommitError::Erased(transaction.with_erased));
+                }
+                added => added?,
+            };
             let after = Arc::clone(transaction.catalog());
             let is_committed = match transaction.commit() {
                 Ok(Outcome::ConditionFailed { condition, .. }) if leases.contains(&condition) => {

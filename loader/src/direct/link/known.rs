@@ -65,10 +65,8 @@ pub(super) fn meet_all<'c>(
     Ok(met.into_iter().map(|(_, met)| met).collect())
 }
 
-/// Whether a file has the samples of a source, under their present names or those in its header.
 fn has_same_samples((old, header): &OldSource<'_>, file: &Described) -> bool {
-    let samples = &file.summary.samples;
-    old.samples == *samples || StoredHeader::of_text(header.clone(), file.kind, old).samples() == samples
+    StoredHeader::of_text(header.clone(), file.kind, old).has_samples(old, &file.summary.samples)
 }
 
 impl<'c> Known<'c> {

@@ -138,15 +138,18 @@ pub(super) fn save(
         cancel.check()?;
     }
     files.flush()?;
-    let published = BackupTarget::prefix_of_publications();
-    let prefixes =
-        [AuditEntry::prefix(), SampleSet::prefix(), Erasure::prefix(), Lineage::prefix(), published];
-    for prefix in prefixes.into_iter().chain([Publisher::prefix()]) {
+    for prefix in [
+        AuditEntry::prefix(),
+        SampleSet::prefix(),
+        Erasure::prefix(),
+        Lineage::prefix(),
+        BackupTarget::prefix_of_publications(),
+        Publisher::prefix(),
+        ViewBaseline::prefix(),
+    ] {
         push_values(&mut files, prefix)?;
         files.flush()?;
     }
-    push_values(&mut files, ViewBaseline::prefix())?;
-    files.flush()?;
     Ok((files.checksums, files.written))
 }
 

@@ -82,7 +82,7 @@ pub(super) fn note(storage: &Storage, name: &str, is_shared: bool) -> Result<(),
 /// them. Returns a warning if there are any, or they cannot be read.
 pub(super) fn carry_erasures(storage: &Storage, target: &Arc<Target>, backup: &mut Backup) -> Option<String> {
     let address = target.address();
-    let carried = super::restore::erasures_of_target(storage, target).and_then(|erasures| {
+    let carried = super::restore::erasures_of_target(storage, target).and_then(|(erasures, _)| {
         let items = Vec::from_iter(erasures.stored().map(|(key, value)| ClientItem::Value(key, value, None)));
         for items in items.chunks(ERASURES_PER_FILE) {
             let file = ClientItem::to_bytes(items);

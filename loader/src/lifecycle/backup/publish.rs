@@ -22,9 +22,8 @@ use genomdb_layout::{
 };
 use genomdb_storage::{Storage, StorageError};
 
-pub use self::owner::nested_targets;
-pub use self::owner::take_over_publication;
 pub(crate) use self::owner::{exposure, has_publication};
+pub use self::owner::{nested_targets, take_over_publication};
 use super::{Copy, Packed, Watch, lock, offline_warning};
 use crate::{
     LoadError, Target, Warned,

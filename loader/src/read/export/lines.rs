@@ -6,20 +6,19 @@ use arrow_array::{Array as _, StringArray};
 use genomdb_formats::{
     Beside, Format, IndexedFormat, LineEnds, LineFile, LineWriter, UsedNames, put_feature,
 };
-use genomdb_genome::pseudonyms::Pseudonyms;
 use genomdb_genome::{
     Contigs, Line, LineHead, Lines,
     feature::{FeatureFormat, FeatureTexts},
     notes::without_notes,
+    pseudonyms::Pseudonyms,
 };
 use genomdb_layout::{
     block::{BlockReader, Field, RowRanges},
     catalog::{SourceSummary, TableEntry, TableKind},
 };
 
-use super::{Export, ExportError, SourceForm, named_header_within};
 use super::{
-    Recipient, bcf,
+    Export, ExportError, Recipient, SourceForm, bcf, named_header_within,
     variants::{Shortcut, put_variants},
 };
 use crate::{

@@ -13,7 +13,16 @@ pub(crate) fn restore(storage: &Storage, target: &Target, files: &[u128]) -> Res
     let newest = names::list(target)?.into_iter().rev().find_map(|listed| {
         of_files(target, &names::read(target, &listed.name).ok()?.manifest.item_files).ok()
     });
-    for batch in of_files(target, files)?.into_iter().chain(newest.unwrap_or_default()) {
+    store(storage, of_files(target, files)?.into_iter().chain(newest.unwrap_or_default()))
+}
+
+/// Stores the revocations among the files of one backup, and deletes the tokens they name.
+pub(crate) fn learn(storage: &Storage, target: &Target, files: &[u128]) -> Result<(), LoadError> {
+    store(storage, of_files(target, files)?)
+}
+
+fn store(storage: &Storage, batches: impl IntoIterator<Item = WriteBatch>) -> Result<(), LoadError> {
+    for batch in batches {
         storage.write_blocking(batch)?;
     }
     // A new installation imports its first token before the restore.

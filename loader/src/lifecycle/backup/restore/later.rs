@@ -102,18 +102,20 @@ impl Later {
     }
 }
 
-/// Returns the newest backup of a target, if it is one of this database.
-fn newest_own(target: &Target, catalog: &Catalog) -> Result<Option<Backup>, LoadError> {
-    let newest = names::list(target)?.pop().map(|newest| names::read(target, &newest.name)).transpose()?;
-    Ok(newest.filter(|newest| newest.manifest.catalog.lifecycle.database == catalog.lifecycle.database))
-}
-
-/// Returns, as unfinished ones, the erasures of a target's newest backup that its database has not finished here.
-pub(crate) fn erasures_of_target(storage: &Storage, target: &Arc<Target>) -> Result<Erasures, LoadError> {
+/// Returns, as unfinished ones, the erasures of a target's newest backup that its database has not finished here; and the
+/// files of its items. A backup of another database has neither.
+pub(crate) fn erasures_of_target(
+    storage: &Storage,
+    target: &Arc<Target>,
+) -> Result<(Erasures, Vec<u128>), LoadError> {
     let (catalog, target) = (read_catalog(storage)?, &target.for_store(storage));
-    match newest_own(target, &catalog)? {
-        Some(newest) => Ok(read_items(target, &newest)?.0.unfinished_in(&Erasures::read(storage, &catalog)?)),
-        None => Ok(Erasures::new(&catalog)),
+    let newest = names::list(target)?.pop().map(|newest| names::read(target, &newest.name)).transpose()?;
+    match newest.filter(|newest| newest.manifest.catalog.lifecycle.database == catalog.lifecycle.database) {
+        Some(newest) => {
+            let erasures = read_items(target, &newest)?.0.unfinished_in(&Erasures::read(storage, &catalog)?);
+            Ok((erasures, newest.manifest.item_files))
+        }
+        None => Ok((Erasures::new(&catalog), Vec::new())),
     }
 }
 
@@ -123,11 +125,8 @@ pub(crate) fn erasures_of_target(storage: &Storage, target: &Arc<Target>) -> Res
 ///
 /// If the storage fails, or the backup cannot be read.
 pub fn learn_from_target(storage: &Storage, target: &Arc<Target>) -> Result<Erasures, LoadError> {
-    let own = &target.for_store(storage);
-    if newest_own(own, &*read_catalog(storage)?)?.is_some() {
-        items::revocations::restore(storage, own, &[])?;
-    }
-    let erasures = erasures_of_target(storage, target)?;
+    let (erasures, files) = erasures_of_target(storage, target)?;
+    items::revocations::learn(storage, &target.for_store(storage), &files)?;
     erasures.store(storage, None)?;
     Ok(erasures)
 }
