@@ -17,9 +17,7 @@ use std::{
 
 use arrow::{array::RecordBatch, datatypes::SchemaRef};
 use genomdb_engine::{
-    Statement,
-    grammar::ast,
-    is_of_records,
+    Statement, is_of_records,
     output::{self, Format, OutputError, ResultFile},
 };
 use tokio::signal::unix::{Signal, SignalKind, signal};
@@ -112,7 +110,7 @@ impl Printer {
         let is_bed = self.style.format.is_none()
             && matches!(&self.target, Target::File(file) if file.format() == Some(Format::Bed));
         if let Some(path) = path.filter(|_| is_bed)
-            && Statement::parse(text).is_ok_and(|only| matches!(only.ast(), ast::Statement::Query(_)))
+            && Statement::parse(text).is_ok_and(|only| only.query().is_some())
         {
             self.target = Target::Records(path.to_owned(), false);
         }

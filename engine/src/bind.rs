@@ -5,9 +5,11 @@
 use std::{borrow::Cow, collections::BTreeSet, sync::Arc};
 
 use datafusion::common::ParamValues;
-use genomdb_grammar::ast::{
-    self, CopySource, CopyTarget, CreateKind, DescribeTarget, DropKind, Extension, MaintainKind, Name, Query,
-    ShowWhat, TableDefinition, TableFactor, TableKind,
+use genomdb_grammar::{
+    ast::{
+        self, CopySource, CopyTarget, DescribeTarget, DropKind, Name, Query, ShowWhat, TableFactor, TableKind,
+    },
+    statement::{Create, CreateKind, Insert, StatementKind},
 };
 use genomdb_layout::catalog::{Catalog, ViewEntry};
 use genomdb_planner::{Parameters, Purpose, Relation, TableName};
@@ -55,53 +57,9 @@ pub(crate) enum Action<'s> {
     Explain,
     /// Its rows become a table.
     CreateTable,
-    Insert(&'s ast::Insert),
+    Insert(&'s Insert),
     /// Its rows replace those of this table.
     Change(&'s Name),
-}
-
-/// The effect of a statement, as its client sees it.
-#[derive(Clone, Copy, Debug, PartialEq, Eq)]
-#[non_exhaustive]
-pub enum Effect {
-    /// Returns the rows of a query.
-    Query,
-    /// Returns rows about the database or a plan.
-    Report,
-    /// Returns the bytes of a file.
-    Download,
-    /// Changes a setting of the session.
-    Setting,
-    /// Stops a query.
-    Kill,
-    /// May change stored data.
-    Write,
-    /// Begins or ends a transaction.
-    Transaction,
-}
-
-impl Effect {
-    pub(crate) fn of(statement: &ast::Statement) -> Self {
-        use ast::Statement as S;
-        match statement {
-            S::Query(_) => Self::Query,
-            S::Explain(_) | S::Describe(_) | S::Show(_) => Self::Report,
-            S::Copy(copy) if copy.target == CopyTarget::ToClient => Self::Download,
-            S::Set(_) if statement.transaction_control().is_some() => Self::Transaction,
-            S::Set(_) | S::Reset(_) => Self::Setting,
-            S::Kill(_) => Self::Kill,
-            _ if matches!(
-                statement.extension(),
-                Some(Extension::ShowGroups | Extension::ShowKeys | Extension::Erase(_, true))
-            ) =>
-            {
-                Self::Report
-            }
-            S::Insert(_) | S::Change(_) | S::Copy(_) | S::Create(_) | S::Drop(_) | S::Maintain(_) => {
-                Self::Write
-            }
-        }
-    }
 }
 
 /// A statement with what it reads and changes.
@@ -117,56 +75,79 @@ pub(crate) struct BoundStatement<'s> {
 
 impl<'s> BoundStatement<'s> {
     pub(crate) fn new(statement: &'s Statement) -> Self {
-        Self::of_part(statement, &statement.ast)
+        Self::of_part(statement, statement.kind())
     }
 
     /// Binds a statement, or the one that it explains. No match has a wildcard, so that no right is forgotten.
-    pub(crate) fn of_part(statement: &'s Statement, part: &'s ast::Statement) -> Self {
-        use ast::Statement as S;
+    pub(crate) fn of_part(statement: &'s Statement, part: &'s StatementKind) -> Self {
+        use StatementKind as S;
         let bound =
             Self { statement, action: Action::Command, query: None, role: Role::Reader, needs: Vec::new() };
         match part {
             S::Query(query) => bound.reading(Action::Return, query),
             S::Explain(explain) => Self {
                 action: Action::Explain,
-                query: Self::of_part(statement, &explain.statement).query,
+                query: Self::of_part(statement, &explain.statement.kind).query,
                 ..bound
             },
             S::Describe(ast::Describe { target: DescribeTarget::Query(query), .. }) => {
                 bound.reading(Action::Command, query)
             }
             S::Describe(ast::Describe { target: DescribeTarget::Table(name), .. })
-            | S::Show(ast::Show { what: ShowWhat::Objects { from: Some(name), .. }, .. }) => {
-                bound.naming(Action::Command, name)
-            }
+            | S::Show(ast::Show { what: ShowWhat::Objects { from: Some(name), .. }, .. })
+            | S::ShowCreate(name) => bound.naming(Action::Command, name),
             // KILL checks the owner of its query.
-            S::Show(_) | S::Set(_) | S::Reset(_) | S::Kill(_) => bound,
-            S::Insert(insert) => {
-                let mut bound = bound.reading(Action::Insert(insert), &insert.query);
-                if let Some(conflict) = &statement.clauses.on_conflict {
-                    let (change, from) =
-                        conflict.update(&insert.table, TableKind::Query(insert.query.clone()), &[], &[]);
-                    bound.query = Some(Cow::Owned(change.query_from(&from)));
-                }
-                bound.needing(Need::Write, &insert.table)
-            }
+            S::Show(_) | S::ShowGroups | S::Set(_) | S::Reset(_) | S::Transaction(_) | S::Kill(_) => bound,
+            S::Insert(insert) => bound.insert(insert),
             S::Change(change) => Self {
                 action: Action::Change(&change.table),
-                query: Some(Cow::Owned(change.query_from(&statement.clauses.from))),
+                query: Some(Cow::Owned(change.query())),
                 ..bound
             }
             .needing(Need::Write, &change.table),
             S::Copy(copy) => bound.copy(copy),
-            S::Create(create) => bound.create(create),
-            S::Drop(drop) => match &drop.kind {
-                DropKind::Table(name, _)
-                | DropKind::View(name, _)
-                | DropKind::Reference(name, _)
-                | DropKind::Macro(name) => bound.needing(Need::Define, name),
-                DropKind::Source { table, .. } => bound.needing(Need::Write, table),
-                DropKind::Dataset(name, _) => bound.unrestricted(Role::Writer, Some(name)),
-            },
-            S::Maintain(maintain) => bound.maintain(&maintain.kind),
+            S::Create(create) | S::SetVariable(create) => bound.create(create),
+            S::Drop(drop) => bound.drop(&drop.kind),
+            S::DropSamples { table, .. } | S::RenameSamples { table, .. } => {
+                bound.needing(Need::Write, table)
+            }
+            S::Rename { old: name, .. } | S::DropIndex { name, .. } | S::ResetVariable(name) => {
+                bound.needing(Need::Define, name)
+            }
+            S::CreateIndex(index) => bound.needing(Need::Define, &index.table),
+            S::Undrop(what) => bound.unrestricted(Role::Writer, Some(&what.table)),
+            S::UndropView(name) => bound.unrestricted(Role::Writer, Some(name)),
+            S::CreateSnapshot { .. } | S::DropSnapshot { .. } => bound.unrestricted(Role::Writer, None),
+            // As for a file that a query reads, the allow-list limits the location.
+            S::Attach { .. } | S::Detach { .. } => bound.unrestricted(Role::Writer, None),
+            // Only an admin erases history, or names paths of the server.
+            S::Archive { what, .. } | S::Unarchive(what) => {
+                bound.unrestricted(Role::Admin, Some(&what.table))
+            }
+            S::Vacuum | S::SetRetention(_) | S::Erase { .. } | S::ShowEncryptionKeys | S::Access(_) => {
+                bound.unrestricted(Role::Admin, None)
+            }
+        }
+    }
+
+    fn insert(self, insert: &'s Insert) -> Self {
+        let ast::Insert { table, query, .. } = &insert.rows;
+        let mut bound = self.reading(Action::Insert(insert), query);
+        if let Some(conflict) = &insert.on_conflict {
+            let update = conflict.to_change(table, TableKind::Query(query.clone()), &[], &[]);
+            bound.query = Some(Cow::Owned(update.query()));
+        }
+        bound.needing(Need::Write, table)
+    }
+
+    fn drop(self, kind: &DropKind) -> Self {
+        match kind {
+            DropKind::Table(name, _)
+            | DropKind::View(name, _)
+            | DropKind::Reference(name, _)
+            | DropKind::Macro(name) => self.needing(Need::Define, name),
+            DropKind::Source { table, .. } => self.needing(Need::Write, table),
+            DropKind::Dataset(name, _) => self.unrestricted(Role::Writer, Some(name)),
         }
     }
 
@@ -190,42 +171,22 @@ impl<'s> BoundStatement<'s> {
         }
     }
 
-    fn create(self, ast::Create { name, kind, temporary, .. }: &'s ast::Create) -> Self {
+    fn create(self, Create { name, kind, temporary, .. }: &'s Create) -> Self {
         match kind {
-            CreateKind::Table(TableDefinition::Kind { reference: Some(reference), .. }) => {
+            CreateKind::RecordTable { reference: Some(reference), .. } => {
                 self.needing(Need::Define, name).needing(Need::Read, reference)
             }
-            CreateKind::Table(TableDefinition::Query(query)) => {
+            CreateKind::TableAs(query) => {
                 self.reading(Action::CreateTable, query).needing(Need::Define, name)
             }
-            CreateKind::View(_, query) => self
+            CreateKind::View { query, .. } => self
                 .reading(if *temporary { Action::Command } else { Action::StoreView }, query)
                 .needing(Need::Define, name),
-            CreateKind::Table(_) | CreateKind::Macro(_) => self.needing(Need::Define, name),
-            CreateKind::Dataset => self.unrestricted(Role::Writer, Some(name)),
-            CreateKind::Reference(..) => self.unrestricted(Role::Admin, Some(name)),
-        }
-    }
-
-    /// Only an admin erases history, or names paths of the server.
-    fn maintain(self, kind: &MaintainKind) -> Self {
-        use MaintainKind as M;
-        match kind {
-            M::DropSamples { table, .. } | M::RenameSamples(table, _) => self.needing(Need::Write, table),
-            M::Rename(name, _) | M::DropIndex(name, _) => self.needing(Need::Define, name),
-            M::CreateIndex(index) => self.needing(Need::Define, &index.table),
-            M::Undrop(what) => self.unrestricted(Role::Writer, Some(&what.table)),
-            M::UndropView(name) => self.unrestricted(Role::Writer, Some(name)),
-            M::CreateSnapshot(..) | M::DropSnapshot(..) => self.unrestricted(Role::Writer, None),
-            M::Archive { what, .. } | M::Unarchive(what) => self.unrestricted(Role::Admin, Some(&what.table)),
-            M::Access(access) if access.extension() == Some(Extension::ShowGroups) => self,
-            // As for a file that a query reads, the allow-list limits the location.
-            M::Access(access)
-                if matches!(access.extension(), Some(Extension::Attach(..) | Extension::Detach(..))) =>
-            {
-                self.unrestricted(Role::Writer, None)
+            CreateKind::PlainTable { .. } | CreateKind::RecordTable { .. } | CreateKind::Macro(_) => {
+                self.needing(Need::Define, name)
             }
-            M::Vacuum | M::SetRetention(_) | M::Access(_) => self.unrestricted(Role::Admin, None),
+            CreateKind::Dataset => self.unrestricted(Role::Writer, Some(name)),
+            CreateKind::Reference { .. } => self.unrestricted(Role::Admin, Some(name)),
         }
     }
 
@@ -273,39 +234,26 @@ impl<'s> BoundStatement<'s> {
 
     /// Whether the statement changes a temporary object, and nothing else.
     pub(crate) fn changes_only(&self, temporary: &Temporary) -> bool {
-        use ast::Statement as S;
+        use StatementKind as S;
         let [Need::Write(target) | Need::Define(target)] = self.needs.as_slice() else { return false };
-        match &self.statement.ast {
+        match self.statement.kind() {
             S::Create(create) => create.temporary,
-            S::Drop(ast::Drop { kind: DropKind::Table(name, _), if_exists: true, .. })
-                if is_variable(name) =>
-            {
-                true
-            }
+            S::SetVariable(_) | S::ResetVariable(_) => true,
             S::Drop(ast::Drop { kind: DropKind::Macro(_), .. }) => {
                 temporary.has(&TableName { name: ViewEntry::name_of_macro(&target.name), ..target.clone() })
             }
             S::Insert(_)
             | S::Change(_)
             | S::Drop(ast::Drop { kind: DropKind::Table(..) | DropKind::View(..), .. })
-            | S::Maintain(ast::Maintain { kind: MaintainKind::Rename(..), .. }) => temporary.has(target),
+            | S::Rename { .. } => temporary.has(target),
             _ => false,
         }
-    }
-
-    /// Whether a rollback undoes all that the statement does to stored data.
-    pub(crate) fn is_transactional(&self) -> bool {
-        let ast::Statement::Maintain(ast::Maintain { kind, .. }) = &self.statement.ast else { return true };
-        matches!(
-            kind,
-            MaintainKind::Rename(..) | MaintainKind::DropSamples { .. } | MaintainKind::RenameSamples(..)
-        ) || self.statement.effect() == Effect::Report
     }
 
     /// Returns the table whose rows the query adds to or replaces.
     pub(crate) const fn target(&self) -> Option<&'s Name> {
         match self.action {
-            Action::Insert(insert) => Some(&insert.table),
+            Action::Insert(insert) => Some(&insert.rows.table),
             Action::Change(table) => Some(table),
             _ => None,
         }
@@ -319,11 +267,6 @@ impl<'s> BoundStatement<'s> {
     pub(crate) const fn reads_rows(&self) -> bool {
         !matches!(self.action, Action::Command | Action::StoreView)
     }
-}
-
-/// Whether a name is that of the temporary table of a variable.
-pub(crate) fn is_variable(name: &Name) -> bool {
-    matches!(name.parts.as_slice(), [only] if only.value.starts_with(ast::Create::VARIABLE))
 }
 
 /// Returns the query of all rows of a relation.

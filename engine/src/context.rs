@@ -7,7 +7,10 @@ use arrow::array::RecordBatch;
 use datafusion::{common::ParamValues, execution::SendableRecordBatchStream};
 use futures::TryStreamExt as _;
 use genomdb_executor::{Executor, Planned, Prepared, without_unused_values};
-use genomdb_grammar::ast::{self, Create, CreateKind, Query};
+use genomdb_grammar::{
+    ast::Query,
+    statement::{Create, CreateKind, StatementKind},
+};
 use genomdb_layout::catalog::Catalog;
 use genomdb_loader::{CancelToken, LoadError, LoadOptions, LoadReport, QueryRecords};
 use genomdb_planner::{Parameters, TableName, Warning};
@@ -114,6 +117,11 @@ impl<'a> Context<'a> {
     /// Plans a query of the statement.
     pub(crate) fn prepare(&self, pin: &Pin, query: &Query) -> Result<Prepared, QueryError> {
         Ok(self.executor().prepare(pin.catalog(), query, &self.statement.text)?)
+    }
+
+    /// Returns the message of the statement once it has taken effect.
+    pub(crate) fn tag(&self) -> &'static str {
+        self.statement.properties().tag
     }
 
     /// Returns the executor that plans the queries of the statement.
@@ -235,8 +243,8 @@ impl<'a> Context<'a> {
         }
         self.node.catalogs().update(change).await?;
         // The same text is no change of the catalog, yet its author accepts the present columns of attached tables.
-        if let ast::Statement::Create(Create { name, kind: CreateKind::View(..), or_replace: true, .. }) =
-            &self.statement.ast
+        if let StatementKind::Create(Create { name, kind: CreateKind::View { .. }, or_replace: true, .. }) =
+            self.statement.kind()
             && let Some(name) = TableName::resolve(name)
         {
             let (storage, catalog) = (self.node.storage().clone(), self.node.catalog().await?);

@@ -16,6 +16,8 @@ mod blocking;
 mod catalog;
 mod cgroup;
 mod command;
+#[deprecated(note = "only programs of earlier releases use this")]
+mod compat;
 pub mod completion;
 mod config;
 mod context;
@@ -59,7 +61,6 @@ pub use admission::{AdmissionConfig, Busy};
 pub use answer::Answer;
 /// The version of Arrow in which results come.
 pub use arrow;
-pub use bind::Effect;
 pub use cgroup::cgroup_memory_bytes;
 pub use command::{is_of_records, told};
 pub use config::Config;
@@ -90,6 +91,6 @@ pub use query::Prepared;
 pub use script_text::script_text;
 pub use session::Session;
 pub use shares::{Pool, Share};
-pub use statement::{SettingChange, Statement};
+pub use statement::{Effect, SettingChange, Statement};
 pub use temporary::MemoryTable;
 pub use token::{NoChance, NoToken, Token};

@@ -1,13 +1,16 @@
 //! Statements on a node without a data folder: those that need its content fail, and say that there is none.
 
-use genomdb_grammar::ast::{self, ShowObject, ShowWhat};
+use genomdb_grammar::{
+    ast::{ShowObject, ShowWhat},
+    statement::StatementKind,
+};
 use genomdb_storage::Storage;
 
 use crate::{QueryError, error::ErrorClass};
 
 /// Refuses to list the objects of a missing data folder: an empty list would look like an empty folder.
-pub(crate) fn check(storage: &Storage, statement: &ast::Statement) -> Result<(), QueryError> {
-    let ast::Statement::Show(show) = statement else { return Ok(()) };
+pub(crate) fn check(storage: &Storage, statement: &StatementKind) -> Result<(), QueryError> {
+    let StatementKind::Show(show) = statement else { return Ok(()) };
     match &show.what {
         ShowWhat::Objects { object: ShowObject::Functions | ShowObject::Queries, .. } => Ok(()),
         ShowWhat::Objects { .. } => Ok(storage.expect_folder()?),

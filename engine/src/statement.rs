@@ -1,13 +1,20 @@
 //! A statement and the text that it stands in, so that every error can point into it.
 
+mod properties;
+
 use std::{
     path::{Path, PathBuf},
     sync::Arc,
 };
 
-use genomdb_grammar::{self as grammar, Limits, Span, ast};
+use genomdb_grammar::{
+    self as grammar, Limits, Span, ast,
+    statement::{self as syntax, StatementKind},
+};
 
-use crate::{ExportRequest, QueryError, QueryErrorKind, bind::Effect, export::option, output};
+pub use self::properties::Effect;
+pub(crate) use self::properties::{Commit, Properties};
+use crate::{ExportRequest, QueryError, QueryErrorKind, export::option, output};
 
 /// One statement of GQL.
 ///
@@ -25,8 +32,10 @@ use crate::{ExportRequest, QueryError, QueryErrorKind, bind::Effect, export::opt
 #[derive(Clone, Debug)]
 pub struct Statement {
     pub(crate) text: Arc<str>,
-    pub(crate) ast: ast::Statement,
-    pub(crate) clauses: Arc<ast::Clauses>,
+    pub(crate) syntax: Arc<syntax::Statement>,
+    /// The released method that returns this tree is `const`, so it cannot convert on demand.
+    #[expect(deprecated)]
+    pub(crate) released: ast::Statement,
 }
 
 /// The change of a `SET` or `RESET`.
@@ -43,13 +52,17 @@ impl From<ast::Query> for Statement {
     fn from(query: ast::Query) -> Self {
         let text: Arc<str> = query.to_string().into();
         let at = Span::new(0, text.len()).into();
-        Self::of(text, ast::Statement::Query(Box::new(ast::Query { at, ..query })))
+        Self::new(text, StatementKind::Query(Box::new(ast::Query { at, ..query })), at)
     }
 }
 
 impl From<ast::TransactionControl> for Statement {
     fn from(control: ast::TransactionControl) -> Self {
-        Self::of(control.keyword().into(), control.statement(Span::new(0, control.keyword().len()).into()))
+        Self::new(
+            control.keyword().into(),
+            StatementKind::Transaction(control),
+            Span::new(0, control.keyword().len()).into(),
+        )
     }
 }
 
@@ -58,13 +71,15 @@ impl From<ast::ShowWhat> for Statement {
         let show = ast::Show { what, at: Default::default() };
         let text: Arc<str> = show.to_string().into();
         let at = Span::new(0, text.len()).into();
-        Self::of(text, ast::Statement::Show(ast::Show { at, ..show }))
+        Self::new(text, StatementKind::Show(ast::Show { at, ..show }), at)
     }
 }
 
 impl Statement {
-    fn of(text: Arc<str>, ast: ast::Statement) -> Self {
-        Self { text, ast, clauses: Arc::default() }
+    fn new(text: Arc<str>, kind: StatementKind, at: grammar::At) -> Self {
+        let syntax = syntax::Statement { kind, at };
+        #[expect(deprecated)]
+        Self { released: ast::Statement::converted(syntax.clone(), &text), syntax: syntax.into(), text }
     }
 
     /// Parses one statement.
@@ -74,8 +89,8 @@ impl Statement {
     /// If the text is not one statement.
     pub fn parse(text: &str) -> Result<Self, QueryError> {
         let text: Arc<str> = text.into();
-        match grammar::parse_with_clauses(&text, &Limits::default()) {
-            Ok((ast, clauses)) => Ok(Self { text, ast, clauses: clauses.into() }),
+        match syntax::parse(&text, &Limits::default()) {
+            Ok(parsed) => Ok(Self::new(text, parsed.kind, parsed.at)),
             Err(error) => {
                 Err(QueryError::new(QueryErrorKind::Parse(error)).within(&text, Span::new(0, text.len())))
             }
@@ -89,11 +104,10 @@ impl Statement {
     /// If one of them is wrong; none is returned then.
     pub fn parse_script(text: &str) -> Result<Vec<Self>, QueryError> {
         let text: Arc<str> = text.into();
-        match grammar::parse_script_with_clauses(&text, &Limits::default()) {
-            Ok(list) => Ok(list
-                .into_iter()
-                .map(|(ast, clauses)| Self { text: text.clone(), ast, clauses: clauses.into() })
-                .collect()),
+        match syntax::parse_script(&text, &Limits::default()) {
+            Ok(list) => {
+                Ok(list.into_iter().map(|parsed| Self::new(text.clone(), parsed.kind, parsed.at)).collect())
+            }
             Err(error) => {
                 Err(QueryError::new(QueryErrorKind::Parse(error)).within(&text, Span::new(0, text.len())))
             }
@@ -105,9 +119,26 @@ impl Statement {
         grammar::is_complete(text)
     }
 
-    /// Returns the syntax tree of the statement, without its [further clauses](ast::Clauses).
-    pub const fn ast(&self) -> &ast::Statement {
-        &self.ast
+    /// Returns the syntax tree of the statement.
+    #[doc(hidden)]
+    pub fn kind(&self) -> &StatementKind {
+        &self.syntax.kind
+    }
+
+    /// Returns the syntax tree of a query; `None` for any other statement.
+    #[doc(hidden)]
+    pub fn query(&self) -> Option<&ast::Query> {
+        if let StatementKind::Query(query) = self.kind() { Some(query) } else { None }
+    }
+
+    /// Returns the effect of the statement on a transaction, if it begins or ends one.
+    #[doc(hidden)]
+    pub fn transaction_control(&self) -> Option<ast::TransactionControl> {
+        if let StatementKind::Transaction(control) = self.kind() { Some(*control) } else { None }
+    }
+
+    pub(crate) fn properties(&self) -> Properties {
+        Properties::new(self.kind())
     }
 
     /// Returns the text in which the statement stands; all statements of a script share it.
@@ -117,16 +148,16 @@ impl Statement {
 
     /// Returns the place of the statement in [`Statement::script`].
     pub fn span(&self) -> Span {
-        self.ast.at().0
+        self.syntax.at.0
     }
 
     /// Returns the text for the audit log, if that is not the whole script.
     pub(crate) fn audited_text(&self, session: &crate::Session) -> Option<String> {
-        match self.ast.extension() {
-            Some(ast::Extension::Erase(names, is_dry)) => Some(format!(
+        match self.kind() {
+            StatementKind::Erase { samples, is_dry_run } => Some(format!(
                 "ERASE SAMPLE {}{}",
-                vec!["…"; names.len()].join(", "),
-                if is_dry { " DRY RUN" } else { "" }
+                vec!["…"; samples.len()].join(", "),
+                if *is_dry_run { " DRY RUN" } else { "" }
             )),
             _ => (!session.is_of_client()).then(|| self.span().text(&self.text).to_owned()),
         }
@@ -134,14 +165,14 @@ impl Statement {
 
     /// Returns a query as the statement that writes its rows into a file; `None` for any other statement.
     pub fn into_file(&self, path: &str) -> Option<Self> {
-        let ast::Statement::Query(query) = &self.ast else { return None };
+        let query = self.query()?;
         Self::parse(&ExportRequest::of_query(query.at.0.text(&self.text)).to_file(path).to_string()).ok()
     }
 
     /// Returns a statement that writes a file as the one that sends the file's bytes to the client, in rows, and the path
     /// of the file; `None` for any other statement.
     pub fn to_client(&self) -> Option<(Self, PathBuf)> {
-        let ast::Statement::Copy(copy) = &self.ast else { return None };
+        let StatementKind::Copy(copy) = self.kind() else { return None };
         let ast::CopyTarget::To(file) = &copy.target else { return None };
         let request = match &copy.source {
             ast::CopySource::Table(name) => ExportRequest::new(name.to_string()),
@@ -162,17 +193,17 @@ impl Statement {
     /// Returns a query as the statement that sends its records to the client as a file, of a format as `bam` or `vcf.gz`;
     /// `None` for any other statement.
     pub fn as_file(&self, format: &str) -> Option<Self> {
-        let ast::Statement::Query(query) = &self.ast else { return None };
+        let query = self.query()?;
         let at = query.at;
-        let (source, target) = (ast::CopySource::Query(query.clone()), ast::CopyTarget::ToClient);
+        let (source, target) = (ast::CopySource::Query(query.clone().into()), ast::CopyTarget::ToClient);
         let options = vec![option("format", ast::OptionValueKind::String(format.to_owned()), at)];
         let copy = ast::Copy { source, target, partition: None, options, at };
-        Some(Self::of(Arc::clone(&self.text), ast::Statement::Copy(copy)))
+        Some(Self::new(Arc::clone(&self.text), StatementKind::Copy(copy), at))
     }
 
     /// Returns the format of the file whose bytes are the rows of the answer, if the statement sends one.
     pub fn sent_format(&self) -> Option<String> {
-        let ast::Statement::Copy(copy) = &self.ast else { return None };
+        let StatementKind::Copy(copy) = self.kind() else { return None };
         let format = copy.options.iter().find(|option| option.name.folded() == ["format"]);
         let format = format.and_then(|option| option.value.as_ref()?.as_text());
         (copy.target == ast::CopyTarget::ToClient).then(|| format.unwrap_or_default().to_lowercase())
@@ -185,34 +216,33 @@ impl Statement {
 
     /// Returns whether the statement begins a transaction or makes a temporary object, which only a session can keep.
     pub fn needs_session(&self) -> bool {
-        matches!(&self.ast, ast::Statement::Create(create) if create.temporary)
-            || self.ast.transaction_control() == Some(ast::TransactionControl::Begin)
+        matches!(self.kind(), StatementKind::Create(create) | StatementKind::SetVariable(create) if create.temporary)
+            || self.transaction_control() == Some(ast::TransactionControl::Begin)
     }
 
     /// Returns the columns of the report of a statement that has one, and must not be run to learn them.
     pub fn report_schema(&self) -> Option<arrow::datatypes::SchemaRef> {
-        matches!(self.ast.extension(), Some(ast::Extension::Erase(..)))
-            .then(|| crate::erasure::report::SCHEMA.clone())
+        matches!(self.kind(), StatementKind::Erase { .. }).then(|| crate::erasure::report::SCHEMA.clone())
     }
 
     /// Returns the effect of the statement.
     pub fn effect(&self) -> Effect {
-        Effect::of(&self.ast)
+        self.properties().effect
     }
 
     /// Returns whether the statement loads a file, whose progress an [`Observer`](crate::Observer) receives.
     pub fn loads(&self) -> bool {
-        self.ast.reads_files()
+        self.properties().uses_files
     }
 
     /// Returns the change of a `SET` or `RESET`, for programs that keep the settings of a session themselves.
     pub fn setting_change(&self) -> Option<SettingChange> {
-        match &self.ast {
-            ast::Statement::Set(set) if self.effect() == Effect::Setting => match set.values.as_slice() {
+        match self.kind() {
+            StatementKind::Set(set) => match set.values.as_slice() {
                 [value] => Some(SettingChange::Set(set.setting.name.clone(), value.as_text()?)),
                 _ => None,
             },
-            ast::Statement::Reset(reset) => {
+            StatementKind::Reset(reset) => {
                 Some(SettingChange::Reset(reset.setting.as_ref().map(|setting| setting.name.clone())))
             }
             _ => None,

@@ -7,7 +7,7 @@ use std::sync::Arc;
 use arrow::{array::RecordBatch, datatypes::SchemaRef};
 use datafusion::error::DataFusionError;
 use genomdb_executor::{ByteCount, HostFunction, TemporaryTable, TemporaryTables};
-use genomdb_grammar::ast::{Create, Name};
+use genomdb_grammar::{ast::Name, statement::VARIABLE_PREFIX};
 use genomdb_layout::catalog::{Catalog, TableEntry, TableKind, ViewEntry};
 use genomdb_planner::TableName;
 
@@ -71,7 +71,7 @@ impl Temporary {
 
     /// Returns the names of the tables that are no variables, with the number of their rows and bytes.
     pub(crate) fn listed(&self) -> Vec<(String, u64, u64)> {
-        let tables = self.catalog.tables.iter().filter(|table| !table.name.starts_with(Create::VARIABLE));
+        let tables = self.catalog.tables.iter().filter(|table| !table.name.starts_with(VARIABLE_PREFIX));
         let listed = tables.filter_map(|table| {
             let batches = self.tables.get(&table.id)?.batches();
             Some((

@@ -8,32 +8,28 @@
 
 mod access;
 mod call;
-mod change;
-mod clauses;
 mod compose;
+mod conflict;
 mod data_type;
 mod expression;
-mod extension;
 mod maintain;
 mod query;
 mod reshape;
 mod statement;
 mod transaction;
 
-pub use access::{AccessControl, Grant, Grantee, Privilege, Property, Securable, Subject};
+pub use access::{Expiry, Grant, Grantee, Privilege, Property, Securable, Subject};
 pub use call::{
     Argument, ArgumentValue, FrameBound, FrameUnit, FunctionCall, NullTreatment, Window, WindowFrame,
     WindowSpec,
 };
-pub use change::{Change, ChangeKind};
-pub use clauses::{Clauses, ConflictAction, OnConflict};
+pub use conflict::{ConflictAction, OnConflict};
 pub use data_type::{DataType, DataTypeKind, StructField, StructStyle, TimeZone};
 pub use expression::{
     Access, BinaryOperator, CastStyle, Expr, ExprKind, LikeKind, Literal, LiteralKind, Quantifier,
     RegionOperator, RegionTarget, TrimSide, TruthTest, UnaryOperator,
 };
-pub use extension::{Expiry, Extension};
-pub use maintain::{CreateIndex, Maintain, MaintainKind, Moment, TableOrSource};
+pub use maintain::{CreateIndex, Moment, TableOrSource};
 pub use query::{
     Cte, Distinct, GroupBy, Grouping, Join, JoinConstraint, JoinKind, Limit, NamedWindow, OrderBy, OrderItem,
     OrderOptions, Pipe, Query, QueryBody, Sample, Select, SelectItem, SetOperator, SetOperatorKind,
@@ -41,12 +37,17 @@ pub use query::{
 };
 pub use reshape::{Reshape, ReshapeKind};
 pub use statement::{
-    ColumnDefinition, Copy, CopySource, CopyTarget, Create, CreateKind, Describe, DescribeTarget, Drop,
-    DropKind, Explain, Insert, Key, Kill, Macro, MacroBody, OptionEntry, OptionValue, OptionValueKind, Reset,
-    SetVariable, Setting, Show, ShowObject, ShowWhat, Statement, TableDefinition, Text,
+    ColumnDefinition, Copy, CopySource, CopyTarget, Describe, DescribeTarget, Drop, DropKind, Insert, Key,
+    Kill, Macro, MacroBody, OptionEntry, OptionValue, OptionValueKind, Reset, SetVariable, Setting, Show,
+    ShowObject, ShowWhat, Text,
 };
 pub use transaction::TransactionControl;
 
+#[expect(deprecated)]
+pub use crate::compat::{
+    AccessControl, Change, ChangeKind, Clauses, Create, CreateKind, Explain, Extension, Maintain,
+    MaintainKind, Statement, TableDefinition,
+};
 use crate::span::{At, Span};
 
 /// A name as it was written.

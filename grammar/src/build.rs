@@ -3,7 +3,7 @@
 mod access;
 mod call;
 mod change;
-mod clauses;
+mod create;
 mod data_type;
 mod expression;
 mod literal;
@@ -23,40 +23,37 @@ use std::cell::Cell;
 use pest::Parser;
 use pest::iterators::Pairs;
 
-pub(crate) use self::clauses::default;
 pub(crate) use self::macros::{Definition, definition};
-use crate::ast::{Clauses, Expr, Extension, Ident, Name, Statement, Text};
+use crate::ast::{Expr, Ident, Name};
 use crate::error::{ParseError, ParseErrorKind};
 use crate::limits::Limits;
 use crate::parser::{GqlParser, Node, Rule};
 use crate::span::{At, Span};
+use crate::statement::Statement;
 
 type Result<T> = std::result::Result<T, ParseError>;
 
 /// Parses the statement that lies at `place` of `text`.
-pub(crate) fn statement(text: &str, place: Span, limits: &Limits) -> Result<(Statement, Clauses)> {
+pub(crate) fn statement(text: &str, place: Span, limits: &Limits) -> Result<Statement> {
     if place.range().len() > limits.text_bytes_max {
         let kind = ParseErrorKind::TooLong { bytes: place.range().len(), bytes_max: limits.text_bytes_max };
         return Err(ParseError::new(kind, text, Span::new(place.range().start, place.range().start)));
     }
     let (build, root) = run(Rule::statement_text, text, place, limits)?;
     match root.into_inner().next() {
-        Some(node) => {
-            let mut clauses = Clauses::default();
-            build.add_clauses(&node, &mut clauses)?;
-            Ok((build.statement(node)?, clauses))
-        }
+        Some(node) => build.statement(node),
         None => Err(ParseError::new(ParseErrorKind::Empty, text, place)),
     }
 }
 
-/// Parses the text of an extension, with the places that it had in its script.
-pub(crate) fn extension(Text { value, at }: &Text) -> Option<Extension> {
-    let limits = Limits::default();
-    crate::scan::check(value, &limits).ok()?;
-    let (build, root) = run(Rule::statement_text, value, Span::new(0, value.len()), &limits).ok()?;
-    let statement = root.into_inner().next()?.into_inner().next()?;
-    Build { base: at.0.range().start, ..build }.extension(&statement).ok()?
+/// Parses the default of a column; all its parts get the span of its use.
+pub(crate) fn default(text: &str, used: Span) -> Result<Expr> {
+    let (build, root) = run(Rule::expression_text, text, Span::new(0, text.len()), &Limits::default())?;
+    let is_refused = |kid: &Node<'_>| matches!(kid.as_rule(), Rule::query | Rule::placeholder);
+    if let Some(kid) = root.clone().into_inner().flatten().find(is_refused) {
+        return build.invalid(build.span(&kid), "a default has no query and no parameter");
+    }
+    Build { call_of_macro: Some(used), ..build }.only_expr(root)
 }
 
 /// Parses a text that is one expression.

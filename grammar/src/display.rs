@@ -1,19 +1,16 @@
 //! Writes the canonical text of a tree, which parses to the same tree.
 
-mod access;
-mod change;
 mod expression;
-mod maintain;
 mod query;
 mod reshape;
-mod statement;
+pub(crate) mod statement;
 
 use std::fmt::{self, Display, Formatter};
 
 use crate::ast::{DataType, DataTypeKind, Ident, Literal, LiteralKind, Name, StructStyle, TimeZone};
 
 /// Writes things with a separator between.
-fn list<T: Display>(f: &mut Formatter<'_>, items: &[T], separator: &str) -> fmt::Result {
+pub(crate) fn list<T: Display>(f: &mut Formatter<'_>, items: &[T], separator: &str) -> fmt::Result {
     for (i, item) in items.iter().enumerate() {
         if i > 0 {
             f.write_str(separator)?;
@@ -24,7 +21,7 @@ fn list<T: Display>(f: &mut Formatter<'_>, items: &[T], separator: &str) -> fmt:
 }
 
 /// Writes things with commas between, in parentheses.
-fn parenthesised<T: Display>(f: &mut Formatter<'_>, items: &[T]) -> fmt::Result {
+pub(crate) fn parenthesised<T: Display>(f: &mut Formatter<'_>, items: &[T]) -> fmt::Result {
     f.write_str("(")?;
     list(f, items, ", ")?;
     f.write_str(")")

@@ -1,5 +1,6 @@
 //! The errors of texts that do not parse.
 
+#![allow(deprecated, reason = "the released tree has a canonical text, which these tests compare")]
 #![allow(clippy::unwrap_used, clippy::expect_used, clippy::print_stdout, reason = "helpers of a test")]
 
 use expect_test::{Expect, expect};

@@ -1,5 +1,6 @@
 //! Hostile texts: an error or a tree, on a thread with a small stack; never a panic, never an overflow.
 
+#![allow(deprecated, reason = "the released tree has a canonical text, which these tests compare")]
 #![allow(clippy::unwrap_used, clippy::expect_used, clippy::print_stdout, reason = "helpers of a test")]
 
 use std::time::Instant;

@@ -3,13 +3,13 @@
 #![allow(clippy::unwrap_used, reason = "helpers of a test")]
 
 use genomdb_grammar::{
-    ast::{Name, Query, Statement},
-    expand, parse,
+    ast::{Name, Query},
+    expand,
+    statement::parse_query,
 };
 
 fn query(text: &str) -> Query {
-    let Statement::Query(query) = parse(text).unwrap() else { panic!("{text}") };
-    *query
+    parse_query(text).unwrap().unwrap()
 }
 
 fn find(name: &Name) -> Option<String> {

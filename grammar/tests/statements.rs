@@ -1,5 +1,6 @@
 //! Texts that parse, with their canonical text, and texts that do not, with their errors.
 
+#![allow(deprecated, reason = "the released tree has a canonical text, which these tests compare")]
 #![allow(clippy::unwrap_used, clippy::expect_used, clippy::print_stdout, reason = "helpers of a test")]
 
 use genomdb_grammar::{parse, parse_script};

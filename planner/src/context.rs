@@ -19,7 +19,7 @@ use datafusion::{
     sql::planner::{ParserOptions, SqlToRel},
 };
 use genomdb_grammar::{
-    ast::{ColumnDefinition, Moment, Query, Statement},
+    ast::{ColumnDefinition, Moment, Query},
     suggest,
 };
 use genomdb_layout::catalog::Attachment;
@@ -289,7 +289,7 @@ impl Context<'_> {
         if self.depth == VIEW_DEPTH_MAX {
             return plan_err!("views are nested more than {VIEW_DEPTH_MAX} deep");
         }
-        let Statement::Query(query) = genomdb_grammar::parse(text).map_err(external)? else {
+        let Some(query) = genomdb_grammar::statement::parse_query(text).map_err(external)? else {
             return plan_err!("a view must be a query");
         };
         let inner = Self {

@@ -2,7 +2,7 @@
 
 use genomdb_engine::{
     Effect,
-    grammar::{self, TokenKind, ast},
+    grammar::{self, TokenKind, ast, statement::StatementKind},
 };
 use pyo3::prelude::*;
 
@@ -23,9 +23,9 @@ impl Statement {
     /// Whether it may change the database. An export does not, nor does the creation of a temporary object.
     #[getter]
     fn changes_data(&self) -> bool {
-        match self.0.ast() {
-            ast::Statement::Copy(copy) => matches!(copy.target, ast::CopyTarget::From(_)),
-            ast::Statement::Create(create) => !create.temporary,
+        match self.0.kind() {
+            StatementKind::Copy(copy) => matches!(copy.target, ast::CopyTarget::From(_)),
+            StatementKind::Create(create) | StatementKind::SetVariable(create) => !create.temporary,
             _ => self.0.effect() == Effect::Write,
         }
     }

@@ -12,10 +12,13 @@ use tempfile::TempDir;
 use super::{GENOMDB, Served, repository, run};
 
 #[path = "../released/2026-12-20/client.rs"]
+#[allow(deprecated)]
 mod client;
 #[path = "../released/2026-12-20/embedded.rs"]
+#[allow(deprecated)]
 mod embedded;
 #[path = "../released/2026-12-25/embedded.rs"]
+#[allow(deprecated)]
 mod embedded_engine;
 
 /// Returns the path of a file in `tests/released`.

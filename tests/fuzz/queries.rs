@@ -63,7 +63,9 @@ fn words(text: &str) -> Vec<String> {
 fn most_texts_are_queries_before_they_are_changed() {
     let wrong: Vec<String> = TEXTS
         .iter()
-        .filter_map(|text| genomdb_grammar::parse(text).err().map(|error| error.render(text)))
+        .filter_map(|text| {
+            genomdb_grammar::statement::parse_query(text).err().map(|error| error.render(text))
+        })
         .collect();
     assert!(wrong.len() * 4 < TEXTS.len(), "{}", wrong.join("\n"));
     TEXTS.iter().for_each(|text| targets::parse_query(text.as_bytes()));

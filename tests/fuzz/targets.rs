@@ -34,6 +34,7 @@ use xxhash_rust::xxh3::{xxh3_64, xxh3_128};
 
 /// Checks that a statement prints as a text that parses to the same statement, and that an error can be
 /// shown.
+#[allow(deprecated, reason = "only the released tree has a text")]
 pub(crate) fn parse_query(bytes: &[u8]) {
     let text = String::from_utf8_lossy(bytes);
     match genomdb_grammar::parse(&text) {

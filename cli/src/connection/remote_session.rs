@@ -34,7 +34,7 @@ impl RemoteSession {
         statement: &Statement,
         work: impl Future<Output = Report>,
     ) -> Report {
-        let control = statement.ast().transaction_control();
+        let control = statement.transaction_control();
         let ends = control.is_some_and(|control| control != TransactionControl::Begin);
         let is_nested = self.is_in_transaction.fetch_or(control == Some(TransactionControl::Begin), Relaxed)
             && control.is_some();
@@ -75,7 +75,7 @@ impl RemoteSession {
                 "the transaction {state}, because one of its changes failed"
             )))
         };
-        match statement.ast().transaction_control() {
+        match statement.transaction_control() {
             _ if !self.is_aborted.load(Relaxed) || statement.effect() == Effect::Kill => {}
             Some(TransactionControl::Rollback) => {}
             Some(TransactionControl::Commit) => {

@@ -8,7 +8,7 @@ use std::{
     time::{Duration, Instant},
 };
 
-use genomdb_grammar::ast::Statement;
+use genomdb_grammar::statement::parse_query;
 use genomdb_layout::catalog::{Attachment, Catalog};
 use genomdb_loader::attached;
 use genomdb_planner::{Relation, TableName, Warning, WarningCode};
@@ -127,8 +127,8 @@ impl Node {
             views.iter().copied().chain(own).chain([bound.statement.span().text(&bound.statement.text)]);
         let texts = Vec::from_iter(texts.map(str::to_lowercase));
         let names_reference = |dataset: &str| {
-            let of_views = views.iter().flat_map(|text| match genomdb_grammar::parse(text) {
-                Ok(Statement::Query(query)) => Relation::reference_names(&catalog, &query, text),
+            let of_views = views.iter().flat_map(|text| match parse_query(text) {
+                Ok(Some(query)) => Relation::reference_names(&catalog, &query, text),
                 _ => Vec::new(),
             });
             let mut names =

@@ -8,7 +8,7 @@ use std::{collections::BTreeSet, sync::Arc};
 
 use arrow::datatypes::{DataType, Field, Fields, Schema};
 use genomdb_executor::Executor;
-use genomdb_grammar::ast::Statement;
+use genomdb_grammar::statement::parse_query;
 use genomdb_layout::{
     access::{Grant, Grantee},
     catalog::{Catalog, TableEntry, TableKind, ViewEntry},
@@ -219,7 +219,7 @@ impl View<'_> {
 
     fn plan(&self, catalog: &Catalog) -> Option<Planned> {
         let text = &self.entry(catalog)?.text;
-        let Statement::Query(query) = genomdb_grammar::parse(text).ok()? else { return None };
+        let query = parse_query(text).ok()??;
         let named = |catalog: &Catalog| Relation::named_by(catalog, &query, text);
         let mut whole = catalog.clone();
         add_earlier_versions(self.storage, catalog, &mut whole, named(catalog), query.at.0).ok()?;

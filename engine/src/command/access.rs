@@ -3,11 +3,14 @@
 mod grants;
 mod groups;
 mod properties;
-pub(super) mod show;
+pub(crate) mod show;
 
 use std::sync::Arc;
 
-use genomdb_grammar::ast::{AccessControl, Extension, Subject, Text};
+use genomdb_grammar::{
+    ast::{Subject, Text},
+    statement::Access,
+};
 use genomdb_layout::{
     access::{Grantee, Policy, QuotaUse, Securable},
     catalog::Catalog,
@@ -17,56 +20,26 @@ use genomdb_planner::{TableName, written};
 use genomdb_storage::{KeyRange, WriteBatch};
 
 use crate::{
-    Account, Answer, Context, Existence, QueryError, Role,
+    Account, Context, Existence, QueryError, Role,
     accounts::{audit, check_name, login::add_user},
 };
 
-pub(super) fn done(statement: &AccessControl) -> &'static str {
-    match statement.extension() {
-        Some(Extension::Grant(..)) => return "GRANT",
-        Some(Extension::Revoke(..)) => return "REVOKE",
-        Some(Extension::CreateGroup(..)) => return "CREATE GROUP",
-        Some(Extension::DropGroup(..)) => return "DROP GROUP",
-        Some(Extension::Erase(..)) => return "ERASE SAMPLE",
-        Some(Extension::Attach(..)) => return "ATTACH",
-        Some(Extension::Detach(..)) => return "DETACH",
-        Some(_) => return "ALTER GROUP",
-        None => {}
-    }
-    match statement {
-        AccessControl::CreateUser { .. } => "CREATE USER",
-        AccessControl::CreateTenant(..) => "CREATE TENANT",
-        AccessControl::DropUser(..) => "DROP USER",
-        AccessControl::DropTenant(..) => "DROP TENANT",
-        AccessControl::Grant(_) => "GRANT",
-        AccessControl::Revoke(_) => "REVOKE",
-        AccessControl::Alter(Subject::User(_), _) => "ALTER USER",
-        AccessControl::Alter(Subject::Tenant(_), _) => "ALTER TENANT",
-        AccessControl::Alter(Subject::Keys(_), _) => "ALTER KEYS",
-        AccessControl::Alter(Subject::Database, _) => "ALTER DATABASE",
-    }
-}
-
-pub(super) async fn run(context: &Context<'_>, statement: &AccessControl) -> Result<Answer, QueryError> {
-    let (node, query, extension) = (context.node, context.registration.query(), statement.extension());
-    let is_of_database =
-        matches!(statement, AccessControl::Alter(Subject::Database, _)) && extension.is_none();
-    let changes_grants = match &extension {
-        Some(extension) => matches!(extension, Extension::Grant(..) | Extension::Revoke(..)),
-        None => matches!(statement, AccessControl::Grant(_) | AccessControl::Revoke(_)),
-    };
+/// Changes the policy; returns warnings.
+pub(crate) async fn run(context: &Context<'_>, statement: &Access) -> Result<Vec<String>, QueryError> {
+    let (node, query) = (context.node, context.registration.query());
+    let is_of_database = matches!(statement, Access::Alter { subject: Subject::Database, .. });
     let before = Arc::clone(&node.catalog().await?.lifecycle.policy);
     let mut writes = WriteBatch::new();
     match statement {
         // If the statement is cut short, no token is left for a later user of the name.
-        AccessControl::DropUser(name, _) if before.has_or_had(&name.value) => {
+        Access::DropUser { name, .. } if before.has_or_had(&name.value) => {
             forget_user(context, &name.value).await?
         }
         _ if is_of_database => {
             query.noted.lock().request = context.statement.audited_text(context.session);
             writes = node.queries().audit().permanent(node.storage(), query.audit_record()).await?;
         }
-        _ if changes_grants => node.catalogs().settle_views().await?,
+        Access::Grant { .. } | Access::Revoke { .. } => node.catalogs().settle_views().await?,
         _ => {}
     }
     let (tokens, now_ms) = (node.accounts().list_with_users().await?, node.storage().now().0);
@@ -74,10 +47,7 @@ pub(super) async fn run(context: &Context<'_>, statement: &AccessControl) -> Res
         let mut policy = Policy::clone(&catalog.lifecycle.policy);
         policy.grants.retain(|grant| grant.holder().1.is_none_or(|end_ms| now_ms < end_ms));
         let mut edit = Edit { catalog, policy, tokens: &tokens, now_ms, warnings: Vec::new() };
-        match &extension {
-            Some(extension) => edit.apply_extension(extension)?,
-            None => edit.apply(statement)?,
-        }
+        edit.apply(statement)?;
         let has_changed = *edit.catalog.lifecycle.policy != edit.policy;
         edit.catalog.lifecycle.policy = Arc::new(edit.policy);
         Ok((edit.warnings, has_changed))
@@ -87,7 +57,7 @@ pub(super) async fn run(context: &Context<'_>, statement: &AccessControl) -> Res
         query.noted.lock().is_recorded = has_changed;
         audit::expire(node.storage()).await?;
     }
-    Ok(Answer::done(done(statement)).with_warnings(warnings))
+    Ok(warnings)
 }
 
 /// Deletes what is stored under the name of a user: its tokens, its use of quotas, and its idempotency keys.
@@ -124,26 +94,34 @@ struct Edit<'a> {
 }
 
 impl Edit<'_> {
-    fn apply(&mut self, statement: &AccessControl) -> Result<(), QueryError> {
-        let Policy { users, tenants, .. } = &self.policy;
+    fn apply(&mut self, statement: &Access) -> Result<(), QueryError> {
+        let Policy { users, tenants, identities, .. } = &self.policy;
+        let is_user = |name: &Text| users.contains_key(&name.value);
+        let is_tenant = |name: &Text| tenants.contains(&name.value);
+        let is_group = |name: &Text| identities.groups.contains_key(&name.value);
         match statement {
-            AccessControl::CreateUser { name, if_not_exists: true, .. }
-                if users.contains_key(&name.value) =>
-            {
-                Ok(())
+            Access::CreateUser { name, if_not_exists: true, .. } if is_user(name) => Ok(()),
+            Access::CreateTenant { name, if_not_exists: true } if is_tenant(name) => Ok(()),
+            Access::CreateGroup { name, if_not_exists: true } if is_group(name) => Ok(()),
+            Access::DropUser { name, if_exists: true } if !is_user(name) => Ok(()),
+            Access::DropTenant { name, if_exists: true } if !is_tenant(name) => Ok(()),
+            Access::DropGroup { name, if_exists: true } if !is_group(name) => Ok(()),
+            Access::CreateUser { name, tenant, .. } => self.create_user(name, tenant.as_ref()),
+            Access::CreateTenant { name, .. } => self.create_tenant(name),
+            Access::CreateGroup { name, .. } => self.create_group(name),
+            Access::DropUser { name, .. } => self.drop_user(name),
+            Access::DropTenant { name, .. } => self.drop_tenant(name),
+            Access::DropGroup { name, .. } => self.drop_group(name),
+            Access::AddMembers { group, users } => self.change_members(group, users, true),
+            Access::DropMembers { group, users } => self.change_members(group, users, false),
+            Access::AlterGroup { group, properties } => {
+                properties.iter().try_for_each(|one| self.set_of_group(group, one))
             }
-            AccessControl::CreateTenant(name, true) if tenants.contains(&name.value) => Ok(()),
-            AccessControl::DropUser(name, true) if !users.contains_key(&name.value) => Ok(()),
-            AccessControl::DropTenant(name, true) if !tenants.contains(&name.value) => Ok(()),
-            AccessControl::CreateUser { name, tenant, .. } => self.create_user(name, tenant.as_ref()),
-            AccessControl::CreateTenant(name, _) => self.create_tenant(name),
-            AccessControl::DropUser(name, _) => self.drop_user(name),
-            AccessControl::DropTenant(name, _) => self.drop_tenant(name),
-            AccessControl::Grant(grant) => self.grant(grant, &[], None),
-            AccessControl::Revoke(grant) => self.revoke(grant, &[]),
-            AccessControl::Alter(subject, properties) => {
+            Access::Alter { subject, properties } => {
                 properties.iter().try_for_each(|one| self.set(subject, one))
             }
+            Access::Grant { grant, groups, expiry } => self.grant(grant, groups, expiry.as_ref()),
+            Access::Revoke { grant, groups } => self.revoke(grant, groups),
         }
     }
 

@@ -10,7 +10,7 @@ use crate::{
     Answer, Context, Existence, QueryError, blocking::off_reactor, catalog::baselines, files::is_url,
 };
 
-pub(super) async fn attach(
+pub(crate) async fn attach(
     context: &Context<'_>,
     location: &Text,
     name: &Text,
@@ -75,7 +75,7 @@ fn address(Text { value, at }: &Text) -> Result<String, QueryError> {
     Ok(if address == "/" { address } else { address.trim_end_matches('/').to_owned() })
 }
 
-pub(super) async fn detach(
+pub(crate) async fn detach(
     context: &Context<'_>,
     name: &Text,
     if_exists: bool,

@@ -7,8 +7,9 @@ pub(super) mod runs;
 
 use datafusion::execution::SendableRecordBatchStream;
 use futures::TryStreamExt as _;
-use genomdb_grammar::ast::{
-    CastStyle, Change, ChangeKind, DataType, DataTypeKind, ExprKind, Query, TableWithJoins,
+use genomdb_grammar::{
+    ast::{CastStyle, DataType, DataTypeKind, ExprKind, Query},
+    statement::{Change, ChangeKind},
 };
 use genomdb_layout::catalog::{TableEntry, TableKind};
 use genomdb_loader::{CancelToken, Draft, EditedRows, LoadError, Rewrite};
@@ -27,15 +28,6 @@ use crate::{
 
 pub(super) use self::edit::without_samples;
 
-/// Returns the message of a statement that took effect.
-pub(super) const fn done(kind: &ChangeKind) -> &'static str {
-    match kind {
-        ChangeKind::Update(_) => "UPDATE",
-        ChangeKind::Delete => "DELETE",
-        _ => "ALTER TABLE",
-    }
-}
-
 /// Changes all chosen rows, or none.
 pub(crate) async fn run(context: &mut Context<'_>, change: &Change) -> Result<Answer, QueryError> {
     let name = full_name(&change.table)?;
@@ -50,8 +42,8 @@ pub(crate) async fn run(context: &mut Context<'_>, change: &Change) -> Result<An
     let work = if becomes_plain { Work::ChangeOfCopy(change) } else { Work::Change(change) };
     let count = runs::run(context, work).await?;
     let answer = match change.kind {
-        ChangeKind::Update(_) | ChangeKind::Delete => Answer::wrote(done(&change.kind), count),
-        _ => Answer::done(done(&change.kind)),
+        ChangeKind::Update(_) | ChangeKind::Delete => Answer::wrote(context.tag(), count),
+        _ => Answer::done(context.tag()),
     };
     let default = matches!(change.kind, ChangeKind::AddColumn { default: Some(_), .. })
         .then(|| "DEFAULT fills the existing rows; a later INSERT without the column stores NULL, unless you also run ALTER COLUMN … SET DEFAULT".to_owned());
@@ -61,7 +53,7 @@ pub(crate) async fn run(context: &mut Context<'_>, change: &Change) -> Result<An
 }
 
 /// Returns the query of a change. A parameter that becomes a cell of text is text, so that `1.10` keeps its zero.
-fn query(change: &Change, from: &[TableWithJoins], table: &TableEntry) -> Result<Query, QueryError> {
+fn query(change: &Change, table: &TableEntry) -> Result<Query, QueryError> {
     let mut change = defaults::in_change(change, table)?;
     if let ChangeKind::Update(assignments) = &mut change.kind {
         for (column, value) in assignments {
@@ -79,13 +71,13 @@ fn query(change: &Change, from: &[TableWithJoins], table: &TableEntry) -> Result
             }
         }
     }
-    Ok(change.query_from(from))
+    Ok(change.query())
 }
 
 /// Returns the number of chosen rows. FROM may name further `tables`.
 pub(super) async fn run_once(
     context: &mut Context<'_>,
-    (change, from): (&Change, &[TableWithJoins]),
+    change: &Change,
     tables: Option<&Temporary>,
 ) -> Result<u64, QueryError> {
     // Workers on other nodes plan only queries and inserts.
@@ -106,16 +98,15 @@ pub(super) async fn run_once(
     }
     let (text, mut matches) = (&*context.statement.text, Matches::after(entry.schema.fields().len()));
     let Some(mut edit) = Edit::of(change, &entry)? else { return Ok(0) };
-    for (column, value) in &context.statement.clauses.defaults {
+    if let ChangeKind::SetDefault(column, value) = &change.kind {
         let index = column_index(&entry, column).map_err(datafusion::error::DataFusionError::from)?;
         let field = entry.schema.field(index);
         edit.set_default(
             index,
-            field.name(),
             defaults::text_of((&executor, pin.catalog()), (value, text), field.data_type())?,
         );
     }
-    let prepared = executor.prepare_in_row_order(pin.catalog(), &query(change, from, &entry)?, text)?;
+    let prepared = executor.prepare_in_row_order(pin.catalog(), &query(change, &entry)?, text)?;
     edit.take_types(prepared.schema());
     let (name, schema) = (full_name(&change.table)?, edit.schema());
     if context.session.temporary().has(&name) {

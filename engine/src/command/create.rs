@@ -13,9 +13,9 @@ use datafusion::{
 };
 use genomdb_formats::Aliases;
 use genomdb_genome::Contigs;
-use genomdb_grammar::ast::{
-    ColumnDefinition, Create, CreateKind, Ident, Key, Name, OptionEntry, OptionValue, Query, TableDefinition,
-    Text,
+use genomdb_grammar::{
+    ast::{Ident, Key, Name, OptionEntry, OptionValue, Query, Text},
+    statement::{Column, Create, CreateKind},
 };
 use genomdb_layout::{
     catalog::{Catalog, TableEntry, TableKind, ViewEntry, set_column_default, with_unique_key},
@@ -28,8 +28,8 @@ use super::{
     names::{full_name, qualified, table},
 };
 use crate::{
-    Answer, Context, ErrorClass, Existence, IngestMode, IngestRequest, LoadRequest, QueryError,
-    bind::is_variable, catalog::Pin, ingest::plain::nullable,
+    Answer, Context, ErrorClass, Existence, IngestMode, IngestRequest, LoadRequest, QueryError, catalog::Pin,
+    ingest::plain::nullable,
 };
 
 /// Creates the table, view or dataset of the statement.
@@ -39,7 +39,7 @@ pub(crate) async fn run(context: &mut Context<'_>, create: &Create) -> Result<An
     let (node, executor, text) =
         (context.node, context.session.executor_for(&context.registration), &context.statement.text);
     match &create.kind {
-        CreateKind::Table(TableDefinition::Kind { kind, reference, options }) => {
+        CreateKind::RecordTable { kind, reference, options } => {
             let kind = table_kind(kind)?;
             if let Some(option) = options.first() {
                 return Err(QueryError::at(
@@ -49,7 +49,7 @@ pub(crate) async fn run(context: &mut Context<'_>, create: &Create) -> Result<An
             }
             node.catalogs().update(|catalog| create_table(catalog, create, kind, reference.as_ref())).await?;
         }
-        CreateKind::View(columns, query) => {
+        CreateKind::View { columns, query } => {
             // A view that cannot be planned is refused now, not when it is read.
             let pin = context.pin().await?;
             let plan = executor.plan(pin.catalog(), query, text)?;
@@ -59,48 +59,29 @@ pub(crate) async fn run(context: &mut Context<'_>, create: &Create) -> Result<An
                 location::warnings(pin.catalog(), query, text).into_iter().filter(|_| !create.temporary);
             let text = view_text(create, columns, query, &known.collect::<Vec<_>>())? + mark_of_author(&pin);
             context.update(create.temporary, |catalog| create_view(catalog, create, &text)).await?;
-            return Ok(Answer::done(done(&create.kind)).with_warnings(warnings));
+            return Ok(Answer::done(context.tag()).with_warnings(warnings));
         }
         CreateKind::Macro(definition) => macros::create(context, create, definition).await?,
         CreateKind::Dataset => {
             node.catalogs().update(|catalog| create_dataset(catalog, create)).await?;
         }
-        CreateKind::Table(TableDefinition::Query(query)) => {
+        CreateKind::TableAs(query) => {
             return create_from(context, create, query).await;
         }
-        CreateKind::Table(TableDefinition::Columns(columns)) => {
-            create_empty(context, create, columns, &[]).await?
-        }
-        CreateKind::Table(TableDefinition::Keyed(columns, keys)) => {
-            create_empty(context, create, columns, keys).await?
-        }
-        CreateKind::Reference(file, options) => {
+        CreateKind::PlainTable { columns, keys } => create_empty(context, create, columns, keys).await?,
+        CreateKind::Reference { file, options } => {
             return create_reference(context, create, file, options).await;
         }
     }
-    Ok(Answer::done(done(&create.kind)))
-}
-
-/// Returns the message of a `CREATE` that took effect.
-pub(super) const fn done(kind: &CreateKind) -> &'static str {
-    match kind {
-        CreateKind::Table(_) => "CREATE TABLE",
-        CreateKind::View(..) => "CREATE VIEW",
-        CreateKind::Macro(_) => "CREATE MACRO",
-        CreateKind::Dataset => "CREATE DATASET",
-        CreateKind::Reference(..) => "CREATE REFERENCE",
-    }
+    Ok(Answer::done(context.tag()))
 }
 
 /// Refuses options that have no meaning for the new object.
 fn refuse_unread(create: &Create) -> Result<(), QueryError> {
     let is_dataset = matches!(create.kind, CreateKind::Dataset);
-    let may_be_temporary = matches!(
-        create.kind,
-        CreateKind::View(..)
-            | CreateKind::Macro(_)
-            | CreateKind::Table(TableDefinition::Query(_) | TableDefinition::Columns(_))
-    );
+    let may_be_temporary =
+        matches!(create.kind, CreateKind::View { .. } | CreateKind::Macro(_) | CreateKind::TableAs(_))
+            || matches!(&create.kind, CreateKind::PlainTable { keys, .. } if keys.is_empty());
     let refused = if create.temporary && !may_be_temporary {
         "only views, macros, and plain tables without a key can be temporary"
     } else if create.or_replace && create.if_not_exists {
@@ -144,14 +125,17 @@ async fn check_lifetime(context: &Context<'_>, create: &Create) -> Result<(), Qu
 async fn create_empty(
     context: &Context<'_>,
     create: &Create,
-    columns: &[ColumnDefinition],
+    columns: &[Column],
     keys: &[Key],
 ) -> Result<(), QueryError> {
     let Some((pin, request)) = new_rows(context, create).await? else { return Ok(()) };
     let mut table = TableEntry::new(TableId(0), &request.dataset, &request.table, TableKind::Rows);
+    let definitions = Vec::from_iter(columns.iter().map(|column| column.definition.clone()));
     table.schema =
-        context.session.executor().columns(pin.catalog(), columns, &context.statement.text)?.into();
-    for (column, value) in &context.statement.clauses.defaults {
+        context.session.executor().columns(pin.catalog(), &definitions, &context.statement.text)?.into();
+    for (column, value) in
+        columns.iter().filter_map(|own| Some((&own.definition.name, own.default.as_ref()?)))
+    {
         let index = column_index(&table, column).map_err(DataFusionError::from)?;
         let (planning, text) = ((&context.executor(), pin.catalog()), &*context.statement.text);
         let default = defaults::text_of(planning, (value, text), table.schema.field(index).data_type())?;
@@ -223,7 +207,7 @@ async fn create_from(
     create: &Create,
     query: &Query,
 ) -> Result<Answer, QueryError> {
-    let done = done(&create.kind);
+    let done = context.tag();
     let (dataset, table) = qualified(&create.name)?;
     let before = context.session.rows_before(&*context.node.catalog().await?, &dataset, &table);
     if let Some(rows) = before {
@@ -252,9 +236,6 @@ async fn create_from(
     let started = context.start_once(&prepared, pin).await?;
     let count = fill(context, create, request, nullable(started.rows, prepared.stored_metadata()?)).await?;
     drop(started.permit);
-    if create.temporary && is_variable(&create.name) {
-        return Ok(Answer::done("SET"));
-    }
     Ok(Answer::wrote(done, count).with_warnings(warnings))
 }
 
@@ -272,7 +253,7 @@ async fn create_reference(
         );
     }
     if !is_free(&*context.node.catalog().await?, create, &dataset, &table)? {
-        return Ok(Answer::done(done(&create.kind)));
+        return Ok(Answer::done(context.tag()));
     }
     let mut aliases = Aliases::default();
     for option in options {
@@ -287,7 +268,7 @@ async fn create_reference(
     let path = Some(PathBuf::from(&file.value));
     let request = LoadRequest { dataset, table, path, assembly: Some(aliases), ..LoadRequest::default() };
     let report = context.load(&request, crate::LoadOptions::default()).await?;
-    Ok(Answer::done(done(&create.kind)).with_warnings(report.warnings()))
+    Ok(Answer::done(context.tag()).with_warnings(report.warnings()))
 }
 
 /// Returns the request that fills a new table; `None` if the table exists and that is no error.

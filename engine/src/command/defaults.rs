@@ -7,8 +7,9 @@ use datafusion::logical_expr::{Expr as Planned, LogicalPlan, LogicalPlanBuilder}
 use genomdb_executor::Executor;
 use genomdb_grammar::{
     At,
-    ast::{Change, ChangeKind, Expr, ExprKind, Ident, Insert, Query, QueryBody, Select, SelectItem},
+    ast::{Expr, ExprKind, Ident, Insert, Query, QueryBody, Select, SelectItem},
     parse_default,
+    statement::{Change, ChangeKind, Create, CreateKind, StatementKind},
 };
 use genomdb_layout::catalog::{Catalog, TableEntry, column_default};
 use genomdb_planner::{TableName, check_whole, column_index, macros};
@@ -17,9 +18,14 @@ use crate::{Context, QueryError, blocking::off_reactor};
 
 /// Refuses a statement that stores a default while a node of the cluster could not read it.
 pub(crate) async fn check_nodes(context: &Context<'_>) -> Result<(), QueryError> {
-    if context.statement.clauses.defaults.is_empty()
-        || context.bound.changes_only(&context.session.temporary())
-    {
+    let stores_default = match context.statement.kind() {
+        StatementKind::Create(Create { kind: CreateKind::PlainTable { columns, .. }, .. }) => {
+            columns.iter().any(|column| column.default.is_some())
+        }
+        StatementKind::Change(change) => matches!(change.kind, ChangeKind::SetDefault(..)),
+        _ => false,
+    };
+    if !stores_default || context.bound.changes_only(&context.session.temporary()) {
         return Ok(());
     }
     let storage = context.node.storage().clone();

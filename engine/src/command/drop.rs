@@ -11,24 +11,12 @@ use super::{
     macros,
     names::{full_name, qualified, table, unknown_table},
 };
-use crate::{
-    Answer, Context, Existence, Node, QueryError, QueryErrorKind, Session, accounts::rights::Rights,
-    bind::is_variable,
-};
+use crate::{Context, Existence, Node, QueryError, QueryErrorKind, Session, accounts::rights::Rights};
 
 /// Drops the object that the statement names.
-pub(crate) async fn run(context: &Context<'_>, drop: &Drop) -> Result<Answer, QueryError> {
+pub(crate) async fn run(context: &Context<'_>, drop: &Drop) -> Result<(), QueryError> {
     let node = context.node;
     match &drop.kind {
-        DropKind::Table(name, _)
-            if drop.if_exists
-                && is_variable(name)
-                && (context.session.is_kept_by_server()
-                    || node.catalog().await?.table(DEFAULT_DATASET, &full_name(name)?.name).is_none()) =>
-        {
-            context.update(true, |catalog| remove_temporary(catalog, name)).await?;
-            return Ok(Answer::done("RESET"));
-        }
         DropKind::Table(name, cascade) | DropKind::View(name, cascade)
             if context.session.temporary().has(&full_name(name)?) =>
         {
@@ -42,19 +30,12 @@ pub(crate) async fn run(context: &Context<'_>, drop: &Drop) -> Result<Answer, Qu
         DropKind::View(name, cascade) => drop_view(context, name, *cascade, drop.if_exists).await?,
         DropKind::Dataset(name, cascade) => drop_dataset(node, name, *cascade, drop.if_exists).await?,
     }
-    Ok(Answer::done(done(&drop.kind)))
+    Ok(())
 }
 
-/// Returns the message of a `DROP` that took effect.
-pub(super) const fn done(kind: &DropKind) -> &'static str {
-    match kind {
-        DropKind::Table(..) => "DROP TABLE",
-        DropKind::Source { .. } => "DROP SOURCE",
-        DropKind::View(..) => "DROP VIEW",
-        DropKind::Macro(_) => "DROP MACRO",
-        DropKind::Dataset(..) => "DROP DATASET",
-        DropKind::Reference(..) => "DROP REFERENCE",
-    }
+/// Drops the temporary table of a variable, if there is one.
+pub(crate) async fn variable(context: &Context<'_>, table: &Name) -> Result<(), QueryError> {
+    context.update(true, |catalog| remove_temporary(catalog, table)).await
 }
 
 async fn drop_temporary(

@@ -21,8 +21,7 @@ use crate::{
 #[derive(Default)]
 struct Turn(tokio::sync::Mutex<()>);
 
-pub(super) async fn run(context: &Context<'_>, samples: &[Text], is_dry: bool) -> Result<Answer, QueryError> {
-    context.node.storage().expect_folder()?;
+pub(crate) async fn run(context: &Context<'_>, samples: &[Text], is_dry: bool) -> Result<Answer, QueryError> {
     let turn: Arc<Turn> = context.node.storage().companion();
     let _turn =
         context.registration.unless_stopped(async { Ok::<_, QueryError>(turn.0.lock().await) }).await?;

@@ -1,7 +1,10 @@
 //! `EXPLAIN`: the plan of the query of a statement.
 
 use genomdb_executor::ExplainRequest;
-use genomdb_grammar::ast::{self, OptionValue};
+use genomdb_grammar::{
+    ast::OptionValue,
+    statement::{Explain, StatementKind},
+};
 use genomdb_planner::Purpose;
 
 use crate::{
@@ -10,9 +13,9 @@ use crate::{
     queries::Started,
 };
 
-pub(crate) async fn run(context: &mut Context<'_>, explain: &ast::Explain) -> Result<Started, QueryError> {
+pub(crate) async fn run(context: &mut Context<'_>, explain: &Explain) -> Result<Started, QueryError> {
     let (explained, at) =
-        (BoundStatement::of_part(context.statement, &explain.statement), explain.statement.at().0);
+        (BoundStatement::of_part(context.statement, &explain.statement.kind), explain.statement.at.0);
     let Some(query) = explained.query.as_deref().filter(|_| explained.reads_rows()) else {
         return Err(QueryError::at(at, "EXPLAIN explains queries, and statements that run one"));
     };
@@ -34,16 +37,18 @@ pub(crate) async fn run(context: &mut Context<'_>, explain: &ast::Explain) -> Re
     let pin = context.pin().await?;
     let table = explained.target().map(|name| super::names::table(pin.catalog(), name)).transpose()?;
     let executor = context.executor();
-    let (purpose, query) = match (table, explained.action, &*explain.statement) {
+    let (purpose, query) = match (table, explained.action, &explain.statement.kind) {
         (Some(table), Action::Insert(insert), _) => {
-            let insert =
-                super::insert::resolved(&executor, (pin.catalog(), table), (insert, context.statement))?;
+            let insert = super::insert::resolved(
+                &executor,
+                (pin.catalog(), table),
+                (insert, &context.statement.text),
+            )?;
             (Purpose::of_insert(table, &insert), *insert.into_owned().query)
         }
-        (Some(table), _, ast::Statement::Change(change)) => (
-            Purpose::Rows,
-            super::defaults::in_change(change, table)?.query_from(&context.statement.clauses.from),
-        ),
+        (Some(table), _, StatementKind::Change(change)) => {
+            (Purpose::Rows, super::defaults::in_change(change, table)?.query())
+        }
         _ => (explained.purpose(), query.clone()),
     };
     let prepared =

@@ -1,19 +1,19 @@
-//! `SHOW HISTORY`, `SNAPSHOTS`, `RETENTION` and `ARCHIVES`.
+//! `UNDROP`, snapshots and the retention; `SHOW HISTORY`, `SNAPSHOTS`, `RETENTION` and `ARCHIVES`.
 
 use std::sync::Arc;
 
 use arrow::array::{ArrayRef, StringArray};
-use genomdb_grammar::ast::Name;
+use genomdb_grammar::ast::{Name, TableOrSource, Text};
 use genomdb_layout::{
     catalog::{Catalog, TableEntry},
     history::{Action, Change},
     pack::ArchiveState,
 };
-use genomdb_loader::{archives, history_since};
+use genomdb_loader::{self as loader, archives, history_since};
 
-use super::names::qualified;
+use super::{names::qualified, options::duration_ms};
 use crate::{
-    Answer, Context, Node, QueryError,
+    Answer, Context, Existence, Node, QueryError,
     accounts::rights::Rights,
     answer::{numbers, strings, times},
     blocking::off_reactor,
@@ -116,4 +116,56 @@ const fn state_name(state: ArchiveState) -> &'static str {
         ArchiveState::Archived => "archived",
         ArchiveState::Restoring | ArchiveState::Restored => "unarchiving",
     }
+}
+
+pub(crate) async fn undrop(context: &Context<'_>, what: &TableOrSource) -> Result<(), QueryError> {
+    let ((dataset, table), source) = (qualified(&what.table)?, what.source.clone());
+    let undrop = context.write(move |storage, _| match source {
+        Some(source) => loader::undrop_source(storage, &dataset, &table, &source.value),
+        None => loader::undrop_table(storage, &dataset, &table),
+    });
+    undrop.await
+}
+
+pub(crate) async fn undrop_view(context: &Context<'_>, name: &Name) -> Result<(), QueryError> {
+    let (dataset, view) = qualified(name)?;
+    context.write(move |storage, _| loader::undrop_view(storage, &dataset, &view)).await
+}
+
+pub(crate) async fn create_snapshot(
+    context: &Context<'_>,
+    Text { value, at }: &Text,
+    if_not_exists: bool,
+) -> Result<(), QueryError> {
+    let name = value.clone();
+    if !context.write(move |storage, _| loader::create_snapshot(storage, &name)).await? && !if_not_exists {
+        return Err(QueryError::of_name(
+            at.0,
+            Existence::Taken,
+            format!("snapshot `{value}` exists already"),
+        ));
+    }
+    Ok(())
+}
+
+pub(crate) async fn drop_snapshot(
+    context: &Context<'_>,
+    Text { value, at }: &Text,
+    if_exists: bool,
+) -> Result<(), QueryError> {
+    let name = value.clone();
+    if !context.write(move |storage, _| loader::drop_snapshot(storage, &name)).await? && !if_exists {
+        return Err(QueryError::of_name(at.0, Existence::Missing, format!("unknown snapshot `{value}`")));
+    }
+    context.write(|storage, _| loader::expire_history(storage)).await.map(drop)
+}
+
+pub(crate) async fn set_retention(context: &Context<'_>, time: &Text) -> Result<(), QueryError> {
+    let retention_ms = duration_ms(time)?;
+    let set = context.node.catalogs().update(|catalog| {
+        catalog.lifecycle.retention_ms = retention_ms;
+        Ok(())
+    });
+    set.await?;
+    context.write(|storage, _| loader::expire_history(storage)).await.map(drop)
 }

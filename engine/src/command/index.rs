@@ -16,7 +16,7 @@ use crate::{
     value_indexes,
 };
 
-pub(super) async fn create(context: &Context<'_>, create: &CreateIndex) -> Result<(), QueryError> {
+pub(crate) async fn create(context: &Context<'_>, create: &CreateIndex) -> Result<(), QueryError> {
     let define = context.node.catalogs().update(|catalog| {
         let (index, is_new) = definition(catalog, create)?;
         catalog.lifecycle.value_indexes.extend(is_new.then(|| index.clone()));
@@ -72,7 +72,7 @@ fn definition(catalog: &Catalog, create: &CreateIndex) -> Result<(ValueIndex, bo
     }
 }
 
-pub(super) async fn drop(node: &Node, name: &Name, if_exists: bool) -> Result<(), QueryError> {
+pub(crate) async fn drop(node: &Node, name: &Name, if_exists: bool) -> Result<(), QueryError> {
     let ((dataset, wanted), catalog) = (qualified(name)?, node.catalog().await?);
     let found =
         catalog.value_indexes().find(|(table, index)| table.dataset == dataset && index.name == wanted);

@@ -5,7 +5,10 @@ pub(super) mod conflict;
 use std::{borrow::Cow, sync::Arc};
 
 use genomdb_executor::{Executor, Prepared};
-use genomdb_grammar::ast::{self, Ident, Insert, QueryBody};
+use genomdb_grammar::{
+    ast::{self, Ident, QueryBody},
+    statement::Insert,
+};
 use genomdb_layout::catalog::{Catalog, TableEntry, TableKind};
 use genomdb_planner::{Parameters, Purpose, check_insert, fit_insert, insert_warnings, types_of_cells};
 
@@ -27,9 +30,9 @@ use crate::{
 /// Adds the rows of the query to the table, all of them or none.
 pub(crate) async fn run(context: &mut Context<'_>, insert: &Insert) -> Result<Answer, QueryError> {
     let (pin, statement) = (context.pin().await?, context.statement);
-    let entry = table(pin.catalog(), &insert.table)?;
-    check_insert(entry, insert)?;
-    if let Some(conflict) = &statement.clauses.on_conflict {
+    let entry = table(pin.catalog(), &insert.rows.table)?;
+    check_insert(entry, &insert.rows)?;
+    if let Some(conflict) = &insert.on_conflict {
         drop(pin);
         return Ok(Answer::wrote("INSERT", runs::run(context, Work::Upsert(insert, conflict)).await?));
     }
@@ -37,7 +40,7 @@ pub(crate) async fn run(context: &mut Context<'_>, insert: &Insert) -> Result<An
     if entry.kind == TableKind::Rows {
         return Ok(Answer::wrote("INSERT", append(context, insert, &entry, pin).await?));
     }
-    let of_records = resolved(&context.executor(), (pin.catalog(), &entry), (insert, statement))?;
+    let of_records = resolved(&context.executor(), (pin.catalog(), &entry), (insert, &statement.text))?;
     let error = match copy_to::table::insert(context, &of_records, (entry.clone(), pin.clone())).await {
         Ok((count, warnings)) => return Ok(Answer::wrote("INSERT", count).with_warnings(warnings)),
         Err(error) if is_copy(&entry) && matches!(error.class(), ErrorClass::Invalid | ErrorClass::Load) => {
@@ -45,7 +48,7 @@ pub(crate) async fn run(context: &mut Context<'_>, insert: &Insert) -> Result<An
         }
         Err(error) => return Err(error),
     };
-    let Some(copy) = CopiedTable::find(context.node, &full_name(&insert.table)?).await? else {
+    let Some(copy) = CopiedTable::find(context.node, &full_name(&insert.rows.table)?).await? else {
         return Err(error);
     };
     // Workers on other nodes would plan the rows as records.
@@ -69,7 +72,7 @@ async fn append(
 ) -> Result<u64, QueryError> {
     let query = (insert, context.statement);
     let prepared = prepare(&context.executor(), (pin.catalog(), entry), query, &context.parameters)?;
-    let (name, schema) = (full_name(&insert.table)?, Arc::clone(&entry.schema));
+    let (name, schema) = (full_name(&insert.rows.table)?, Arc::clone(&entry.schema));
     // The query keeps its place until its rows are written.
     let started = context.start(&prepared, None, pin).await?;
     if context.session.temporary().has(&name) {
@@ -88,11 +91,11 @@ async fn append(
 pub(super) fn resolved<'i>(
     executor: &Executor,
     (catalog, entry): (&Arc<Catalog>, &TableEntry),
-    (insert, statement): (&'i Insert, &Statement),
-) -> Result<Cow<'i, Insert>, QueryError> {
-    let (mut insert, at) = (Cow::Borrowed(insert), insert.query.at.0);
-    if statement.clauses.by_name {
-        let (plan, known) = (executor.plan(catalog, &insert.query, &statement.text)?, entry.columns(false));
+    (Insert { rows, by_name, .. }, text): (&'i Insert, &str),
+) -> Result<Cow<'i, ast::Insert>, QueryError> {
+    let (mut insert, at) = (Cow::Borrowed(rows), rows.query.at.0);
+    if *by_name {
+        let (plan, known) = (executor.plan(catalog, &insert.query, text)?, entry.columns(false));
         let names = plan.schema().fields().iter().map(|field| match known.index_of(field.name()) {
             Ok(_) => Ident::quoted(field.name(), at),
             Err(_) => Ident::new(field.name(), at),
@@ -116,14 +119,14 @@ pub(crate) fn prepare(
     (insert, statement): (&Insert, &Statement),
     parameters: &Parameters,
 ) -> Result<Prepared, QueryError> {
-    let insert = resolved(executor, (catalog, entry), (insert, statement))?;
+    let insert = resolved(executor, (catalog, entry), (insert, &statement.text))?;
     prepare_resolved(executor, (catalog, entry), (insert, &statement.text), parameters)
 }
 
 fn prepare_resolved(
     executor: &Executor,
     (catalog, entry): (&Arc<Catalog>, &TableEntry),
-    (mut insert, text): (Cow<'_, Insert>, &str),
+    (mut insert, text): (Cow<'_, ast::Insert>, &str),
     parameters: &Parameters,
 ) -> Result<Prepared, QueryError> {
     let mut plan = executor.clone().with_purpose(Purpose::of_insert(entry, &insert)).plan(
@@ -146,19 +149,20 @@ pub(crate) fn parameters(
     statement: &Statement,
     insert: &Insert,
 ) -> Result<ParameterTypes, QueryError> {
-    let entry = table(catalog, &insert.table)?;
-    check_insert(entry, insert)?;
-    let (insert, mut of_update) = (&*resolved(&executor, (catalog, entry), (insert, statement))?, Vec::new());
-    if let Some(conflict) = &statement.clauses.on_conflict {
+    let entry = table(catalog, &insert.rows.table)?;
+    check_insert(entry, &insert.rows)?;
+    let (rows, mut of_update) =
+        (&*resolved(&executor, (catalog, entry), (insert, &statement.text))?, Vec::new());
+    if let Some(conflict) = &insert.on_conflict {
         // The inserted rows have the columns of their table.
-        let (change, from) =
-            conflict.update(&insert.table, ast::TableKind::Table(insert.table.clone(), false), &[], &[]);
-        let query = defaults::in_change(&change, entry)?.query_from(&from);
+        let update =
+            conflict.to_change(&rows.table, ast::TableKind::Table(rows.table.clone(), false), &[], &[]);
+        let query = defaults::in_change(&update, entry)?.query();
         of_update = executor.prepare(catalog, &query, &statement.text)?.parameters()?;
     }
-    let executor = executor.with_purpose(Purpose::of_insert(entry, insert));
-    let plan = executor.plan(catalog, &insert.query, &statement.text)?;
-    let known = types_of_cells(&plan, entry, insert)?;
+    let executor = executor.with_purpose(Purpose::of_insert(entry, rows));
+    let plan = executor.plan(catalog, &rows.query, &statement.text)?;
+    let known = types_of_cells(&plan, entry, rows)?;
     let mut found = executor.optimize(catalog, plan)?.parameters()?;
     for (name, is) in &mut found {
         if let Some(column) = known.get(name) {

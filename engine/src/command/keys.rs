@@ -9,7 +9,7 @@ use genomdb_storage::{KeyId, keys_of_directory};
 use crate::{Answer, Context, QueryError, answer::strings, blocking::off_reactor};
 
 /// Lists each key with each place that needs it. The key of a place that cannot be read is NULL.
-pub(super) async fn show(Context { node, .. }: &Context<'_>) -> Result<Answer, QueryError> {
+pub(crate) async fn show(Context { node, .. }: &Context<'_>) -> Result<Answer, QueryError> {
     let (storage, own) = (node.storage().clone(), node.peers().and_then(|peers| peers.own_id()));
     let directory = node
         .spill_folder()

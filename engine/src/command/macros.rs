@@ -1,7 +1,8 @@
 //! `CREATE MACRO`, `DROP MACRO` and `SHOW MACROS`. A macro is an entry among the views of a catalog.
 
-use genomdb_grammar::ast::{
-    Create, Expr, ExprKind, FunctionCall, Macro, Name, Query, QueryBody, Select, SelectItem,
+use genomdb_grammar::{
+    ast::{Expr, ExprKind, FunctionCall, Macro, Name, Query, QueryBody, Select, SelectItem},
+    statement::Create,
 };
 use genomdb_layout::catalog::{Catalog, ViewEntry};
 use genomdb_planner::{TableName, macros};
@@ -27,10 +28,8 @@ pub(super) async fn create(
             format!("`{}` is a built-in function", create.name),
         ));
     }
-    let text =
-        Create { or_replace: false, if_not_exists: false, temporary: false, ..create.clone() }.to_string();
     let pin = context.pin().await?;
-    let text = text + super::create::mark_of_author(&pin);
+    let text = format!("CREATE MACRO {}{definition}{}", create.name, super::create::mark_of_author(&pin));
     let stored = |wanted: TableName| match wanted == name {
         true => Some(text.clone()),
         false => Some(pin.catalog().view(&wanted.dataset, &wanted.name)?.text.clone()),

@@ -8,7 +8,7 @@ use super::names::{full_name, unknown_table};
 use crate::{Context, Existence, QueryError};
 
 /// Renames a table or view; returns a warning for each view that reads it by its old name.
-pub(super) async fn run(
+pub(crate) async fn run(
     context: &Context<'_>,
     written: &Name,
     new: &Ident,

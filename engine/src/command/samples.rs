@@ -14,7 +14,7 @@ use crate::{
 };
 
 /// Drops samples; returns warnings if alleles went with them, or copies of the table keep them.
-pub(super) async fn drop(
+pub(crate) async fn drop(
     context: &Context<'_>,
     name: &Name,
     samples: &[Text],
@@ -46,7 +46,7 @@ pub(super) async fn drop(
 }
 
 /// Renames samples; each pair has the old and the new name. Returns warnings of what keeps an old one.
-pub(super) async fn rename(
+pub(crate) async fn rename(
     context: &Context<'_>,
     name: &Name,
     pairs: &[[Text; 2]],

@@ -103,7 +103,7 @@ async fn show_objects(
         ShowObject::Contigs => show_contigs(&tables(catalog, from)?),
         ShowObject::Header => show_header(context.node, catalog, &tables(catalog, from)?).await,
         ShowObject::Columns => {
-            let at = context.statement.ast.at().0;
+            let at = context.statement.span();
             Err(QueryError::at(at, "SHOW COLUMNS needs a table").with_hint("SHOW COLUMNS FROM reads"))
         }
         ShowObject::Functions => show_functions(),

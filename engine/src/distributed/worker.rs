@@ -223,7 +223,7 @@ async fn plan(
         .with_parameters(parameters.clone());
     let (prepared, values) = match bound.action {
         Action::Insert(insert) => {
-            let table = (pin.catalog(), command::names::table(pin.catalog(), &insert.table)?);
+            let table = (pin.catalog(), command::names::table(pin.catalog(), &insert.rows.table)?);
             (command::insert::prepare(&executor, table, (insert, &statement), &parameters)?, None)
         }
         _ => {

@@ -4,15 +4,12 @@ mod turn;
 
 use std::time::Instant;
 
-use genomdb_grammar::ast::{self, CopyTarget, DropKind, MaintainKind};
 use genomdb_loader::{LoadError, latest_catalog};
 use genomdb_planner::TableName;
 
 use super::path::{Begun, begin};
 use crate::{
-    Context, Node, QueryError, QueryErrorKind, Registration,
-    bind::{Action, Need},
-    random,
+    Context, Node, QueryError, QueryErrorKind, Registration, bind::Need, random, statement::Commit,
     transaction::Transaction,
 };
 
@@ -21,56 +18,18 @@ const PAUSE_ATTEMPTS_MAX: u32 = 8;
 /// The most attempts of an INSERT whose table gets other columns each time.
 const APPEND_ATTEMPTS_MAX: u32 = 16;
 
-/// The way in which a statement becomes one version of the catalog.
-#[derive(Clone, Copy, PartialEq, Eq)]
-enum Commit {
-    /// The statement depends on no rows, and makes one change, which is checked against the newest catalog.
-    Direct,
-    /// The same for an INSERT, which shares its commit with those of other clients.
-    Append,
-    /// The statement reads rows, or makes several changes, and so works on a draft.
-    OfDraft,
-    /// The same for one that would conflict with other such changes of its table, and so waits for them.
-    OfDraftInTurn,
-}
-
 impl Commit {
-    fn of(Context { node, bound, statement, .. }: &Context<'_>) -> Self {
-        use ast::Statement as S;
-        let reads_nothing = || bound.reads(&latest_catalog(node.storage()).catalog).is_empty();
-        match &statement.ast {
-            _ if !bound.is_transactional() => Self::Direct,
-            S::Change(_) => Self::OfDraftInTurn,
-            S::Insert(_) if statement.clauses.on_conflict.is_some() => Self::OfDraftInTurn,
-            S::Insert(_) if reads_nothing() => Self::Append,
-            S::Insert(_) => Self::OfDraft,
-            S::Create(create) if matches!(bound.action, Action::CreateTable) => {
-                if create.or_replace {
-                    Self::OfDraftInTurn
-                } else {
-                    Self::OfDraft
-                }
-            }
-            S::Maintain(ast::Maintain {
-                kind: MaintainKind::DropSamples { .. } | MaintainKind::RenameSamples(..),
-                ..
-            }) => Self::OfDraftInTurn,
-            S::Copy(ast::Copy { target: CopyTarget::From(files), .. }) if files.len() > 1 => Self::OfDraft,
-            S::Drop(ast::Drop {
-                kind:
-                    DropKind::Table(_, Some(true))
-                    | DropKind::Reference(_, Some(true))
-                    | DropKind::Dataset(_, Some(true)),
-                ..
-            }) => Self::OfDraft,
-            _ => Self::Direct,
+    fn new(Context { node, bound, statement, .. }: &Context<'_>) -> Self {
+        match statement.properties().commit {
+            Self::Append if !bound.reads(&latest_catalog(node.storage()).catalog).is_empty() => Self::Draft,
+            commit => commit,
         }
     }
 
     /// Whether another client came first, and nothing was changed.
     fn starts_again(self, error: &QueryError, attempts: u32) -> bool {
         match (self, error.kind()) {
-            (Self::Direct, _) => false,
+            (Self::Direct | Self::Irreversible, _) => false,
             (_, QueryErrorKind::Load(LoadError::CatalogBusy { .. })) => true,
             (Self::Append, QueryErrorKind::Load(LoadError::TableChanged { .. })) => {
                 attempts < APPEND_ATTEMPTS_MAX
@@ -82,10 +41,10 @@ impl Commit {
 
 /// Runs an admitted statement that changes stored data, and returns its registration.
 pub(super) async fn run(mut context: Context<'_>) -> (Result<Begun, QueryError>, Registration) {
-    let (commit, storage) = (Commit::of(&context), context.node.storage());
+    let (commit, storage) = (Commit::new(&context), context.node.storage());
     let table: Option<&TableName> = context.bound.needs.iter().find_map(Need::changed);
     let waiting = async {
-        let table = table.filter(|_| commit == Commit::OfDraftInTurn);
+        let table = table.filter(|_| commit == Commit::DraftInTurn);
         Ok::<_, QueryError>(
             futures::future::OptionFuture::from(table.map(|table| turn::take(storage, table))).await,
         )
@@ -99,8 +58,8 @@ pub(super) async fn run(mut context: Context<'_>) -> (Result<Begun, QueryError>,
         let (began, begun);
         (began, attempts) = (Instant::now(), attempts + 1);
         (begun, context) = match commit {
-            Commit::Direct | Commit::Append => (begin(&mut context).await, context),
-            Commit::OfDraft | Commit::OfDraftInTurn => in_transaction(context).await,
+            Commit::Direct | Commit::Irreversible | Commit::Append => (begin(&mut context).await, context),
+            Commit::Draft | Commit::DraftInTurn => in_transaction(context).await,
         };
         if !begun.as_ref().is_err_and(|error| commit.starts_again(error, attempts)) {
             return (begun, context.registration);

@@ -5,23 +5,24 @@ use std::{sync::Arc, time::Duration};
 use datafusion::{physical_plan::stream::RecordBatchStreamAdapter, scalar::ScalarValue};
 use futures::{StreamExt as _, future::BoxFuture};
 use genomdb_executor::AssumedTags;
-use genomdb_grammar::ast::{self, CopyTarget, DescribeTarget};
+use genomdb_grammar::ast;
 use genomdb_layout::erasure::Lineage;
 use genomdb_loader::{Draft, latest_catalog};
 use genomdb_planner::{Parameters, TableName};
 
-use super::autocommit;
+use super::{autocommit, dispatch::execute};
 use crate::{
     Answer, Context, Effect, Node, Observer, Outcome, QueryError, Registration, Role, Session, Statement,
     bind::{Action, Need},
     blocking::off_reactor,
     catalog::Pin,
-    command,
+    command::defaults,
     erasure::{arrivals, lineage},
     missing_directory,
     queries::Started,
     session::Access,
     stack::{may_be_deep, with_stack},
+    statement::Commit,
 };
 
 impl Context<'_> {
@@ -33,7 +34,7 @@ impl Context<'_> {
     /// [`Statement::error`] makes them point into the text.
     pub async fn answer(self) -> Result<Answer, QueryError> {
         let storage = self.node.storage();
-        if let Err(error) = missing_directory::check(storage, &self.statement.ast) {
+        if let Err(error) = missing_directory::check(storage, self.statement.kind()) {
             self.registration.query().fail(&error);
             return Err(error);
         }
@@ -163,7 +164,9 @@ pub(super) async fn admit(context: &mut Context<'_>) -> Result<(), QueryError> {
         context.registration.query().noted.lock().set_parameters(&context.parameters);
     }
     context.session.allow(bound).and(granted)?;
-    if !bound.is_transactional() && Draft::of(context.node.storage()).is_some() {
+    if context.statement.properties().commit == Commit::Irreversible
+        && Draft::of(context.node.storage()).is_some()
+    {
         return Err(QueryError::at(context.statement.span(), "this statement cannot run in a transaction"));
     }
     if context.parameters.are_bound() && !bound.reads_rows() {
@@ -201,8 +204,8 @@ async fn begin_with_origin(context: &mut Context<'_>) -> Result<Begun, QueryErro
         lineage::record(context, table, origin).await?;
     }
     let usage = context.registration.usage();
-    // Each future that holds this large one by value takes its size on the stack again.
-    let begun = with_stack(is_deep, usage.timed(Box::pin(execute(context)))).await;
+    defaults::check_nodes(context).await?;
+    let begun = with_stack(is_deep, usage.timed(execute(context))).await;
     if let Some((table, origin, _)) = origin.as_ref().filter(|_| is_new && begun.is_ok())
         && let Err(error) = lineage::record(context, table, origin).await
     {
@@ -240,41 +243,8 @@ async fn origin(context: &Context<'_>) -> Result<Option<(TableName, Lineage, Pin
     Ok(Some((table.clone(), lineage::of_query(context, &pin, table).await?, pin)))
 }
 
-async fn execute(context: &mut Context<'_>) -> Result<Begun, QueryError> {
-    command::defaults::check_nodes(context).await?;
-    let answer = match &context.statement.ast {
-        ast::Statement::Query(query) => return start(context, query).await.map(Begun::Rows),
-        ast::Statement::Copy(copy) if copy.target == CopyTarget::ToClient => {
-            return command::copy_to::send(context, copy).await.map(Begun::Rows);
-        }
-        ast::Statement::Explain(explain) => {
-            return command::explain::run(context, explain).await.map(Begun::Rows);
-        }
-        ast::Statement::Describe(ast::Describe { target: DescribeTarget::Table(name), .. })
-            if context.statement.clauses.shows_definition =>
-        {
-            command::definition::run(context, name).await
-        }
-        ast::Statement::Describe(describe) => command::describe::run(context, describe).await,
-        ast::Statement::Show(show) => command::show::run(context, show).await,
-        ast::Statement::Create(create) => command::create::run(context, create).await,
-        ast::Statement::Insert(insert) => command::insert::run(context, insert).await,
-        ast::Statement::Drop(drop) => command::drop::run(context, drop).await,
-        ast::Statement::Change(change) => command::change::run(context, change).await,
-        ast::Statement::Copy(copy) => command::copy::run(context, copy).await,
-        control if let Some(control) = control.transaction_control() => {
-            command::transaction::run(context, control).await
-        }
-        ast::Statement::Set(set) => command::set::set(context.session, set),
-        ast::Statement::Reset(reset) => command::set::reset(context.session, reset),
-        ast::Statement::Kill(kill) => command::kill::run(context, kill).await,
-        ast::Statement::Maintain(maintain) => command::maintain::run(context, maintain).await,
-    };
-    answer.map(Begun::Answer)
-}
-
 /// Plans and starts a query. If its plan assumes the types of tags, its first rows wait until these are confirmed.
-async fn start(context: &mut Context<'_>, query: &ast::Query) -> Result<Started, QueryError> {
+pub(super) async fn start(context: &mut Context<'_>, query: &ast::Query) -> Result<Started, QueryError> {
     let (assumed, pin) = (AssumedTags::default(), context.pin().await?);
     let executor = context.executor().with_assumed_tags(assumed.clone());
     let mut started = match executor.prepare(pin.catalog(), query, &context.statement.text) {

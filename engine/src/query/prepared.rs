@@ -5,7 +5,7 @@ use std::sync::Arc;
 use arrow::datatypes::SchemaRef;
 use datafusion::{common::ParamValues, execution::SendableRecordBatchStream, scalar::ScalarValue};
 use genomdb_executor::Executor;
-use genomdb_grammar::ast;
+use genomdb_grammar::statement::{Change, Insert};
 use genomdb_planner::{Parameters, Warning, Warnings};
 
 use super::path::{Begun, admit, finish};
@@ -32,45 +32,6 @@ pub struct Prepared {
     parameters: Parameters,
 }
 
-/// Returns the parameters of an `INSERT`, without changing anything.
-///
-/// # Errors
-///
-/// If the statement is wrong.
-pub async fn parameters_of_insert(
-    node: &Node,
-    session: &Session,
-    statement: &Statement,
-    insert: &ast::Insert,
-) -> Result<ParameterTypes, QueryError> {
-    let pin = node.pin_to_plan(session, statement).await.map_err(|error| statement.error(error))?;
-    let plan =
-        |executor| on_stack(true, || command::insert::parameters(executor, pin.catalog(), statement, insert));
-    node.plan_alone((session, statement), &pin, plan).await.map_err(|error| statement.error(error))
-}
-
-/// Returns the parameters of an `UPDATE` or `DELETE`, without changing anything.
-///
-/// # Errors
-///
-/// If the statement is wrong.
-pub async fn parameters_of_change(
-    node: &Node,
-    session: &Session,
-    statement: &Statement,
-    change: &ast::Change,
-) -> Result<ParameterTypes, QueryError> {
-    let pin = node.pin_to_plan(session, statement).await?;
-    let plan = |executor: Executor| {
-        on_stack(true, || {
-            let table = command::names::table(pin.catalog(), &change.table)?;
-            let query = command::defaults::in_change(change, table)?.query_from(&statement.clauses.from);
-            Ok(executor.prepare(pin.catalog(), &query, &statement.text)?.parameters()?)
-        })
-    };
-    node.plan_alone((session, statement), &pin, plan).await.map_err(|error| statement.error(error))
-}
-
 /// Plans a query.
 ///
 /// # Errors
@@ -85,8 +46,8 @@ fn plan(
     (statement, parameters): (&Statement, Parameters),
     pin: &Pin,
 ) -> Result<Prepared, QueryError> {
-    let ast::Statement::Query(query) = &statement.ast else {
-        return Err(QueryError::at(statement.ast.at().0, "only a query can be prepared"));
+    let Some(query) = statement.query() else {
+        return Err(QueryError::at(statement.span(), "only a query can be prepared"));
     };
     let is_deep = may_be_deep(statement, pin.catalog());
     let executor = executor.with_parameters(parameters.clone());
@@ -210,6 +171,48 @@ impl Prepared {
 }
 
 impl Node {
+    /// Returns the parameters of an `INSERT`, without changing anything.
+    ///
+    /// # Errors
+    ///
+    /// If the statement is wrong.
+    #[doc(hidden)]
+    pub async fn insert_parameters(
+        &self,
+        session: &Session,
+        statement: &Statement,
+        insert: &Insert,
+    ) -> Result<ParameterTypes, QueryError> {
+        let pin = self.pin_to_plan(session, statement).await.map_err(|error| statement.error(error))?;
+        let plan = |executor| {
+            on_stack(true, || command::insert::parameters(executor, pin.catalog(), statement, insert))
+        };
+        self.plan_alone((session, statement), &pin, plan).await.map_err(|error| statement.error(error))
+    }
+
+    /// Returns the parameters of an `UPDATE` or `DELETE`, without changing anything.
+    ///
+    /// # Errors
+    ///
+    /// If the statement is wrong.
+    #[doc(hidden)]
+    pub async fn change_parameters(
+        &self,
+        session: &Session,
+        statement: &Statement,
+        change: &Change,
+    ) -> Result<ParameterTypes, QueryError> {
+        let pin = self.pin_to_plan(session, statement).await?;
+        let plan = |executor: Executor| {
+            on_stack(true, || {
+                let table = command::names::table(pin.catalog(), &change.table)?;
+                let query = command::defaults::in_change(change, table)?.query();
+                Ok(executor.prepare(pin.catalog(), &query, &statement.text)?.parameters()?)
+            })
+        };
+        self.plan_alone((session, statement), &pin, plan).await.map_err(|error| statement.error(error))
+    }
+
     /// Plans a query once, to be run often: with other parameters for `$1`, `$2`, … each time.
     ///
     /// # Errors

@@ -65,8 +65,8 @@ impl Store {
 }
 
 fn query(text: &str) -> genomdb_planner::Query {
-    match genomdb_grammar::parse(text) {
-        Ok(genomdb_grammar::ast::Statement::Query(query)) => *query,
+    match genomdb_grammar::statement::parse_query(text) {
+        Ok(Some(query)) => query,
         other => panic!("{text}: {other:?}"),
     }
 }

@@ -1,32 +1,6 @@
-//! Statements about users, tenants, grants and quotas. Names without quotes are in lower case.
+//! The parts of statements about users, tenants, grants and quotas. Names without quotes are in lower case.
 
 use super::{Name, Text};
-
-/// A statement that changes who may do what.
-#[derive(Clone, Debug, PartialEq, Eq)]
-pub enum AccessControl {
-    /// `CREATE USER alice IN TENANT lab`
-    CreateUser {
-        /// The name of the user's token.
-        name: Text,
-        /// The tenant of the user.
-        tenant: Option<Text>,
-        /// `IF NOT EXISTS`
-        if_not_exists: bool,
-    },
-    /// `CREATE TENANT lab`; with `IF NOT EXISTS`.
-    CreateTenant(Text, bool),
-    /// `DROP USER alice`; with `IF EXISTS`.
-    DropUser(Text, bool),
-    /// `DROP TENANT lab`; with `IF EXISTS`.
-    DropTenant(Text, bool),
-    /// `GRANT SELECT ON reads TO alice`
-    Grant(Grant),
-    /// `REVOKE SELECT ON reads FROM alice`
-    Revoke(Grant),
-    /// `ALTER TENANT lab SET bytes_stored = '1TB'`
-    Alter(Subject, Vec<Property>),
-}
 
 /// The parts of a `GRANT` or `REVOKE`.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -35,8 +9,18 @@ pub struct Grant {
     pub privilege: Privilege,
     /// Its object.
     pub on: Securable,
-    /// Those who gain or lose it; at least one.
+    /// The users and tenants who gain or lose it.
     pub grantees: Vec<Grantee>,
+}
+
+/// The end of a grant.
+#[derive(Clone, Debug, PartialEq, Eq)]
+#[non_exhaustive]
+pub enum Expiry {
+    /// `UNTIL '2027-06-30'`
+    Until(Text),
+    /// `FOR '30d'`
+    For(Text),
 }
 
 /// A right.

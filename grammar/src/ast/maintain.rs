@@ -1,7 +1,6 @@
-//! Statements about history, erasure, samples, archives and indexes, and the moments of the history.
+//! The parts of statements about history, archives and indexes.
 
-use super::{AccessControl, Ident, Name, Text};
-use crate::span::At;
+use super::{Ident, Name, Text};
 
 /// The version of the database that `AS OF` names.
 #[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord)]
@@ -12,62 +11,6 @@ pub enum Moment {
     Timestamp(String),
     /// `SNAPSHOT freeze_1`; a name without quotes is in lower case.
     Snapshot(String),
-}
-
-/// A statement that changes how long data is kept, where, or for whom.
-#[derive(Clone, Debug, PartialEq, Eq)]
-pub struct Maintain {
-    /// The action.
-    pub kind: MaintainKind,
-    /// The place in the text.
-    pub at: At,
-}
-
-/// The actions of [`Maintain`].
-#[derive(Clone, Debug, PartialEq, Eq)]
-pub enum MaintainKind {
-    /// `VACUUM`
-    Vacuum,
-    /// `UNDROP TABLE t`, `UNDROP SOURCE 'a.bam' FROM t`
-    Undrop(TableOrSource),
-    /// `UNDROP VIEW v`
-    UndropView(Name),
-    /// `CREATE SNAPSHOT name`; with `IF NOT EXISTS`.
-    CreateSnapshot(Text, bool),
-    /// `DROP SNAPSHOT name`; with `IF EXISTS`.
-    DropSnapshot(Text, bool),
-    /// `ALTER DATABASE SET retention = '7d'`
-    SetRetention(Text),
-    /// `ARCHIVE TABLE t TO 's3://bucket/cold' AFTER '30d'`
-    Archive {
-        /// The data to move.
-        what: TableOrSource,
-        /// The path or URL.
-        target: Text,
-        /// The age from which sources are moved, also those of later loads.
-        after: Option<Text>,
-    },
-    /// `UNARCHIVE TABLE t`
-    Unarchive(TableOrSource),
-    /// `DROP SAMPLE 'a', 'b' FROM t KEEP ALLELES`
-    DropSamples {
-        /// The samples.
-        samples: Vec<Text>,
-        /// Their table.
-        table: Name,
-        /// Whether the alleles stay that only these samples have.
-        keeps_alleles: bool,
-    },
-    /// `ALTER TABLE t RENAME SAMPLE 'a' TO 'b', 'c' TO 'd'`
-    RenameSamples(Name, Vec<[Text; 2]>),
-    /// `ALTER TABLE t RENAME TO u`, also of a view or a reference.
-    Rename(Name, Ident),
-    /// `CREATE INDEX ON reads (qname)`
-    CreateIndex(CreateIndex),
-    /// `DROP INDEX name`; with `IF EXISTS`.
-    DropIndex(Name, bool),
-    /// `GRANT …`, and the statements of users, tenants and quotas.
-    Access(AccessControl),
 }
 
 /// `CREATE INDEX IF NOT EXISTS cells ON reads (tags.CB)`

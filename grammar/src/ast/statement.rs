@@ -1,70 +1,7 @@
-//! Statements.
+//! The parts of statements.
 
-use super::{Change, DataType, Expr, Ident, Maintain, Name, Query};
+use super::{DataType, Expr, Ident, Name, Query};
 use crate::span::At;
-
-/// A statement.
-#[derive(Clone, Debug, PartialEq, Eq)]
-pub enum Statement {
-    /// A query.
-    Query(Box<Query>),
-    /// `CREATE …`
-    Create(Create),
-    /// `DROP …`
-    Drop(Drop),
-    /// `INSERT …`
-    Insert(Insert),
-    /// `COPY …`
-    Copy(Copy),
-    /// `SHOW …`
-    Show(Show),
-    /// `DESCRIBE …`
-    Describe(Describe),
-    /// `EXPLAIN …`
-    Explain(Explain),
-    /// `SET …`; also see [`Statement::transaction_control`].
-    Set(SetVariable),
-    /// `RESET …`
-    Reset(Reset),
-    /// `KILL QUERY …`
-    Kill(Kill),
-    /// `VACUUM`, `UNDROP …`, `ARCHIVE …`, and the statements of snapshots and retention; also see
-    /// [`Statement::extension`].
-    Maintain(Maintain),
-    /// `UPDATE …`, `DELETE …`, and `ALTER TABLE …` of a column.
-    Change(Box<Change>),
-}
-
-impl Statement {
-    /// Returns the place of the statement in the text.
-    pub fn at(&self) -> At {
-        match self {
-            Statement::Query(query) => query.at,
-            Statement::Create(create) => create.at,
-            Statement::Drop(drop) => drop.at,
-            Statement::Insert(insert) => insert.at,
-            Statement::Copy(copy) => copy.at,
-            Statement::Show(show) => show.at,
-            Statement::Describe(describe) => describe.at,
-            Statement::Explain(explain) => explain.at,
-            Statement::Set(set) => set.at,
-            Statement::Reset(reset) => reset.at,
-            Statement::Kill(kill) => kill.at,
-            Statement::Maintain(maintain) => maintain.at,
-            Statement::Change(change) => change.at,
-        }
-    }
-
-    /// Returns whether the statement reads files of the machine that runs it.
-    pub fn reads_files(&self) -> bool {
-        match self {
-            Statement::Copy(copy) => copy.target != CopyTarget::ToClient,
-            Statement::Create(create) => matches!(create.kind, CreateKind::Reference(..)),
-            Statement::Maintain(maintain) => matches!(maintain.kind, super::MaintainKind::Archive { .. }),
-            _ => false,
-        }
-    }
-}
 
 /// A string literal of a statement.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -73,43 +10,6 @@ pub struct Text {
     pub value: String,
     /// The place in the text.
     pub at: At,
-}
-
-/// `CREATE …`
-#[derive(Clone, Debug, PartialEq, Eq)]
-pub struct Create {
-    /// `OR REPLACE`
-    pub or_replace: bool,
-    /// `IF NOT EXISTS`
-    pub if_not_exists: bool,
-    /// `TEMPORARY`
-    pub temporary: bool,
-    /// The name of the new object.
-    pub name: Name,
-    /// The kind of the new object, with its definition.
-    pub kind: CreateKind,
-    /// The place in the text.
-    pub at: At,
-}
-
-/// The kinds of objects that `CREATE` makes.
-#[derive(Clone, Debug, PartialEq, Eq)]
-pub enum CreateKind {
-    /// A table.
-    Table(TableDefinition),
-    /// A view, with the names of its columns.
-    View(Vec<Ident>, Box<Query>),
-    /// A dataset.
-    Dataset,
-    /// A reference, from a file.
-    Reference(Text, Vec<OptionEntry>),
-    /// A macro.
-    Macro(Macro),
-}
-
-impl Create {
-    /// The beginning of the name of the temporary table that `SET VARIABLE` creates.
-    pub const VARIABLE: &str = "$";
 }
 
 /// The definition of a macro: `(a, b := 1) AS a + b`.
@@ -128,27 +28,6 @@ pub enum MacroBody {
     Value(Expr),
     /// `AS TABLE SELECT …`
     Table(Box<Query>),
-}
-
-/// The definition of a new table.
-#[derive(Clone, Debug, PartialEq, Eq)]
-pub enum TableDefinition {
-    /// `TYPE READS`: the kind as written, with its reference and options.
-    Kind {
-        /// `READS`, `ALIGNMENTS`, `VARIANTS`, `FEATURES`, `SEQUENCES`; the planner decides which of them it
-        /// knows.
-        kind: Ident,
-        /// `REFERENCE name`
-        reference: Option<Name>,
-        /// `(name value, …)`
-        options: Vec<OptionEntry>,
-    },
-    /// `AS query`
-    Query(Box<Query>),
-    /// `(name type, …)`
-    Columns(Vec<ColumnDefinition>),
-    /// `(name type, …, PRIMARY KEY (name))`; at least one key.
-    Keyed(Vec<ColumnDefinition>, Vec<Key>),
 }
 
 /// Columns in which no two rows are equal.
@@ -391,23 +270,6 @@ pub enum DescribeTarget {
     Table(Name),
     /// The columns of a query.
     Query(Box<Query>),
-}
-
-/// `EXPLAIN …`
-#[derive(Clone, Debug, PartialEq, Eq)]
-pub struct Explain {
-    /// `ANALYZE`
-    pub analyze: bool,
-    /// `VERBOSE`
-    pub verbose: bool,
-    /// `FORMAT x`
-    pub format: Option<OptionValue>,
-    /// Other options of `EXPLAIN (…)`.
-    pub options: Vec<OptionEntry>,
-    /// The statement to explain.
-    pub statement: Box<Statement>,
-    /// The place in the text.
-    pub at: At,
 }
 
 /// The name of a setting: `gql.coordinates`.

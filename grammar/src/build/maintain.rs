@@ -1,58 +1,53 @@
-//! Builds the statements about history, erasure, archives and indexes, and `AS OF`.
+//! Builds the statements about history, samples, archives, attachments and indexes, and `AS OF`.
 
 use super::{
     Build, Result, has,
     statement::{is_name, is_text},
 };
-use crate::ast::{CreateIndex, Maintain, MaintainKind, Moment, Name, TableOrSource, Text};
+use crate::ast::{CreateIndex, Moment, Name, TableOrSource, Text};
 use crate::parser::{Node, Rule};
+use crate::statement::StatementKind;
 
 impl Build<'_> {
     /// Builds one of the rules of `maintain`.
-    pub(super) fn maintain(&self, node: &Node<'_>) -> Result<Maintain> {
+    pub(super) fn maintain(&self, node: &Node<'_>) -> Result<StatementKind> {
+        use StatementKind as S;
         let kids = node.clone().into_inner();
+        let (if_exists, if_not_exists) = (has(&kids, Rule::if_exists), has(&kids, Rule::if_not_exists));
         let mut values = self.values_of(node)?.into_iter();
         let table = kids.clone().find(|kid| kid.as_rule() == Rule::name).map(|name| self.name(name));
-        let kind = match (node.as_rule(), self.table_or_source(node)?, values.next()) {
-            (Rule::vacuum, ..) => MaintainKind::Vacuum,
-            (Rule::access | Rule::extension, ..) if let Some(only) = kids.peek() => {
-                MaintainKind::Access(self.access(&only)?)
+        Ok(match (node.as_rule(), self.table_or_source(node)?, values.next(), table) {
+            (Rule::vacuum, ..) => S::Vacuum,
+            (Rule::undrop, Some(what), ..) => S::Undrop(what),
+            (Rule::undrop, .., Some(view)) => S::UndropView(view),
+            (Rule::create_snapshot, _, Some(name), _) => S::CreateSnapshot { name, if_not_exists },
+            (Rule::drop_snapshot, _, Some(name), _) => S::DropSnapshot { name, if_exists },
+            (Rule::set_retention, _, Some(time), _) => S::SetRetention(time),
+            (Rule::archive, Some(what), Some(target), _) => S::Archive { what, target, after: values.next() },
+            (Rule::unarchive, Some(what), ..) => S::Unarchive(what),
+            (Rule::drop_sample, _, first, Some(table)) => {
+                let samples = first.into_iter().chain(values).collect();
+                S::DropSamples { samples, table, keeps_alleles: has(&kids, Rule::kw_keep) }
             }
-            (Rule::undrop, Some(what), _) => MaintainKind::Undrop(what),
-            (Rule::undrop, None, _) if let Some(name) = kids.clone().next_back() => {
-                MaintainKind::UndropView(self.name(name))
+            (Rule::rename_sample, _, first, Some(table)) => {
+                let names = Vec::from_iter(first.into_iter().chain(values));
+                S::RenameSamples { table, pairs: names.as_chunks().0.to_vec() }
             }
-            (Rule::create_snapshot, _, Some(name)) => {
-                MaintainKind::CreateSnapshot(name, has(&kids, Rule::if_not_exists))
+            (Rule::erase, _, first, _) => S::Erase {
+                samples: first.into_iter().chain(values).collect(),
+                is_dry_run: has(&kids, Rule::kw_dry),
+            },
+            (Rule::rename, .., Some(old)) => S::Rename { old, new: self.first_ident(node)? },
+            (Rule::create_index, .., Some(table)) => S::CreateIndex(self.create_index(node, table)?),
+            (Rule::drop_index, .., Some(name)) => S::DropIndex { name, if_exists },
+            (Rule::attach, _, Some(location), _) if let Some(name) = values.next() => {
+                S::Attach { location, name, if_not_exists }
             }
-            (Rule::drop_snapshot, _, Some(name)) => {
-                MaintainKind::DropSnapshot(name, has(&kids, Rule::if_exists))
-            }
-            (Rule::set_retention, _, Some(time)) => MaintainKind::SetRetention(time),
-            (Rule::archive, Some(what), Some(target)) => {
-                MaintainKind::Archive { what, target, after: values.next() }
-            }
-            (Rule::unarchive, Some(what), _) => MaintainKind::Unarchive(what),
-            (Rule::drop_sample, _, Some(first)) if let Some(table) = table => {
-                let samples = std::iter::once(first).chain(values).collect();
-                MaintainKind::DropSamples { samples, table, keeps_alleles: has(&kids, Rule::kw_keep) }
-            }
-            (Rule::rename_sample, _, Some(first)) if let Some(table) = table => {
-                let names: Vec<Text> = std::iter::once(first).chain(values).collect();
-                MaintainKind::RenameSamples(table, names.as_chunks().0.to_vec())
-            }
-            (Rule::rename, ..) if let Some(table) = table => {
-                MaintainKind::Rename(table, self.first_ident(node)?)
-            }
-            (Rule::create_index, ..) if let Some(table) = table => {
-                MaintainKind::CreateIndex(self.create_index(node, table)?)
-            }
-            (Rule::drop_index, ..) if let Some(name) = table => {
-                MaintainKind::DropIndex(name, has(&kids, Rule::if_exists))
-            }
+            (Rule::detach, _, Some(name), _) => S::Detach { name, if_exists },
+            (Rule::show_groups, ..) => S::ShowGroups,
+            (Rule::show_keys, ..) => S::ShowEncryptionKeys,
             _ => return self.confused(node),
-        };
-        Ok(Maintain { kind, at: self.at(node) })
+        })
     }
 
     fn create_index(&self, node: &Node<'_>, table: Name) -> Result<CreateIndex> {

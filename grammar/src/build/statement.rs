@@ -1,81 +1,50 @@
 //! Builds statements other than queries.
 
-use super::{Build, Result, has, table::plain};
+use super::{Build, Result, has};
 use crate::ast::{
-    ColumnDefinition, Copy, CopySource, CopyTarget, Create, CreateKind, Describe, DescribeTarget, Drop,
-    DropKind, Explain, Ident, Insert, Key, Kill, Name, OptionEntry, OptionValue, OptionValueKind, QueryBody,
-    Reset, Select, SelectItem, SetVariable, Setting, Show, ShowObject, ShowWhat, Statement, TableDefinition,
-    TableFactor, TableKind, TableWithJoins, Text, TransactionControl,
+    Copy, CopySource, CopyTarget, Describe, DescribeTarget, Drop, DropKind, Kill, OptionEntry, OptionValue,
+    OptionValueKind, Reset, SetVariable, Setting, Show, ShowObject, ShowWhat, Text, TransactionControl,
 };
 use crate::parser::{Node, Rule};
+use crate::statement::{Explain, Statement, StatementKind};
 
 impl Build<'_> {
     /// Builds any statement.
     pub(super) fn statement(&self, node: Node<'_>) -> Result<Statement> {
-        match node.as_rule() {
-            Rule::query => Ok(Statement::Query(Box::new(self.query(node)?))),
-            Rule::create => Ok(Statement::Create(self.create(node)?)),
-            Rule::drop => Ok(Statement::Drop(self.drop(node)?)),
-            Rule::insert => Ok(Statement::Insert(self.insert(node)?)),
-            Rule::copy => Ok(Statement::Copy(self.copy(node)?)),
-            Rule::show => Ok(Statement::Show(self.show(node)?)),
-            Rule::describe => Ok(Statement::Describe(self.describe(node)?)),
-            Rule::show_create if let Some(name) = node.clone().into_inner().next_back() => {
-                Ok(Statement::Describe(Describe {
-                    target: DescribeTarget::Table(self.name(name)),
-                    at: self.at(&node),
-                }))
+        use StatementKind as S;
+        let (at, mut kids) = (self.at(&node), node.clone().into_inner());
+        let kind = match node.as_rule() {
+            Rule::query => {
+                let query = self.query(node)?;
+                return Ok(Statement { at: query.at, kind: S::Query(Box::new(query)) });
             }
-            Rule::explain => Ok(Statement::Explain(self.explain(node)?)),
-            Rule::update | Rule::delete | Rule::alter_column => {
-                Ok(Statement::Change(Box::new(self.change(node)?)))
-            }
-            Rule::set_variable | Rule::reset_variable => self.variable(node),
-            Rule::set => Ok(Statement::Set(self.set(node)?)),
-            Rule::transaction => {
-                let control = match node.clone().into_inner().next().map(|first| first.as_rule()) {
-                    Some(Rule::kw_begin | Rule::kw_start) => TransactionControl::Begin,
-                    Some(Rule::kw_commit | Rule::kw_end) => TransactionControl::Commit,
-                    _ => TransactionControl::Rollback,
-                };
-                Ok(control.statement(self.at(&node)))
-            }
+            Rule::create => S::Create(self.create(node)?),
+            Rule::drop => S::Drop(self.drop(node)?),
+            Rule::insert => S::Insert(self.insert(node)?),
+            Rule::copy => S::Copy(self.copy(node)?),
+            Rule::show => S::Show(self.show(node)?),
+            Rule::describe => S::Describe(self.describe(node)?),
+            Rule::show_create if let Some(name) = kids.next_back() => S::ShowCreate(self.name(name)),
+            Rule::explain => S::Explain(self.explain(node)?),
+            Rule::update | Rule::delete | Rule::alter_column => S::Change(Box::new(self.change(node)?)),
+            Rule::set_variable | Rule::reset_variable => self.variable(node)?,
+            Rule::set => S::Set(self.set(node)?),
+            Rule::transaction => S::Transaction(match kids.next().map(|first| first.as_rule()) {
+                Some(Rule::kw_begin | Rule::kw_start) => TransactionControl::Begin,
+                Some(Rule::kw_commit | Rule::kw_end) => TransactionControl::Commit,
+                _ => TransactionControl::Rollback,
+            }),
             Rule::reset => {
-                let at = self.at(&node);
-                let setting = node.into_inner().find(|kid| kid.as_rule() == Rule::setting_name);
-                Ok(Statement::Reset(Reset { setting: setting.map(|kid| self.setting(kid)), at }))
+                let setting = kids.find(|kid| kid.as_rule() == Rule::setting_name);
+                S::Reset(Reset { setting: setting.map(|kid| self.setting(kid)), at })
             }
-            Rule::kill => {
-                let at = self.at(&node);
-                let id = node.clone().into_inner().find(|kid| !kid.as_rule().is_keyword());
-                match id {
-                    Some(id) => Ok(Statement::Kill(Kill { query_id: self.text_or_word(&id)?, at })),
-                    None => self.confused(&node),
-                }
+            Rule::kill if let Some(id) = kids.find(|kid| !kid.as_rule().is_keyword()) => {
+                S::Kill(Kill { query_id: self.text_or_word(&id)?, at })
             }
-            _ => self.maintain(&node).map(Statement::Maintain),
-        }
-    }
-
-    /// Builds the statements of a variable, which is a temporary table of one value.
-    fn variable(&self, node: Node<'_>) -> Result<Statement> {
-        let (at, name) = (self.at(&node), self.first_ident(&node)?);
-        let table = Ident::quoted(format!("{}{}", Create::VARIABLE, name.value.to_lowercase()), name.at.0);
-        let name = Name { parts: vec![table], at: name.at };
-        let Some(value) = self.exprs(node)?.pop() else {
-            return Ok(Statement::Drop(Drop { if_exists: true, kind: DropKind::Table(name, None), at }));
+            Rule::access if let Some(only) = kids.next() => S::Access(self.access(&only)?),
+            _ => self.maintain(&node)?,
         };
-        let select = Select::of(vec![SelectItem::Expr(value, None)], None, at);
-        let query = Box::new(plain(QueryBody::Select(Box::new(select)), at.0));
-        let kind = CreateKind::Table(TableDefinition::Query(query));
-        Ok(Statement::Create(Create {
-            or_replace: true,
-            if_not_exists: false,
-            temporary: true,
-            name,
-            kind,
-            at,
-        }))
+        Ok(Statement { kind, at })
     }
 
     pub(super) fn text_or_word(&self, node: &Node<'_>) -> Result<Text> {
@@ -86,110 +55,6 @@ impl Build<'_> {
             }
             _ => self.text(node),
         }
-    }
-
-    fn create(&self, node: Node<'_>) -> Result<Create> {
-        let at = self.at(&node);
-        let or_replace = has(&node.clone().into_inner(), Rule::or_replace);
-        let Some(what) = node.clone().into_inner().find(|kid| {
-            matches!(
-                kid.as_rule(),
-                Rule::create_table
-                    | Rule::create_external
-                    | Rule::create_view
-                    | Rule::create_dataset
-                    | Rule::create_reference
-                    | Rule::create_macro
-            )
-        }) else {
-            return self.confused(&node);
-        };
-        let kids = what.clone().into_inner();
-        let Some(name) = kids.clone().find(|kid| kid.as_rule() == Rule::name) else {
-            return self.confused(&what);
-        };
-        let kind = match what.as_rule() {
-            Rule::create_table => CreateKind::Table(self.table_definition(what)?),
-            Rule::create_view => {
-                let columns = kids.clone().find(|kid| kid.as_rule() == Rule::column_list);
-                let columns = columns.map(|kid| self.idents(kid)).unwrap_or_default();
-                match kids.clone().find(|kid| kid.as_rule() == Rule::query) {
-                    Some(query) => CreateKind::View(columns, Box::new(self.query(query)?)),
-                    None => return self.confused(&what),
-                }
-            }
-            Rule::create_dataset => CreateKind::Dataset,
-            Rule::create_macro => CreateKind::Macro(self.definition_of_macro(what)?),
-            Rule::create_external => {
-                let file = kids.clone().find(|kid| is_text(kid.as_rule()));
-                let Some(file) = file else { return self.confused(&what) };
-                let (at, kind) = (self.at(&file), TableKind::File(self.text(&file)?));
-                let table = TableFactor::of(kind, at);
-                let select = Select::all_of(vec![TableWithJoins { table, joins: Vec::new() }], at);
-                let query = plain(QueryBody::Select(Box::new(select)), at.0);
-                CreateKind::View(Vec::new(), Box::new(query))
-            }
-            _ => {
-                let text = kids.clone().find(|kid| is_text(kid.as_rule()));
-                let Some(text) = text else { return self.confused(&what) };
-                CreateKind::Reference(self.text(&text)?, self.options_of(&what)?)
-            }
-        };
-        Ok(Create {
-            or_replace,
-            if_not_exists: has(&kids, Rule::if_not_exists),
-            temporary: has(&kids, Rule::temporary),
-            name: self.name(name),
-            kind,
-            at,
-        })
-    }
-
-    fn table_definition(&self, node: Node<'_>) -> Result<TableDefinition> {
-        let kids = node.clone().into_inner();
-        if let Some(query) = kids.clone().find(|kid| kid.as_rule() == Rule::query) {
-            return Ok(TableDefinition::Query(Box::new(self.query(query)?)));
-        }
-        if let Some(columns) = kids.clone().find(|kid| kid.as_rule() == Rule::column_definitions) {
-            return self.column_definitions(columns);
-        }
-        let reference = kids.clone().find(|kid| kid.as_rule() == Rule::references);
-        let reference = reference.and_then(|kid| kid.into_inner().find(|kid| kid.as_rule() == Rule::name));
-        Ok(TableDefinition::Kind {
-            kind: self.first_ident(&node)?,
-            reference: reference.map(|kid| self.name(kid)),
-            options: self.options_of(&node)?,
-        })
-    }
-
-    fn column_definitions(&self, node: Node<'_>) -> Result<TableDefinition> {
-        let key =
-            |node: Node<'_>, columns| Key { is_primary: has(&node.into_inner(), Rule::kw_primary), columns };
-        let (mut columns, mut keys, mut kids) = (Vec::new(), Vec::new(), node.into_inner());
-        while let Some(kid) = kids.next() {
-            if kid.as_rule() == Rule::key {
-                keys.extend(kids.next().map(|names| key(kid, self.idents(names))));
-                continue;
-            }
-            let column = self.column_definition(kid.clone())?;
-            let own = kid.into_inner().filter(|kid| kid.as_rule() == Rule::key);
-            keys.extend(own.map(|own| key(own, vec![column.name.clone()])));
-            columns.push(column);
-        }
-        Ok(if keys.is_empty() {
-            TableDefinition::Columns(columns)
-        } else {
-            TableDefinition::Keyed(columns, keys)
-        })
-    }
-
-    fn column_definition(&self, node: Node<'_>) -> Result<ColumnDefinition> {
-        let (name, kids) = (self.first_ident(&node)?, node.clone().into_inner());
-        let Some(data_type) = kids.clone().find(|kid| kid.as_rule() == Rule::data_type) else {
-            return self.confused(&node);
-        };
-        let not_null = has(&kids, Rule::kw_not);
-        Ok(ColumnDefinition { name, data_type: self.data_type(data_type)?, not_null })
     }
 
     fn drop(&self, node: Node<'_>) -> Result<Drop> {
@@ -228,23 +93,6 @@ impl Build<'_> {
         Ok(Drop { if_exists, kind, at })
     }
 
-    fn insert(&self, node: Node<'_>) -> Result<Insert> {
-        let at = self.at(&node);
-        let (mut table, mut columns, mut query) = (None, Vec::new(), None);
-        for kid in node.clone().into_inner() {
-            match kid.as_rule() {
-                Rule::name => table = Some(self.name(kid)),
-                Rule::column_list => columns = self.idents(kid),
-                Rule::query => query = Some(Box::new(self.query(kid)?)),
-                _ => {}
-            }
-        }
-        match (table, query) {
-            (Some(table), Some(query)) => Ok(Insert { table, columns, query, at }),
-            _ => self.confused(&node),
-        }
-    }
-
     fn copy(&self, node: Node<'_>) -> Result<Copy> {
         let at = self.at(&node);
         let (mut source, mut target, mut partition, mut options) = (None, None, None, Vec::new());
@@ -281,7 +129,7 @@ impl Build<'_> {
     }
 
     /// Builds the options in parentheses of a statement; without them, the list is empty.
-    fn options_of(&self, node: &Node<'_>) -> Result<Vec<OptionEntry>> {
+    pub(super) fn options_of(&self, node: &Node<'_>) -> Result<Vec<OptionEntry>> {
         match node.clone().into_inner().find(|kid| kid.as_rule() == Rule::options) {
             Some(options) => options.into_inner().map(|kid| self.option(kid)).collect(),
             None => Ok(Vec::new()),
@@ -358,7 +206,6 @@ impl Build<'_> {
     }
 
     fn explain(&self, node: Node<'_>) -> Result<Explain> {
-        let at = self.at(&node);
         let (mut analyze, mut verbose, mut format, mut options, mut statement) =
             (false, false, None, Vec::new(), None);
         for kid in node.clone().into_inner() {
@@ -393,7 +240,7 @@ impl Build<'_> {
             }
         }
         match statement {
-            Some(statement) => Ok(Explain { analyze, verbose, format, options, statement, at }),
+            Some(statement) => Ok(Explain { analyze, verbose, format, options, statement }),
             None => self.confused(&node),
         }
     }

@@ -3,7 +3,7 @@
 use datafusion::sql::sqlparser::ast as sql;
 use genomdb_grammar::Span;
 use genomdb_grammar::ast::{
-    Argument, ArgumentValue, Create, Expr, ExprKind, FunctionCall, Ident, NullTreatment, OrderBy,
+    Argument, ArgumentValue, Expr, ExprKind, FunctionCall, Ident, NullTreatment, OrderBy,
 };
 
 use super::{Lower, LowerError, Result};
@@ -109,7 +109,8 @@ impl Lower<'_> {
         let name = name
             .ok_or_else(|| LowerError::unsupported("getvariable of anything but a name in quotes", span))?;
         let Some(scope) = &self.scope else { return Ok(null) };
-        let table = self.made(&format!("{}{}", Create::VARIABLE, name.to_lowercase()), span);
+        let table = self
+            .made(&format!("{}{}", genomdb_grammar::statement::VARIABLE_PREFIX, name.to_lowercase()), span);
         let query = plain_query(sql::SetExpr::Select(Box::new(all_of(table_named(vec![table].into())))));
         let unknown = |_| {
             let hint = Some(format!("SET VARIABLE {name} = … gives it a value"));

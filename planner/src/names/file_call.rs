@@ -5,8 +5,7 @@
 use std::fmt;
 
 use genomdb_grammar::ast::{
-    Argument, ArgumentValue, BinaryOperator, Expr, ExprKind, LiteralKind, Name, QueryBody, Statement,
-    TableKind,
+    Argument, ArgumentValue, BinaryOperator, Expr, ExprKind, LiteralKind, Name, QueryBody, TableKind,
 };
 
 const PREFIX: &str = "read_";
@@ -30,7 +29,7 @@ impl FileCall {
     /// Reads the name of a table of files: a call, or an address.
     pub fn of_table(name: &str) -> Self {
         let call = || {
-            let Ok(Statement::Query(query)) = genomdb_grammar::parse(&format!("FROM {name}")) else {
+            let Ok(Some(query)) = genomdb_grammar::statement::parse_query(&format!("FROM {name}")) else {
                 return None;
             };
             let QueryBody::Select(select) = &query.body else { return None };

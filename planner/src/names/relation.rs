@@ -2,7 +2,7 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use genomdb_grammar::ast::{Query, Statement};
+use genomdb_grammar::{ast::Query, statement::parse_query};
 use genomdb_layout::catalog::{Attachment, Catalog, TableEntry, ViewEntry};
 
 use crate::{DEFAULT_DATASET, FILES, FileCall, TableName, lower::names_in, macros, with_large_stack};
@@ -99,7 +99,7 @@ impl Relation {
         let Some(ViewEntry { text, .. }) = catalog.view(&view.dataset, &view.name) else {
             return BTreeSet::new();
         };
-        let Ok(Statement::Query(query)) = genomdb_grammar::parse(text) else { return BTreeSet::new() };
+        let Ok(Some(query)) = parse_query(text) else { return BTreeSet::new() };
         if Attachment::is_view_text(text) {
             return Self::named_at(catalog, &query, text, &|name| name.within(&view.dataset));
         }

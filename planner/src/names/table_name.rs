@@ -195,9 +195,7 @@ mod tests {
     #[test]
     fn the_tables_of_a_query() {
         let text = "WITH x AS (SELECT * FROM a) SELECT * FROM x JOIN \"B\".c ON x.i IN (SELECT i FROM d)";
-        let Ok(genomdb_grammar::ast::Statement::Query(query)) = genomdb_grammar::parse(text) else {
-            panic!("{text}")
-        };
+        let Ok(Some(query)) = genomdb_grammar::statement::parse_query(text) else { panic!("{text}") };
         let mut names: Vec<_> = TableName::all_of(&query, text).iter().map(TableName::to_string).collect();
         names.sort();
         assert_eq!(names, ["B.c", "a", "d"]);

@@ -25,7 +25,7 @@ use datafusion::{
 };
 use expect_test::expect_file;
 use genomdb_genome::{Contig, Contigs};
-use genomdb_grammar::ast::Statement;
+use genomdb_grammar::statement::parse_query;
 use genomdb_layout::{
     catalog::{TableEntry, TableKind},
     key::TableId,
@@ -197,8 +197,8 @@ impl Tables for Examples {
 
 /// The values of a query of one column; `None` if it has others.
 async fn value(text: &str) -> Result<Option<String>> {
-    let statement = genomdb_grammar::parse(text);
-    let Ok(Statement::Query(query)) = statement else { return Ok(None) };
+    let statement = parse_query(text);
+    let Ok(Some(query)) = statement else { return Ok(None) };
     let plan = STATE.optimize(&genomdb_planner::plan(&query, text, &STATE, &Examples)?)?;
     let mut table = TableEntry::new(TableId(1), "main", "reads", TableKind::Alignments);
     table.contigs = Contigs::new([Contig { name: "chr1".into(), length: None, md5: None }]).unwrap();

@@ -3,11 +3,11 @@
 #![allow(clippy::unwrap_used, clippy::expect_used, clippy::print_stdout, reason = "helpers of a test")]
 
 use expect_test::{Expect, expect};
-use genomdb_grammar::ast::Statement;
+use genomdb_grammar::statement::parse_query;
 use genomdb_planner::lower::lower_query;
 
 fn check(text: &str, want: Expect) {
-    let Ok(Statement::Query(query)) = genomdb_grammar::parse(text) else { panic!("{text} does not parse") };
+    let Ok(Some(query)) = parse_query(text) else { panic!("{text} does not parse") };
     let shown = match lower_query(&query, text) {
         Ok(lowered) => lowered.to_string(),
         Err(error) => error.render(text),
@@ -179,9 +179,7 @@ fn what_the_planner_lacks_is_written_as_what_it_has() {
         ("SELECT a IN UNNEST(b), a NOT IN UNNEST(b)", "SELECT a = ANY(b), NOT (a = ANY(b))"),
         ("SELECT U&'\\0061', ~a, !a, a[2:], a[:2]", "SELECT 'a', a # -1, NOT a, a[2:-1], a[1:2]"),
     ] {
-        let Ok(Statement::Query(query)) = genomdb_grammar::parse(text) else {
-            panic!("{text} does not parse")
-        };
+        let Ok(Some(query)) = parse_query(text) else { panic!("{text} does not parse") };
         assert_eq!(lower_query(&query, text).unwrap().to_string(), lowered);
     }
 }
@@ -199,9 +197,7 @@ fn what_the_planner_would_read_over_is_refused() {
         "SELECT 1 FETCH FIRST 1 PERCENT ROWS ONLY",
         "SELECT a RLIKE b ESCAPE 'c'",
     ] {
-        let Ok(Statement::Query(query)) = genomdb_grammar::parse(text) else {
-            panic!("{text} does not parse")
-        };
+        let Ok(Some(query)) = parse_query(text) else { panic!("{text} does not parse") };
         let refused = lower_query(&query, text).unwrap_err();
         assert!(refused.to_string().ends_with("is not supported"), "{text}: {refused}");
     }
@@ -254,7 +250,7 @@ fn what_cannot_be_planned_is_pointed_at() {
 #[test]
 fn long_chains_become_shallow_trees() {
     let text = format!("SELECT 1 WHERE {}", vec!["a"; 5_000].join(" OR "));
-    let Ok(Statement::Query(query)) = genomdb_grammar::parse(&text) else { panic!("does not parse") };
+    let Ok(Some(query)) = parse_query(&text) else { panic!("does not parse") };
     let lowered = lower_query(&query, &text).unwrap();
     // A left-deep tree would take 5,000 levels of clone, print and drop.
     assert!(lowered.clone().to_string().len() > 25_000);
@@ -266,7 +262,7 @@ fn the_deepest_query_is_lowered_on_a_small_stack() {
     let deepest = |open: &str, close: &str| {
         let fits = |n: usize| {
             let text = format!("SELECT {}1{}", open.repeat(n), close.repeat(n));
-            genomdb_grammar::parse(&text).ok().map(|statement| (text, statement))
+            parse_query(&text).ok().map(|statement| (text, statement))
         };
         (1..200).map_while(fits).last().unwrap()
     };
@@ -278,7 +274,7 @@ fn the_deepest_query_is_lowered_on_a_small_stack() {
         ("NOT ", ""),
     ] {
         let (text, statement) = deepest(open, close);
-        let Statement::Query(query) = statement else { panic!("not a query") };
+        let Some(query) = statement else { panic!("not a query") };
         let thread = std::thread::Builder::new().stack_size(2 << 20);
         let lowered = thread.spawn(move || lower_query(&query, &text).map(|_| ()));
         assert_eq!(lowered.unwrap().join().unwrap(), Ok(()), "{open}");
@@ -288,8 +284,8 @@ fn the_deepest_query_is_lowered_on_a_small_stack() {
 #[test]
 fn a_very_long_list_is_refused_before_it_is_planned() {
     let list = |values: usize| format!("SELECT 1 FROM reads WHERE pos IN ({})", vec!["1"; values].join(","));
-    let lower = |text: &str| match genomdb_grammar::parse(text).unwrap() {
-        genomdb_grammar::ast::Statement::Query(query) => lower_query(&query, text),
+    let lower = |text: &str| match parse_query(text).unwrap() {
+        Some(query) => lower_query(&query, text),
         other => panic!("no query: {other}"),
     };
     assert!(lower(&list(32_768)).is_ok());

@@ -9,7 +9,7 @@ use datafusion::{
     logical_expr::TableSource,
     prelude::SessionConfig,
 };
-use genomdb_grammar::ast::Statement;
+use genomdb_grammar::statement::parse_query;
 use genomdb_planner::{TableName, Tables, explain_call, functions, in_plain_words};
 use genomdb_test_support::sized;
 
@@ -79,7 +79,7 @@ fn session() -> SessionState {
 
 /// Returns the message for a query that cannot be planned.
 fn said(text: &str, state: &SessionState) -> Option<String> {
-    let Ok(Statement::Query(query)) = genomdb_grammar::parse(text) else { return None };
+    let Ok(Some(query)) = parse_query(text) else { return None };
     let plan = genomdb_planner::plan(&query, text, state, &NoTables);
     let plan = plan.and_then(|plan| state.optimize(&plan).map_err(|error| explain_call(error, state)));
     plan.err().map(|error| in_plain_words(&error.find_root().strip_backtrace()))

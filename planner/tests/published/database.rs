@@ -11,7 +11,7 @@ use datafusion::{
     prelude::{DataFrame, SessionContext},
 };
 use futures::{FutureExt, future::BoxFuture};
-use genomdb_grammar::ast::Statement;
+use genomdb_grammar::statement::{self, StatementKind};
 use genomdb_planner::{ContigNumberRule, ExistenceRule, SameTextRule, TableName, Tables, functions, plan};
 use sqllogictest::{AsyncDB, DBOutput};
 
@@ -101,12 +101,12 @@ fn with_rules(state: SessionState) -> Result<SessionState> {
 
 /// Plans a query, or EXPLAIN with a query, as GenomDB does.
 fn plan_gql(text: &str, state: &SessionState, tables: &dyn Tables) -> Result<LogicalPlan> {
-    let parsed =
-        genomdb_grammar::parse(text).map_err(|error| plan_datafusion_err!("{}", error.render(text)))?;
-    match parsed {
-        Statement::Query(query) => plan(&query, text, state, tables),
-        Statement::Explain(explain) => {
-            let Statement::Query(query) = *explain.statement else {
+    let parsed = statement::parse(text, &Default::default())
+        .map_err(|error| plan_datafusion_err!("{}", error.render(text)))?;
+    match parsed.kind {
+        StatementKind::Query(query) => plan(&query, text, state, tables),
+        StatementKind::Explain(explain) => {
+            let StatementKind::Query(query) = explain.statement.kind else {
                 return not_impl_err!("EXPLAIN of anything but a query");
             };
             if let Some(option) = explain.options.first() {

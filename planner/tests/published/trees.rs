@@ -3,6 +3,8 @@
 //! Every query of the files that is expected to run, and that sqlparser reads in its generic dialect, must parse here
 //! and lower to the same tree, also where no data is published for it. `trees.tsv` has the exceptions.
 
+#![allow(deprecated, reason = "the released tree has a canonical text, which these tests compare")]
+
 use std::{collections::BTreeMap, fs};
 
 use datafusion::sql::sqlparser::ast::Statement;

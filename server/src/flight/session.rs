@@ -86,7 +86,7 @@ impl Flight {
         statement: Option<&Statement>,
         transaction: Option<Bytes>,
     ) -> Result<Arc<Session>, Status> {
-        let control = statement.and_then(|statement| statement.ast().transaction_control());
+        let control = statement.and_then(Statement::transaction_control);
         let is_setting = statement.is_some_and(|statement| statement.effect() == Effect::Setting);
         if let Some(id) = transaction {
             let session = self.session_of_transaction(caller, &id, control).await?;

@@ -10,10 +10,9 @@ use datafusion::common::ParamValues;
 use futures::{StreamExt as _, TryStreamExt as _, stream, stream::BoxStream};
 use genomdb_engine::{
     Answer, Context, Effect, Node, Outcome, Parameters, Prepared, QueryId, Registration, RunningQuery,
-    Session, Statement,
-    query::{ParameterTypes, parameters_of_insert},
+    Session, Statement, query::ParameterTypes,
 };
-use genomdb_grammar::{TokenKind, ast, tokens};
+use genomdb_grammar::{TokenKind, statement::StatementKind, tokens};
 use tonic::{Code, Status};
 
 use super::{Caller, Flight, handle::Handle, parameters, status, wire_schema};
@@ -61,7 +60,7 @@ pub(super) async fn describe(
 ) -> Result<Described, Status> {
     let failed = |error| status::of_statement(&error, statement);
     let parameters = parameters::from_bytes(&handle.parameters)?;
-    if let ast::Statement::Query(_) = statement.ast() {
+    if statement.query().is_some() {
         let prepared =
             node.prepare_with(session, statement, single_run(&parameters)).await.map_err(failed)?;
         let names = prepared.parameters().map_err(failed)?;
@@ -69,15 +68,12 @@ pub(super) async fn describe(
         let schema = wire_schema(&prepared, values.into_iter().next().flatten(), statement)?;
         return Ok(Described { schema, parameters: schema_of(names), prepared: Some(prepared) });
     }
-    if let ast::Statement::Insert(insert) = statement.ast() {
-        let names = parameters_of_insert(node, session, statement, insert).await.map_err(failed)?;
-        let schema = Arc::new(Schema::empty());
-        return Ok(Described { schema, parameters: schema_of(names), prepared: None });
-    }
-    if let ast::Statement::Change(change) = statement.ast() {
-        let names = genomdb_engine::query::parameters_of_change(node, session, statement, change)
-            .await
-            .map_err(failed)?;
+    let names = match statement.kind() {
+        StatementKind::Insert(insert) => Some(node.insert_parameters(session, statement, insert).await),
+        StatementKind::Change(change) => Some(node.change_parameters(session, statement, change).await),
+        _ => None,
+    };
+    if let Some(names) = names.transpose().map_err(failed)? {
         return Ok(Described {
             schema: Arc::new(Schema::empty()),
             parameters: schema_of(names),
@@ -174,7 +170,7 @@ pub(super) async fn run(
 ) -> Result<Run, Status> {
     let failed = |error| status::of_statement(&error, statement);
     let listed = Arc::clone(registration.query());
-    if let ast::Statement::Query(_) = statement.ast() {
+    if statement.query().is_some() {
         let prepared = match planned {
             Some(prepared) => prepared,
             None => node.prepare_with(session, statement, single_run(parameters)).await.map_err(|error| {

@@ -8,7 +8,6 @@ use genomdb_engine::{
     Effect, Identity, Session, Statement,
     completion::{self, Offer},
 };
-use genomdb_grammar::ast;
 use genomdb_planner::Relation;
 use serde::{Deserialize, Serialize};
 use utoipa::ToSchema;
@@ -170,10 +169,9 @@ async fn plan(app: &App, session: Arc<Session>, statements: &[Statement]) -> Res
     // A change may create the tables of the queries behind it.
     let before =
         statements.iter().take_while(|statement| StatementKind::of(statement) != StatementKind::Change);
-    let queries = Vec::from_iter(before.take(STATEMENTS_MAX).filter_map(|statement| match statement.ast() {
-        ast::Statement::Query(query) => Some((statement, query)),
-        _ => None,
-    }));
+    let queries = Vec::from_iter(
+        before.take(STATEMENTS_MAX).filter_map(|statement| Some((statement, statement.query()?))),
+    );
     // An aborted transaction has no catalog, and its ROLLBACK must pass.
     if queries.is_empty() {
         return Ok(());

@@ -330,10 +330,10 @@ fn relation(catalog: &Catalog, id: &str) -> Result<TableFactor, Refused> {
         Some(name) => Ok(name.to_table()),
         None if id.starts_with('(') && !exists(&whole) => {
             let statement = Statement::parse(id).map_err(|error| Problem::of_statement(&error, id))?;
-            let ast::Statement::Query(query) = statement.ast() else {
+            let Some(query) = statement.query() else {
                 return Err(Refused::input("the id is not a query"));
             };
-            Ok(TableFactor::of(ast::TableKind::Query(query.clone()), At::default())
+            Ok(TableFactor::of(ast::TableKind::Query(query.clone().into()), At::default())
                 .or_named(Ident::exact("records")))
         }
         None => Ok(whole.to_table()),

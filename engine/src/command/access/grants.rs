@@ -8,8 +8,8 @@ use super::{Edit, show, unknown};
 use crate::{
     QueryError,
     command::{
-        maintain::duration_ms,
         names::{qualified, unknown_table},
+        options::duration_ms,
     },
 };
 

@@ -1,43 +1,34 @@
 //! Groups, and the logins and roles of their members.
 
-use genomdb_grammar::ast::{Extension, Property, Text};
+use genomdb_grammar::ast::{Property, Text};
 use genomdb_layout::access::{Grantee, Group, Login};
 
 use super::{Edit, check_new, unknown};
 use crate::{QueryError, Role};
 
 impl Edit<'_> {
-    pub(super) fn apply_extension(&mut self, statement: &Extension) -> Result<(), QueryError> {
-        let exists = |name: &Text| self.policy.identities.groups.contains_key(&name.value);
-        match statement {
-            Extension::Grant(grant, groups, expiry) => self.grant(grant, groups, expiry.as_ref())?,
-            Extension::Revoke(grant, groups) => self.revoke(grant, groups)?,
-            Extension::CreateGroup(name, true) if exists(name) => {}
-            Extension::DropGroup(name, true) if !exists(name) => {}
-            Extension::CreateGroup(name, _) => {
-                check_new("group", name, exists(name))?;
-                self.policy.identities.groups.insert(name.value.clone(), Group::default());
-            }
-            Extension::DropGroup(name, _) => {
-                self.forget(&self.group(name)?);
-                self.policy.identities.groups.remove(&name.value);
-                for user in self.policy.users.keys() {
-                    self.policy
-                        .identities
-                        .change_profile(user, |profile| _ = profile.groups.remove(&name.value));
-                }
-            }
-            Extension::AddMembers(name, users) => self.change_members(name, users, true)?,
-            Extension::DropMembers(name, users) => self.change_members(name, users, false)?,
-            Extension::AlterGroup(name, properties) => {
-                properties.iter().try_for_each(|one| self.set_of_group(name, one))?
-            }
-            _ => return Err(QueryError::invalid("this statement does not change the policy")),
+    pub(super) fn create_group(&mut self, name: &Text) -> Result<(), QueryError> {
+        let groups = &mut self.policy.identities.groups;
+        check_new("group", name, groups.contains_key(&name.value))?;
+        groups.insert(name.value.clone(), Group::default());
+        Ok(())
+    }
+
+    pub(super) fn drop_group(&mut self, name: &Text) -> Result<(), QueryError> {
+        self.forget(&self.group(name)?);
+        self.policy.identities.groups.remove(&name.value);
+        for user in self.policy.users.keys() {
+            self.policy.identities.change_profile(user, |profile| _ = profile.groups.remove(&name.value));
         }
         Ok(())
     }
 
-    fn change_members(&mut self, group: &Text, users: &[Text], adds: bool) -> Result<(), QueryError> {
+    pub(super) fn change_members(
+        &mut self,
+        group: &Text,
+        users: &[Text],
+        adds: bool,
+    ) -> Result<(), QueryError> {
         self.group(group)?;
         for user in users {
             self.user(user)?;
@@ -53,7 +44,7 @@ impl Edit<'_> {
         Ok(())
     }
 
-    fn set_of_group(&mut self, name: &Text, property: &Property) -> Result<(), QueryError> {
+    pub(super) fn set_of_group(&mut self, name: &Text, property: &Property) -> Result<(), QueryError> {
         let (holder, value) = (self.group(name)?, property.value.as_ref());
         let group = self.policy.identities.groups.entry(name.value.clone()).or_default();
         match property.name.value.as_str() {

@@ -5,7 +5,7 @@ use genomdb_grammar::ast::{Property, Subject, Text};
 use genomdb_layout::access::{Grantee, Policy, Quotas, Rate, Securable};
 
 use super::Edit;
-use crate::{QueryError, command::maintain::duration_ms};
+use crate::{QueryError, command::options::duration_ms};
 
 impl Edit<'_> {
     pub(super) fn set(&mut self, subject: &Subject, property: &Property) -> Result<(), QueryError> {

@@ -60,7 +60,8 @@ pub(crate) async fn users(context: &Context<'_>, catalog: &Catalog) -> Result<An
 }
 
 /// Lists each member of each group; a group without members has one row.
-pub(crate) fn groups(context: &Context<'_>, catalog: &Catalog) -> Result<Answer, QueryError> {
+pub(crate) async fn groups(context: &Context<'_>) -> Result<Answer, QueryError> {
+    let catalog = &*context.node.catalog().await?;
     let (policy, mut rows) = (&catalog.lifecycle.policy, Vec::new());
     let is_visible = visibility(context, policy);
     for (name, group) in policy.identities.groups.iter().filter(|(name, _)| is_visible(&Grantee::group(name)))

@@ -8,7 +8,10 @@ use arrow::{
     datatypes::{DataType, Field, Float64Type, Schema, SchemaRef},
 };
 use datafusion::error::DataFusionError;
-use genomdb_grammar::ast::{Change, ChangeKind, Ident};
+use genomdb_grammar::{
+    ast::Ident,
+    statement::{Change, ChangeKind},
+};
 use genomdb_layout::catalog::{
     COLUMN_METADATA_PREFIX, TableEntry, column_default, set_column_default, unique_keys,
 };
@@ -69,7 +72,7 @@ impl Edit {
             })
             .collect();
         match &change.kind {
-            ChangeKind::Delete => {}
+            ChangeKind::Delete | ChangeKind::SetDefault(..) => {}
             ChangeKind::Update(assignments) => {
                 for (value, (name, _)) in assignments.iter().enumerate() {
                     if columns.get_mut(index(name)?).and_then(|column| column.value.replace(value)).is_some()
@@ -121,10 +124,9 @@ impl Edit {
         Ok(Some(Self { old, columns, deletes: change.kind == ChangeKind::Delete }))
     }
 
-    /// Sets the default of a column, which keeps its name.
-    pub(super) fn set_default(&mut self, index: usize, name: &str, default: Option<String>) {
+    /// Sets the default of a column.
+    pub(super) fn set_default(&mut self, index: usize, default: Option<String>) {
         if let Some(column) = self.columns.get_mut(index) {
-            column.field.set_name(name);
             column.default = default;
         }
     }

@@ -1,6 +1,9 @@
 //! Runs a change of a table once for each row of its parameters.
 
-use genomdb_grammar::ast::{Change, Insert, OnConflict};
+use genomdb_grammar::{
+    ast::OnConflict,
+    statement::{Change, Insert},
+};
 
 use super::run_once;
 use crate::{
@@ -20,7 +23,7 @@ pub(in crate::command) enum Work<'s> {
 
 /// Returns the number of rows that the statement has chosen or added. A stored table is changed in a transaction.
 pub(in crate::command) async fn run(context: &mut Context<'_>, work: Work<'_>) -> Result<u64, QueryError> {
-    let (node, session, from) = (context.node, context.session, &context.statement.clauses.from[..]);
+    let (node, session) = (context.node, context.session);
     let before = Some(session.temporary()).filter(|own| context.bound.changes_only(own));
     if let Work::ChangeOfCopy(change) = work
         && let Some(copy) = CopiedTable::find(node, &full_name(&change.table)?).await?
@@ -32,9 +35,7 @@ pub(in crate::command) async fn run(context: &mut Context<'_>, work: Work<'_>) -
     for run in if is_single { vec![parameters.clone()] } else { parameters.each_run().collect() } {
         context.parameters = run;
         let chosen = match work {
-            Work::Change(change) | Work::ChangeOfCopy(change) => {
-                run_once(context, (change, from), None).await
-            }
+            Work::Change(change) | Work::ChangeOfCopy(change) => run_once(context, change, None).await,
             Work::Upsert(insert, conflict) => Box::pin(conflict::run_once(context, (insert, conflict))).await,
         };
         count +=

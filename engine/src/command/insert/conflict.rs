@@ -10,8 +10,9 @@ use arrow::{
 };
 use datafusion::{error::DataFusionError, physical_plan::memory::MemoryStream};
 use futures::TryStreamExt as _;
-use genomdb_grammar::ast::{
-    self, ConflictAction, Expr, Insert, Name, OnConflict, Query, SelectItem, TableFactor,
+use genomdb_grammar::{
+    ast::{self, ConflictAction, Expr, Name, OnConflict, Query, SelectItem, TableFactor},
+    statement::Insert,
 };
 use genomdb_layout::catalog::{TableEntry, unique_keys};
 use genomdb_loader::CancelToken;
@@ -49,12 +50,12 @@ pub(in crate::command) async fn run_once(
 ) -> Result<u64, QueryError> {
     // Workers on other nodes do not see the transaction.
     let pin = context.pin().await?.with(Vec::new(), Vec::new());
-    let (entry, name) = (table(pin.catalog(), &insert.table)?, full_name(&insert.table)?);
+    let (entry, name) = (table(pin.catalog(), &insert.rows.table)?, full_name(&insert.rows.table)?);
     if let Some(rows) = context.session.rows_before(pin.catalog(), &name.dataset, &name.name) {
         return Ok(rows);
     }
     let (keys, (executor, statement)) = (keys_of(entry, conflict)?, (context.executor(), context.statement));
-    let complete = resolved(&executor, (pin.catalog(), entry), (insert, statement))?;
+    let complete = resolved(&executor, (pin.catalog(), entry), (insert, &statement.text))?;
     let listed = complete.columns.clone();
     let prepared = prepare_resolved(
         &executor,
@@ -70,7 +71,7 @@ pub(in crate::command) async fn run_once(
     let rows = concat_batches(&schema, &{ batches }).map_err(DataFusionError::from)?;
     let mut values = Vec::new();
     for key in &keys {
-        values.push(KeyValues::read(context, (&pin, &insert.table), &rows, key).await?);
+        values.push(KeyValues::read(context, (&pin, &insert.rows.table), &rows, key).await?);
     }
     let new = filter_record_batch(&rows, &new_rows(&values, rows.num_rows(), conflict)?)
         .map_err(DataFusionError::from)?;
@@ -85,13 +86,13 @@ pub(in crate::command) async fn run_once(
     if conflict.action != ConflictAction::Nothing {
         let mut tables = Temporary::clone(&context.session.readable());
         tables.put(&inserted, schema, vec![rows])?;
-        let (update, from) = conflict.update(
-            &insert.table,
+        let update = conflict.to_change(
+            &insert.rows.table,
             ast::TableKind::Table(Name::exact([INSERTED]), false),
             &key,
             &given,
         );
-        count += change::run_once(context, (&update, &from), Some(&tables)).await?;
+        count += change::run_once(context, &update, Some(&tables)).await?;
     }
     if new.num_rows() > 0 {
         let request = IngestRequest { dataset: name.dataset, table: name.name, mode: IngestMode::Append };

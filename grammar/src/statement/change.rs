@@ -1,8 +1,9 @@
 //! Statements that change the rows or the columns of a plain table.
 
-use super::{
-    CastStyle, DataType, Expr, ExprKind, Ident, Join, JoinConstraint, JoinKind, Literal, LiteralKind, Name,
-    Query, QueryBody, Select, SelectItem, StarOptions, TableFactor, TableKind, TableWithJoins, TruthTest,
+use crate::ast::{
+    BinaryOperator, CastStyle, ConflictAction, DataType, Expr, ExprKind, Ident, Join, JoinConstraint,
+    JoinKind, Literal, LiteralKind, Name, OnConflict, Query, QueryBody, Select, SelectItem, StarOptions,
+    TableFactor, TableKind, TableWithJoins, TruthTest,
 };
 use crate::span::At;
 
@@ -15,6 +16,8 @@ pub struct Change {
     pub alias: Option<Ident>,
     /// The change.
     pub kind: ChangeKind,
+    /// `UPDATE … FROM tables`
+    pub from: Vec<TableWithJoins>,
     /// `WHERE`
     pub predicate: Option<Expr>,
     /// The place in the text.
@@ -45,17 +48,15 @@ pub enum ChangeKind {
     RenameColumn(Ident, Ident),
     /// `ALTER COLUMN a TYPE INT USING length(a)`
     SetType(Ident, DataType, Option<Expr>),
+    /// `ALTER COLUMN a SET DEFAULT 1`; `DROP DEFAULT` sets NULL.
+    SetDefault(Ident, Expr),
 }
 
 impl Change {
     /// Returns the query of all rows of the table, followed by whether the statement chooses each, and by its new
     /// values. These are computed only for the chosen rows.
+    /// With `UPDATE … FROM`, a row comes once for each row that it matches.
     pub fn query(&self) -> Query {
-        self.query_from(&[])
-    }
-
-    /// As [`Change::query`], with the tables of `UPDATE … FROM`. A row comes once for each of their rows that it matches.
-    pub fn query_from(&self, from: &[TableWithJoins]) -> Query {
         let (at, span) = (self.at, self.at.0);
         let expr = |kind| Expr::new(kind, span);
         let constant = |kind| expr(ExprKind::Literal(Literal { kind, at }));
@@ -79,7 +80,10 @@ impl Change {
                 let own = || Expr::new(ExprKind::Column(vec![column.clone()]), column.at.0);
                 vec![cast(using.clone().unwrap_or_else(own), data_type)]
             }
-            ChangeKind::Delete | ChangeKind::DropColumn(..) | ChangeKind::RenameColumn(..) => Vec::new(),
+            ChangeKind::Delete
+            | ChangeKind::DropColumn(..)
+            | ChangeKind::RenameColumn(..)
+            | ChangeKind::SetDefault(..) => Vec::new(),
         };
         let name = self.alias.as_ref().or(self.table.last()).unwrap_or(&chosen);
         let values = values.into_iter().enumerate().map(|(index, value)| {
@@ -93,7 +97,7 @@ impl Change {
         let (always, table) =
             (constant(LiteralKind::Boolean(true)), named(TableKind::Table(self.table.clone(), false)));
         let predicate = self.predicate.clone().unwrap_or_else(|| always.clone());
-        if from.is_empty() {
+        if self.from.is_empty() {
             let all = || SelectItem::Star(StarOptions::default(), at);
             let rows = query(Select::of(
                 vec![all(), SelectItem::Expr(is_true(predicate), Some(chosen.clone()))],
@@ -112,11 +116,47 @@ impl Change {
         let mut select = Select::of(items.into_iter().chain(values).collect(), table, at);
         // The one row of this table tells a match from a row of NULL.
         let mark = query(Select::of(vec![SelectItem::Expr(always, Some(chosen.clone()))], None, at));
-        let table =
-            joined(TableFactor::of(TableKind::Query(Box::new(mark)), at).or_named(chosen.clone()), from, at);
+        let table = joined(
+            TableFactor::of(TableKind::Query(Box::new(mark)), at).or_named(chosen.clone()),
+            &self.from,
+            at,
+        );
         let join = Join { kind: JoinKind::Left, table, constraint: JoinConstraint::On(predicate), at };
         select.from.iter_mut().for_each(|own| own.joins.push(join.clone()));
         query(select)
+    }
+}
+
+impl OnConflict {
+    /// Returns the `UPDATE` of the rows of a table that have the `key` of an inserted row. `inserted` is the
+    /// table of the inserted rows, and `given` are the columns that `OR REPLACE` sets.
+    #[doc(hidden)]
+    pub fn to_change(&self, table: &Name, inserted: TableKind, key: &[&str], given: &[&str]) -> Change {
+        let (at, excluded) = (self.at, Ident::new("excluded", self.at.0));
+        let column = |table: &Ident, name: &str| {
+            Expr::new(ExprKind::Column(vec![table.clone(), Ident::quoted(name, at.0)]), at.0)
+        };
+        let (assignments, condition) = match &self.action {
+            ConflictAction::Nothing => (Vec::new(), None),
+            ConflictAction::Replace => (
+                given.iter().map(|name| (Ident::quoted(*name, at.0), column(&excluded, name))).collect(),
+                None,
+            ),
+            ConflictAction::Update(assignments, condition) => (assignments.clone(), condition.clone()),
+        };
+        let is_equal = |name: &&str| {
+            let first = Box::new(column(table.last().unwrap_or(&excluded), name));
+            Expr::new(
+                ExprKind::Chain { first, rest: vec![(BinaryOperator::Symbol("="), column(&excluded, name))] },
+                at.0,
+            )
+        };
+        let condition = condition.map(|condition| Expr::new(ExprKind::Nested(Box::new(condition)), at.0));
+        let predicate = Some(Expr::all(key.iter().map(is_equal).chain(condition)));
+        let from =
+            TableWithJoins { table: TableFactor::of(inserted, at).or_named(excluded), joins: Vec::new() };
+        let kind = ChangeKind::Update(assignments);
+        Change { table: table.clone(), alias: None, kind, from: vec![from], predicate, at }
     }
 }
 
