@@ -3,11 +3,8 @@
 
 pub(crate) mod audit;
 mod authenticate;
-mod authorize;
 pub(crate) mod login;
 pub(crate) mod policy;
-pub(crate) mod quota;
-mod revocation;
 pub(crate) mod rights;
 pub(crate) mod snapshot;
 
@@ -21,12 +18,10 @@ use genomdb_storage::{Condition, KeyRange, Outcome, ScanLimit, Storage, StorageE
 use parking_lot::Mutex;
 
 use self::authenticate::Reading;
-pub(crate) use self::revocation::{CHECK_EVERY, REVOKED};
 use crate::{
     ErrorClass, Principal, QueryError, Role, UnknownRole,
-    blocking::off_reactor,
-    milliseconds,
-    token::{NoChance, Token},
+    identity::token::{NoChance, Token},
+    runtime::{blocking::off_reactor, milliseconds},
 };
 
 /// The most tokens that may exist; a node compares a shown token with all of them.
@@ -37,6 +32,10 @@ const NAME_BYTES_MAX: usize = 64;
 pub const REVOKED_WITHIN: Duration = Duration::from_secs(2);
 /// The age up to which a read of the tokens or the policy is used. The rest of that time is for ending queries.
 const FRESH_FOR: Duration = Duration::from_secs(1);
+/// The time between two checks of the running queries.
+pub(crate) const CHECK_EVERY: Duration = Duration::from_millis(400);
+
+pub(crate) const REVOKED: &str = "the token or the user was revoked, or has expired";
 
 /// An error of making, reading or revoking tokens.
 #[derive(Clone, Debug, thiserror::Error)]

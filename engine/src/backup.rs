@@ -18,8 +18,7 @@ use genomdb_storage::StorageError;
 
 use crate::{
     Node,
-    command::vacuum::purge,
-    erasure::{Eraser, name_of},
+    erasure::{Eraser, name_of, purge::purge},
     files::{is_url, open_bucket, redacted},
 };
 
@@ -166,7 +165,7 @@ impl Node {
             let table = request.table.as_ref().map(|table| request.rename.as_ref().unwrap_or(table));
             restored.warnings.extend(self.erase_again((&erasures, "this backup"), table, watch.cancel)?);
         }
-        crate::value_indexes::update((self.executor(), self.storage()), &|_| true, watch.cancel);
+        crate::catalog::value_indexes::update((self.executor(), self.storage()), &|_| true, watch.cancel);
         Ok(restored)
     }
 

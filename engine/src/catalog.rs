@@ -1,9 +1,10 @@
 //! The catalog of the node: reading it, pinning a version for a statement, and changing it.
 
 mod as_of;
-mod attached;
+pub(crate) mod attached;
 pub(crate) mod baselines;
 mod pinned;
+pub(crate) mod value_indexes;
 mod views;
 
 use std::{collections::BTreeMap, sync::Arc, time::Instant};
@@ -17,15 +18,12 @@ use genomdb_storage::{Outcome, Storage, Transaction, WriteBatch};
 use crate::{
     Principal, QueryError,
     accounts::{policy, rights::Rights},
-    bind::BoundStatement,
-    blocking::off_reactor,
+    runtime::blocking::off_reactor,
+    statement::bind::BoundStatement,
     temporary,
 };
 
-pub(crate) use self::{
-    attached::{Demand, Demands},
-    views::check_views,
-};
+pub(crate) use self::views::check_views;
 
 /// Reads and changes the catalog.
 #[derive(Debug)]
@@ -36,14 +34,14 @@ pub(crate) struct CatalogStore {
 /// A catalog version in use: what it shows stays on the disk as long as this value lives.
 #[derive(Clone, Debug)]
 pub(crate) struct Pin {
-    catalog: Arc<Catalog>,
+    pub(crate) catalog: Arc<Catalog>,
     versions: Vec<Arc<VersionPin>>,
     /// The number of each earlier version that the catalog includes.
     moments: BTreeMap<Moment, u64>,
     /// Whether the catalog has objects that only this statement or its session knows.
-    is_private: bool,
+    pub(crate) is_private: bool,
     /// The warnings of attached datasets that the statement lists, and that cannot be read.
-    warnings: Vec<Warning>,
+    pub(crate) warnings: Vec<Warning>,
     _draft: Option<DraftReader>,
 }
 

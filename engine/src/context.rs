@@ -19,15 +19,11 @@ use genomdb_storage::Storage;
 use crate::{
     Identity, IngestRequest, LoadRequest, Node, Observer, QueryError, Registration, Role, Session, Silent,
     Statement,
-    accounts::{quota, rights::hides_samples},
-    admission::Lane,
-    bind::{self, BoundStatement},
-    blocking::off_reactor,
-    catalog::{Pin, baselines, retain},
-    heavy::HeavyThreads,
-    queries::Started,
+    catalog::{Pin, baselines, retain, value_indexes},
+    queries::{Started, admission::Lane, quota},
+    runtime::{blocking::off_reactor, heavy::HeavyThreads},
+    statement::bind::{self, BoundStatement},
     temporary::Gathered,
-    value_indexes,
 };
 
 /// A statement that is to run.
@@ -160,7 +156,7 @@ impl<'a> Context<'a> {
         // The views of a restricted user do this themselves.
         let catalog = pin.catalog();
         let hides_others = catalog.unrestricted.is_none()
-            && hides_samples(self.session, catalog, || self.bound.reads(catalog));
+            && self.session.hides_samples(catalog, || self.bound.reads(catalog));
         let started = |pin: Pin, rows| {
             let rows = if hides_others { without_unused_values(rows) } else { rows };
             Ok(Started { rows: pin.until_the_end_of(rows), permit, options })

@@ -4,9 +4,9 @@
 //! ERASE-1: an erasure is stored as unfinished before anything changes, and as finished when the old data is gone. Its
 //! digests find the samples again, so any later `VACUUM` completes it.
 
-pub(crate) mod arrivals;
-pub(crate) mod lineage;
+mod arrivals;
 mod mentions;
+pub(crate) mod purge;
 pub(crate) mod report;
 mod set_aside;
 mod withdraw;

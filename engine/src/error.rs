@@ -2,6 +2,8 @@
 
 mod class;
 mod engine;
+mod interruption;
+pub(crate) mod remote;
 mod unknown_column;
 
 use std::{fmt, sync::Arc};
@@ -16,6 +18,7 @@ use class::Classified;
 pub use class::ErrorClass;
 pub(crate) use class::of_engine as engine_class;
 pub(crate) use engine::message as engine_message;
+pub use interruption::{Busy, Interruption};
 
 /// An error of opening or closing a data folder.
 #[derive(Debug, thiserror::Error)]

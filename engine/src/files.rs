@@ -39,7 +39,7 @@ use genomdb_planner::{FileCall, Warning, WarningCode, Warnings};
 use genomdb_storage::Storage;
 use parking_lot::Mutex;
 
-use crate::{Interruption, QueryError, Registration};
+use crate::{Interruption, QueryError};
 pub(crate) use bucket::{open_bucket, open_location};
 pub(crate) use genomdb_loader::{is_url, redacted};
 use remote_url::RemoteUrl;
@@ -117,8 +117,8 @@ impl DataFiles {
 
     /// The same files for a query, which can be stopped while they are opened.
     #[must_use]
-    pub(crate) fn until(&self, query: &Registration) -> Self {
-        Self { interruption: query.interruption(), ..self.clone() }
+    pub(crate) fn until(&self, interruption: Arc<dyn Fn() -> Option<Interruption> + Send + Sync>) -> Self {
+        Self { interruption, ..self.clone() }
     }
 
     /// Returns the error of reading files for a query.

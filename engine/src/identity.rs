@@ -1,4 +1,9 @@
-//! The sender of a request: a user, the credential that proves it, and the address from which it came.
+//! Users, their tokens and their shares of resources. An identity is the sender of a request: a user,
+//! the credential that proves it, and the address from which it came.
+
+pub(crate) mod principal;
+pub(crate) mod shares;
+pub(crate) mod token;
 
 use std::{
     hash::{Hash, Hasher},
@@ -11,7 +16,8 @@ use std::{
 use genomdb_layout::access::{AuditEntry, AuditRecord};
 use xxhash_rust::xxh3::xxh3_64;
 
-use crate::{Principal, Role, RunningQuery, token::TokenHash};
+use self::token::TokenHash;
+use crate::Principal;
 
 /// A user with its credential. A later user of the same name is another one.
 #[derive(Clone, Debug)]
@@ -78,13 +84,6 @@ impl Identity {
     /// Whether another request is of the same user, with the same role.
     pub fn is(&self, other: &Self) -> bool {
         self.id == other.id && self.principal == other.principal
-    }
-
-    /// Whether the user may see a query, and stop it.
-    pub fn may_see(&self, query: &RunningQuery) -> bool {
-        let is_named = |identity: &Self| matches!(identity.credential, Credential::Given);
-        let is_same = self.id == query.identity.id || is_named(self) || is_named(&query.identity);
-        self.role == Role::Admin || self.name == query.principal.name && is_same
     }
 
     /// Whether the token of a login has expired. The queries that it began may end; streams without an end may not go on.

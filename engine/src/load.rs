@@ -1,5 +1,7 @@
 //! The load path: one file, from its bytes to rows that every later query sees.
 
+pub(crate) mod ingest;
+
 use std::{
     collections::HashSet,
     path::{Path, PathBuf},
@@ -12,7 +14,12 @@ use genomdb_loader::{CancelToken, LoadError, LoadOptions, LoadReport, Progress};
 use genomdb_planner::DEFAULT_DATASET;
 
 use crate::{
-    Identity, Node, QueryError, Session, blocking::ended, files::redacted, session::Access, value_indexes,
+    Identity, Node, QueryError, RunningQuery, Session,
+    catalog::value_indexes,
+    files::redacted,
+    runtime::blocking::ended,
+    session::{Access, authorize::name_in},
+    statement::bind::Need,
 };
 
 /// The file to load, and its destination.
@@ -175,6 +182,22 @@ impl LoadRequest {
 }
 
 impl Node {
+    /// Refuses a load that the user of a query may not make.
+    ///
+    /// # Errors
+    ///
+    /// If a right is missing, or the catalog cannot be read.
+    pub async fn authorize_load(
+        &self,
+        query: &RunningQuery,
+        request: &LoadRequest,
+    ) -> Result<(), QueryError> {
+        let table = name_in(&request.dataset, &request.table);
+        // Rejected records get a table of their own.
+        let creates = request.table.is_empty() || request.on_bad_record != OnBadRecord::default();
+        self.require(query, &[if creates { Need::Define(table) } else { Need::Write(table) }]).await
+    }
+
     /// Loads one file.
     ///
     /// # Errors

@@ -1,8 +1,15 @@
 //! One node: a data folder that is open in this process, or a cluster that is reached from it, and what
 //! answers statements there.
 
+mod audit;
+mod cluster_queries;
+pub(crate) mod config;
+pub(crate) mod data_directory;
+mod login;
 mod open;
+pub(crate) mod revocation;
 mod turns;
+pub(crate) mod upkeep;
 
 use std::{
     collections::BTreeMap,
@@ -19,13 +26,11 @@ use tokio::sync::Semaphore;
 use self::turns::{Turn, Turns};
 use crate::{
     Accounts, Identity, OpenError, Pool, QueryError,
-    admission::Admission,
-    blocking::off_reactor,
     catalog::{CatalogStore, retain},
     distributed::Peers,
     files::DataFiles,
-    heavy::HeavyThreads,
-    queries::Queries,
+    queries::{Queries, admission::Admission},
+    runtime::{blocking::off_reactor, heavy::HeavyThreads},
 };
 
 /// How many loads may run at once; more wait.
@@ -307,13 +312,13 @@ impl Node {
         work: impl FnOnce(&Storage, &CancelToken) -> Result<T, LoadError> + Send + 'static,
     ) -> Result<T, LoadError> {
         let running = self.begin_load(user, cancel).await?;
-        let stop_when_dropped = crate::blocking::CancelOnDrop::new(cancel);
+        let stop_when_dropped = crate::runtime::blocking::CancelOnDrop::new(cancel);
         let (storage, watched) = (self.storage.clone(), cancel.clone());
         let work = tokio::task::spawn_blocking(move || {
             let _running = running;
             work(&storage, &watched)
         });
-        let done = crate::blocking::ended(work).await.unwrap_or(Err(LoadError::Cancelled));
+        let done = crate::runtime::blocking::ended(work).await.unwrap_or(Err(LoadError::Cancelled));
         stop_when_dropped.ended();
         done
     }

@@ -1,5 +1,6 @@
 //! The formats of results: one writer for each, streaming batch by batch in bounded memory.
 
+pub(crate) mod answer;
 mod bed;
 mod bytes;
 mod cells;

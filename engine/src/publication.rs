@@ -16,8 +16,8 @@ use genomdb_planner::{DEFAULT_DATASET, Relation, TableName};
 use tokio::runtime::Handle;
 
 use crate::{
-    Context, Node, Outcome, Principal, QueryError, Registration, Session, Statement, backup, session::Access,
-    value_indexes,
+    Context, Node, Outcome, Principal, QueryError, Registration, Session, Statement, backup,
+    catalog::value_indexes, session::Access,
 };
 
 fn refused(reason: impl ToString) -> LoadError {

@@ -1,8 +1,12 @@
 //! The queries of a node: those that run, and the last ones that ran.
 
+pub(crate) mod admission;
+pub(crate) mod metrics;
 pub(crate) mod noted;
+pub(crate) mod quota;
 mod rows;
 mod running;
+pub(crate) mod system;
 pub(crate) mod trace;
 
 use std::{
@@ -17,15 +21,14 @@ use genomdb_executor::{QueryOptions, Usage};
 use genomdb_loader::CancelToken;
 use parking_lot::Mutex;
 
-use self::rows::Rows;
 pub(crate) use self::rows::Started;
-pub use self::running::{Interruption, NoQueryId, Outcome, QueryId, QueryState, RunningQuery};
-use crate::{
-    Identity, Principal, QueryError,
-    accounts::audit::Audit,
+pub use self::running::{NoQueryId, Outcome, QueryId, QueryState, RunningQuery};
+use self::{
     admission::{Admission, Lane, Permit},
     metrics::Metrics,
+    rows::Rows,
 };
+use crate::{Identity, Interruption, Principal, QueryError, accounts::audit::Audit};
 
 /// The most queries that the log remembers.
 const LOG_MAX: usize = 1_000;

@@ -1,25 +1,33 @@
 //! The state that the statements of one client share: the user, settings, temporary objects and a transaction.
 
+pub(crate) mod attached;
+pub(crate) mod authorize;
 mod scope;
+pub(crate) mod transaction;
 
-use std::sync::{
-    Arc,
-    atomic::{AtomicBool, Ordering},
+use std::{
+    collections::BTreeSet,
+    sync::{
+        Arc,
+        atomic::{AtomicBool, Ordering},
+    },
 };
 
 use genomdb_executor::{Executor, HostFunction, Origin, QueryOptions, Setting};
 use genomdb_grammar::ast;
 use genomdb_layout::catalog::Catalog;
-use genomdb_planner::TableName;
+use genomdb_planner::{Relation, TableName};
 use parking_lot::{Mutex, RwLock};
 
 pub(crate) use self::scope::Access;
 use self::scope::Block;
 use crate::{
     Identity, Interruption, MemoryTable, Node, Principal, QueryError, Registration, Role,
-    bind::{Action, BoundStatement},
+    accounts::rights::has_granted_view,
     files::DataFiles,
-    kv, system,
+    kv,
+    queries::system,
+    statement::bind::{Action, BoundStatement},
     temporary::{Budget, Temporary},
 };
 
@@ -100,7 +108,7 @@ impl Node {
         tables.push(kv::table::table(self.key_values_in(Arc::clone(&sender))));
         tables.extend(
             (principal.role == Role::Admin)
-                .then(|| crate::accounts::audit::tables(self))
+                .then(|| crate::accounts::audit::tables(self.storage(), &self.queries().audit()))
                 .into_iter()
                 .flatten(),
         );
@@ -263,6 +271,11 @@ impl Session {
         self.is_of_client
     }
 
+    /// Whether the rows of some relations go to someone who must not learn of the other samples of their tables.
+    pub(crate) fn hides_samples(&self, catalog: &Catalog, read: impl FnOnce() -> BTreeSet<Relation>) -> bool {
+        self.is_publishing() || has_granted_view(catalog, read)
+    }
+
     /// Returns the number of rows that this request wrote to a table before, if it did.
     pub(crate) fn rows_before(&self, catalog: &Catalog, dataset: &str, table: &str) -> Option<u64> {
         let name = self.source_name.as_deref()?;
@@ -301,7 +314,7 @@ impl Session {
     /// Returns the same executor for a query, which can be stopped while it is planned.
     pub(crate) fn executor_for(&self, query: &Registration) -> Executor {
         self.executor()
-            .with_files(Arc::new(self.files.until(query)))
+            .with_files(Arc::new(self.files.until(query.interruption())))
             .with_warnings(query.usage().warnings().clone())
             .with_usage(query.usage())
             .with_origin(Origin::now())

@@ -1,6 +1,12 @@
 //! A statement and the text that it stands in, so that every error can point into it.
 
+pub(crate) mod bind;
+pub mod completion;
+pub(crate) mod export;
+pub(crate) mod json_value;
 mod properties;
+pub(crate) mod script_text;
+pub(crate) mod stack;
 
 use std::{
     path::{Path, PathBuf},
@@ -12,9 +18,10 @@ use genomdb_grammar::{
     statement::{self as syntax, StatementKind},
 };
 
+use self::export::option;
 pub use self::properties::Effect;
 pub(crate) use self::properties::{Commit, Properties};
-use crate::{ExportRequest, QueryError, QueryErrorKind, export::option, output};
+use crate::{ExportRequest, QueryError, QueryErrorKind, output};
 
 /// One statement of GQL.
 ///
@@ -152,14 +159,14 @@ impl Statement {
     }
 
     /// Returns the text for the audit log, if that is not the whole script.
-    pub(crate) fn audited_text(&self, session: &crate::Session) -> Option<String> {
+    pub(crate) fn audited_text(&self, is_of_client: bool) -> Option<String> {
         match self.kind() {
             StatementKind::Erase { samples, is_dry_run } => Some(format!(
                 "ERASE SAMPLE {}{}",
                 vec!["…"; samples.len()].join(", "),
                 if *is_dry_run { " DRY RUN" } else { "" }
             )),
-            _ => (!session.is_of_client()).then(|| self.span().text(&self.text).to_owned()),
+            _ => (!is_of_client).then(|| self.span().text(&self.text).to_owned()),
         }
     }
 
@@ -218,11 +225,6 @@ impl Statement {
     pub fn needs_session(&self) -> bool {
         matches!(self.kind(), StatementKind::Create(create) | StatementKind::SetVariable(create) if create.temporary)
             || self.transaction_control() == Some(ast::TransactionControl::Begin)
-    }
-
-    /// Returns the columns of the report of a statement that has one, and must not be run to learn them.
-    pub fn report_schema(&self) -> Option<arrow::datatypes::SchemaRef> {
-        matches!(self.kind(), StatementKind::Erase { .. }).then(|| crate::erasure::report::SCHEMA.clone())
     }
 
     /// Returns the effect of the statement.

@@ -15,7 +15,10 @@ use parking_lot::Mutex;
 pub(crate) use self::table::tables;
 use self::writer::Writer;
 use super::policy;
-use crate::{Identity, Node, QueryError, RunningQuery, blocking::off_reactor, random};
+use crate::{
+    QueryError,
+    runtime::{blocking::off_reactor, random},
+};
 
 /// The most entries that wait for a store which does not answer.
 const WAITING_MAX: usize = 100_000;
@@ -129,31 +132,4 @@ pub(crate) async fn expire(storage: &Storage) -> Result<(), QueryError> {
         storage.write(batch).await?;
     }
     Ok(())
-}
-
-impl Node {
-    /// Records a request that the engine does not see, if the audit log is on.
-    pub fn audit(&self, entry: AuditEntry) {
-        self.audit_record(entry.into());
-    }
-
-    /// As [`Node::audit`], with the details of its sender.
-    pub fn audit_record(&self, record: AuditRecord) {
-        self.queries().audit().add(record);
-    }
-
-    /// Records a command of the embedding program, if the audit log is on.
-    pub fn audit_command(&self, request: String) {
-        let entry = AuditEntry { request, outcome: "begun".to_owned(), ..AuditEntry::default() };
-        self.audit_record(Identity::from(crate::Principal::local()).record(entry));
-    }
-
-    /// Records that a sender gets rows of the stored result of a query.
-    pub fn audit_download(&self, sender: &Identity, query: &RunningQuery, rows: u64) {
-        let of_query = query.audit_record();
-        let (outcome, error, changed) = ("downloaded".to_owned(), String::new(), Vec::new());
-        let mut record = sender.record(AuditEntry { outcome, error, changed, rows, ..of_query.entry });
-        record.parameters = of_query.parameters;
-        self.queries().audit().add_with(record, query.usage.reads());
-    }
 }

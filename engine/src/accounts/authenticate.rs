@@ -10,7 +10,10 @@ use genomdb_storage::StorageError;
 use xxhash_rust::xxh3::xxh3_64;
 
 use super::{AccountError, Accounts, FRESH_FOR, Stored, login, policy};
-use crate::{Identity, Principal, Role, Token, identity::Credential, kv::KvError, token::TokenHash};
+use crate::{
+    Identity, Principal, QueryError, QueryErrorKind, Role, Token,
+    identity::{Credential, token::TokenHash},
+};
 
 /// The longest time that one read of the tokens may take.
 const READ_TIMEOUT: Duration = Duration::from_secs(3);
@@ -83,10 +86,10 @@ impl Accounts {
     }
 
     async fn policy(&self) -> Result<Arc<Policy>, AccountError> {
-        let read = tokio::time::timeout(READ_TIMEOUT, policy::recent(&self.storage)).await;
-        read.map_err(|_| AccountError::Late)?.map_err(|error| match error {
-            KvError::Storage(error) => error.into(),
-            damage => StorageError::Refused { reason: damage.to_string().into() }.into(),
+        let read = tokio::time::timeout(READ_TIMEOUT, policy::recent::<QueryError>(&self.storage)).await;
+        read.map_err(|_| AccountError::Late)?.map_err(|error| match error.kind() {
+            QueryErrorKind::Storage(error) => error.clone().into(),
+            _ => StorageError::Refused { reason: error.to_string().into() }.into(),
         })
     }
 

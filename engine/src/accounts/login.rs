@@ -2,12 +2,12 @@
 //!
 //! The policy keeps the groups and the time of each person's newest token, so that every node applies the same grants.
 
-use std::{collections::BTreeSet, sync::Arc, time::SystemTime};
+use std::{collections::BTreeSet, time::SystemTime};
 
 use genomdb_layout::access::{Login, Policy};
 
-use super::{check_name, policy};
-use crate::{Identity, Node, Principal, QueryError, Role, identity::Credential, random};
+use super::check_name;
+use crate::{Identity, Principal, QueryError, Role, identity::Credential, runtime::random};
 
 /// The claims of a token whose signature, issuer, audience and time were checked.
 #[derive(Clone, Debug)]
@@ -53,13 +53,13 @@ impl LoginClaims {
     }
 
     /// Whether the policy has these groups with this time, or those of a later token.
-    fn is_stored(&self, policy: &Policy) -> bool {
+    pub(crate) fn is_stored(&self, policy: &Policy) -> bool {
         self.user(policy).is_some_and(|(_, known)| self.issued_s <= known.issued_s)
             && self.identity(policy).is_some()
     }
 
     /// Returns the identity, unless the groups must change first. An earlier token does not bring its groups back.
-    fn identity(&self, policy: &Policy) -> Option<Identity> {
+    pub(crate) fn identity(&self, policy: &Policy) -> Option<Identity> {
         let (name, known) = self.user(policy)?;
         let is_current = self.issued_s < known.issued_s || known.claims == self.stored(policy).claims;
         let principal = Principal { name: name.as_str().into(), role: role_of(policy, name) };
@@ -69,7 +69,7 @@ impl LoginClaims {
     }
 
     /// Stores the login; a person in a group becomes a user.
-    fn enter(&self, policy: &mut Policy, tokens: &[String]) -> Result<(), QueryError> {
+    pub(crate) fn enter(&self, policy: &mut Policy, tokens: &[String]) -> Result<(), QueryError> {
         let (mut login, name) = (self.stored(policy), self.name.to_lowercase());
         let refuse = |reason: String| {
             let hint =
@@ -132,38 +132,4 @@ pub(super) fn holds(policy: &Policy, sender: &Identity, subject: &str) -> bool {
     policy.id_of(&sender.name) == Some(sender.id())
         && login.is_some_and(|login| login.subject == subject)
         && role_of(policy, &sender.name) >= sender.role
-}
-
-impl Node {
-    /// Returns the user of a login, with the groups that it claims.
-    ///
-    /// # Errors
-    ///
-    /// If it is that of no user and claims no group, or the catalog cannot be read or written.
-    pub async fn log_in(&self, claims: &LoginClaims) -> Result<Identity, QueryError> {
-        let policy = policy::recent::<QueryError>(self.storage()).await?;
-        match claims.identity(&policy) {
-            None => self.store_login(claims).await,
-            Some(identity) if claims.is_stored(&policy) => Ok(identity),
-            // Only the time is new. A full disk must not shut out the admin who could free it.
-            Some(identity) => Ok(self.store_login(claims).await.unwrap_or_else(|error| {
-                tracing::warn!(%error, "the time of a login was not stored");
-                identity
-            })),
-        }
-    }
-
-    async fn store_login(&self, claims: &LoginClaims) -> Result<Identity, QueryError> {
-        let tokens =
-            Vec::from_iter(self.accounts().list().await?.into_iter().map(|token| token.name.to_lowercase()));
-        let entered = self.catalogs().update(|catalog| {
-            if !claims.is_stored(&catalog.lifecycle.policy) {
-                claims.enter(Arc::make_mut(&mut catalog.lifecycle.policy), &tokens)?;
-            }
-            claims
-                .identity(&catalog.lifecycle.policy)
-                .ok_or_else(|| QueryError::denied("the login has no user"))
-        });
-        entered.await
-    }
 }

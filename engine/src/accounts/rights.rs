@@ -15,7 +15,7 @@ use genomdb_layout::{
 use genomdb_planner::{DEFAULT_DATASET, Relation, TableName, written};
 use genomdb_storage::KeyRange;
 
-use crate::{Principal, Role, Session, bind::Need, milliseconds};
+use crate::{Principal, Role, runtime::milliseconds, statement::bind::Need};
 
 /// The grants of a user, of its tenant and groups, and of all users, unless they have expired.
 pub(crate) struct Rights<'p>(pub(crate) Vec<&'p Grant>);
@@ -129,17 +129,8 @@ fn without_definition(view: &ViewEntry) -> Option<ViewEntry> {
         .then(|| ViewEntry { text: Query::select_all(name.to_table(), None).to_string(), ..view.clone() })
 }
 
-/// Whether the rows of some relations go to someone who must not learn of the other samples of their tables.
-pub(crate) fn hides_samples(
-    session: &Session,
-    catalog: &Catalog,
-    read: impl FnOnce() -> BTreeSet<Relation>,
-) -> bool {
-    session.is_publishing() || has_granted_view(catalog, read)
-}
-
 /// Whether some relations lead to a view that is granted by its name, and so may exist to hide samples.
-fn has_granted_view(catalog: &Catalog, read: impl FnOnce() -> BTreeSet<Relation>) -> bool {
+pub(crate) fn has_granted_view(catalog: &Catalog, read: impl FnOnce() -> BTreeSet<Relation>) -> bool {
     let grants = &catalog.lifecycle.policy.grants;
     let is_granted = |own: &Relation| {
         let Relation::View(view) = own else { return false };

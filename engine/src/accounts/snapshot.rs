@@ -34,7 +34,7 @@ pub(crate) async fn check_grants(storage: &Storage, principal: &Principal) -> Re
 }
 
 /// Refuses an earlier state of a granted view, as `AS OF` does: it would show the samples whose consent was withdrawn.
-pub(super) async fn check_views(
+pub(crate) async fn check_views(
     storage: &Storage,
     principal: &Principal,
     read: impl FnOnce() -> BTreeSet<Relation>,

@@ -13,7 +13,7 @@ use genomdb_planner::{Relation, TableName};
 use genomdb_storage::Storage;
 
 use super::Pin;
-use crate::{Existence, QueryError, bind::BoundStatement, blocking::off_reactor};
+use crate::{Existence, QueryError, runtime::blocking::off_reactor, statement::bind::BoundStatement};
 
 impl Pin {
     /// Adds the versions that a statement reads, also through views.

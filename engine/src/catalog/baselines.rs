@@ -21,7 +21,7 @@ use super::{
 };
 
 /// Returns the fault that changes of attached tables have given a view, if any. The catalog includes these tables.
-pub(super) fn check(
+pub(crate) fn check(
     storage: &Storage,
     catalog: &Catalog,
     name: &TableName,

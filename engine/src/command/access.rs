@@ -36,7 +36,7 @@ pub(crate) async fn run(context: &Context<'_>, statement: &Access) -> Result<Vec
             forget_user(context, &name.value).await?
         }
         _ if is_of_database => {
-            query.noted.lock().request = context.statement.audited_text(context.session);
+            query.noted.lock().request = context.statement.audited_text(context.session.is_of_client());
             writes = node.queries().audit().permanent(node.storage(), query.audit_record()).await?;
         }
         Access::Grant { .. } | Access::Revoke { .. } => node.catalogs().settle_views().await?,

@@ -7,7 +7,7 @@ use genomdb_loader::attached;
 use genomdb_planner::{Relation, TableName};
 
 use crate::{
-    Answer, Context, Existence, QueryError, blocking::off_reactor, catalog::baselines, files::is_url,
+    Answer, Context, Existence, QueryError, catalog::baselines, files::is_url, runtime::blocking::off_reactor,
 };
 
 pub(crate) async fn attach(

@@ -22,7 +22,7 @@ use super::{
     names::{full_name, table},
 };
 use crate::{
-    Answer, Context, QueryError, catalog::retain, ingest::copied::is_copy, queries::Started,
+    Answer, Context, QueryError, catalog::retain, load::ingest::copied::is_copy, queries::Started,
     temporary::Temporary,
 };
 

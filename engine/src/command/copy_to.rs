@@ -30,12 +30,11 @@ use tokio::task::JoinHandle;
 use super::{names::full_name, options::is_on};
 use crate::{
     Answer, Context, QueryError,
-    admission::Permit,
-    bind::rows_of,
-    blocking::ended,
     files::DataFiles,
     output::{self, Dialect, FileFormat, ResultFile},
-    queries::Started,
+    queries::{Started, admission::Permit},
+    runtime::blocking::ended,
+    statement::bind::rows_of,
 };
 use target::{FileKind, Target};
 

@@ -29,7 +29,7 @@ use super::{
 };
 use crate::{
     Answer, Context, ErrorClass, Existence, IngestMode, IngestRequest, LoadRequest, QueryError, catalog::Pin,
-    ingest::plain::nullable,
+    load::ingest::plain::nullable,
 };
 
 /// Creates the table, view or dataset of the statement.

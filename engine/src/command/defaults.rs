@@ -14,7 +14,7 @@ use genomdb_grammar::{
 use genomdb_layout::catalog::{Catalog, TableEntry, column_default};
 use genomdb_planner::{TableName, check_whole, column_index, macros};
 
-use crate::{Context, QueryError, blocking::off_reactor};
+use crate::{Context, QueryError, runtime::blocking::off_reactor};
 
 /// Refuses a statement that stores a default while a node of the cluster could not read it.
 pub(crate) async fn check_nodes(context: &Context<'_>) -> Result<(), QueryError> {

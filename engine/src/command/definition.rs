@@ -5,7 +5,7 @@ use genomdb_layout::catalog::{Catalog, TableEntry, TableKind, ViewEntry, column_
 use genomdb_planner::{TableName, type_name, written};
 
 use super::names::{full_name, table};
-use crate::{Answer, Context, QueryError, answer::strings};
+use crate::{Answer, Context, QueryError, output::answer::strings};
 
 pub(crate) async fn run(context: &Context<'_>, given: &Name) -> Result<Answer, QueryError> {
     let (pin, name) = (context.pin().await?, full_name(given)?);

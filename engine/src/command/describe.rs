@@ -10,7 +10,7 @@ use genomdb_grammar::ast::{Describe, DescribeTarget, Query};
 use genomdb_planner::Relation;
 
 use super::names::full_name;
-use crate::{Answer, Context, QueryError, bind::rows_of};
+use crate::{Answer, Context, QueryError, statement::bind::rows_of};
 
 /// Describes the table, view or query of the statement.
 pub(crate) async fn run(context: &Context<'_>, describe: &Describe) -> Result<Answer, QueryError> {

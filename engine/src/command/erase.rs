@@ -8,11 +8,11 @@ use genomdb_loader::{
     CancelToken, Erasures, LoadError, VersionPin, expect_layout_16, expect_layout_18, people::Choice,
 };
 
-use super::vacuum;
 use crate::{
     Answer, Context, QueryError,
     erasure::{
         Eraser, Wanted, name_of,
+        purge::purge,
         report::{REMAINS, Report, SCHEMA, Search},
     },
 };
@@ -102,7 +102,7 @@ fn finish(
     cancel: &CancelToken,
 ) -> Result<Report, LoadError> {
     let applied = Some(&wanted.erasures).filter(|_| report.failure().is_none());
-    if let Some(left) = report.attempt("dropped data", "", vacuum::purge(eraser, applied, cancel)) {
+    if let Some(left) = report.attempt("dropped data", "", purge(eraser, applied, cancel)) {
         left.warnings.into_iter().for_each(|warning| report.add(REMAINS, "dropped data", "", warning));
         left.failures.iter().for_each(|failure| report.fail("dropped data", "", failure));
     }

@@ -9,8 +9,8 @@ use genomdb_planner::Purpose;
 
 use crate::{
     Context, QueryError,
-    bind::{Action, BoundStatement},
     queries::Started,
+    statement::bind::{Action, BoundStatement},
 };
 
 pub(crate) async fn run(context: &mut Context<'_>, explain: &Explain) -> Result<Started, QueryError> {

@@ -15,9 +15,8 @@ use super::{names::qualified, options::duration_ms};
 use crate::{
     Answer, Context, Existence, Node, QueryError,
     accounts::rights::Rights,
-    answer::{numbers, strings, times},
-    blocking::off_reactor,
-    milliseconds::duration,
+    output::answer::{numbers, strings, times},
+    runtime::{blocking::off_reactor, milliseconds::duration},
 };
 
 /// Lists the changes that are kept, oldest first; of one table or view if it is named, which may be dropped.

@@ -11,9 +11,9 @@ use genomdb_storage::{KeyRange, WriteBatch};
 use super::names::{qualified, table};
 use crate::{
     Answer, Context, Existence, Node, QueryError,
-    answer::{numbers, strings},
-    blocking::off_reactor,
-    value_indexes,
+    catalog::value_indexes,
+    output::answer::{numbers, strings},
+    runtime::blocking::off_reactor,
 };
 
 pub(crate) async fn create(context: &Context<'_>, create: &CreateIndex) -> Result<(), QueryError> {

@@ -22,9 +22,9 @@ use super::{
 };
 use crate::{
     Answer, Context, ErrorClass, IngestMode, IngestRequest, QueryError, Statement,
-    bind::ParameterTypes,
     catalog::Pin,
-    ingest::copied::{CopiedTable, is_copy},
+    load::ingest::copied::{CopiedTable, is_copy},
+    statement::bind::ParameterTypes,
 };
 
 /// Adds the rows of the query to the table, all of them or none.

@@ -6,7 +6,7 @@ use arrow::array::{BooleanArray, StringArray};
 use genomdb_loader::{LoadError, archive_uses, backup_targets};
 use genomdb_storage::{KeyId, keys_of_directory};
 
-use crate::{Answer, Context, QueryError, answer::strings, blocking::off_reactor};
+use crate::{Answer, Context, QueryError, output::answer::strings, runtime::blocking::off_reactor};
 
 /// Lists each key with each place that needs it. The key of a place that cannot be read is NULL.
 pub(crate) async fn show(Context { node, .. }: &Context<'_>) -> Result<Answer, QueryError> {

@@ -8,7 +8,7 @@ use genomdb_layout::catalog::{Catalog, ViewEntry};
 use genomdb_planner::{TableName, macros};
 
 use super::{create::is_free, names::full_name};
-use crate::{Answer, Context, Existence, QueryError, answer::strings};
+use crate::{Answer, Context, Existence, QueryError, output::answer::strings};
 
 /// Returns the name of the entry of a macro.
 pub(super) fn entry_name(name: &Name) -> Result<TableName, QueryError> {

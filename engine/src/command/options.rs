@@ -3,7 +3,7 @@
 use genomdb_executor::Timeout;
 use genomdb_grammar::ast::{OptionEntry, OptionValueKind, Text};
 
-use crate::{QueryError, milliseconds};
+use crate::{QueryError, runtime::milliseconds};
 
 /// Returns whether an option is on; one without a value is.
 pub(super) fn is_on(option: &OptionEntry) -> Result<bool, QueryError> {

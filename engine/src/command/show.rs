@@ -18,10 +18,9 @@ use genomdb_planner::{DEFAULT_DATASET, TableName, did_you_mean, functions, table
 use super::{access, history, macros, names::tables};
 use crate::{
     Answer, Context, Existence, Node, QueryError, QueryId, QuerySummary, Session,
-    answer::{strings, times},
-    catalog::Demand,
     files::redacted,
-    session::unknown_setting,
+    output::answer::{strings, times},
+    session::{attached::Demand, unknown_setting},
 };
 
 /// Answers `SHOW TABLES`, `SHOW SOURCES [FROM t]`, `SHOW setting` and the like.

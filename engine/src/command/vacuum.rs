@@ -1,29 +1,13 @@
 //! `VACUUM`: completes erasures, and erases the history and all dropped data.
 
-use genomdb_loader::{self as loader, CancelToken, Erasures, Holder, Kept, LoadError};
+use genomdb_loader::{self as loader, Erasures};
 
 use super::index;
-use crate::{Context, ErrorClass, QueryError, erasure::Eraser, upkeep};
-
-/// The places that hold dropped data.
-#[derive(Default)]
-pub(crate) struct Left {
-    /// Those that could not be erased.
-    pub(super) failures: Vec<String>,
-    /// Those that keep it on purpose.
-    pub(super) warnings: Vec<String>,
-}
-
-impl Left {
-    /// Returns the warnings, or an error that names each place.
-    pub(crate) fn into_warnings(self) -> Result<Vec<String>, QueryError> {
-        if self.failures.is_empty() {
-            return Ok(self.warnings);
-        }
-        let places = [self.failures, self.warnings].concat().join("; ");
-        Err(QueryError::of_class(ErrorClass::Storage, format!("VACUUM is incomplete: {places}")))
-    }
-}
+use crate::{
+    Context, QueryError,
+    erasure::{Eraser, purge::purge},
+    node::upkeep,
+};
 
 /// Returns a warning for each source that is kept on purpose, and for each archive under an earlier key.
 ///
@@ -57,39 +41,4 @@ pub(crate) async fn run(context: &Context<'_>) -> Result<Vec<String>, QueryError
         Ok(left)
     });
     work.await?.into_warnings()
-}
-
-/// Erases the history and the dropped data; if all of it is gone, erasures that were applied are finished. Blocks.
-pub(crate) fn purge(
-    Eraser { storage, .. }: &Eraser,
-    applied: Option<&Erasures>,
-    cancel: &CancelToken,
-) -> Result<Left, LoadError> {
-    let mut left = Left::default();
-    loader::collect_leftovers(storage)?;
-    loader::forget_departed(storage)?;
-    for Kept { table, source, holder } in loader::purge_history(storage)?.kept {
-        let (list, reason) = match holder {
-            Holder::Snapshot(name) => (&mut left.warnings, format!("snapshot `{name}` has it")),
-            Holder::Reader => (
-                &mut left.warnings,
-                "a query, transaction or backup that began before the drop is still running".to_owned(),
-            ),
-            Holder::Archive(error) => (&mut left.failures, format!("its archive was not deleted: {error}")),
-        };
-        list.push(format!("source '{source}' of `{table}` is not erased: {reason}"));
-    }
-    cancel.check()?;
-    let cleaned = loader::clean_archives(storage)?;
-    left.failures.extend(cleaned.value);
-    left.warnings.extend(cleaned.warnings);
-    loader::note_purge(storage)?;
-    let nodes = storage.block_on(storage.vacuum())?.into_iter();
-    left.failures.extend(nodes.filter_map(|done| {
-        Some(format!("node {} may still hold dropped data: {}", done.node, done.bytes.err()?))
-    }));
-    if let Some(applied) = applied.filter(|_| left.failures.is_empty()) {
-        applied.store(storage, Some(loader::read_catalog(storage)?.version))?;
-    }
-    Ok(left)
 }

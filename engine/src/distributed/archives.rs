@@ -3,12 +3,12 @@
 use std::time::Duration;
 
 use futures::future::join_all;
-use genomdb_storage::{KeyId, Keyring, Storage, StorageError};
+use genomdb_storage::{Keyring, Storage, StorageError};
 use tonic::{Code, codegen::http::uri::PathAndQuery, transport::Channel};
 use tonic_prost::ProstCodec;
 
 use super::protocol::{self, ARCHIVE, ArchiveProbe, ArchiveVerdict};
-use crate::{Node, files::Request};
+use crate::files::Request;
 
 /// Ends the version that a node reports, if its directory is encrypted.
 pub const ENCRYPTED_SUFFIX: &str = ", encrypted";
@@ -68,17 +68,4 @@ async fn ask(channel: Channel, probe: ArchiveProbe) -> Option<ArchiveVerdict> {
         Err(_) => "the target does not respond".to_owned(),
     };
     Some(ArchiveVerdict { is_encrypted: false, fault })
-}
-
-impl Node {
-    /// Returns whether this node is encrypted, and why it could not read an archive. Blocks.
-    pub(super) fn verdict(&self, ArchiveProbe { target, key, is_alone }: &ArchiveProbe) -> ArchiveVerdict {
-        let directory = self.spill_folder().parent().filter(|_| *is_alone);
-        let expected = genomdb_loader::expect_archive(self.storage(), (target, key.map(KeyId)), directory);
-        let is_encrypted = self.storage().config().disk.keys().is_some();
-        ArchiveVerdict {
-            is_encrypted,
-            fault: expected.err().map(|error| error.to_string()).unwrap_or_default(),
-        }
-    }
 }

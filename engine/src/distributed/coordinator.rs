@@ -23,14 +23,16 @@ use genomdb_planner::{FILES, TableName};
 use genomdb_storage::{Space, placement::Status};
 
 use super::{
-    Peers, RemoteError, VERSION, exchange,
+    Peers, VERSION, exchange,
     protocol::{self, Member, Open},
     run::Run,
 };
-use crate::{ErrorClass, Registration, Statement, heavy::HeavyThreads, random};
 use crate::{
-    bind::BoundStatement,
+    ErrorClass, Registration, Statement,
+    error::remote::RemoteError,
     files::{DataFiles, sent},
+    runtime::{heavy::HeavyThreads, random},
+    statement::bind::BoundStatement,
 };
 
 /// Below this many bytes, starting tasks costs more than they save.

@@ -21,13 +21,13 @@ use tonic::{codegen::http::HeaderMap, transport::Channel};
 use url::Url;
 
 use super::{
-    Peers, RemoteError,
+    Peers,
     protocol::{Open, RUN_HEADER},
 };
-use crate::Statement;
+use crate::{Statement, error::remote::RemoteError};
 
 /// Returns the team of a run, as the executor needs it.
-pub(super) fn team(open: &Open, peers: &Peers, statement: &Statement) -> Team {
+pub(crate) fn team(open: &Open, peers: &Peers, statement: &Statement) -> Team {
     let nodes = open.team.iter().map(|member| (member.node, peers.channel(&member.address))).collect();
     let statement = statement.clone();
     let portable = move |error| {

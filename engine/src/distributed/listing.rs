@@ -1,29 +1,15 @@
-//! The running queries of the whole cluster.
+//! A running query in the form that other nodes get.
 
-use std::{
-    sync::{Arc, atomic::Ordering},
-    time::Duration,
-};
-
-use futures::future::join_all;
 use prost::Message;
-use tonic::codegen::http::uri::PathAndQuery;
-use tonic_prost::ProstCodec;
 
-use super::{
-    DistributionCounts, Peers,
-    protocol::{self, CANCEL, LIST, Listing, Request},
-};
-use crate::{Node, Principal, QueryId, Role, RunningQuery, is_of, milliseconds};
-
-/// The longest wait for a node; the queries of one that is silent are left out.
-const ANSWER_WITHIN: Duration = Duration::from_secs(2);
+use super::protocol::Request;
+use crate::{Principal, Role, RunningQuery, runtime::milliseconds};
 
 /// A running query, as other nodes see it.
 #[derive(Clone, PartialEq, Eq, Message)]
 #[non_exhaustive]
 pub struct QuerySummary {
-    /// The number of its [`QueryId`].
+    /// The number of its [`QueryId`](crate::QueryId).
     #[prost(uint64, tag = "1")]
     pub id: u64,
     /// The node that coordinates the query; `None` without other nodes, or outside a node.
@@ -94,96 +80,14 @@ impl From<&RunningQuery> for QuerySummary {
 }
 
 impl Request {
-    fn new(principal: &Principal, query: u64) -> Self {
+    pub(crate) fn new(principal: &Principal, query: u64) -> Self {
         Self { user: principal.name.to_string(), is_admin: principal.role == Role::Admin, query }
     }
 
-    fn principal(&self) -> Principal {
+    pub(crate) fn principal(&self) -> Principal {
         Principal {
             name: self.user.as_str().into(),
             role: if self.is_admin { Role::Admin } else { Role::Reader },
-        }
-    }
-}
-
-impl Node {
-    /// Returns the running queries of all nodes that `principal` may see, the oldest first.
-    pub async fn queries_of_cluster(&self, principal: &Principal) -> Vec<QuerySummary> {
-        let request = Request::new(principal, 0);
-        let mut queries = self.listing(&request).queries;
-        if let Some(others) = self.ask_others::<Listing>(LIST, &request).await {
-            let own = self.peers().and_then(|peers| peers.own);
-            queries.iter_mut().for_each(|query| query.node = own.map(|own| own.0));
-            for (node, listing) in others {
-                queries.extend(
-                    listing.queries.into_iter().map(|query| QuerySummary { node: Some(node), ..query }),
-                );
-            }
-            queries.sort_by_key(|query| std::cmp::Reverse(query.elapsed_ms));
-        }
-        queries
-    }
-
-    /// Stops a query on whichever node it runs; returns false if none with this id runs that `principal` may stop.
-    pub async fn cancel_in_cluster(&self, id: QueryId, principal: &Principal) -> bool {
-        let request = Request::new(principal, id.number());
-        self.cancel_for(&request)
-            || self.ask_others(CANCEL, &request).await.into_iter().flatten().any(|(_, is_stopped)| is_stopped)
-    }
-
-    pub(super) fn listing(&self, request: &Request) -> Listing {
-        let (principal, all) = (request.principal(), self.queries().list());
-        Listing {
-            queries: all
-                .iter()
-                .filter(|query| is_of(query, &principal))
-                .map(|query| query.as_ref().into())
-                .collect(),
-        }
-    }
-
-    pub(super) fn cancel_for(&self, request: &Request) -> bool {
-        self.queries().cancel(QueryId::from_number(request.query), &request.principal())
-    }
-
-    /// Returns the answers of the other nodes; `None` if there are no others.
-    async fn ask_others<A: Message + Default + 'static>(
-        &self,
-        method: &'static str,
-        request: &Request,
-    ) -> Option<Vec<(u64, A)>> {
-        let peers = self.peers()?;
-        let status = peers.status().await?;
-        let others: Vec<_> = status.nodes.iter().filter(|node| Some(node.id) != peers.own).collect();
-        let asked = others
-            .iter()
-            .filter(|node| node.live)
-            .map(|node| (node.id.0, peers.channel(&node.address), request.clone()));
-        let answers = asked.map(|(node, channel, request)| async move {
-            let call = async {
-                let (mut client, method) =
-                    (protocol::client(channel).await?, PathAndQuery::from_static(method));
-                client.unary(tonic::Request::new(request), method, ProstCodec::default()).await
-            };
-            Some((node, tokio::time::timeout(ANSWER_WITHIN, call).await.ok()?.ok()?.into_inner()))
-        });
-        let answers = join_all(answers.collect::<Vec<_>>()).await;
-        (!others.is_empty()).then(|| answers.into_iter().flatten().collect())
-    }
-}
-
-impl Node {
-    /// Returns the work of this node on queries that run on several.
-    pub fn distribution_counts(&self) -> DistributionCounts {
-        let of = |peers: &Arc<Peers>| DistributionCounts {
-            coordinated: peers.coordinated.load(Ordering::Relaxed),
-            restarted: peers.restarted.load(Ordering::Relaxed),
-            working: peers.runs.lock().len(),
-            memory: 0,
-        };
-        DistributionCounts {
-            memory: self.executor().memory_held(),
-            ..self.peers().map(of).unwrap_or_default()
         }
     }
 }

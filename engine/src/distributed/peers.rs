@@ -27,14 +27,14 @@ const AVOIDED_FOR: Duration = Duration::from_secs(10);
 pub(crate) struct Peers {
     admin: Admin,
     /// The id of this process, if it is a node.
-    pub(super) own: Option<NodeId>,
+    pub(crate) own: Option<NodeId>,
     status: tokio::sync::Mutex<Option<(Instant, Option<Arc<Status>>)>>,
     channels: Mutex<HashMap<String, Channel>>,
     avoided: Mutex<HashMap<u64, Instant>>,
     /// The queries for which this node is a worker, by their runs.
-    pub(super) runs: Mutex<HashMap<u64, Worker>>,
-    pub(super) coordinated: AtomicU64,
-    pub(super) restarted: AtomicU64,
+    pub(crate) runs: Mutex<HashMap<u64, Worker>>,
+    pub(crate) coordinated: AtomicU64,
+    pub(crate) restarted: AtomicU64,
 }
 
 /// The work of a node on queries that run on several.
@@ -68,7 +68,7 @@ impl Peers {
     }
 
     /// Returns the nodes and ranges as they were a moment ago; `None` if the placement driver has never answered.
-    pub(super) async fn status(&self) -> Option<Arc<Status>> {
+    pub(crate) async fn status(&self) -> Option<Arc<Status>> {
         let mut known = self.status.lock().await;
         if known.as_ref().is_none_or(|(since, _)| since.elapsed() > STATUS_AGE_MAX) {
             let (admin, (sender, receiver)) = (self.admin.clone(), tokio::sync::oneshot::channel());
@@ -81,15 +81,15 @@ impl Peers {
         known.as_ref()?.1.clone()
     }
 
-    pub(super) fn channel(&self, address: &str) -> Channel {
+    pub(crate) fn channel(&self, address: &str) -> Channel {
         self.channels.lock().entry(address.to_owned()).or_insert_with(|| self.admin.channel(address)).clone()
     }
 
-    pub(super) fn avoid(&self, node: u64) {
+    pub(crate) fn avoid(&self, node: u64) {
         self.avoided.lock().insert(node, Instant::now());
     }
 
-    pub(super) fn is_avoided(&self, node: u64) -> bool {
+    pub(crate) fn is_avoided(&self, node: u64) -> bool {
         self.avoided.lock().get(&node).is_some_and(|since| since.elapsed() < AVOIDED_FOR)
     }
 }

@@ -13,25 +13,25 @@ use tonic::{Status, client::Grpc, transport::Channel};
 use super::QuerySummary;
 
 /// Takes an [`Open`], and reports [`Progress`] until the request ends. A second message announces the first row.
-pub(super) const OPEN: &str = "/genomdb.Queries/Open";
+pub(crate) const OPEN: &str = "/genomdb.Queries/Open";
 /// Takes a [`Request`], and returns the running queries as a [`Listing`].
-pub(super) const LIST: &str = "/genomdb.Queries/List";
+pub(crate) const LIST: &str = "/genomdb.Queries/List";
 /// Takes a [`Request`], and returns whether the query was stopped.
-pub(super) const CANCEL: &str = "/genomdb.Queries/Cancel";
+pub(crate) const CANCEL: &str = "/genomdb.Queries/Cancel";
 /// Takes an [`ArchiveProbe`], and returns an [`ArchiveVerdict`].
-pub(super) const ARCHIVE: &str = "/genomdb.Queries/Archive";
+pub(crate) const ARCHIVE: &str = "/genomdb.Queries/Archive";
 /// The header that names the run to which a request of `datafusion-distributed` belongs.
-pub(super) const RUN_HEADER: &str = "x-genomdb-run";
+pub(crate) const RUN_HEADER: &str = "x-genomdb-run";
 
 /// The time between two reports of a worker.
-pub(super) const REPORT_EVERY: Duration = Duration::from_millis(200);
+pub(crate) const REPORT_EVERY: Duration = Duration::from_millis(200);
 /// The silence after which a worker counts as lost.
-pub(super) const SILENCE_MAX: Duration = Duration::from_secs(5);
+pub(crate) const SILENCE_MAX: Duration = Duration::from_secs(5);
 /// The largest message: the division of a table has some bytes for each range.
-pub(super) const MESSAGE_BYTES_MAX: usize = 256 << 20;
+pub(crate) const MESSAGE_BYTES_MAX: usize = 256 << 20;
 
 /// Returns a client that is ready for one call.
-pub(super) async fn client(channel: Channel) -> Result<Grpc<Channel>, Status> {
+pub(crate) async fn client(channel: Channel) -> Result<Grpc<Channel>, Status> {
     let mut client = Grpc::new(channel).max_decoding_message_size(MESSAGE_BYTES_MAX);
     client.ready().await.map_err(|error| Status::from_error(error.into()))?;
     Ok(client)
@@ -39,60 +39,60 @@ pub(super) async fn client(channel: Channel) -> Result<Grpc<Channel>, Status> {
 
 /// A query, with all that a worker needs to plan it as its coordinator did.
 #[derive(Clone, Message)]
-pub(super) struct Open {
+pub(crate) struct Open {
     /// Stays the first field in every version.
     #[prost(string, tag = "1")]
-    pub(super) version: String,
+    pub(crate) version: String,
     /// A random number for this attempt at the query.
     #[prost(uint64, tag = "2")]
-    pub(super) run: u64,
+    pub(crate) run: u64,
     #[prost(string, tag = "3")]
-    pub(super) script: String,
+    pub(crate) script: String,
     /// The offset of the statement in the script.
     #[prost(uint64, tag = "4")]
-    pub(super) offset: u64,
+    pub(crate) offset: u64,
     /// An Arrow stream; empty without parameters.
     #[prost(bytes = "vec", tag = "5")]
-    pub(super) parameters: Vec<u8>,
+    pub(crate) parameters: Vec<u8>,
     #[prost(map = "string, string", tag = "6")]
-    pub(super) settings: HashMap<String, String>,
+    pub(crate) settings: HashMap<String, String>,
     #[prost(uint64, tag = "7")]
-    pub(super) catalog_version: u64,
+    pub(crate) catalog_version: u64,
     /// Nanoseconds since 1970.
     #[prost(uint64, tag = "8")]
-    pub(super) time: u64,
+    pub(crate) time: u64,
     #[prost(uint32, tag = "9")]
-    pub(super) seed: u32,
+    pub(crate) seed: u32,
     #[prost(message, repeated, tag = "10")]
-    pub(super) team: Vec<Member>,
+    pub(crate) team: Vec<Member>,
     /// The receiver's index in the team.
     #[prost(uint32, tag = "11")]
-    pub(super) own: u32,
+    pub(crate) own: u32,
     #[prost(map = "uint32, message", tag = "12")]
-    pub(super) tables: HashMap<u32, Spans>,
+    pub(crate) tables: HashMap<u32, Spans>,
     #[prost(uint64, tag = "13")]
-    pub(super) fingerprint: u64,
+    pub(crate) fingerprint: u64,
     /// The user, if it has only the rights of its grants.
     #[prost(string, optional, tag = "14")]
-    pub(super) restricted_user: Option<String>,
+    pub(crate) restricted_user: Option<String>,
     /// The headers that name the coordinator's span.
     #[prost(map = "string, string", tag = "15")]
-    pub(super) trace: HashMap<String, String>,
+    pub(crate) trace: HashMap<String, String>,
     /// The files that the query reads, by their addresses.
     #[prost(map = "string, bytes", tag = "16")]
-    pub(super) files: HashMap<String, bytes::Bytes>,
+    pub(crate) files: HashMap<String, bytes::Bytes>,
 }
 
 #[derive(Clone, PartialEq, Message)]
-pub(super) struct Member {
+pub(crate) struct Member {
     #[prost(uint64, tag = "1")]
-    pub(super) node: u64,
+    pub(crate) node: u64,
     #[prost(string, tag = "2")]
-    pub(super) address: String,
+    pub(crate) address: String,
 }
 
 #[derive(Clone, PartialEq, Message)]
-pub(super) struct Spans {
+pub(crate) struct Spans {
     #[prost(message, repeated, tag = "1")]
     spans: Vec<Span>,
 }
@@ -115,21 +115,21 @@ impl From<distributed::Spans> for Spans {
 }
 
 impl Spans {
-    pub(super) fn decoded(&self) -> Arc<distributed::Spans> {
+    pub(crate) fn decoded(&self) -> Arc<distributed::Spans> {
         let span =
             |span: &Span| distributed::Span { from: (span.major, span.minor), slots: span.slots.clone() };
         Arc::new(distributed::Spans(self.spans.iter().map(span).collect()))
     }
 }
 
-pub(super) fn encode_parameters(parameters: &Parameters) -> Result<Vec<u8>> {
+pub(crate) fn encode_parameters(parameters: &Parameters) -> Result<Vec<u8>> {
     let Some(first) = parameters.batches().first() else { return Ok(Vec::new()) };
     let mut writer = StreamWriter::try_new(Vec::new(), first.schema_ref())?;
     parameters.batches().iter().try_for_each(|batch| writer.write(batch))?;
     Ok(writer.into_inner()?)
 }
 
-pub(super) fn decode_parameters(bytes: &[u8]) -> Result<Parameters> {
+pub(crate) fn decode_parameters(bytes: &[u8]) -> Result<Parameters> {
     if bytes.is_empty() {
         return Ok(Parameters::default());
     }
@@ -138,20 +138,20 @@ pub(super) fn decode_parameters(bytes: &[u8]) -> Result<Parameters> {
 
 /// The state of a worker's part of a query.
 #[derive(Clone, Message)]
-pub(super) struct Progress {
+pub(crate) struct Progress {
     /// Whether the query is planned, so that tasks may be sent.
     #[prost(bool, tag = "1")]
-    pub(super) is_ready: bool,
+    pub(crate) is_ready: bool,
     /// Whether this report is the answer to the end of the request.
     #[prost(bool, tag = "2")]
-    pub(super) is_last: bool,
+    pub(crate) is_last: bool,
     #[prost(uint64, repeated, tag = "3")]
     used: Vec<u64>,
     #[prost(message, repeated, tag = "4")]
     warnings: Vec<Finding>,
     /// In the answer to the announcement of the first row: whether no task has failed at a large value.
     #[prost(bool, optional, tag = "5")]
-    pub(super) goes_on: Option<bool>,
+    pub(crate) goes_on: Option<bool>,
 }
 
 #[derive(Clone, Message)]
@@ -170,7 +170,7 @@ struct Finding {
 }
 
 impl Progress {
-    pub(super) fn new(used: Used, warnings: Vec<Warning>) -> Self {
+    pub(crate) fn new(used: Used, warnings: Vec<Warning>) -> Self {
         let finding = |warning: Warning| Finding {
             code: warning.code.name().to_owned(),
             span: warning.span.iter().flat_map(|span| [span.start as u64, span.end as u64]).collect(),
@@ -183,13 +183,13 @@ impl Progress {
         Self { used, warnings: warnings.into_iter().map(finding).collect(), ..Self::default() }
     }
 
-    pub(super) fn used(&self) -> Used {
+    pub(crate) fn used(&self) -> Used {
         let [blocks_read, blocks_planned, blocks_known, bytes_read, rows_read, memory] =
             self.used.as_slice().try_into().unwrap_or_default();
         Used { blocks_read, blocks_planned, blocks_known, bytes_read, rows_read, memory, memory_peak: memory }
     }
 
-    pub(super) fn warnings(&self) -> impl Iterator<Item = Warning> {
+    pub(crate) fn warnings(&self) -> impl Iterator<Item = Warning> {
         self.warnings.iter().filter_map(|finding| {
             let (code, _) = WarningCode::ALL.iter().find(|(_, name)| *name == finding.code)?;
             let mut warning = Warning::new(*code, &finding.message);
@@ -205,41 +205,41 @@ impl Progress {
 
 /// A user's request about the queries of a node.
 #[derive(Clone, Message)]
-pub(super) struct Request {
+pub(crate) struct Request {
     #[prost(string, tag = "1")]
-    pub(super) user: String,
+    pub(crate) user: String,
     #[prost(bool, tag = "2")]
-    pub(super) is_admin: bool,
+    pub(crate) is_admin: bool,
     /// The query to stop.
     #[prost(uint64, tag = "3")]
-    pub(super) query: u64,
+    pub(crate) query: u64,
 }
 
 /// An archive that a process is about to write.
 #[derive(Clone, Message)]
-pub(super) struct ArchiveProbe {
+pub(crate) struct ArchiveProbe {
     #[prost(string, tag = "1")]
-    pub(super) target: String,
+    pub(crate) target: String,
     /// The id of the key of its packs.
     #[prost(uint64, optional, tag = "2")]
-    pub(super) key: Option<u64>,
+    pub(crate) key: Option<u64>,
     /// Whether the cluster has no other node.
     #[prost(bool, tag = "3")]
-    pub(super) is_alone: bool,
+    pub(crate) is_alone: bool,
 }
 
 #[derive(Clone, Message)]
-pub(super) struct ArchiveVerdict {
+pub(crate) struct ArchiveVerdict {
     /// Whether the directory of the node is encrypted.
     #[prost(bool, tag = "1")]
-    pub(super) is_encrypted: bool,
+    pub(crate) is_encrypted: bool,
     /// The reason why the node could not read the archive; empty if it could.
     #[prost(string, tag = "2")]
-    pub(super) fault: String,
+    pub(crate) fault: String,
 }
 
 #[derive(Clone, Message)]
-pub(super) struct Listing {
+pub(crate) struct Listing {
     #[prost(message, repeated, tag = "1")]
-    pub(super) queries: Vec<QuerySummary>,
+    pub(crate) queries: Vec<QuerySummary>,
 }

@@ -19,10 +19,10 @@ use tonic::{Code, Status, Streaming, codegen::http::uri::PathAndQuery};
 use tonic_prost::ProstCodec;
 
 use super::{
-    Peers, RemoteError,
+    Peers,
     protocol::{self, Member, OPEN, Open, Progress, SILENCE_MAX},
 };
-use crate::OwnedTask;
+use crate::{OwnedTask, error::remote::RemoteError};
 
 /// Workers that have planned a query; dropping this ends their tasks.
 pub(super) struct Run {

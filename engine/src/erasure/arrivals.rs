@@ -1,4 +1,4 @@
-//! The samples that statements copy: their ids, and their removal from a transaction if they are erased (ERASE-2).
+//! The erased samples that a transaction has copied (ERASE-2).
 
 use std::{collections::HashSet, sync::Arc};
 
@@ -8,43 +8,11 @@ use genomdb_layout::{
 };
 use genomdb_loader::{
     CancelToken, Erasures, LoadError, latest_catalog, lineages,
-    people::{Copied, has_samples, listed, namesake_warning, note_copy},
+    people::{listed, namesake_warning},
     read_catalog,
 };
-use genomdb_planner::{TableName, alleles::CopiedRecords};
 
-use super::{Eraser, Wanted, lineage, name_of};
-use crate::{Context, QueryError, bind::Action, catalog::Pin};
-
-/// Gives the samples that a statement has written into a table the ids that they have in the version which it read.
-/// Returns a warning if one from elsewhere has the name of an erased person.
-pub(crate) async fn note(
-    context: &Context<'_>,
-    pin: Pin,
-    name: &TableName,
-) -> Result<Option<String>, QueryError> {
-    let catalog = latest_catalog(context.node.storage()).catalog;
-    let table = catalog.table(&name.dataset, &name.name).filter(|table| {
-        has_samples(table)
-            || CopiedRecords::of(table).is_some()
-            || catalog.people().rosters.contains_key(&table.id)
-    });
-    let whole = pin.catalog().unrestricted.as_ref().unwrap_or(pin.catalog());
-    let old = whole.table(&name.dataset, &name.name);
-    let Some(mut table) = table.filter(|table| old != Some(*table)).cloned() else { return Ok(None) };
-    let known = HashSet::<_>::from_iter(old.iter().flat_map(|old| &old.sources).map(|source| source.id));
-    table.sources.retain(|source| !known.contains(&source.id));
-    let (parents, eraser) = (lineage::parents(context, &pin, name), Eraser::of(context.node));
-    let is_whole = matches!(context.bound.action, Action::CreateTable);
-    let noted = context.write(move |storage, cancel| {
-        let names_in_rows = eraser.names_in_rows(&table, cancel)?;
-        note_copy(
-            storage,
-            &Copied { read: pin.catalog(), parents: &parents, table: &table, names_in_rows, is_whole },
-        )
-    });
-    noted.await
-}
+use super::{Eraser, Wanted, name_of};
 
 impl Eraser {
     /// Removes the samples with erased ids from some tables of a transaction; returns a warning for each that had any.

@@ -7,6 +7,7 @@ use std::{
 };
 
 use arrow::{array::RecordBatch, datatypes::SchemaRef};
+use genomdb_grammar::statement::StatementKind;
 use genomdb_layout::{
     access::{AuditEntry, AuditRecord, SampleSet},
     catalog::{Catalog, TableEntry, TableKind},
@@ -21,7 +22,7 @@ use genomdb_loader::{
 use genomdb_storage::{Key, Value};
 
 use super::{Eraser, Found, Wanted, incomplete, mentions, name_of, set_aside};
-use crate::{QueryError, answer::strings};
+use crate::{QueryError, Statement, output::answer::strings};
 
 pub(crate) static SCHEMA: LazyLock<SchemaRef> = LazyLock::new(|| Report::default().rows().schema());
 
@@ -31,6 +32,13 @@ const FAILED: &str = "failed";
 /// Rows of state, kind of place, name and detail.
 #[derive(Default)]
 pub(crate) struct Report(Vec<[String; 4]>);
+
+impl Statement {
+    /// Returns the columns of the report of a statement that has one, and must not be run to learn them.
+    pub fn report_schema(&self) -> Option<SchemaRef> {
+        matches!(self.kind(), StatementKind::Erase { .. }).then(|| SCHEMA.clone())
+    }
+}
 
 impl Report {
     pub(crate) fn add(&mut self, state: &str, place: &str, name: &str, detail: impl Into<String>) {

@@ -11,7 +11,7 @@ use genomdb_loader::{
 use genomdb_planner::alleles::CopiedRecords;
 
 use super::{Eraser, refused, set_aside};
-use crate::{catalog::retain, value_indexes};
+use crate::catalog::{retain, value_indexes};
 
 /// The samples that leave a table.
 pub(crate) struct Withdrawal<'a> {

@@ -7,8 +7,8 @@ use genomdb_executor::NodeBusy;
 use genomdb_loader::LoadError;
 use genomdb_storage::StorageError;
 
-use super::{Existence, QueryError, QueryErrorKind};
-use crate::{Interruption, distributed::RemoteError};
+use super::{Existence, QueryError, QueryErrorKind, remote::RemoteError};
+use crate::Interruption;
 
 /// The class of an error, from which a client can tell what to do.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, serde::Serialize, serde::Deserialize)]

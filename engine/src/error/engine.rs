@@ -8,8 +8,7 @@ use datafusion::{
 use genomdb_grammar::{Span, line_column};
 use genomdb_planner::{PlanError, did_you_mean, in_plain_words, lower::LowerError};
 
-use super::{ErrorClass, Existence, QueryErrorKind, unknown_column::column_hint};
-use crate::distributed::RemoteError;
+use super::{ErrorClass, Existence, QueryErrorKind, remote::RemoteError, unknown_column::column_hint};
 
 /// Returns the message of an error, without the names of the stages that it passed.
 pub(crate) fn message(error: &DataFusionError) -> String {

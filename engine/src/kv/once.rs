@@ -19,7 +19,7 @@ use genomdb_storage::{
 use xxhash_rust::xxh3::xxh3_64;
 
 use super::KvError;
-use crate::random;
+use crate::runtime::random;
 
 /// The longest name, in bytes.
 pub(super) const NAME_BYTES_MAX: usize = 255;
@@ -84,7 +84,9 @@ impl Request {
     pub async fn keep_for(&self, storage: &Storage, time: Option<Duration>) -> Result<(), KvError> {
         let (mut batch, entry) =
             (WriteBatch::new(), RequestEntry { fingerprint: self.fingerprint, state: RequestState::Done });
-        match time.map(|time| Timestamp(storage.now().0.saturating_add(crate::milliseconds::of(time)))) {
+        match time
+            .map(|time| Timestamp(storage.now().0.saturating_add(crate::runtime::milliseconds::of(time))))
+        {
             Some(until) => batch.put_until(self.key.clone(), entry.to_bytes(), until),
             None => batch.delete(self.key.clone()),
         };

@@ -11,16 +11,18 @@ use genomdb_executor::Executor;
 use genomdb_loader::TieredStore;
 use genomdb_storage::{ClusterNode, ClusterTls, Freshness, Storage};
 
-use super::{INGESTS_MAX, LOADS_MAX, Node, turns::Turns};
+use super::{
+    INGESTS_MAX, LOADS_MAX, Node,
+    data_directory::{self, check_data_directory},
+    turns::Turns,
+};
 use crate::{
     Accounts, Config, OpenError,
-    admission::Admission,
     catalog::{CatalogStore, check_views},
-    data_directory::{self, check_data_directory},
     distributed::{Peers, check_nodes},
     files::{DataFiles, lines_of, open_bucket, open_location, packed_lines_of},
-    heavy::HeavyThreads,
-    queries::Queries,
+    queries::{Queries, admission::Admission},
+    runtime::heavy::HeavyThreads,
     temporary::Budget,
 };
 

@@ -5,7 +5,7 @@ use std::sync::Arc;
 use genomdb_loader::{CancelToken, LoadError};
 use tokio::sync::{OwnedSemaphorePermit, Semaphore};
 
-use crate::{Identity, shares::OwnQueues};
+use crate::{Identity, identity::shares::OwnQueues};
 
 #[derive(Debug)]
 pub(super) struct Turns {

@@ -9,7 +9,7 @@ use genomdb_layout::{
 use genomdb_planner::{Parameters, TableName};
 
 use super::{Outcome, RunningQuery};
-use crate::bind::Need;
+use crate::statement::bind::Need;
 
 /// The most values of parameters that are recorded.
 const PARAMETERS_MAX: usize = 1024;

@@ -15,9 +15,9 @@ use futures::Stream;
 use genomdb_executor::QueryOptions;
 use genomdb_layout::rows::rows_bytes;
 
-use super::{Interruption, Outcome, Registration, RunningQuery};
+use super::{Outcome, Registration, RunningQuery, admission::Permit};
 use crate::{
-    admission::Permit,
+    Interruption,
     error::{engine_class, engine_message},
 };
 

@@ -9,14 +9,14 @@ use std::{
     time::{Duration, Instant, SystemTime},
 };
 
-use datafusion::error::DataFusionError;
 use genomdb_executor::{Priority, Usage, Used};
 use parking_lot::Mutex;
 use tokio::sync::watch;
 
 use super::{noted::Noted, trace::Trace};
 use crate::{
-    Busy, ErrorClass, Identity, Principal, QueryError, QueryErrorKind, Warning, milliseconds, random,
+    ErrorClass, Identity, Interruption, Principal, QueryError, Role, Warning,
+    runtime::{milliseconds, random},
 };
 
 /// The id of a query: 16 hexadecimal digits, random, so that those of several nodes differ.
@@ -60,50 +60,6 @@ impl std::str::FromStr for QueryId {
     fn from_str(text: &str) -> Result<Self, Self::Err> {
         let is_hex = text.len() == 16 && text.bytes().all(|byte| byte.is_ascii_hexdigit());
         is_hex.then(|| u64::from_str_radix(text, 16).ok().map(Self)).flatten().ok_or(NoQueryId)
-    }
-}
-
-/// The reason why a query was ended before its end.
-#[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
-pub enum Interruption {
-    /// Somebody stopped the query.
-    #[error("the query was cancelled")]
-    Cancelled,
-    /// The query took longer than its timeout.
-    #[error("the query took longer than its timeout of {} ms", .0.as_millis())]
-    Timeout(Duration),
-    /// The query returns more rows than it may.
-    #[error("the query returns more than {0} rows, which is its query.max_result_rows")]
-    ResultRows(u64),
-    /// The query returns more bytes than it may.
-    #[error("the query returns more than {0} bytes, which is its query.max_result_bytes")]
-    ResultBytes(u64),
-    /// The query was not admitted.
-    #[error(transparent)]
-    Busy(Busy),
-}
-
-impl From<Interruption> for DataFusionError {
-    fn from(interruption: Interruption) -> Self {
-        Self::External(Box::new(interruption))
-    }
-}
-
-impl Interruption {
-    /// Returns the interruption that an error comes from.
-    pub fn of(error: &DataFusionError) -> Option<&Self> {
-        match error.find_root() {
-            DataFusionError::External(source) => source.downcast_ref(),
-            _ => None,
-        }
-    }
-
-    /// Returns the interruption that the error of a statement comes from.
-    pub fn of_query(error: &QueryError) -> Option<&Self> {
-        match error.kind() {
-            QueryErrorKind::Engine(error) => Self::of(error),
-            _ => None,
-        }
     }
 }
 
@@ -362,5 +318,14 @@ impl RunningQuery {
         let mut stop = self.stop.subscribe();
         let reason = stop.wait_for(Option::is_some).await.ok().and_then(|reason| reason.clone());
         reason.unwrap_or(Interruption::Cancelled)
+    }
+}
+
+impl Identity {
+    /// Whether the user may see a query, and stop it.
+    pub fn may_see(&self, query: &RunningQuery) -> bool {
+        let is_named = |identity: &Self| matches!(identity.credential, crate::identity::Credential::Given);
+        let is_same = self.id() == query.identity.id() || is_named(self) || is_named(&query.identity);
+        self.role == Role::Admin || self.name == query.principal.name && is_same
     }
 }

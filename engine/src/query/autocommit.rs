@@ -9,8 +9,10 @@ use genomdb_planner::TableName;
 
 use super::path::{Begun, begin};
 use crate::{
-    Context, Node, QueryError, QueryErrorKind, Registration, bind::Need, random, statement::Commit,
-    transaction::Transaction,
+    Context, Node, QueryError, QueryErrorKind, Registration,
+    runtime::random,
+    session::transaction::Transaction,
+    statement::{Commit, bind::Need},
 };
 
 /// The longest pause before a statement begins again, in multiples of the time that its last attempt took.

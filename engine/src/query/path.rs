@@ -10,19 +10,19 @@ use genomdb_layout::erasure::Lineage;
 use genomdb_loader::{Draft, latest_catalog};
 use genomdb_planner::{Parameters, TableName};
 
-use super::{autocommit, dispatch::execute};
+use super::{autocommit, dispatch::execute, lineage, missing_directory};
 use crate::{
     Answer, Context, Effect, Node, Observer, Outcome, QueryError, Registration, Role, Session, Statement,
-    bind::{Action, Need},
-    blocking::off_reactor,
     catalog::Pin,
     command::defaults,
-    erasure::{arrivals, lineage},
-    missing_directory,
     queries::Started,
+    runtime::blocking::off_reactor,
     session::Access,
-    stack::{may_be_deep, with_stack},
-    statement::Commit,
+    statement::{
+        Commit,
+        bind::{Action, Need},
+        stack::{may_be_deep, with_stack},
+    },
 };
 
 impl Context<'_> {
@@ -217,7 +217,7 @@ async fn begin_with_origin(context: &mut Context<'_>) -> Result<Begun, QueryErro
     }
     match (begun?, origin) {
         (begun, Some((table, _, pin))) => {
-            Ok(begun.with_warnings(arrivals::note(context, pin, &table).await?))
+            Ok(begun.with_warnings(lineage::note_samples(context, pin, &table).await?))
         }
         (begun, None) => Ok(begun),
     }

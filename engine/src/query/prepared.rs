@@ -8,15 +8,20 @@ use genomdb_executor::Executor;
 use genomdb_grammar::statement::{Change, Insert};
 use genomdb_planner::{Parameters, Warning, Warnings};
 
-use super::path::{Begun, admit, finish};
+use super::{
+    missing_directory,
+    path::{Begun, admit, finish},
+};
 use crate::{
     Answer, Context, Node, QueryError, Registration, Session, Statement,
-    bind::ParameterTypes,
     catalog::Pin,
-    command, missing_directory,
+    command,
     queries::Started,
     session::Access,
-    stack::{Deep, may_be_deep, on_stack, with_stack},
+    statement::{
+        bind::ParameterTypes,
+        stack::{Deep, may_be_deep, on_stack, with_stack},
+    },
 };
 
 /// A query that was planned once, to be run often.

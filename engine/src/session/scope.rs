@@ -7,10 +7,8 @@ use std::sync::Arc;
 use parking_lot::Mutex;
 use tokio::sync::{MutexGuard, OnceCell};
 
-use super::Session;
-use crate::{
-    Node, QueryError, Statement, accounts::snapshot, temporary::Temporary, transaction::Transaction,
-};
+use super::{Session, transaction::Transaction};
+use crate::{Node, QueryError, Statement, accounts::snapshot, temporary::Temporary};
 
 const ENDED: &str = "the transaction of this statement has ended";
 

@@ -6,7 +6,8 @@ use futures::{Stream, StreamExt as _, TryStreamExt as _, future::ready, stream};
 use genomdb_layout::access::{AuditEntry, AuditRecord};
 use genomdb_storage::{Key, KeyRange, ScanLimit, Storage, Value};
 
-use crate::{Node, QueryError};
+use super::Audit;
+use crate::QueryError;
 
 /// A batch is stored within this time after that of its key.
 pub(super) const LATE_MS: u64 = 10_000;
@@ -38,15 +39,14 @@ fn batches(
     all.try_filter(move |(key, _)| ready(AuditRecord::time_of_key(key) >= since_ms))
 }
 
-impl Node {
-    /// Returns the batches of the audit log that were stored from a time on, each with that time. With `follows`, it has no
-    /// end, and has an empty batch whenever it has found nothing more.
-    pub fn read_audit(
-        &self,
+impl Audit {
+    /// Returns the stored batches from a time on; see `Node::read_audit`.
+    pub(crate) fn follow(
+        self,
+        storage: Storage,
         since_ms: u64,
         follows: bool,
     ) -> impl Stream<Item = Result<(u64, Vec<AuditRecord>), QueryError>> + Send + use<> {
-        let (storage, audit) = (self.storage().clone(), self.queries().audit());
         // The keys from this time on are read again: nodes may store them out of order.
         let again_ms = move |storage: &Storage| storage.now().0.saturating_sub(2 * LATE_MS).max(since_ms);
         let first = (Box::pin(batches(&storage, since_ms)), again_ms(&storage), BTreeSet::<Key>::new());
@@ -73,6 +73,6 @@ impl Node {
             },
         );
         // The stored entries can be read from a full disk, too.
-        stream::once(async move { audit.flush().await }).map(drop).filter_map(|()| ready(None)).chain(all)
+        stream::once(async move { self.flush().await }).map(drop).filter_map(|()| ready(None)).chain(all)
     }
 }

@@ -3,7 +3,7 @@
 use genomdb_layout::access::{AuditEntry, AuditWriter};
 use genomdb_storage::{Condition, Key, KeyRange, ScanLimit, Storage, Transaction, Value, WriteBatch};
 
-use crate::{QueryError, random};
+use crate::{QueryError, runtime::random};
 
 /// The longest time between two renewals of a mark.
 const RENEW_MS: u64 = 60_000;

@@ -18,8 +18,8 @@ use genomdb_storage::{Key, KeyRange, Storage, Value};
 
 use super::{Audit, follow::pages};
 use crate::{
-    Node, QueryError,
-    answer::{numbers, strings, times},
+    QueryError,
+    output::answer::{numbers, strings, times},
 };
 
 static ENTRIES: LazyLock<SchemaRef> = LazyLock::new(|| entries(&[]).schema());
@@ -27,9 +27,9 @@ static SAMPLES: LazyLock<SchemaRef> = LazyLock::new(|| samples(&[]).schema());
 
 type Rows = fn(Vec<(Key, Value)>) -> Result<RecordBatch, QueryError>;
 
-pub(crate) fn tables(node: &Node) -> [SystemTable; 2] {
+pub(crate) fn tables(storage: &Storage, audit: &Audit) -> [SystemTable; 2] {
     let table = |name, schema, keys, rows| {
-        let (storage, audit) = (node.storage().clone(), node.queries().audit());
+        let (storage, audit) = (storage.clone(), audit.clone());
         SystemTable::streamed(name, Arc::new(Log { storage, audit, schema, keys, rows }))
     };
     let of_entries: Rows = |page| {

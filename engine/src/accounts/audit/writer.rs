@@ -2,16 +2,18 @@
 
 use std::{
     collections::{BTreeSet, HashSet, VecDeque},
-    pin::pin,
     time::{Duration, Instant},
 };
 
 use genomdb_executor::SourcesRead;
-use genomdb_layout::access::{AuditEntry, AuditRecord, AuditWriter, SampleSet};
-use genomdb_storage::{Freshness, Storage, WriteBatch};
+use genomdb_layout::access::{AuditEntry, AuditRecord, SampleSet};
+use genomdb_storage::{Storage, WriteBatch};
 
 use super::{Audit, Waiting, expire, follow::LATE_MS, marks::Mark, policy};
-use crate::{Node, QueryError, blocking::off_reactor, random};
+use crate::{
+    QueryError,
+    runtime::{blocking::off_reactor, random},
+};
 
 const WRITE_EVERY: Duration = Duration::from_secs(1);
 const EXPIRE_EVERY: Duration = Duration::from_secs(3600);
@@ -111,7 +113,7 @@ impl Writer {
 
 impl Audit {
     /// Writes all entries so far; after an error, they wait for the next call.
-    pub(super) async fn flush(&self) -> Result<(), QueryError> {
+    pub(crate) async fn flush(&self) -> Result<(), QueryError> {
         let Some(storage) = self.0.storage.get() else { return Ok(()) };
         let writer = &mut *self.0.writer.lock().await;
         writer.write(storage).await?;
@@ -140,22 +142,21 @@ impl Audit {
         let Some(mark) = &mut writer.mark else { return Ok(()) };
         mark.renew(storage, time_ms).await
     }
-}
 
-impl Node {
-    /// Switches the audit log on, and returns the endless work that writes it.
-    pub fn start_audit(&self) -> impl Future<Output = ()> + Send + use<> {
-        let audit = self.queries().audit();
-        let storage = audit.0.storage.get_or_init(|| self.storage().clone()).clone();
-        if let Ok(mut writer) = audit.0.writer.try_lock() {
-            // A data directory is node 1.
-            let node = self.peers().map_or(Some(1), |peers| peers.own_id());
+    /// Switches the log on, and returns the endless work that writes it. `node` is `None` for a process that is no node.
+    pub(crate) fn start(
+        self,
+        storage: &Storage,
+        node: Option<u64>,
+    ) -> impl Future<Output = ()> + Send + use<> {
+        let storage = self.0.storage.get_or_init(|| storage.clone()).clone();
+        if let Ok(mut writer) = self.0.writer.try_lock() {
             writer.id = node.unwrap_or_else(Mark::id_of_process);
         }
         async move {
             let mut expired = Instant::now();
             loop {
-                let mut done = audit.flush().await;
+                let mut done = self.flush().await;
                 if expired.elapsed() > EXPIRE_EVERY {
                     (done, expired) = (done.and(expire(&storage).await), Instant::now());
                 }
@@ -167,48 +168,22 @@ impl Node {
         }
     }
 
-    /// Records the statements of this process, which is no node, if the servers of its cluster keep a log. Blocks.
-    pub(crate) fn join_audit(&self) {
-        /// Any replica knows: the mark is never removed.
-        const ANY: Freshness = Freshness::Stale(Duration::from_secs(3600));
-        let storage = self.storage().with_freshness(ANY);
-        if !storage.block_on(storage.get(AuditWriter::prefix())).is_ok_and(|mark| mark.is_some()) {
-            return;
-        }
-        let (audit, host) = (self.queries().audit(), std::fs::read_to_string("/proc/sys/kernel/hostname"));
+    /// Names the account of the operating system in the entries without a token.
+    pub(crate) fn name_operator(&self) {
+        let host = std::fs::read_to_string("/proc/sys/kernel/hostname").unwrap_or_default();
         let account =
             std::env::var("USER").unwrap_or_else(|_| rustix::process::getuid().as_raw().to_string());
-        audit.0.operator.get_or_init(|| format!("{account}@{}", host.unwrap_or_default().trim()));
-        let (writing, closed) = (self.start_audit(), self.upkeep.cancel.clone());
-        if let Ok(runtime) = tokio::runtime::Handle::try_current() {
-            drop(runtime.spawn(async move {
-                futures::future::select(pin!(writing), pin!(closed.cancelled())).await;
-            }));
-        }
+        self.0.operator.get_or_init(|| format!("{account}@{}", host.trim()));
     }
 
-    /// Writes the entries of the audit log that are still in memory.
-    ///
-    /// # Errors
-    ///
-    /// If the store does not take them.
-    pub async fn flush_audit(&self) -> Result<(), QueryError> {
-        self.queries().audit().flush().await
-    }
-
-    /// As [`Node::flush_audit`], when no further request will come: the log has no gap after these entries.
-    ///
-    /// # Errors
-    ///
-    /// If the store does not take them.
-    pub async fn end_audit(&self) -> Result<(), QueryError> {
-        let audit = self.queries().audit();
-        if audit.0.writer.lock().await.mark.as_ref().is_some_and(Mark::has_ended) {
+    /// Writes the last entries, and removes the mark of this writer.
+    pub(crate) async fn end(&self, storage: &Storage) -> Result<(), QueryError> {
+        if self.0.writer.lock().await.mark.as_ref().is_some_and(Mark::has_ended) {
             return Ok(());
         }
-        audit.flush().await?;
-        let mut writer = audit.0.writer.lock().await;
+        self.flush().await?;
+        let mut writer = self.0.writer.lock().await;
         let Some(mark) = &mut writer.mark else { return Ok(()) };
-        mark.remove(self.storage()).await
+        mark.remove(storage).await
     }
 }

@@ -12,9 +12,10 @@ use genomdb_planner::{TableName, written};
 
 use crate::{
     Answer, Context, QueryError, Role,
-    accounts::{login, quota, rights::Rights},
-    answer::{numbers, strings},
-    milliseconds::duration,
+    accounts::{login, rights::Rights},
+    output::answer::{numbers, strings},
+    queries::quota,
+    runtime::milliseconds::duration,
 };
 
 /// Returns the test whether the user may know about a holder.

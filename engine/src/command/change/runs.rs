@@ -9,7 +9,7 @@ use super::run_once;
 use crate::{
     Context, QueryError,
     command::{insert::conflict, names::full_name},
-    ingest::copied::CopiedTable,
+    load::ingest::copied::CopiedTable,
 };
 
 /// A statement that reads the table which it writes.

@@ -18,7 +18,7 @@ use futures::{StreamExt as _, stream};
 use tokio::sync::mpsc;
 
 use super::{Working, joined};
-use crate::{QueryError, RunningQuery, blocking::CancelOnDrop};
+use crate::{QueryError, RunningQuery, runtime::blocking::CancelOnDrop};
 
 /// The most chunks that wait for a slow client; then the work waits, too.
 const CHUNKS_MAX: usize = 4;

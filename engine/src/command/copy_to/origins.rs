@@ -15,7 +15,7 @@ use genomdb_loader::{LoadError, named_header_within, used_names};
 use genomdb_planner::{FILES, TableName};
 
 use super::refused;
-use crate::{Context, Node, QueryError, blocking::ended, catalog::Pin};
+use crate::{Context, Node, QueryError, catalog::Pin, runtime::blocking::ended};
 
 /// The files of the tables whose records a query selects.
 #[derive(Default)]

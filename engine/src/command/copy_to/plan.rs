@@ -23,7 +23,6 @@ use super::{
 };
 use crate::{
     Context, QueryError,
-    accounts::rights::hides_samples,
     catalog::Pin,
     output::{self, Format},
     queries::Started,
@@ -181,7 +180,7 @@ impl Planner<'_> {
         let Some(mut columns) = self.columns(&plan, (format, kind), takes_any_rows)? else { return Ok(None) };
         let (mut origins, catalog) = (self.origins(&plan, kind).await?, self.pin.catalog());
         let read = || Relation::named_by(catalog, self.query.0, self.query.1);
-        let hides_others = hides_samples(self.context.session, catalog, read);
+        let hides_others = self.context.session.hides_samples(catalog, read);
         if hides_others {
             origins.files.iter_mut().for_each(|file| file.header = without_history(&file.header));
             let names = ["read_group", "sample"].iter().filter_map(|name| plan.schema().index_of(name).ok());

@@ -34,9 +34,9 @@ use super::{
 };
 use crate::{
     QueryError,
-    admission::Permit,
-    blocking::ended,
     output::{Format, ResultFile},
+    queries::admission::Permit,
+    runtime::blocking::ended,
 };
 
 /// The files that are written at once; the rows of further ones wait in a spool.

@@ -25,7 +25,8 @@ use super::{
     target::Target,
 };
 use crate::{
-    Context, IngestMode, IngestRequest, QueryError, catalog::Pin, ingest::copied::is_copy, output::ResultFile,
+    Context, IngestMode, IngestRequest, QueryError, catalog::Pin, load::ingest::copied::is_copy,
+    output::ResultFile,
 };
 
 /// The temporary files of a statement.

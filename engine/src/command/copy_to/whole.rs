@@ -8,9 +8,9 @@ use genomdb_loader::{CancelToken, Export, ExportError, Recipient, SourceForm, wr
 use super::{Options, Working, cram_options, failed, finish, indexes_of, target::Target};
 use crate::{
     Context, QueryError,
-    admission::Lane,
     catalog::Pin,
     command::names::{qualified, table},
+    queries::admission::Lane,
 };
 
 /// Begins to write a source.

@@ -26,7 +26,7 @@ use crate::{
         change,
         names::{full_name, table},
     },
-    ingest::plain::plain_schema,
+    load::ingest::plain::plain_schema,
     queries::Started,
     temporary::Temporary,
 };

@@ -12,8 +12,9 @@ use genomdb_storage::{Condition, Key, Outcome, Storage, Transaction};
 use parking_lot::Mutex;
 
 pub(crate) use self::meter::{admit_query, charge, measure};
-use super::policy;
-use crate::{Busy, Interruption, Node, Principal, QueryError, Role, milliseconds::duration};
+use crate::{
+    Busy, Interruption, Principal, QueryError, Role, accounts::policy, runtime::milliseconds::duration,
+};
 
 /// A node reserves one part in this many of a period's requests at a time, so that few requests wait for a write.
 const RESERVED_PART: u64 = 50;
@@ -90,37 +91,30 @@ fn refusal(reason: String, wait_ms: u64) -> QueryError {
     DataFusionError::from(busy(reason, wait_ms)).into()
 }
 
-impl Node {
-    /// Counts a request of a user.
-    ///
-    /// # Errors
-    ///
-    /// If the user or its tenant has no requests left in this period, or the store does not answer.
-    pub async fn admit_request(&self, principal: &Principal) -> Result<(), QueryError> {
-        if principal.role == Role::Admin {
-            return Ok(());
-        }
-        let storage = self.storage();
-        let policy = policy::recent::<QueryError>(storage).await?;
-        for (holder, quotas) in of_user(&policy, principal) {
-            let Some(rate) = quotas.requests else { continue };
-            let mut reserved = turn(storage, &holder).lock_owned().await;
-            let now_ms = storage.now().0;
-            let of = Some((rate, rate.end_ms(now_ms)));
-            if reserved.of != of || (reserved.left == 0 && !reserved.is_exhausted) {
-                let reserve = |Record { used: QuotaUse { requests, .. }, .. }: &mut Record, now_ms| {
-                    let free = rate.limit.saturating_sub(requests.used(rate, now_ms));
-                    let taken = free.min(rate.limit.div_ceil(RESERVED_PART));
-                    requests.add(taken, rate, now_ms);
-                    taken
-                };
-                let left = update(storage, &holder, reserve).await?;
-                *reserved = Reserved { of, left, is_exhausted: left == 0 };
-            }
-            let refuse =
-                || refusal(exceeded("requests", &holder, rate.limit, rate), rate.end_ms(now_ms) - now_ms);
-            reserved.left = reserved.left.checked_sub(1).ok_or_else(refuse)?;
-        }
-        Ok(())
+/// Counts a request of a user, unless it has none left.
+pub(crate) async fn admit_request(storage: &Storage, principal: &Principal) -> Result<(), QueryError> {
+    if principal.role == Role::Admin {
+        return Ok(());
     }
+    let policy = policy::recent::<QueryError>(storage).await?;
+    for (holder, quotas) in of_user(&policy, principal) {
+        let Some(rate) = quotas.requests else { continue };
+        let mut reserved = turn(storage, &holder).lock_owned().await;
+        let now_ms = storage.now().0;
+        let of = Some((rate, rate.end_ms(now_ms)));
+        if reserved.of != of || (reserved.left == 0 && !reserved.is_exhausted) {
+            let reserve = |Record { used: QuotaUse { requests, .. }, .. }: &mut Record, now_ms| {
+                let free = rate.limit.saturating_sub(requests.used(rate, now_ms));
+                let taken = free.min(rate.limit.div_ceil(RESERVED_PART));
+                requests.add(taken, rate, now_ms);
+                taken
+            };
+            let left = update(storage, &holder, reserve).await?;
+            *reserved = Reserved { of, left, is_exhausted: left == 0 };
+        }
+        let refuse =
+            || refusal(exceeded("requests", &holder, rate.limit, rate), rate.end_ms(now_ms) - now_ms);
+        reserved.left = reserved.left.checked_sub(1).ok_or_else(refuse)?;
+    }
+    Ok(())
 }

@@ -5,7 +5,12 @@ use std::sync::Arc;
 use genomdb_layout::catalog::{Catalog, TableEntry};
 use genomdb_loader::{CancelToken, CommitError, Draft, Garbage, latest_catalog};
 
-use crate::{Node, QueryError, blocking::off_reactor, catalog::retain, erasure::Eraser, value_indexes};
+use crate::{
+    Node, QueryError,
+    catalog::{retain, value_indexes},
+    erasure::Eraser,
+    runtime::blocking::off_reactor,
+};
 
 /// The most erasures that may overtake one commit.
 const REMOVALS_MAX: usize = 8;

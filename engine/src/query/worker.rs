@@ -14,7 +14,7 @@ use genomdb_executor::{
     Origin, Usage,
     distributed::{Restart, Staged},
 };
-use genomdb_storage::ClusterNode;
+use genomdb_storage::{ClusterNode, KeyId};
 use tokio::sync::mpsc;
 use tonic::{
     Response, Status, Streaming,
@@ -24,19 +24,22 @@ use tonic::{
 };
 use tonic_prost::ProstCodec;
 
-use super::{
-    Peers, VERSION, exchange,
-    protocol::{
-        self, ARCHIVE, CANCEL, LIST, MESSAGE_BYTES_MAX, OPEN, Open, Progress, REPORT_EVERY, RUN_HEADER,
-    },
-};
 use crate::{
     Node, OwnedTask, Principal, QueryError, QueryState, Role, Statement,
-    bind::{self, Action, BoundStatement},
     catalog::Pin,
     command,
+    distributed::{
+        Peers, VERSION, exchange,
+        protocol::{
+            self, ARCHIVE, ArchiveProbe, ArchiveVerdict, CANCEL, LIST, MESSAGE_BYTES_MAX, OPEN, Open,
+            Progress, REPORT_EVERY, RUN_HEADER,
+        },
+    },
     queries::trace::Trace,
-    stack::with_stack,
+    statement::{
+        bind::{self, Action, BoundStatement},
+        stack::with_stack,
+    },
 };
 
 impl Node {
@@ -239,4 +242,17 @@ async fn plan(
     let planned = executor.physical(&prepared, values, usage).await?;
     let staged = planned.staged(&exchange::team(&open, &peers, &statement)).await?;
     Ok((staged.filter(|staged| staged.fingerprint() == open.fingerprint).ok_or_else(differs)?, pin))
+}
+
+impl Node {
+    /// Returns whether this node is encrypted, and why it could not read an archive. Blocks.
+    fn verdict(&self, ArchiveProbe { target, key, is_alone }: &ArchiveProbe) -> ArchiveVerdict {
+        let directory = self.spill_folder().parent().filter(|_| *is_alone);
+        let expected = genomdb_loader::expect_archive(self.storage(), (target, key.map(KeyId)), directory);
+        let is_encrypted = self.storage().config().disk.keys().is_some();
+        ArchiveVerdict {
+            is_encrypted,
+            fault: expected.err().map(|error| error.to_string()).unwrap_or_default(),
+        }
+    }
 }

@@ -12,9 +12,10 @@ use tokio::sync::mpsc;
 
 use self::copied::CopiedTable;
 use crate::{
-    Node, QueryError, Role, Session,
-    blocking::{CancelOnDrop, ended},
-    session::Access,
+    Identity, Node, QueryError, Role, Session,
+    runtime::blocking::{CancelOnDrop, ended},
+    session::{Access, authorize::name_in},
+    statement::bind::Need,
 };
 
 pub use genomdb_loader::IngestMode;
@@ -36,6 +37,12 @@ pub struct IngestRequest {
 }
 
 impl Node {
+    /// Refuses rows for a table that a user may not change, or no longer.
+    async fn authorize_ingest(&self, sender: &Identity, request: &IngestRequest) -> Result<(), QueryError> {
+        self.confirm(sender, None).await?;
+        self.check_rights(sender, &[Need::Write(name_in(&request.dataset, &request.table))]).await
+    }
+
     /// Writes the rows of a stream into a table of rows, all of them or none; returns their number.
     ///
     /// A table that `CREATE TABLE … AS` copied from records becomes a plain table.

@@ -14,7 +14,7 @@ use genomdb_executor::Priority;
 use parking_lot::Mutex;
 use tokio::sync::oneshot;
 
-use crate::{Identity, shares::OwnQueues};
+use crate::{Busy, Identity, identity::shares::OwnQueues};
 
 /// The limits on queries that run and wait on a node.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -59,15 +59,6 @@ impl Default for AdmissionConfig {
 pub(crate) enum Lane {
     Light,
     Heavy,
-}
-
-/// The refusal of a query: too many wait, or it has waited too long.
-#[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
-#[error("{reason}; retry in {} s", .retry_after.as_secs())]
-pub struct Busy {
-    pub(crate) reason: String,
-    /// The time after which to ask again.
-    pub retry_after: Duration,
 }
 
 /// The waiting time that makes a query one class more urgent, so that none waits for ever.

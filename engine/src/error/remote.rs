@@ -22,22 +22,22 @@ pub(crate) struct RemoteError {
     pub(crate) hint: Option<String>,
     span: Option<(u32, u32)>,
     /// The node that was lost.
-    pub(super) lost: Option<u64>,
+    pub(crate) lost: Option<u64>,
 }
 
 impl RemoteError {
-    pub(super) fn lost(node: u64, cause: &dyn Display) -> Self {
+    pub(crate) fn lost(node: u64, cause: &dyn Display) -> Self {
         let message =
             format!("node {node} was lost while it ran a part of the query ({cause}); run the query again");
         Self { class: ErrorClass::Unavailable, message, hint: None, span: None, lost: Some(node) }
     }
 
-    pub(super) fn large_value() -> Self {
+    pub(crate) fn large_value() -> Self {
         let message = "a large value needs smaller batches".to_owned();
         Self { class: ErrorClass::Resources, message, hint: None, span: None, lost: None }
     }
 
-    pub(super) fn of(error: &QueryError) -> Self {
+    pub(crate) fn of(error: &QueryError) -> Self {
         Self {
             class: error.class(),
             message: error.to_string().chars().take(MESSAGE_CHARS_MAX).collect(),
@@ -52,13 +52,13 @@ impl RemoteError {
     }
 
     /// Returns the error in the form that survives as text.
-    pub(super) fn portable(&self) -> DataFusionError {
+    pub(crate) fn portable(&self) -> DataFusionError {
         let json = serde_json::to_string(self).unwrap_or_default();
         DataFusionError::Execution(format!("{}{json}{}", MARKS.0, MARKS.1))
     }
 
     /// Finds a portable error, however it has been wrapped.
-    pub(super) fn within(error: &DataFusionError) -> Option<Self> {
+    pub(crate) fn within(error: &DataFusionError) -> Option<Self> {
         let text = error.to_string();
         serde_json::from_str(text.split_once(MARKS.0)?.1.split_once(MARKS.1)?.0).ok()
     }

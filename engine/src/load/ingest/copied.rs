@@ -10,13 +10,11 @@ use genomdb_loader::{Conversion, LoadError};
 use genomdb_planner::TableName;
 use tokio::runtime::Handle;
 
-use super::{IngestMode, IngestRequest};
-use crate::{
-    Node, QueryError, Statement,
-    bind::BoundStatement,
-    catalog::Pin,
-    ingest::plain::{nullable, plain_schema},
+use super::{
+    IngestMode, IngestRequest,
+    plain::{nullable, plain_schema},
 };
+use crate::{Node, QueryError, Statement, catalog::Pin, statement::bind::BoundStatement};
 
 /// Whether a table of records is a copy; the first source of one that only INSERTs have filled has an automatic name.
 pub(crate) fn is_copy(table: &TableEntry) -> bool {

@@ -8,7 +8,7 @@ use arrow::{
 };
 use genomdb_executor::{SystemTable, Used};
 
-use crate::{Identity, RunningQuery, Warning, milliseconds, queries::Queries};
+use crate::{Identity, RunningQuery, Warning, queries::Queries, runtime::milliseconds};
 
 /// A column of a table of queries, as the function that returns its value.
 enum Column {

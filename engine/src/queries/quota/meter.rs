@@ -13,9 +13,11 @@ use tokio::sync::oneshot;
 use super::{Record, busy, exceeded, refusal, turn, update};
 use crate::{
     QueryError, Registration,
-    milliseconds::{self, duration},
     queries::Slot,
-    random,
+    runtime::{
+        milliseconds::{self, duration},
+        random,
+    },
 };
 
 /// The time between two reports of a running query.

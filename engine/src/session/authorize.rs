@@ -6,20 +6,19 @@ use std::{
 };
 
 use genomdb_executor::{Executor, Usage};
-use genomdb_formats::OnBadRecord;
 use genomdb_layout::{access::AuditEntry, catalog::Catalog};
 use genomdb_loader::expect_own_dataset;
 use genomdb_planner::{DEFAULT_DATASET, Relation, TableName, Warning};
 
-use super::{policy, quota, rights::Rights, snapshot};
+use super::attached::{Demand, Demands};
 use crate::{
-    Identity, IngestRequest, LoadRequest, Node, Principal, QueryError, Role, RunningQuery, Session,
-    Statement,
-    bind::{BoundStatement, Need},
-    catalog::{Demand, Demands, Pin},
+    Node, Principal, QueryError, Role, RunningQuery, Session, Statement,
+    accounts::{policy, rights::Rights, snapshot},
+    catalog::Pin,
     files::redacted,
-    queries::noted::Noted,
+    queries::{noted::Noted, quota},
     session::Access,
+    statement::bind::{BoundStatement, Need},
     temporary::with_temporary,
 };
 
@@ -150,6 +149,15 @@ impl Node {
             || !policy::recent::<QueryError>(self.storage()).await?.has_or_had(&principal.name))
     }
 
+    /// Counts a request of a user.
+    ///
+    /// # Errors
+    ///
+    /// If the user or its tenant has no requests left in this period, or the store does not answer.
+    pub async fn admit_request(&self, principal: &Principal) -> Result<(), QueryError> {
+        quota::admit_request(self.storage(), principal).await
+    }
+
     /// Refuses a statement that the grants do not allow, and notes its objects for the audit log.
     pub(crate) async fn authorize(
         &self,
@@ -159,7 +167,7 @@ impl Node {
     ) -> Result<(), QueryError> {
         if self.queries().audit().is_on() {
             let mut noted = self.noted_reads(session, bound).await?;
-            noted.request = bound.statement.audited_text(session);
+            noted.request = bound.statement.audited_text(session.is_of_client());
             *query.noted.lock() = noted;
         }
         self.require(query, &bound.needs).await?;
@@ -191,7 +199,9 @@ impl Node {
             && (has_read || is_refused)
         {
             let entry = AuditEntry {
-                request: statement.audited_text(session).unwrap_or_else(|| statement.text.to_string()),
+                request: statement
+                    .audited_text(session.is_of_client())
+                    .unwrap_or_else(|| statement.text.to_string()),
                 outcome: if is_refused { "refused" } else { "planned" }.to_owned(),
                 error: planned.as_ref().err().map(ToString::to_string).unwrap_or_default(),
                 read,
@@ -236,41 +246,15 @@ impl Node {
         })
     }
 
-    /// Refuses a load that the user of a query may not make.
-    ///
-    /// # Errors
-    ///
-    /// If a right is missing, or the catalog cannot be read.
-    pub async fn authorize_load(
-        &self,
-        query: &RunningQuery,
-        request: &LoadRequest,
-    ) -> Result<(), QueryError> {
-        let table = name_in(&request.dataset, &request.table);
-        // Rejected records get a table of their own.
-        let creates = request.table.is_empty() || request.on_bad_record != OnBadRecord::default();
-        self.require(query, &[if creates { Need::Define(table) } else { Need::Write(table) }]).await
-    }
-
-    /// Refuses rows for a table that a user may not change, or no longer.
-    pub(crate) async fn authorize_ingest(
-        &self,
-        sender: &Identity,
-        request: &IngestRequest,
-    ) -> Result<(), QueryError> {
-        self.confirm(sender, None).await?;
-        self.check(sender, &[Need::Write(name_in(&request.dataset, &request.table))]).await
-    }
-
-    async fn require(&self, query: &RunningQuery, needs: &[Need]) -> Result<(), QueryError> {
+    pub(crate) async fn require(&self, query: &RunningQuery, needs: &[Need]) -> Result<(), QueryError> {
         needs.iter().filter_map(Need::changed).for_each(|table| query.changes(&table.dataset, &table.name));
-        self.check(&query.principal, needs).await?;
+        self.check_rights(&query.principal, needs).await?;
         query.noted.lock().rights.extend(needs.iter().map(|need| (need.clone(), None)));
         Ok(())
     }
 
     /// The refusal is the same whether or not the object exists.
-    async fn check(&self, principal: &Principal, needs: &[Need]) -> Result<(), QueryError> {
+    pub(crate) async fn check_rights(&self, principal: &Principal, needs: &[Need]) -> Result<(), QueryError> {
         if needs.is_empty() || principal.role == Role::Admin {
             return Ok(());
         }
@@ -294,6 +278,6 @@ fn present(catalog: &Catalog, relation: Relation) -> Relation {
     relation.name().moment().map_or(relation, |(plain, _)| Relation::resolve(catalog, plain))
 }
 
-fn name_in(dataset: &str, table: &str) -> TableName {
+pub(crate) fn name_in(dataset: &str, table: &str) -> TableName {
     TableName::new(Some(if dataset.is_empty() { DEFAULT_DATASET } else { dataset }), table)
 }

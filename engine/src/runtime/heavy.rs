@@ -14,7 +14,7 @@ use tokio::{
     sync::mpsc,
 };
 
-use crate::owned_task::OwnedTask;
+use super::owned_task::OwnedTask;
 
 /// The most batches that wait for their reader.
 const BATCHES_WAITING_MAX: usize = 1;

@@ -1,6 +1,6 @@
 //! Ends what is under way when a token, a user or a grant is taken away, and results that outlive their data.
 
-use std::{sync::Arc, time::Duration};
+use std::sync::Arc;
 
 use datafusion::{
     error::DataFusionError, execution::SendableRecordBatchStream,
@@ -10,13 +10,11 @@ use futures::TryStreamExt as _;
 use genomdb_layout::{catalog::Catalog, erasure::Purge, key::TableId};
 use genomdb_loader::{Draft, latest_catalog};
 
-use super::{policy, rights::Rights};
-use crate::{Identity, Interruption, Node, QueryError, Role, RunningQuery, bind::Need};
-
-/// The time between two checks of the running queries.
-pub(crate) const CHECK_EVERY: Duration = Duration::from_millis(400);
-
-pub(crate) const REVOKED: &str = "the token or the user was revoked, or has expired";
+use crate::{
+    Identity, Interruption, Node, QueryError, Role, RunningQuery,
+    accounts::{CHECK_EVERY, REVOKED, policy, rights::Rights},
+    statement::bind::Need,
+};
 
 /// Whether a right on which a query relies is still there.
 fn remains(rights: &Rights<'_>, catalog: &Catalog, (need, table): &(Need, Option<TableId>)) -> bool {

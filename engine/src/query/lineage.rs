@@ -1,16 +1,23 @@
 //! Records what a table was made from, so that an erasure can name it.
 
-use std::{collections::BTreeSet, sync::Arc};
+use std::{
+    collections::{BTreeSet, HashSet},
+    sync::Arc,
+};
 
 use genomdb_layout::{
     catalog::{Catalog, TableEntry},
     erasure::Lineage,
 };
-use genomdb_loader::{Draft, people::Parent, redacted};
-use genomdb_planner::{Relation, TableName};
+use genomdb_loader::{
+    Draft, latest_catalog,
+    people::{Copied, Parent, has_samples, note_copy},
+    redacted,
+};
+use genomdb_planner::{Relation, TableName, alleles::CopiedRecords};
 use genomdb_storage::{Condition, Key, Outcome, Storage, Transaction};
 
-use crate::{Context, QueryError, catalog::Pin};
+use crate::{Context, QueryError, catalog::Pin, erasure::Eraser, statement::bind::Action};
 
 /// The most parents that are named; the samples of further ones still count.
 const PARENTS_MAX: usize = 64;
@@ -35,7 +42,7 @@ fn table_of<'c>(catalog: &'c Catalog, name: &TableName) -> Option<&'c Arc<TableE
 }
 
 /// Returns the tables that a statement reads. Those whose records it has written come first, and then its target.
-pub(super) fn parents(context: &Context<'_>, pin: &Pin, target: &TableName) -> Vec<Parent> {
+fn parents(context: &Context<'_>, pin: &Pin, target: &TableName) -> Vec<Parent> {
     let mut read = relations_read(context, pin.catalog());
     read.retain(|relation| matches!(relation, Relation::Table(_) | Relation::Calls(_)));
     let mut names = Vec::from_iter(BTreeSet::from_iter(read.iter().map(Relation::name)));
@@ -110,4 +117,34 @@ pub(crate) async fn record(
             return Ok(());
         }
     }
+}
+
+/// Gives the samples that a statement has written into a table the ids that they have in the version which it read.
+/// Returns a warning if one from elsewhere has the name of an erased person.
+pub(crate) async fn note_samples(
+    context: &Context<'_>,
+    pin: Pin,
+    name: &TableName,
+) -> Result<Option<String>, QueryError> {
+    let catalog = latest_catalog(context.node.storage()).catalog;
+    let table = catalog.table(&name.dataset, &name.name).filter(|table| {
+        has_samples(table)
+            || CopiedRecords::of(table).is_some()
+            || catalog.people().rosters.contains_key(&table.id)
+    });
+    let whole = pin.catalog().unrestricted.as_ref().unwrap_or(pin.catalog());
+    let old = whole.table(&name.dataset, &name.name);
+    let Some(mut table) = table.filter(|table| old != Some(*table)).cloned() else { return Ok(None) };
+    let known = HashSet::<_>::from_iter(old.iter().flat_map(|old| &old.sources).map(|source| source.id));
+    table.sources.retain(|source| !known.contains(&source.id));
+    let (parents, eraser) = (parents(context, &pin, name), Eraser::of(context.node));
+    let is_whole = matches!(context.bound.action, Action::CreateTable);
+    let noted = context.write(move |storage, cancel| {
+        let names_in_rows = eraser.names_in_rows(&table, cancel)?;
+        note_copy(
+            storage,
+            &Copied { read: pin.catalog(), parents: &parents, table: &table, names_in_rows, is_whole },
+        )
+    });
+    noted.await
 }
