@@ -1,11 +1,11 @@
-//! Compiles `proto/kv.proto`, builds the page for browsers with npm, and lists its files for `src/http/page.rs`.
+//! Compiles `proto/kv.proto`, builds the web UI with npm, and lists its files for `src/http/page.rs`.
 //!
 //! | `GENOMDB_PAGE` | the server has |
 //! |---|---|
 //! | not set | the page; if npm cannot build it, a notice in its place |
-//! | `required` | the page, or the build fails |
+//! | `required` | the web UI, or the build fails |
 //! | `off` | the notice; npm is not run |
-//! | an absolute path | the page that `npm run build` wrote into this folder |
+//! | an absolute path | the page that `npm run build` wrote into this directory |
 
 use std::{
     env, fs, io,
@@ -13,7 +13,7 @@ use std::{
     process::Command,
 };
 
-/// The files and folders of `page/` from which the page is built.
+/// The files and directories of `page/` from which the page is built.
 const SOURCES: [&str; 6] =
     ["package.json", "package-lock.json", "tsconfig.json", "build", "src", "client/src"];
 
@@ -37,9 +37,11 @@ fn main() -> io::Result<()> {
             .ok(),
         "required" => Some(build(&out.join("page"))?),
         "off" => None,
-        folder if Path::new(folder).is_absolute() && Path::new(folder).join("index.html").is_file() => {
-            println!("cargo::rerun-if-changed={folder}");
-            Some(PathBuf::from(folder))
+        directory
+            if Path::new(directory).is_absolute() && Path::new(directory).join("index.html").is_file() =>
+        {
+            println!("cargo::rerun-if-changed={directory}");
+            Some(PathBuf::from(directory))
         }
         other => {
             let allowed = "`required`, `off`, or the absolute path of a built web UI";
@@ -47,7 +49,7 @@ fn main() -> io::Result<()> {
         }
     };
     let files = match built {
-        Some(folder) => listed(&folder)?,
+        Some(directory) => listed(&directory)?,
         None => format!("(\"/\", b{NOTICE:?})"),
     };
     fs::write(out.join("page.rs"), format!("&[{files}]"))
@@ -62,7 +64,7 @@ fn compile_proto(out: &Path) -> io::Result<()> {
     tonic_prost_build::configure().build_client(false).bytes(".").compile_fds(compiler.file_descriptor_set())
 }
 
-/// Builds the page in a copy of its sources, as a build must not write into the checkout. Returns its folder.
+/// Builds the page in a copy of its sources, as a build must not write into the checkout. Returns its directory.
 fn build(copy: &Path) -> io::Result<PathBuf> {
     fs::create_dir_all(copy)?;
     for name in SOURCES {
@@ -86,7 +88,7 @@ fn build(copy: &Path) -> io::Result<PathBuf> {
     Ok(copy.join("dist"))
 }
 
-/// Replaces a file or a folder with a copy of `source`.
+/// Replaces a file or a directory with a copy of `source`.
 fn replace(target: &Path, source: &Path) -> io::Result<()> {
     if !source.is_dir() {
         return fs::write(target, fs::read(source)?);
@@ -102,8 +104,8 @@ fn replace(target: &Path, source: &Path) -> io::Result<()> {
     Ok(())
 }
 
-fn npm(folder: &Path, arguments: &[&str]) -> io::Result<()> {
-    let output = Command::new("npm").args(arguments).current_dir(folder).output();
+fn npm(directory: &Path, arguments: &[&str]) -> io::Result<()> {
+    let output = Command::new("npm").args(arguments).current_dir(directory).output();
     let output = output.map_err(|error| io::Error::other(format!("npm cannot be started: {error}")))?;
     match output.status.success() {
         true => Ok(()),
@@ -112,9 +114,9 @@ fn npm(folder: &Path, arguments: &[&str]) -> io::Result<()> {
 }
 
 /// Returns the files of a built page as Rust: for each its path at the server, and its bytes.
-fn listed(folder: &Path) -> io::Result<String> {
+fn listed(directory: &Path) -> io::Result<String> {
     let mut files = Vec::new();
-    for entry in fs::read_dir(folder)? {
+    for entry in fs::read_dir(directory)? {
         let entry = entry?;
         let path = match entry.file_name().to_string_lossy().as_ref() {
             "index.html" => "/".to_owned(),

@@ -20,7 +20,7 @@ use parking_lot::Mutex;
 use self::authenticate::Reading;
 use crate::{
     ErrorClass, Principal, QueryError, Role, UnknownRole,
-    identity::token::{NoChance, Token},
+    identity::token::{RngError, Token},
     runtime::{blocking::off_reactor, milliseconds},
 };
 
@@ -57,11 +57,11 @@ pub enum AccountError {
     Expired,
     /// The system gives no random bytes for a token.
     #[error(transparent)]
-    Chance(Arc<NoChance>),
-    /// The store does not answer.
+    Chance(Arc<RngError>),
+    /// The store does not respond.
     #[error("tokens cannot be read or written")]
     Storage(#[source] Arc<StorageError>),
-    /// The store does not answer in time.
+    /// The store does not respond in time.
     #[error("tokens cannot be read in time")]
     Late,
 }
@@ -120,7 +120,7 @@ impl TryFrom<&TokenEntry> for Account {
     }
 }
 
-/// The tokens of a data folder or a cluster.
+/// The tokens of a data directory or a cluster.
 #[derive(Debug)]
 pub struct Accounts {
     storage: Storage,
@@ -144,7 +144,7 @@ impl Accounts {
     ///
     /// # Errors
     ///
-    /// If the name is taken or not allowed, there are too many tokens, or the store does not answer.
+    /// If the name is taken or not allowed, there are too many tokens, or the store does not respond.
     pub async fn create(
         &self,
         name: &str,
@@ -243,7 +243,7 @@ impl Accounts {
     ///
     /// # Errors
     ///
-    /// If the store does not answer.
+    /// If the store does not respond.
     pub async fn list(&self) -> Result<Vec<Account>, AccountError> {
         Ok(self.list_with_users().await?.into_iter().map(|(account, _)| account).collect())
     }
@@ -252,7 +252,7 @@ impl Accounts {
     ///
     /// # Errors
     ///
-    /// If the store does not answer.
+    /// If the store does not respond.
     pub async fn list_with_users(&self) -> Result<Vec<(Account, Option<String>)>, AccountError> {
         let entries = self.entries().await?.into_iter();
         let mut accounts = Vec::from_iter(entries.map(|own| (own.account, own.user.map(|(name, _)| name))));
@@ -264,7 +264,7 @@ impl Accounts {
     ///
     /// # Errors
     ///
-    /// If the store does not answer.
+    /// If the store does not respond.
     pub async fn is_revoked(&self, token: &Token) -> Result<bool, AccountError> {
         Ok(self.storage.get(Revocation::key(&token.hash().0)).await?.is_some())
     }
@@ -274,7 +274,7 @@ impl Accounts {
     ///
     /// # Errors
     ///
-    /// If the store does not answer.
+    /// If the store does not respond.
     pub async fn revoke(&self, name: &str) -> Result<bool, AccountError> {
         let key = TokenEntry::key(name).to_bytes();
         // The condition fails only if another request has revoked the token meanwhile.

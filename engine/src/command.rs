@@ -28,15 +28,15 @@ pub(crate) mod show;
 pub(crate) mod transaction;
 pub(crate) mod vacuum;
 
-pub use copy_to::is_of_records;
+pub use copy_to::is_record_format;
 use genomdb_grammar::{ast::Name, statement::StatementKind};
 use genomdb_layout::catalog::Catalog;
 
 use self::names::qualified;
 use crate::{Session, Statement};
 
-/// Returns the answer to a statement that took effect earlier, with the number of its rows if they remain.
-pub fn told(statement: &Statement, session: &Session, catalog: &Catalog) -> String {
+/// Returns the result of a statement that took effect earlier, with the number of its rows if they remain.
+pub fn replayed_command_tag(statement: &Statement, session: &Session, catalog: &Catalog) -> String {
     let rows = |name: &Name| {
         let (dataset, table) = qualified(name).ok()?;
         session.rows_before(catalog, &dataset, &table)

@@ -2,9 +2,77 @@
 
 #![allow(deprecated, reason = "they take the released types of other crates")]
 
-use genomdb_grammar::{ast, statement::StatementKind};
+use std::path::{Path, PathBuf};
 
-use crate::{Node, QueryError, Session, Statement, query::ParameterTypes};
+use arrow::array::RecordBatch;
+use genomdb_grammar::{ast, statement::StatementKind};
+use genomdb_layout::catalog::Catalog;
+
+use crate::{
+    Context, Node, Principal, QueryError, RunningQuery, Session, Statement, StatementResult,
+    completion::{CompletionItem, NameKind},
+    query::ParameterTypes,
+};
+pub use crate::{
+    ParseQueryIdError as NoQueryId, ParseTokenError as NoToken, RngError as NoChance,
+    StatementResult as Answer, completion::NameKind as Wanted,
+};
+
+/// The earlier name of [`CompletionItem`].
+#[deprecated(note = "renamed to `CompletionItem`")]
+pub type Offer = CompletionItem;
+
+/// The earlier name of [`crate::replayed_command_tag`].
+#[deprecated(note = "renamed to `replayed_command_tag`")]
+pub fn told(statement: &Statement, session: &Session, catalog: &Catalog) -> String {
+    crate::replayed_command_tag(statement, session, catalog)
+}
+
+/// The earlier name of [`crate::is_visible_to`].
+#[deprecated(note = "renamed to `is_visible_to`")]
+pub fn is_of(query: &RunningQuery, principal: &Principal) -> bool {
+    crate::is_visible_to(query, principal)
+}
+
+/// The earlier name of [`crate::is_record_format`].
+#[deprecated(note = "renamed to `is_record_format`")]
+pub fn is_of_records(path: &Path) -> bool {
+    crate::is_record_format(path)
+}
+
+impl NameKind {
+    /// The earlier name of [`NameKind::items`].
+    #[deprecated(note = "renamed to `items`")]
+    pub fn offers(&self, rows: &[RecordBatch], prefix: &str) -> Vec<CompletionItem> {
+        self.items(rows, prefix)
+    }
+}
+
+impl Node {
+    /// The earlier name of [`Node::load_directories`].
+    #[deprecated(note = "renamed to `load_directories`")]
+    pub fn load_folders(&self) -> &[PathBuf] {
+        self.load_directories()
+    }
+
+    /// The earlier name of [`Node::spill_directory`].
+    #[deprecated(note = "renamed to `spill_directory`")]
+    pub fn spill_folder(&self) -> &Path {
+        self.spill_directory()
+    }
+}
+
+impl Context<'_> {
+    /// The earlier name of [`Context::run`].
+    ///
+    /// # Errors
+    ///
+    /// As that.
+    #[deprecated(note = "renamed to `run`")]
+    pub async fn answer(self) -> Result<StatementResult, QueryError> {
+        self.run().await
+    }
+}
 
 impl Statement {
     /// Returns the syntax tree of the statement, without its [further clauses](ast::Clauses).

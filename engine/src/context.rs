@@ -257,7 +257,7 @@ impl<'a> Context<'a> {
         mut rows: SendableRecordBatchStream,
     ) -> Result<(Vec<RecordBatch>, u64), QueryError> {
         let (bytes, bytes_max) =
-            (self.session.temporary().bytes_beside(table), self.session.query_options().max_memory);
+            (self.session.temporary().bytes_except(table), self.session.query_options().max_memory);
         let (mut gathered, mut count) =
             (Gathered { batches: Vec::new(), bytes, bytes_max, reservations: Vec::new() }, 0);
         first.into_iter().try_for_each(|batch| gathered.push(batch, None))?;

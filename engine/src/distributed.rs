@@ -1,6 +1,6 @@
 //! Queries on several nodes.
 //!
-//! The process that receives a query is its coordinator (`coordinator.rs`). It sends the statement to a team of workers
+//! The process that receives a query is its coordinator (`coordinator.rs`). It sends the statement to workers
 //! (`query/worker.rs`), each of which plans it again; `genomdb_executor::distributed` divides the plan.
 
 mod archives;

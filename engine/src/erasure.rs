@@ -7,8 +7,8 @@
 mod arrivals;
 mod mentions;
 pub(crate) mod purge;
+mod rejected;
 pub(crate) mod report;
-mod set_aside;
 mod withdraw;
 
 use std::{
@@ -44,7 +44,7 @@ pub(crate) struct Eraser {
 
 /// The people whom some erasures mean.
 #[derive(Clone)]
-pub(crate) struct Wanted {
+pub(crate) struct ErasureRequest {
     pub(crate) erasures: Erasures,
     /// The [given names](Erasures::given_names).
     given: HashSet<String>,
@@ -55,7 +55,7 @@ pub(crate) struct Wanted {
 }
 
 /// The traces of samples in one table.
-pub(crate) struct Found {
+pub(crate) struct Traces {
     pub(crate) table: Arc<TableEntry>,
     /// Their names in the table.
     pub(crate) samples: Vec<String>,
@@ -71,7 +71,7 @@ pub(crate) struct Found {
 #[derive(Default)]
 pub(crate) struct Erased {
     /// The traces that are gone.
-    pub(crate) found: Vec<Found>,
+    pub(crate) found: Vec<Traces>,
     /// The steps that have failed, each with its table if it has one.
     pub(crate) failures: Vec<(Option<Arc<TableEntry>>, LoadError)>,
 }
@@ -91,7 +91,7 @@ pub(crate) fn incomplete(failures: &str) -> LoadError {
     ))
 }
 
-impl Wanted {
+impl ErasureRequest {
     /// Looks for some erasures in tables; without the statement, only these know the names.
     pub(crate) fn new(erasures: Erasures, tables: &[TableSamples], names: &[String]) -> Self {
         let given = erasures.given_names(tables);
@@ -102,12 +102,12 @@ impl Wanted {
     }
 
     /// Returns the traces of the people in a table, if there are any.
-    pub(crate) fn found_in(&self, all: &TableSamples) -> Option<Found> {
+    pub(crate) fn traces_in(&self, all: &TableSamples) -> Option<Traces> {
         let (table, erased) = (&all.table, self.erasures.erased_in(all, &self.given));
         let having = HashSet::<_>::from_iter(erased.iter().filter_map(|own| Some(own.source?.id)));
         let (name, has_any) =
             (|own: &SourceSummary| own.name.clone(), |own: &&SourceSummary| having.contains(&own.id));
-        let found = Found {
+        let found = Traces {
             table: Arc::clone(table),
             samples: Vec::from_iter(BTreeSet::from_iter(erased.iter().map(|own| own.name.to_owned()))),
             in_sources: erased.iter().filter_map(|own| Some((own.source?.id, own.name.to_owned()))).collect(),
@@ -120,7 +120,7 @@ impl Wanted {
 
 impl Erased {
     /// Returns what was erased, or an error that names each failure.
-    pub(crate) fn complete(self) -> Result<Vec<Found>, LoadError> {
+    pub(crate) fn complete(self) -> Result<Vec<Traces>, LoadError> {
         let failure = |(table, error): &(Option<Arc<TableEntry>>, LoadError)| match table {
             Some(table) => format!("`{}`: {error}", name_of(table)),
             None => error.to_string(),
@@ -170,10 +170,10 @@ impl Eraser {
         &self,
         catalog: &Catalog,
         table: &Arc<TableEntry>,
-        wanted: &Wanted,
+        request: &ErasureRequest,
         cancel: &CancelToken,
-    ) -> Result<Option<Found>, LoadError> {
-        Ok(wanted.found_in(&self.identify(catalog, table, &wanted.names, cancel)?))
+    ) -> Result<Option<Traces>, LoadError> {
+        Ok(request.traces_in(&self.identify(catalog, table, &request.names, cancel)?))
     }
 
     /// Sends the copies of archived sources back to their archives.
@@ -191,17 +191,17 @@ impl Eraser {
     fn erase_from(
         &self,
         table: TableId,
-        wanted: &Wanted,
+        request: &ErasureRequest,
         cancel: &CancelToken,
-    ) -> Result<Option<Found>, LoadError> {
+    ) -> Result<Option<Traces>, LoadError> {
         let attempt = |_| {
             let (_pin, now) = VersionPin::newest(&self.storage)?;
             let Some(own) = now.tables.iter().find(|own| own.id == table) else { return Ok(None) };
-            let Some(found) = self.find(&now, own, wanted, cancel)? else { return Ok(None) };
+            let Some(found) = self.find(&now, own, request, cancel)? else { return Ok(None) };
             let withdrawal = Withdrawal {
                 samples: &found.samples,
                 is_in: &|source, name| found.in_sources.contains(&(source.id, name.clone())),
-                names: &wanted.names,
+                names: &request.names,
                 keeps_alleles: false,
             };
             self.withdraw(own, &withdrawal, cancel)?;
@@ -216,7 +216,7 @@ impl Eraser {
     /// Applies stored erasures to the chosen tables. If some cannot be changed, all others are.
     pub(crate) fn erase(
         &self,
-        wanted: &Wanted,
+        request: &ErasureRequest,
         is_chosen: impl Fn(&TableEntry) -> bool,
         cancel: &CancelToken,
     ) -> Result<Erased, LoadError> {
@@ -224,7 +224,7 @@ impl Eraser {
         Erasures::announce(&self.storage)?;
         let (mut erased, catalog) = (Erased::default(), read_catalog(&self.storage)?);
         for table in catalog.tables.iter().filter(|table| is_chosen(table)) {
-            match self.erase_from(table.id, wanted, cancel) {
+            match self.erase_from(table.id, request, cancel) {
                 Ok(found) => erased.found.extend(found),
                 Err(error) => erased.failures.push((Some(Arc::clone(table)), error)),
             }
@@ -236,8 +236,8 @@ impl Eraser {
         let is_finished =
             |id| catalog.tables.iter().any(|own| own.id == id && is_chosen(own)) && !failed.contains(&id);
         let steps = [
-            set_aside::delete_mentions(self, &wanted.names, &is_chosen, cancel),
-            wanted.erasures.forget(&self.storage, is_finished),
+            rejected::delete_mentions(self, &request.names, &is_chosen, cancel),
+            request.erasures.forget(&self.storage, is_finished),
             self.archive_again(cancel, &is_chosen),
         ];
         erased.failures.extend(steps.into_iter().filter_map(Result::err).map(|error| (None, error)));
@@ -250,10 +250,10 @@ impl Eraser {
         erasures: &Erasures,
         is_chosen: impl Fn(&TableEntry) -> bool,
         cancel: &CancelToken,
-    ) -> Result<Vec<Found>, LoadError> {
+    ) -> Result<Vec<Traces>, LoadError> {
         let (pin, catalog) = VersionPin::newest(&self.storage)?;
-        let wanted = Wanted::new(erasures.clone(), &self.census(&catalog, &is_chosen, cancel)?, &[]);
+        let request = ErasureRequest::new(erasures.clone(), &self.census(&catalog, &is_chosen, cancel)?, &[]);
         drop(pin);
-        self.erase(&wanted, is_chosen, cancel)?.complete()
+        self.erase(&request, is_chosen, cancel)?.complete()
     }
 }

@@ -1,4 +1,4 @@
-//! Errors of statements: their messages, and their places in the statement where these are known.
+//! Errors of statements: their messages, and their spans in the statement where these are known.
 
 mod class;
 mod engine;
@@ -20,7 +20,7 @@ pub(crate) use class::of_engine as engine_class;
 pub(crate) use engine::message as engine_message;
 pub use interruption::{Busy, Interruption};
 
-/// An error of opening or closing a data folder.
+/// An error of opening or closing a data directory.
 #[derive(Debug, thiserror::Error)]
 pub enum OpenError {
     /// The store returned an error.
@@ -40,7 +40,7 @@ pub struct QueryError {
 
 #[derive(Debug, Default)]
 struct Details {
-    /// The text of the script, in which the place is shown.
+    /// The text of the script, in which the span is shown.
     text: Option<Arc<str>>,
     missing_table: Option<String>,
     is_conflict: bool,
@@ -66,7 +66,7 @@ pub enum QueryErrorKind {
     Invalid {
         /// The message.
         message: String,
-        /// The place in the text.
+        /// The span in the text.
         span: Option<Span>,
         /// A hint for the user.
         hint: Option<String>,
@@ -95,7 +95,7 @@ impl QueryError {
         Self { kind: kind.into(), details: Box::default() }
     }
 
-    /// Makes an error at a place of the statement.
+    /// Makes an error at a span of the statement.
     pub(crate) fn at(span: Span, message: impl Into<String>) -> Self {
         Self::new(QueryErrorKind::Invalid {
             message: message.into(),
@@ -154,9 +154,9 @@ impl QueryError {
         Self::new(QueryErrorKind::Denied(message.into()))
     }
 
-    /// Sets the place in the text, if none is known yet. An error of the engine is replaced by its message,
+    /// Sets the span in the text, if none is known yet. An error of DataFusion is replaced by its message,
     /// unless it would lose its class, or the table that it misses.
-    pub(crate) fn place(mut self, place: Span) -> Self {
+    pub(crate) fn with_span(mut self, place: Span) -> Self {
         if let (QueryErrorKind::Engine(error), ErrorClass::Invalid | ErrorClass::Failed) =
             (&self.kind, self.class())
             && engine::missing_table(error).is_none()
@@ -177,7 +177,7 @@ impl QueryError {
         self
     }
 
-    /// Sets the text that the places refer to, and finds the place of an error of the engine in it.
+    /// Sets the text that the spans refer to, and finds the span of an error of DataFusion in it.
     pub(crate) fn within(mut self, text: &Arc<str>, statement: Span) -> Self {
         if let QueryErrorKind::Engine(error) = &self.kind
             && let Some(explained) = engine::explain(error, text, statement)
@@ -214,7 +214,7 @@ impl QueryError {
         )
     }
 
-    /// Returns the place of the error in the text.
+    /// Returns the span of the error in the text.
     pub fn span(&self) -> Option<Span> {
         match &self.kind {
             QueryErrorKind::Parse(error) => Some(error.span),
@@ -235,7 +235,7 @@ impl QueryError {
         }
     }
 
-    /// Writes the error for a person: with the line, the column, and the place underlined where it is known.
+    /// Writes the error for a person: with the line, the column, and the span underlined where it is known.
     pub fn render(&self) -> String {
         match (&self.details.text, self.span()) {
             (Some(text), Some(span)) => {

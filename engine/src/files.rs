@@ -109,7 +109,7 @@ impl DataFiles {
         }
     }
 
-    /// The files of some folders.
+    /// The files of some directories.
     #[must_use]
     pub(crate) fn within(&self, folders: &[PathBuf]) -> Self {
         Self { allowed: Some(folders.into()), ..self.clone() }
@@ -178,7 +178,7 @@ impl DataFiles {
         let is_within = |folders: &Arc<[PathBuf]>| {
             let (path, mut folders) =
                 (Path::new(address).canonicalize(), folders.iter().flat_map(|own| own.canonicalize()));
-            path.is_ok_and(|path| folders.any(|folder| path.starts_with(folder)))
+            path.is_ok_and(|path| folders.any(|directory| path.starts_with(directory)))
         };
         let is_allowed = match is_url(address) {
             true => self.allows_url(&format!("{address}/publication")),
@@ -211,7 +211,7 @@ impl DataFiles {
             .is_none_or(|allowed| RemoteUrl::parse(address).is_ok_and(|url| url.is_below(allowed)))
     }
 
-    /// Returns the bytes of a file that is loaded, wherever it lies. Blocks.
+    /// Returns the bytes of a file that is loaded, local or remote. Blocks.
     pub(crate) fn source(&self, path: PathBuf) -> std::result::Result<Source, FormatError> {
         let Some(address) = path.to_str().filter(|path| is_url(path)) else {
             return Ok(Source::Path(path));
@@ -243,14 +243,14 @@ fn external(error: impl std::error::Error + Send + Sync + 'static) -> DataFusion
     DataFusionError::External(Box::new(error))
 }
 
-/// Returns the regular file at `path`, with links and dots resolved, if it lies in one of the folders.
+/// Returns the regular file at `path`, with links and dots resolved, if it lies in one of the directories.
 pub fn file_within(folders: &[PathBuf], path: &Path) -> Option<PathBuf> {
     if !path.is_absolute() {
         return None;
     }
     let path = path.canonicalize().ok()?;
-    let mut allowed = folders.iter().filter_map(|folder| folder.canonicalize().ok());
-    (allowed.any(|folder| path.starts_with(folder)) && path.metadata().ok()?.is_file()).then_some(path)
+    let mut allowed = folders.iter().filter_map(|directory| directory.canonicalize().ok());
+    (allowed.any(|directory| path.starts_with(directory)) && path.metadata().ok()?.is_file()).then_some(path)
 }
 
 impl Files for DataFiles {
@@ -278,7 +278,7 @@ impl Files for DataFiles {
         let key = stamps.map(|stamps| (name.to_owned(), self.allowed.clone(), stamps));
         let known = key.as_ref().and_then(|key| self.opened.lock().get(key).cloned());
         if let Some(table) = known.filter(|table| !table.has_new_index()) {
-            return Ok(Arc::new(InPlace(table, self.clone())));
+            return Ok(Arc::new(DirectFiles(table, self.clone())));
         }
         let (storage, config) = (&self.storage, &self.config);
         let table =
@@ -289,7 +289,7 @@ impl Files for DataFiles {
             opened.clear();
         }
         opened.extend(key.map(|key| (key, Arc::clone(&table))));
-        Ok(Arc::new(InPlace(table, self.clone())))
+        Ok(Arc::new(DirectFiles(table, self.clone())))
     }
 
     fn sequences(&self, address: &str) -> Result<Arc<dyn Sequences>> {
@@ -341,9 +341,9 @@ impl Sequences for Fasta {
 
 /// Files of the loader as a table of the executor.
 #[derive(Debug)]
-struct InPlace(Arc<genomdb_loader::FileTable>, DataFiles);
+struct DirectFiles(Arc<genomdb_loader::FileTable>, DataFiles);
 
-impl FileTable for InPlace {
+impl FileTable for DirectFiles {
     fn entry(&self) -> (Arc<TableEntry>, bool) {
         let (entry, is_whole) = self.0.entry();
         (Arc::clone(entry), is_whole)
@@ -426,8 +426,8 @@ mod tests {
 
     #[test]
     fn links_and_dots_lead_nowhere_else() {
-        let folder = tempfile::tempdir().unwrap();
-        let (open, secret) = (folder.path().join("open"), folder.path().join("openly"));
+        let directory = tempfile::tempdir().unwrap();
+        let (open, secret) = (directory.path().join("open"), directory.path().join("openly"));
         for made in [&open, &secret] {
             fs::create_dir(made).unwrap();
         }

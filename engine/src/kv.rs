@@ -42,7 +42,7 @@ pub enum KvError {
     /// The name of a request is empty or too long.
     #[error("an idempotency key must have 1 to {} bytes", once::NAME_BYTES_MAX)]
     RequestName,
-    /// An earlier request had the same name, and asked for something else.
+    /// An earlier request had the same name, and requested something else.
     #[error("this idempotency key was used for a different request; use a new key for each new request")]
     OtherRequest,
     /// The position of a watch is malformed.
@@ -68,7 +68,7 @@ pub enum Span {
     Between {
         /// The first key, present or not; the first of all, if it is empty.
         from: Vec<u8>,
-        /// The first key behind the span; `None` for all that follow.
+        /// The first key after the span; `None` for all that follow.
         to: Option<Vec<u8>>,
     },
 }
@@ -143,7 +143,7 @@ impl KeyValues {
     ///
     /// # Errors
     ///
-    /// If the key is empty or too long, or the store does not answer.
+    /// If the key is empty or too long, or the store does not respond.
     pub async fn get(&self, name: &[u8]) -> Result<Option<Value>, KvError> {
         let key = self.key(name)?;
         self.guarded("get", vec![Touched::Read(key.clone())], self.storage.get(key)).await
@@ -232,7 +232,7 @@ impl KeyValues {
     }
 
     /// Changes one key, whose stored form [`KeyValues::key`] gives. With a `request`, the change takes effect
-    /// once, and has the same answer each time.
+    /// once, and has the same response each time.
     ///
     /// # Errors
     ///

@@ -1,4 +1,4 @@
-//! Statements in, answers out: a [`Node`] holds a data folder or reaches a cluster, with its catalog, its queries
+//! Statements in, results out: a [`Node`] holds a data directory or reaches a cluster, with its catalog, its queries
 //! and its loads. Programs embed this crate; `server` puts HTTP and Flight SQL before it.
 //!
 //! The query path is [`query`], the load path [`load`].
@@ -34,7 +34,9 @@ mod temporary;
 pub use accounts::{Account, AccountError, Accounts, REVOKED_WITHIN, login::LoginClaims};
 /// The version of Arrow in which results come.
 pub use arrow;
-pub use command::{is_of_records, told};
+pub use command::{is_record_format, replayed_command_tag};
+#[expect(deprecated)]
+pub use compat::{Answer, NoChance, NoQueryId, NoToken, is_of, is_of_records, told};
 pub use context::Context;
 pub use distributed::{DistributionCounts, ENCRYPTED_SUFFIX, QuerySummary, VERSION};
 pub use error::{Busy, ErrorClass, Existence, Interruption, OpenError, QueryError, QueryErrorKind};
@@ -48,16 +50,18 @@ pub use genomdb_storage::{KeyError, Keyring, encrypt};
 pub use identity::Identity;
 pub use identity::principal::{Principal, Role, UnknownRole};
 pub use identity::shares::{Pool, Share};
-pub use identity::token::{NoChance, NoToken, Token};
+pub use identity::token::{ParseTokenError, RngError, Token};
 pub use load::ingest::{IngestMode, IngestRequest};
 pub use load::{LoadRequest, Observer, Silent};
 pub use node::Node;
 pub use node::config::Config;
 pub use node::data_directory::check_data_directory;
-pub use output::answer::Answer;
+pub use output::result::StatementResult;
 pub use queries::admission::AdmissionConfig;
 pub use queries::metrics::{Metrics, Ongoing, durations};
-pub use queries::{NoQueryId, Outcome, Queries, QueryId, QueryState, Registration, RunningQuery, is_of};
+pub use queries::{
+    Outcome, ParseQueryIdError, Queries, QueryId, QueryState, Registration, RunningQuery, is_visible_to,
+};
 pub use query::Prepared;
 pub use runtime::cgroup::cgroup_memory_bytes;
 pub use runtime::owned_task::OwnedTask;

@@ -30,7 +30,7 @@ pub struct LoadRequest {
     /// The dataset of the table; empty is the default one.
     pub dataset: String,
     /// The table; created if there is none. Empty is `reads`, `features` or the name of
-    /// a sheet, by what the file holds.
+    /// a tabular file, by what the file holds.
     pub table: String,
     /// The name of the source, instead of the file's.
     pub name: Option<String>,
@@ -40,7 +40,7 @@ pub struct LoadRequest {
     pub reference: Option<PathBuf>,
     /// For a FASTA that becomes a reference: other names of its sequences.
     pub assembly: Option<Aliases>,
-    /// Whether the first row of a sheet has the names of its columns; by default, its rows tell.
+    /// Whether the first row of a tabular file has the names of its columns; by default, its rows tell.
     pub header: Option<bool>,
     /// Whether to load the file even if the table has the same content already.
     pub force: bool,

@@ -1,5 +1,5 @@
-//! One node: a data folder that is open in this process, or a cluster that is reached from it, and what
-//! answers statements there.
+//! One node: a data directory that is open in this process, or a cluster that is reached from it, and what
+//! runs statements there.
 
 mod audit;
 mod cluster_queries;
@@ -38,7 +38,7 @@ const LOADS_MAX: u32 = 16;
 /// How many ingests may run at once; one with more than a few rows also counts as a load.
 const INGESTS_MAX: u32 = 64;
 
-/// A data folder that is open in this process, or a way to a cluster.
+/// A data directory that is open in this process, or a way to a cluster.
 ///
 /// # Examples
 ///
@@ -47,14 +47,14 @@ const INGESTS_MAX: u32 = 64;
 /// # async fn main() -> Result<(), Box<dyn std::error::Error>> {
 /// use std::sync::Arc;
 /// use futures::TryStreamExt;
-/// use genomdb_engine::{Answer, Config, Node, Observer, Principal, Silent, Statement};
+/// use genomdb_engine::{StatementResult, Config, Node, Observer, Principal, Silent, Statement};
 ///
-/// let folder = tempfile::tempdir()?;
-/// let node = Node::open(folder.path(), &Config::default())?;
+/// let directory = tempfile::tempdir()?;
+/// let node = Node::open(directory.path(), &Config::default())?;
 /// let observer: Arc<dyn Observer> = Arc::new(Silent);
 /// let session = node.session(Principal::local());
-/// let answer = node.query(&session, &Statement::parse("SELECT 1 + 1 AS two")?, &observer).await?;
-/// let Answer::Rows(rows) = answer else { panic!("a SELECT returns rows") };
+/// let result = node.query(&session, &Statement::parse("SELECT 1 + 1 AS two")?, &observer).await?;
+/// let StatementResult::Rows(rows) = result else { panic!("a SELECT returns rows") };
 /// let batches: Vec<_> = rows.try_collect().await?;
 /// assert_eq!(batches.iter().map(|batch| batch.num_rows()).sum::<usize>(), 1);
 /// node.close().await?;
@@ -80,7 +80,7 @@ pub struct Node {
     admission: Admission,
     /// The executors of users with settings of their own.
     users: BTreeMap<String, Executor>,
-    /// Only where several people ask at once.
+    /// Only where several people query at once.
     heavy: Option<Arc<HeavyThreads>>,
     /// Started by the first query that needs large stacks.
     deep: Arc<std::sync::OnceLock<HeavyThreads>>,
@@ -127,17 +127,17 @@ impl Node {
     }
 
     /// Returns the check by which a file that is loaded for a client names only files in the
-    /// [allowed directories](Node::load_folders).
+    /// [allowed directories](Node::load_directories).
     pub fn client_path_check(&self) -> genomdb_loader::PathCheck {
-        self.files().within(self.load_folders()).path_check()
+        self.files().within(self.load_directories()).path_check()
     }
 
-    /// Folders from which clients may have files loaded.
-    pub fn load_folders(&self) -> &[PathBuf] {
+    /// Directories from which clients may have files loaded.
+    pub fn load_directories(&self) -> &[PathBuf] {
         &self.load_folders
     }
 
-    /// Waits for the loads that run, makes what was written durable, and gives the folder free.
+    /// Waits for the loads that run, makes what was written durable, and gives the directory free.
     ///
     /// # Errors
     ///
@@ -160,7 +160,7 @@ impl Node {
         &self.queries
     }
 
-    /// Returns who may ask.
+    /// Returns the tokens and their users.
     pub fn accounts(&self) -> &Accounts {
         &self.accounts
     }
@@ -211,7 +211,7 @@ impl Node {
         off_reactor(move || genomdb_loader::source_entry(&storage, table, &source)).await
     }
 
-    /// Whether statements can be answered: the catalog is read, as it is now.
+    /// Whether statements can run: the catalog is read, as it is now.
     ///
     /// # Errors
     ///
@@ -233,7 +233,7 @@ impl Node {
         self.users.get(user).unwrap_or(&self.executor).clone()
     }
 
-    /// The files that queries may read where they lie.
+    /// The files that queries may read directly.
     pub(crate) const fn files(&self) -> &DataFiles {
         &self.files
     }
@@ -268,8 +268,8 @@ impl Node {
         &self.admission
     }
 
-    /// The folder for what lies on the disk for a while.
-    pub fn spill_folder(&self) -> &Path {
+    /// The directory for what lies on the disk for a while.
+    pub fn spill_directory(&self) -> &Path {
         &self.loader.spill_folder
     }
 

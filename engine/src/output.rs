@@ -1,6 +1,5 @@
 //! The formats of results: one writer for each, streaming batch by batch in bounded memory.
 
-pub(crate) mod answer;
 mod bed;
 mod bytes;
 mod cells;
@@ -15,6 +14,7 @@ mod markdown;
 mod nested;
 mod portable;
 mod report;
+pub(crate) mod result;
 mod result_file;
 mod sam;
 mod sequences;
@@ -45,7 +45,7 @@ use parquet::{
 pub(crate) use delimited::writer_of_dialect;
 use delimited::{Cells, DelimitedWriter};
 pub(crate) use dialect::Dialect;
-pub(crate) use file_name::ending;
+pub(crate) use file_name::extension;
 pub use file_name::{FileFormat, FileNameError};
 pub use heading::heading;
 use json::Integers;
@@ -67,19 +67,19 @@ pub enum Format {
     Markdown,
     /// Comma-separated values with a header line (RFC 4180).
     Csv,
-    /// CSV with all texts in quotes, so that a missing value is no empty text.
+    /// CSV with all strings in quotes, so that a missing value is not an empty string.
     CsvQuoted,
-    /// CSV for programs that compute texts which look like formulas.
+    /// CSV for programs that compute strings which look like formulas.
     Spreadsheet,
     /// Tab-separated values with a header line; nothing is quoted.
     Tsv,
     /// One JSON array of objects.
     Json,
-    /// JSON with integers of 64 bits as texts, for programs that read numbers as doubles.
+    /// JSON with integers of 64 bits as strings, for programs that read numbers as doubles.
     JsonQuoted,
     /// One JSON object a line.
     Ndjson,
-    /// JSON lines with integers of 64 bits as texts.
+    /// JSON lines with integers of 64 bits as strings.
     NdjsonQuoted,
     /// An Arrow IPC stream.
     Arrow,
@@ -87,7 +87,7 @@ pub enum Format {
     Parquet,
     /// SAM lines, of rows with all fields of an alignment.
     Sam,
-    /// BED lines, of rows with places.
+    /// BED lines, of rows with coordinates.
     Bed,
     /// FASTA, of rows with sequences.
     Fasta,

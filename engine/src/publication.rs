@@ -119,7 +119,7 @@ impl Node {
                     let registration = self.queries().begin_for(create.text.clone(), &session.identity());
                     let query = Arc::clone(registration.query());
                     tokio::select! {
-                        created = Context::new(self, session, &create, registration).answer() => drop(created?),
+                        created = Context::new(self, session, &create, registration).run() => drop(created?),
                         () = cancel.cancelled() => return Err(LoadError::Cancelled.into()),
                     }
                     warnings.extend(

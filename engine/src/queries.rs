@@ -22,7 +22,7 @@ use genomdb_loader::CancelToken;
 use parking_lot::Mutex;
 
 pub(crate) use self::rows::Started;
-pub use self::running::{NoQueryId, Outcome, QueryId, QueryState, RunningQuery};
+pub use self::running::{Outcome, ParseQueryIdError, QueryId, QueryState, RunningQuery};
 use self::{
     admission::{Admission, Lane, Permit},
     metrics::Metrics,
@@ -76,12 +76,12 @@ impl Queries {
         let lists = self.0.lock();
         let ended = || lists.ended.iter().rev().find(|query| query.id == id);
         let query = lists.running.get(&id).or_else(ended)?;
-        is_of(query, principal).then(|| Arc::clone(query))
+        is_visible_to(query, principal).then(|| Arc::clone(query))
     }
 
     /// Stops a query; returns false if none with this id runs that `principal` may stop.
     pub fn cancel(&self, id: QueryId, principal: &Principal) -> bool {
-        let query = self.0.lock().running.get(&id).cloned().filter(|query| is_of(query, principal));
+        let query = self.0.lock().running.get(&id).cloned().filter(|query| is_visible_to(query, principal));
         query.inspect(|query| query.stop(Interruption::Cancelled)).is_some()
     }
 
@@ -121,7 +121,7 @@ impl Queries {
 }
 
 /// As [`Identity::may_see`], by name. That suffices for running queries: those of a dropped user are stopped.
-pub fn is_of(query: &RunningQuery, principal: &Principal) -> bool {
+pub fn is_visible_to(query: &RunningQuery, principal: &Principal) -> bool {
     Identity::from(principal.clone()).may_see(query)
 }
 

@@ -1,4 +1,4 @@
-//! The query path: a statement in, an answer out.
+//! The query path: a statement in, a result out.
 
 mod autocommit;
 mod dispatch;

@@ -77,7 +77,7 @@ impl Node {
         self.session_with(principal.into(), self.files().clone())
     }
 
-    /// Begins the session of a client of a server: its queries read only files in the [folders](Node::load_folders)
+    /// Begins the session of a client of a server: its queries read only files in the [directories](Node::load_directories)
     /// from which clients may load.
     pub fn session_of_client(&self, principal: Principal) -> Session {
         self.session_of(&principal.into())
@@ -87,7 +87,7 @@ impl Node {
     pub fn session_of(&self, sender: &Identity) -> Session {
         Session {
             is_of_client: true,
-            ..self.session_with(sender.clone(), self.files().within(self.load_folders()))
+            ..self.session_with(sender.clone(), self.files().within(self.load_directories()))
         }
     }
 

@@ -1,4 +1,4 @@
-//! A statement and the text that it stands in, so that every error can point into it.
+//! A statement and the script that contains it, so that every error can point into it.
 
 pub(crate) mod bind;
 pub mod completion;
@@ -148,12 +148,12 @@ impl Statement {
         Properties::new(self.kind())
     }
 
-    /// Returns the text in which the statement stands; all statements of a script share it.
+    /// Returns the text that contains the statement; all statements of a script share it.
     pub fn script(&self) -> &Arc<str> {
         &self.text
     }
 
-    /// Returns the place of the statement in [`Statement::script`].
+    /// Returns the span of the statement in [`Statement::script`].
     pub fn span(&self) -> Span {
         self.syntax.at.0
     }
@@ -186,7 +186,7 @@ impl Statement {
             ast::CopySource::Query(query) => ExportRequest::of_query(query.at.0.text(&self.text)),
         };
         let has_format = copy.options.iter().any(|option| option.name.folded() == ["format"]);
-        let (ending, is_compressed) = output::ending(Path::new(&file.value));
+        let (ending, is_compressed) = output::extension(Path::new(&file.value));
         let format =
             ending.filter(|_| !has_format).map(|ending| ending + if is_compressed { ".gz" } else { "" });
         let request = request
@@ -208,7 +208,7 @@ impl Statement {
         Some(Self::new(Arc::clone(&self.text), StatementKind::Copy(copy), at))
     }
 
-    /// Returns the format of the file whose bytes are the rows of the answer, if the statement sends one.
+    /// Returns the format of the file whose bytes are the rows of the result, if the statement sends one.
     pub fn sent_format(&self) -> Option<String> {
         let StatementKind::Copy(copy) = self.kind() else { return None };
         let format = copy.options.iter().find(|option| option.name.folded() == ["format"]);

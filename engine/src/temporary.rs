@@ -162,7 +162,7 @@ impl Temporary {
     }
 
     /// Returns the bytes of all tables but one.
-    pub(crate) fn bytes_beside(&self, name: &TableName) -> u64 {
+    pub(crate) fn bytes_except(&self, name: &TableName) -> u64 {
         self.listed().iter().filter(|(own, ..)| *own != name.name).map(|(.., bytes)| bytes).sum()
     }
 }

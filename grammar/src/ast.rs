@@ -1,6 +1,6 @@
-//! The syntax tree of a statement, with the place of every part in the text.
+//! The syntax tree of a statement, with the span of every part in the text.
 //!
-//! Trees are compared without their places ([`At`] is equal to every other). [`std::fmt::Display`] gives
+//! Trees are compared without their spans ([`At`] is equal to every other). [`std::fmt::Display`] gives
 //! a text that parses to the same tree.
 //!
 //! A tree is never deeper than [`crate::Limits::depth_max`] levels, so that walking or dropping one by
@@ -55,9 +55,9 @@ use crate::span::{At, Span};
 pub struct Ident {
     /// The name, without quotes, in its own case.
     pub value: String,
-    /// The quote that stood around it, if any: only an unquoted name is folded to lower case.
+    /// The quote that was written around it, if any: only an unquoted name is folded to lower case.
     pub quote: Option<char>,
-    /// The place in the text.
+    /// The span in the text.
     pub at: At,
 }
 
@@ -88,7 +88,7 @@ impl Ident {
 pub struct Name {
     /// The parts; at least one.
     pub parts: Vec<Ident>,
-    /// The place in the text.
+    /// The span in the text.
     pub at: At,
 }
 

@@ -33,7 +33,7 @@ use crate::statement::Statement;
 
 type Result<T> = std::result::Result<T, ParseError>;
 
-/// Parses the statement that lies at `place` of `text`.
+/// Parses the statement at `place` of `text`.
 pub(crate) fn statement(text: &str, place: Span, limits: &Limits) -> Result<Statement> {
     if place.range().len() > limits.text_bytes_max {
         let kind = ParseErrorKind::TooLong { bytes: place.range().len(), bytes_max: limits.text_bytes_max };
@@ -72,7 +72,7 @@ fn run<'t>(rule: Rule, text: &'t str, place: Span, limits: &Limits) -> Result<(B
         .map_err(|error| ParseError::from_pest(&error, text, place, limits.depth_max))?;
     let build = Build {
         text,
-        questions: questions(source, &pairs),
+        question_marks: question_marks(source, &pairs),
         base: place.range().start,
         limits: limits.clone(),
         height: Cell::new(0),
@@ -86,23 +86,23 @@ fn run<'t>(rule: Rule, text: &'t str, place: Span, limits: &Limits) -> Result<(B
 }
 
 /// Returns the offsets of each `?` in a text, in order: the first is `$1`, the second `$2`.
-fn questions(source: &str, pairs: &Pairs<'_, Rule>) -> Vec<usize> {
+fn question_marks(source: &str, pairs: &Pairs<'_, Rule>) -> Vec<usize> {
     if !source.contains('?') {
         return Vec::new();
     }
     let placeholders = pairs.clone().flatten().filter(|pair| pair.as_rule() == Rule::placeholder);
-    let mut places: Vec<_> =
+    let mut offsets: Vec<_> =
         placeholders.filter(|pair| pair.as_str() == "?").map(|pair| pair.as_span().start()).collect();
-    places.sort_unstable();
-    places.dedup();
-    places
+    offsets.sort_unstable();
+    offsets.dedup();
+    offsets
 }
 
 /// The state of building a tree.
 struct Build<'t> {
     text: &'t str,
     /// The offsets of each `?` in pest's text.
-    questions: Vec<usize>,
+    question_marks: Vec<usize>,
     /// The offset of pest's text in `text`.
     base: usize,
     limits: Limits,

@@ -1,4 +1,4 @@
-//! Errors in a text, with their places and suggestions.
+//! Errors in a text, with their spans and suggestions.
 
 use std::fmt;
 
@@ -16,7 +16,7 @@ pub struct ParseError {
     pub kind: ParseErrorKind,
     /// Its place in the text.
     pub span: Span,
-    /// The line of the first character of the place, from 1.
+    /// The line of the first character of the span, from 1.
     pub line: u32,
     /// The column of that character, from 1, in characters.
     pub column: u32,
@@ -27,12 +27,12 @@ pub struct ParseError {
 /// The kinds of errors in a text.
 #[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
 pub enum ParseErrorKind {
-    /// A word or symbol stands where the grammar has no place for it.
+    /// A word or symbol appears where the grammar does not allow it.
     #[error("{}", unexpected(.found, .expected))]
     Unexpected {
         /// The word or symbol; `None` at the end of the text.
         found: Option<String>,
-        /// The things that could stand there, in words; the most likely first.
+        /// The things that could appear there, in words; the most likely first.
         expected: Vec<String>,
     },
     /// A quote, bracket or comment is never closed.
@@ -48,7 +48,7 @@ pub enum ParseErrorKind {
         open: char,
         /// The closing one.
         close: char,
-        /// The place of the opening bracket.
+        /// The span of the opening bracket.
         opened: Span,
     },
     /// The text is too long.
@@ -102,7 +102,7 @@ impl fmt::Display for ParseError {
 impl std::error::Error for ParseError {}
 
 impl ParseError {
-    /// Creates an error at a place of `text`.
+    /// Creates an error at a span of `text`.
     pub fn new(kind: ParseErrorKind, text: &str, span: Span) -> ParseError {
         let LineColumn { line, column } = line_column(text, span.range().start);
         ParseError { kind, span, line, column, hint: None }
@@ -299,7 +299,7 @@ fn hint(text: &str, statement: Span, span: Span, found: Option<&str>, positives:
     if let Some(meant) = found.and_then(mean) {
         return Some(meant);
     }
-    // `SELECT a FORM t WHERE`: FORM was read as an alias, the error stands at `t`.
+    // `SELECT a FORM t WHERE`: FORM was read as an alias, the error is at `t`.
     let whole = statement.text(text);
     let before = text.get(statement.range().start..span.range().start)?.trim_end();
     let word = before.rsplit(|c: char| !(c.is_alphanumeric() || c == '_')).next()?;
@@ -362,7 +362,7 @@ const CLAUSES: &[&str] = &[
 /// The most expected things that are listed.
 const EXPECTED_MAX: usize = 6;
 
-/// Returns the things that could have stood there, in words.
+/// Returns the things that could have appeared there, in words.
 fn expectations(positives: &[Rule]) -> Vec<String> {
     let mut names: Vec<String> = Vec::new();
     let plain = positives.iter().filter(|&&rule| !rule.is_keyword() && rule != Rule::EOI);

@@ -20,7 +20,7 @@ pub struct Limits {
     /// The most operands of a chain of operators, members of a set operation, or tables of a FROM. Chains of
     /// AND and of OR have no such limit.
     ///
-    /// Default: 1,000. The stages behind the parser recurse over such chains.
+    /// Default: 1,000. The stages after the parser recurse over such chains.
     pub chain_max: usize,
 }
 

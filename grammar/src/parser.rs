@@ -15,7 +15,7 @@ pub(crate) struct GqlParser;
 pub(crate) type Node<'i> = Pair<'i, Rule>;
 
 impl Rule {
-    /// Returns whether this is the rule of a keyword; these rules stand last in the grammar.
+    /// Returns whether this is the rule of a keyword; these rules are last in the grammar.
     pub(crate) fn is_keyword(self) -> bool {
         self >= Rule::kw_all
     }

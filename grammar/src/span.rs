@@ -1,4 +1,4 @@
-//! Places in a text, and how they are shown to the reader.
+//! Spans in a text, and how they are shown to the reader.
 
 use std::fmt;
 use std::ops::Range;
@@ -37,7 +37,7 @@ impl Span {
 
 /// The span of a syntax tree node.
 ///
-/// All such spans are equal, so that trees compare by their meaning and not by their places.
+/// All such spans are equal, so that trees compare by their meaning and not by their spans.
 #[derive(Clone, Copy, Default)]
 pub struct At(pub Span);
 
@@ -127,7 +127,7 @@ pub fn render_labelled(label: &str, text: &str, span: Span, message: &str, hint:
     let skip = (column as usize - 1).saturating_sub(CONTEXT_CHARACTERS * 2 / 3);
     let length = source.chars().count();
     let mut shown: String = source.chars().skip(skip).take(CONTEXT_CHARACTERS).collect();
-    // A tab has no fixed width; printed as one space, it leaves the caret in the right place.
+    // A tab has no fixed width; printed as one space, it leaves the caret in the right column.
     shown = shown.replace(|c: char| c.is_control(), " ");
     let lead = if skip > 0 { "…" } else { "" };
     let tail = if skip + CONTEXT_CHARACTERS < length { "…" } else { "" };

@@ -28,12 +28,12 @@ pub enum TokenKind {
     Comment,
 }
 
-/// A word or symbol of a text. Only blanks stand between two of them.
+/// A word or symbol of a text. Only blanks are between two of them.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct Token {
     /// The kind.
     pub kind: TokenKind,
-    /// The place in the text.
+    /// The span in the text.
     pub span: Span,
     /// False if its quote or comment is never closed; it then goes to the end of the text.
     pub is_closed: bool,

@@ -218,7 +218,7 @@ fn access_control() {
 #[test]
 fn an_extension_keeps_its_text_and_its_places() {
     use genomdb_grammar::ast::{Expiry, Extension};
-    let texts = [
+    let strings = [
         "ERASE SAMPLE 'a', 'b' DRY RUN",
         "ATTACH DATABASE IF NOT EXISTS 's3://lab/cohort' AS cohort (READ_ONLY)",
         "DETACH IF EXISTS cohort",
@@ -232,7 +232,7 @@ fn an_extension_keeps_its_text_and_its_places() {
         "SHOW GROUPS",
         "SHOW ENCRYPTION KEYS",
     ];
-    for text in texts {
+    for text in strings {
         check(text, "");
         assert!(parse(text).unwrap().extension().is_some(), "{text}");
     }

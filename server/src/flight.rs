@@ -11,7 +11,7 @@
 //! | `ListFlights` | the tables |
 //!
 //! The announced schema and the schema of the rows are one value ([`wire_schema`]). A ticket holds all that
-//! it takes to run its statement ([`handle`]), so that any node can answer it at any time.
+//! it takes to run its statement ([`handle`]), so that any node can serve it at any time.
 
 mod action;
 mod append;
@@ -54,7 +54,7 @@ use crate::sessions::Sessions;
 /// The longest message that is accepted: a batch of rows for a table.
 const MESSAGE_BYTES_MAX: usize = 256 << 20;
 
-/// The messages of a streamed answer.
+/// The messages of a streamed response.
 type Stream<T> = BoxStream<'static, Result<T, Status>>;
 
 /// Returns the paths of the service.
@@ -76,7 +76,7 @@ pub(crate) fn routes<S: Clone + Send + Sync + 'static>(
         .max_decoding_message_size(MESSAGE_BYTES_MAX);
     Router::new()
         .route_service("/arrow.flight.protocol.FlightService/{method}", service)
-        .layer(middleware::map_response(body::put_in_place))
+        .layer(middleware::map_response(body::attach_body))
 }
 
 /// The Flight SQL service.

@@ -2,7 +2,7 @@
 //!
 //! | method and path | what it does |
 //! |---|---|
-//! | `GET /` | the page for browsers |
+//! | `GET /` | the web UI |
 //! | `POST /v1/query` | runs one statement: the body is its text, or JSON with parameters |
 //! | `GET /v1/query?q=…` | the same for statements that only read |
 //! | `GET /v1/queries` | the queries that run on this node |
@@ -10,22 +10,22 @@
 //! | `GET /v1/queries/{id}/result` | the rows of a query that was sent with `Prefer: respond-async` |
 //! | `DELETE /v1/queries/{id}` | stops a query, and deletes its result |
 //! | `POST /v1/sessions`, `DELETE /v1/sessions/{id}` | state that several requests share |
-//! | `/v1/downloads…` | answers that a browser saves as files |
+//! | `/v1/downloads…` | responses that a browser saves as files |
 //! | `POST /v1/complete`, `/v1/check` | names at a cursor, and errors of a script, for editors |
 //! | `GET /v1/user` | the name, role and limits of the sender |
 //! | `POST /v1/load` | loads a file: the body, or one of the server |
 //! | `POST /graphql` | tables as GraphQL types |
 //! | `/htsget/…` | whole records of a region, for samtools, IGV and igv.js |
-//! | `/refget/sequence/{digest}` | the letters of a stored sequence |
+//! | `/refget/sequence/{digest}` | the bases of a stored sequence |
 //! | `/v1/cluster…` | the state of the cluster, and changes of it |
 //! | `/v1/kv/…` | keys and values that clients keep beside the tables: see `docs/guides/kv.md` |
-//! | `GET /metrics` | figures for Prometheus |
-//! | `GET /openapi.json` | the description of all requests and answers |
+//! | `GET /metrics` | metrics for Prometheus |
+//! | `GET /openapi.json` | the description of all requests and responses |
 //! | `GET`, `POST /v1/tokens`, `DELETE /v1/tokens/{name}` | the tokens of users, for admins |
-//! | `/v1/login…` | single sign-on, for the page and the shell |
+//! | `/v1/login…` | single sign-on, for the web UI and the shell |
 //! | `GET /v1/audit` | the audit log as lines of JSON, for admins |
 //! | `GET /healthz` | 200 while the process lives |
-//! | `GET /readyz` | 200 while statements can be answered |
+//! | `GET /readyz` | 200 while statements can run |
 //!
 //! Errors are `application/problem+json` (RFC 9457). An error after the first byte of a result breaks the
 //! connection within the body, so that no client takes a part for the whole.
@@ -99,7 +99,7 @@ use crate::{flight, sessions::Sessions};
 
 /// The longest body with a statement: the longest text, with room for JSON around it.
 const BODY_BYTES_MAX: usize = 4 << 20;
-/// The longest time that running answers may take when the server stops.
+/// The longest time that running responses may take when the server stops.
 const STOP_TIMEOUT: Duration = Duration::from_secs(5);
 /// The most requests of a user that watch keys at a time.
 const WATCHES_MAX: u64 = 1_000;
@@ -115,7 +115,7 @@ pub struct Options {
     pub tls: Option<Tls>,
     /// Whether requests need a token of [`Accounts`](genomdb_engine::Accounts).
     pub authentication: bool,
-    /// Origins whose web pages may send requests and read the answers, besides the server's own.
+    /// Origins whose web pages may send requests and read the responses, besides the server's own.
     pub origins: Vec<Origin>,
 }
 
@@ -265,25 +265,25 @@ struct App {
     results: Results,
     downloads: Downloads,
     schemas: graphql::Schemas,
-    /// The places for requests that watch keys.
+    /// The permits for requests that watch keys.
     watches: Pool,
     /// The connections, by the user of their latest request.
     connections: Pool,
     oidc: Option<Oidc>,
     /// Whether the server is one for production, and a cell that is set once the catalog agrees.
     production: (bool, Arc<OnceCell<()>>),
-    /// The longest time that an answer waits for a reader that takes nothing.
+    /// The longest time that a response waits for a reader that takes nothing.
     write_timeout: Duration,
     traffic: Traffic,
     /// `http` or `https`.
     scheme: &'static str,
 }
 
-/// Marks an answer that is not compressed: its lines must not be held back, or its length must be told.
+/// Marks a response that is not compressed: its lines must not be held back, or its length must be told.
 #[derive(Clone, Copy, Debug)]
 struct Unpacked;
 
-/// Returns whether an answer may be compressed. One with an ETag may not: that is a digest of the stored
+/// Returns whether a response may be compressed. One with an ETag may not: that is a digest of the stored
 /// bytes.
 fn may_be_packed(_: StatusCode, _: Version, headers: &HeaderMap, extensions: &Extensions) -> bool {
     let is_packed = headers.get(header::CONTENT_TYPE).is_some_and(format::is_packed);

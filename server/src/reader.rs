@@ -1,12 +1,12 @@
-//! The reader of an answer, who may take time, but not for ever.
+//! The reader of a response, who may take time, but not for ever.
 
 use std::time::Duration;
 
 use tokio::sync::mpsc;
 
-/// The sender of the parts of an answer to its reader.
+/// The sender of the parts of a response to its reader.
 ///
-/// A reader that takes nothing keeps its query from ending, and with it a place, memory and rows that were
+/// A reader that takes nothing keeps its query from ending, and with it a permit, memory and rows that were
 /// dropped. Over HTTP/2 the connection does not show this, as other requests use it.
 pub(crate) struct Reader<T> {
     pub(crate) sender: mpsc::Sender<T>,

@@ -27,11 +27,11 @@ pub(crate) type Key = u128;
 pub(crate) struct Sessions {
     /// Hashers with random keys, so that nobody can make two names with the same digest.
     hashers: [RandomState; 2],
-    kept: Mutex<BTreeMap<Key, Kept>>,
+    kept: Mutex<BTreeMap<Key, SessionEntry>>,
 }
 
 #[derive(Debug)]
-struct Kept {
+struct SessionEntry {
     session: Arc<Session>,
     used: Instant,
     idle_max: Duration,
@@ -56,7 +56,7 @@ impl Sessions {
 
     /// Returns a session, which does not expire while the result lives.
     pub(crate) fn find(&self, key: Key, sender: &Identity) -> Option<Arc<Session>> {
-        self.kept.lock().get_mut(&key).map(Kept::touch).inspect(|session| session.renew(sender))
+        self.kept.lock().get_mut(&key).map(SessionEntry::touch).inspect(|session| session.renew(sender))
     }
 
     /// Keeps a new session, unless there is one of that key; returns the one that is kept.
@@ -75,7 +75,7 @@ impl Sessions {
         }
         Ok(all
             .entry(key)
-            .or_insert_with(|| Kept { session: Arc::new(new), used: Instant::now(), idle_max })
+            .or_insert_with(|| SessionEntry { session: Arc::new(new), used: Instant::now(), idle_max })
             .touch())
     }
 
@@ -94,11 +94,11 @@ impl Sessions {
     pub(crate) async fn expire(self: Arc<Self>) {
         loop {
             tokio::time::sleep(EXPIRY_PERIOD).await;
-            self.close_if(Kept::has_expired).await;
+            self.close_if(SessionEntry::has_expired).await;
         }
     }
 
-    async fn close_if(&self, is_over: fn(&mut Kept) -> bool) {
+    async fn close_if(&self, is_over: fn(&mut SessionEntry) -> bool) {
         let ended = Vec::from_iter(self.kept.lock().extract_if(.., |_, kept| is_over(kept)));
         for (_, kept) in ended {
             kept.session.close().await;
@@ -106,7 +106,7 @@ impl Sessions {
     }
 }
 
-impl Kept {
+impl SessionEntry {
     fn touch(&mut self) -> Arc<Session> {
         self.used = Instant::now();
         Arc::clone(&self.session)

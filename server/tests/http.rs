@@ -56,23 +56,23 @@ impl Served {
     }
 
     fn start_as(config: &Config, options: Options) -> Self {
-        let folder = tempfile::tempdir().unwrap();
-        let node = Arc::new(Node::open(folder.path(), config).unwrap());
+        let directory = tempfile::tempdir().unwrap();
+        let node = Arc::new(Node::open(directory.path(), config).unwrap());
         let listener = TcpListener::bind("127.0.0.1:0").unwrap();
         let server = Server::start_with(Arc::clone(&node), listener, options).unwrap();
-        Self { server: Some(server), node, _cluster: None, _folder: folder }
+        Self { server: Some(server), node, _cluster: None, _folder: directory }
     }
 
     /// Starts a cluster of one node, as `genomdb serve` runs it.
     fn start_cluster() -> Self {
-        let folder = tempfile::tempdir().unwrap();
-        let mut config = NodeConfig::new(folder.path());
+        let directory = tempfile::tempdir().unwrap();
+        let mut config = NodeConfig::new(directory.path());
         config.report_every = Duration::from_millis(50);
         let cluster = ClusterNode::start(config).unwrap();
-        let node = Arc::new(Node::within(&cluster, folder.path(), &Config::default()).unwrap());
+        let node = Arc::new(Node::within(&cluster, directory.path(), &Config::default()).unwrap());
         let listener = TcpListener::bind("127.0.0.1:0").unwrap();
         let server = Server::start(Arc::clone(&node), listener).unwrap();
-        Self { server: Some(server), node, _cluster: Some(cluster), _folder: folder }
+        Self { server: Some(server), node, _cluster: Some(cluster), _folder: directory }
     }
 
     fn address(&self) -> SocketAddr {
@@ -300,9 +300,9 @@ fn a_name_of_the_web_is_not_answered() {
         let request = format!("GET /v1/queries HTTP/1.1\r\nHost: {host}\r\nConnection: close\r\n\r\n");
         let mut stream = std::net::TcpStream::connect(served.address()).unwrap();
         stream.write_all(request.as_bytes()).unwrap();
-        let mut answer = String::new();
-        stream.read_to_string(&mut answer).unwrap();
-        answer[9..12].to_owned()
+        let mut response = String::new();
+        stream.read_to_string(&mut response).unwrap();
+        response[9..12].to_owned()
     };
     for host in ["example.org", &format!("Example.ORG.:{port}"), "127.0.0.1.example.org"] {
         assert_eq!(ask(host), "403", "{host}");

@@ -20,7 +20,7 @@ use crate::{
     runtime::{blocking::off_reactor, random},
 };
 
-/// The most entries that wait for a store which does not answer.
+/// The most entries that wait for a store which does not respond.
 const WAITING_MAX: usize = 100_000;
 /// The most entries without a user in one write: anybody can cause these.
 const ANONYMOUS_MAX: usize = 100;

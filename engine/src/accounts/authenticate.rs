@@ -36,7 +36,7 @@ impl Accounts {
     ///
     /// # Errors
     ///
-    /// If the store does not answer.
+    /// If the store does not respond.
     pub async fn authenticate(&self, token: &Token) -> Result<Option<Principal>, AccountError> {
         Ok(self.identify(token).await?.map(|identity| Principal::clone(&identity)))
     }
@@ -45,16 +45,16 @@ impl Accounts {
     ///
     /// # Errors
     ///
-    /// If the store does not answer.
+    /// If the store does not respond.
     pub async fn identify(&self, token: &Token) -> Result<Option<Identity>, AccountError> {
-        let (hash, asked) = (token.hash(), Instant::now());
-        let (began, tokens) = self.read_within(asked, FRESH_FOR).await?;
+        let (hash, requested) = (token.hash(), Instant::now());
+        let (began, tokens) = self.read_within(requested, FRESH_FOR).await?;
         let found = self.find(&tokens, hash).await?;
-        if found.is_some() || asked <= began {
+        if found.is_some() || requested <= began {
             return Ok(found);
         }
         // The token may have been made after that read.
-        self.find(&self.read_within(asked, Duration::ZERO).await?.1, hash).await
+        self.find(&self.read_within(requested, Duration::ZERO).await?.1, hash).await
     }
 
     /// Whether the credential of a sender still stands for the same user and role.
@@ -93,15 +93,15 @@ impl Accounts {
         })
     }
 
-    /// Returns all tokens, from a read that began at most `age` before `asked`, and the start of that read.
+    /// Returns all tokens, from a read that began at most `age` before `requested`, and the start of that read.
     async fn read_within(
         &self,
-        asked: Instant,
+        requested: Instant,
         age: Duration,
     ) -> Result<(Instant, Arc<[Stored]>), AccountError> {
         let latest = || {
             let latest = self.latest.lock().clone()?;
-            (latest.began + age >= asked).then(|| latest.tokens.map(|tokens| (latest.began, tokens)))
+            (latest.began + age >= requested).then(|| latest.tokens.map(|tokens| (latest.began, tokens)))
         };
         // A failed read is reused only by callers that waited for it.
         if let Some(Ok(fresh)) = latest() {
@@ -110,7 +110,7 @@ impl Accounts {
         let _reading = self.reading.lock().await;
         let last = self.latest.lock().as_ref().map(|reading| reading.began);
         if let Some(fresh) = latest()
-            && (fresh.is_ok() || last.is_some_and(|began| began >= asked))
+            && (fresh.is_ok() || last.is_some_and(|began| began >= requested))
         {
             return fresh;
         }

@@ -77,7 +77,7 @@ pub(super) fn add_earlier_versions(
 
 /// A quick test, which spares most statements a second lowering.
 fn may_name_moment(text: &str) -> bool {
-    let mut words = text.split(|letter: char| !letter.is_ascii_alphabetic());
+    let mut words = text.split(|character: char| !character.is_ascii_alphabetic());
     words.any(|word| word.eq_ignore_ascii_case("of"))
 }
 

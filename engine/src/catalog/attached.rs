@@ -13,7 +13,7 @@ use genomdb_planner::{Relation, TableName};
 use genomdb_storage::Storage;
 
 /// The longest wait of a statement for a location that it does not name.
-pub(crate) const STATEMENT_PATIENCE: Duration = Duration::from_secs(10);
+pub(crate) const STATEMENT_TIMEOUT: Duration = Duration::from_secs(10);
 
 /// Adds to some catalogs, the last of which is the newest, those of their attached datasets that some views read and
 /// that can be read in a short time. Blocks.
@@ -30,9 +30,9 @@ pub(super) fn joined_for_views<'c, const N: usize>(
     for catalog in catalogs {
         let read = Relation::closure(catalog, views.iter().cloned().map(Relation::View));
         datasets.extend(read.iter().map(|own| own.name().dataset.clone()));
-        texts.extend(texts_of_views(catalog, &read).map(str::to_lowercase));
+        texts.extend(view_definitions(catalog, &read).map(str::to_lowercase));
     }
-    let ((sender, receiver), deadline) = (mpsc::channel(), Instant::now() + STATEMENT_PATIENCE);
+    let ((sender, receiver), deadline) = (mpsc::channel(), Instant::now() + STATEMENT_TIMEOUT);
     for (position, own) in newest.lifecycle.attachments.iter().cloned().enumerate() {
         if datasets.contains(&own.name) || texts.iter().any(|text| may_name_reference(text, &own.name)) {
             let (storage, sender) = (storage.clone(), sender.clone());
@@ -58,7 +58,7 @@ pub(crate) fn add(catalog: &mut Catalog, part: &Catalog) {
     Arc::make_mut(&mut catalog.indexes).extend(part.indexes.iter().map(|(source, index)| (*source, *index)));
 }
 
-pub(crate) fn texts_of_views<'c>(
+pub(crate) fn view_definitions<'c>(
     catalog: &'c Catalog,
     read: &BTreeSet<Relation>,
 ) -> impl Iterator<Item = &'c str> {

@@ -8,14 +8,14 @@ use super::{
     names::{qualified, table},
     options::duration_ms,
 };
-use crate::{Answer, Context, QueryError, backup::archive_address};
+use crate::{Context, QueryError, StatementResult, backup::archive_address};
 
 pub(crate) async fn archive(
     context: &Context<'_>,
     what: &TableOrSource,
     target: &Text,
     after: Option<&Text>,
-) -> Result<Answer, QueryError> {
+) -> Result<StatementResult, QueryError> {
     let (count, address) = (move_sources(context, what, target, after).await?, address(target)?);
     let mut warnings = clean_archives(context).await?;
     let of_target = context.write(move |storage, _| {
@@ -24,7 +24,7 @@ pub(crate) async fn archive(
     });
     let (shared, nested) = of_target.await?;
     warnings.extend(shared.filter(|shared| !warnings.contains(shared)).into_iter().chain(nested));
-    Ok(Answer::wrote(context.tag(), count).with_warnings(warnings))
+    Ok(StatementResult::wrote(context.tag(), count).with_warnings(warnings))
 }
 
 async fn move_sources(
@@ -49,7 +49,10 @@ async fn move_sources(
     context.write(loader::apply_archive_rules).await
 }
 
-pub(crate) async fn unarchive(context: &Context<'_>, what: &TableOrSource) -> Result<Answer, QueryError> {
+pub(crate) async fn unarchive(
+    context: &Context<'_>,
+    what: &TableOrSource,
+) -> Result<StatementResult, QueryError> {
     if what.source.is_none() {
         set_rule(context, what, None).await?;
     }
@@ -59,7 +62,7 @@ pub(crate) async fn unarchive(context: &Context<'_>, what: &TableOrSource) -> Re
     let rule = catalog.lifecycle.archive_rules.iter().find(|rule| rule.table == id);
     let warning = rule
         .map(|_| "the table's rule will archive the source again; UNARCHIVE TABLE ends the rule".to_owned());
-    Ok(Answer::wrote(context.tag(), count)
+    Ok(StatementResult::wrote(context.tag(), count)
         .with_warnings(clean_archives(context).await?.into_iter().chain(warning)))
 }
 

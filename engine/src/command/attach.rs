@@ -7,7 +7,8 @@ use genomdb_loader::attached;
 use genomdb_planner::{Relation, TableName};
 
 use crate::{
-    Answer, Context, Existence, QueryError, catalog::baselines, files::is_url, runtime::blocking::off_reactor,
+    Context, Existence, QueryError, StatementResult, catalog::baselines, files::is_url,
+    runtime::blocking::off_reactor,
 };
 
 pub(crate) async fn attach(
@@ -15,9 +16,10 @@ pub(crate) async fn attach(
     location: &Text,
     name: &Text,
     if_not_exists: bool,
-) -> Result<Answer, QueryError> {
+) -> Result<StatementResult, QueryError> {
     // The planner gives other names a meaning of its own, which attached views would reach.
-    let is_plain = name.value.chars().all(|letter| letter.is_alphanumeric() || "_-".contains(letter));
+    let is_plain =
+        name.value.chars().all(|character| character.is_alphanumeric() || "_-".contains(character));
     if !is_plain || ["", SYSTEM_DATASET, "information_schema"].contains(&name.value.as_str()) {
         return Err(QueryError::at(
             name.at.0,
@@ -42,7 +44,7 @@ pub(crate) async fn attach(
     };
     let catalog = context.node.catalog().await?;
     if if_not_exists && catalog.attachment(&new.name).is_some() {
-        return Ok(Answer::done("ATTACH"));
+        return Ok(StatementResult::done("ATTACH"));
     }
     let (storage, files, own) =
         (context.node.storage().clone(), context.session.files().clone(), (position(&catalog)?, new.clone()));
@@ -63,7 +65,7 @@ pub(crate) async fn attach(
         }
         Ok(())
     });
-    change.await.map(|()| Answer::done("ATTACH").with_warnings(warnings))
+    change.await.map(|()| StatementResult::done("ATTACH").with_warnings(warnings))
 }
 
 /// Returns the address of a location as every process finds it.
@@ -79,7 +81,7 @@ pub(crate) async fn detach(
     context: &Context<'_>,
     name: &Text,
     if_exists: bool,
-) -> Result<Answer, QueryError> {
+) -> Result<StatementResult, QueryError> {
     // A view of an earlier release has no baseline yet, with which the next location is compared.
     context.node.catalogs().settle_views().await?;
     let change = context.node.catalogs().update(|catalog| {
@@ -106,5 +108,5 @@ pub(crate) async fn detach(
             .map(|view| format!("view `{view}` fails until the dataset is attached again"))
             .collect())
     });
-    Ok(Answer::done("DETACH").with_warnings(change.await?))
+    Ok(StatementResult::done("DETACH").with_warnings(change.await?))
 }

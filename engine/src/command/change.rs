@@ -22,14 +22,14 @@ use super::{
     names::{full_name, table},
 };
 use crate::{
-    Answer, Context, QueryError, catalog::retain, load::ingest::copied::is_copy, queries::Started,
+    Context, QueryError, StatementResult, catalog::retain, load::ingest::copied::is_copy, queries::Started,
     temporary::Temporary,
 };
 
 pub(super) use self::edit::without_samples;
 
 /// Changes all chosen rows, or none.
-pub(crate) async fn run(context: &mut Context<'_>, change: &Change) -> Result<Answer, QueryError> {
+pub(crate) async fn run(context: &mut Context<'_>, change: &Change) -> Result<StatementResult, QueryError> {
     let name = full_name(&change.table)?;
     // A copy of some samples was a plain table in 089b5a2c, and so takes changes.
     let becomes_plain = !context.session.temporary().has(&name)
@@ -41,15 +41,15 @@ pub(crate) async fn run(context: &mut Context<'_>, change: &Change) -> Result<An
             .is_some_and(|table| table.kind == TableKind::Variants && is_copy(table));
     let work = if becomes_plain { Work::ChangeOfCopy(change) } else { Work::Change(change) };
     let count = runs::run(context, work).await?;
-    let answer = match change.kind {
-        ChangeKind::Update(_) | ChangeKind::Delete => Answer::wrote(context.tag(), count),
-        _ => Answer::done(context.tag()),
+    let result = match change.kind {
+        ChangeKind::Update(_) | ChangeKind::Delete => StatementResult::wrote(context.tag(), count),
+        _ => StatementResult::done(context.tag()),
     };
     let default = matches!(change.kind, ChangeKind::AddColumn { default: Some(_), .. })
         .then(|| "DEFAULT fills the existing rows; a later INSERT without the column stores NULL, unless you also run ALTER COLUMN … SET DEFAULT".to_owned());
     let converted = becomes_plain
         .then(|| format!("`{}` is now a plain table, not one of variants, and takes more space", name.name));
-    Ok(answer.with_warnings(default.into_iter().chain(converted)))
+    Ok(result.with_warnings(default.into_iter().chain(converted)))
 }
 
 /// Returns the query of a change. A parameter that becomes a cell of text is text, so that `1.10` keeps its zero.

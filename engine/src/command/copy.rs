@@ -9,7 +9,7 @@ use super::{
     names::{full_name, qualified},
     options::is_on,
 };
-use crate::{Answer, Context, LoadOptions, LoadRequest, QueryError};
+use crate::{Context, LoadOptions, LoadRequest, QueryError, StatementResult};
 
 /// The options that `COPY … FROM` takes.
 const OPTIONS: [&str; 13] = [
@@ -29,7 +29,7 @@ const OPTIONS: [&str; 13] = [
 ];
 
 /// Loads the files of the statement, each wholly or not at all; stops at the first that fails.
-pub(crate) async fn run(context: &mut Context<'_>, copy: &Copy) -> Result<Answer, QueryError> {
+pub(crate) async fn run(context: &mut Context<'_>, copy: &Copy) -> Result<StatementResult, QueryError> {
     let (table, files) = match (&copy.source, &copy.target) {
         (_, CopyTarget::To(file)) => return super::copy_to::run(context, copy, file).await,
         (_, CopyTarget::ToClient) => {
@@ -67,7 +67,7 @@ pub(crate) async fn run(context: &mut Context<'_>, copy: &Copy) -> Result<Answer
         records += report.records;
         warnings.extend(report.warnings());
     }
-    Ok(Answer::wrote("COPY", records).with_warnings(warnings))
+    Ok(StatementResult::wrote("COPY", records).with_warnings(warnings))
 }
 
 fn set_option(

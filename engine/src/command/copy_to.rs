@@ -29,7 +29,7 @@ use tokio::task::JoinHandle;
 
 use super::{names::full_name, options::is_on};
 use crate::{
-    Answer, Context, QueryError,
+    Context, QueryError, StatementResult,
     files::DataFiles,
     output::{self, Dialect, FileFormat, ResultFile},
     queries::{Started, admission::Permit},
@@ -39,15 +39,15 @@ use crate::{
 use target::{FileKind, Target};
 
 /// Tells whether a file, by its name, holds records with their header, which only `COPY … TO` writes.
-pub fn is_of_records(path: &Path) -> bool {
-    let kind = output::ending(path).0.and_then(|ending| FileKind::of(&ending));
+pub fn is_record_format(path: &Path) -> bool {
+    let kind = output::extension(path).0.and_then(|ending| FileKind::of(&ending));
     kind.is_some_and(|kind| kind.kind == TableKind::Alignments || FileFormat::of(path, None).is_err())
 }
 
 /// The options of the statement.
 #[derive(Clone, Default)]
 struct Options {
-    /// The format, as an ending of a file's name.
+    /// The format, as an extension of a file's name.
     format: Option<String>,
     source: Option<String>,
     /// Whether an index is written beside the file; by default it is if the file can have one.
@@ -116,8 +116,8 @@ impl Options {
                 }
             }
         }
-        let is_special = |letter: char| {
-            "\"\n\r\t,".contains(letter) || read.dialect.delimiter.map(char::from) == Some(letter)
+        let is_special = |character: char| {
+            "\"\n\r\t,".contains(character) || read.dialect.delimiter.map(char::from) == Some(character)
         };
         if read.dialect.null.as_ref().is_some_and(|null| null.contains(is_special)) {
             return Err(QueryError::at(
@@ -227,7 +227,7 @@ impl<'a> Subject<'a> {
                     }
                     // A copied table has records as rows.
                     Err(_) if entry.kind == TableKind::Rows => {}
-                    Err(other) => return Err(other.place(name.at.0)),
+                    Err(other) => return Err(other.with_span(name.at.0)),
                 }
             }
         }
@@ -243,13 +243,20 @@ fn has_files_to_merge(table: &TableEntry) -> bool {
 }
 
 /// Writes the file of the statement, or its files: whole, or not at all.
-pub(crate) async fn run(context: &mut Context<'_>, copy: &Copy, file: &Text) -> Result<Answer, QueryError> {
+pub(crate) async fn run(
+    context: &mut Context<'_>,
+    copy: &Copy,
+    file: &Text,
+) -> Result<StatementResult, QueryError> {
     let options = Options::read(copy, context.session.files())?;
     let written = async {
         let target = Target::of(Path::new(&file.value), options.format.as_deref())?;
         begin(context, copy, &options, &target).await?.end(context).await
     };
-    written.await.map(|records| Answer::wrote("COPY", records)).map_err(|error| error.place(file.at.0))
+    written
+        .await
+        .map(|records| StatementResult::wrote("COPY", records))
+        .map_err(|error| error.with_span(file.at.0))
 }
 
 /// Sends the bytes of the file that the statement describes to the client.
@@ -307,13 +314,13 @@ fn indexes_of(names: &str, samples: &[String]) -> Result<Vec<usize>, QueryError>
     names.split(',').map(|name| index(name.trim())).collect()
 }
 
-/// Completes a file, and writes its index beside it. An index that was asked for (`wished`) must be possible.
-fn finish(mut file: ResultFile, index: Option<Beside>, wished: Option<bool>) -> Result<(), QueryError> {
+/// Completes a file, and writes its sidecar index. An index that was requested (`is_requested`) must be possible.
+fn finish(mut file: ResultFile, index: Option<Beside>, is_requested: Option<bool>) -> Result<(), QueryError> {
     let impossible = |fault| QueryError::invalid(format!("the file cannot have an index: {fault}"));
     let of_sequences = file.sequence_index().map_err(impossible)?;
     let (indexes, faulty): (Vec<_>, Vec<_>) =
         index.into_iter().chain(of_sequences).partition(|index| index.fault().is_none());
-    if wished == Some(true) && indexes.is_empty() {
+    if is_requested == Some(true) && indexes.is_empty() {
         return Err(impossible(faulty.iter().find_map(Beside::fault).unwrap_or("its format has none")));
     }
     file.finish_with(indexes).map_err(failed)

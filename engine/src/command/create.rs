@@ -28,12 +28,12 @@ use super::{
     names::{full_name, qualified, table},
 };
 use crate::{
-    Answer, Context, ErrorClass, Existence, IngestMode, IngestRequest, LoadRequest, QueryError, catalog::Pin,
-    load::ingest::plain::nullable,
+    Context, ErrorClass, Existence, IngestMode, IngestRequest, LoadRequest, QueryError, StatementResult,
+    catalog::Pin, load::ingest::plain::nullable,
 };
 
 /// Creates the table, view or dataset of the statement.
-pub(crate) async fn run(context: &mut Context<'_>, create: &Create) -> Result<Answer, QueryError> {
+pub(crate) async fn run(context: &mut Context<'_>, create: &Create) -> Result<StatementResult, QueryError> {
     refuse_unread(create)?;
     check_lifetime(context, create).await?;
     let (node, executor, text) =
@@ -59,7 +59,7 @@ pub(crate) async fn run(context: &mut Context<'_>, create: &Create) -> Result<An
                 location::warnings(pin.catalog(), query, text).into_iter().filter(|_| !create.temporary);
             let text = view_text(create, columns, query, &known.collect::<Vec<_>>())? + mark_of_author(&pin);
             context.update(create.temporary, |catalog| create_view(catalog, create, &text)).await?;
-            return Ok(Answer::done(context.tag()).with_warnings(warnings));
+            return Ok(StatementResult::done(context.tag()).with_warnings(warnings));
         }
         CreateKind::Macro(definition) => macros::create(context, create, definition).await?,
         CreateKind::Dataset => {
@@ -73,7 +73,7 @@ pub(crate) async fn run(context: &mut Context<'_>, create: &Create) -> Result<An
             return create_reference(context, create, file, options).await;
         }
     }
-    Ok(Answer::done(context.tag()))
+    Ok(StatementResult::done(context.tag()))
 }
 
 /// Refuses options that have no meaning for the new object.
@@ -107,7 +107,7 @@ async fn check_lifetime(context: &Context<'_>, create: &Create) -> Result<(), Qu
     context
         .session
         .expect_kept("a temporary object or a variable")
-        .map_err(|error| error.place(create.at.0))?;
+        .map_err(|error| error.with_span(create.at.0))?;
     if name.dataset != DEFAULT_DATASET {
         return Err(QueryError::at(create.name.at.0, "a temporary object has a name without a dataset"));
     }
@@ -206,15 +206,17 @@ async fn create_from(
     context: &mut Context<'_>,
     create: &Create,
     query: &Query,
-) -> Result<Answer, QueryError> {
+) -> Result<StatementResult, QueryError> {
     let done = context.tag();
     let (dataset, table) = qualified(&create.name)?;
     let before = context.session.rows_before(&*context.node.catalog().await?, &dataset, &table);
     if let Some(rows) = before {
-        return Ok(Answer::wrote(done, rows));
+        return Ok(StatementResult::wrote(done, rows));
     }
     // A wrong name is refused before the query runs.
-    let Some((pin, request)) = new_rows(context, create).await? else { return Ok(Answer::done(done)) };
+    let Some((pin, request)) = new_rows(context, create).await? else {
+        return Ok(StatementResult::done(done));
+    };
     let prepared = context.prepare(&pin, query)?;
     let mut warnings = Vec::new();
     if let Some(kind) = copy_to::table::kind_of(prepared.schema()).filter(|_| !create.temporary) {
@@ -222,7 +224,7 @@ async fn create_from(
             Ok(Some(count)) => {
                 let catalog = genomdb_loader::latest_catalog(context.node.storage()).catalog;
                 let copy = catalog.table(&dataset, &table).filter(|_| count > 0);
-                return Ok(Answer::wrote(done, count)
+                return Ok(StatementResult::wrote(done, count)
                     .with_warnings(copy.and_then(|copy| copy_to::table::lost_samples(&prepared, copy))));
             }
             Ok(None) => {}
@@ -232,11 +234,11 @@ async fn create_from(
             Err(error) => return Err(error),
         }
     }
-    // The query keeps its place until its rows are written.
+    // The query keeps its permit until its rows are written.
     let started = context.start_once(&prepared, pin).await?;
     let count = fill(context, create, request, nullable(started.rows, prepared.stored_metadata()?)).await?;
     drop(started.permit);
-    Ok(Answer::wrote(done, count).with_warnings(warnings))
+    Ok(StatementResult::wrote(done, count).with_warnings(warnings))
 }
 
 /// Creates a reference from a FASTA.
@@ -245,7 +247,7 @@ async fn create_reference(
     create: &Create,
     file: &Text,
     options: &[OptionEntry],
-) -> Result<Answer, QueryError> {
+) -> Result<StatementResult, QueryError> {
     let (dataset, table) = qualified(&create.name)?;
     if create.or_replace {
         return Err(
@@ -253,7 +255,7 @@ async fn create_reference(
         );
     }
     if !is_free(&*context.node.catalog().await?, create, &dataset, &table)? {
-        return Ok(Answer::done(context.tag()));
+        return Ok(StatementResult::done(context.tag()));
     }
     let mut aliases = Aliases::default();
     for option in options {
@@ -268,7 +270,7 @@ async fn create_reference(
     let path = Some(PathBuf::from(&file.value));
     let request = LoadRequest { dataset, table, path, assembly: Some(aliases), ..LoadRequest::default() };
     let report = context.load(&request, crate::LoadOptions::default()).await?;
-    Ok(Answer::done(context.tag()).with_warnings(report.warnings()))
+    Ok(StatementResult::done(context.tag()).with_warnings(report.warnings()))
 }
 
 /// Returns the request that fills a new table; `None` if the table exists and that is no error.

@@ -5,9 +5,9 @@ use genomdb_layout::catalog::{Catalog, TableEntry, TableKind, ViewEntry, column_
 use genomdb_planner::{TableName, type_name, written};
 
 use super::names::{full_name, table};
-use crate::{Answer, Context, QueryError, output::answer::strings};
+use crate::{Context, QueryError, StatementResult, output::result::strings};
 
-pub(crate) async fn run(context: &Context<'_>, given: &Name) -> Result<Answer, QueryError> {
+pub(crate) async fn run(context: &Context<'_>, given: &Name) -> Result<StatementResult, QueryError> {
     let (pin, name) = (context.pin().await?, full_name(given)?);
     let (catalog, temporary) =
         (pin.catalog(), if context.session.temporary().has(&name) { "TEMP " } else { "" });
@@ -22,7 +22,7 @@ pub(crate) async fn run(context: &Context<'_>, given: &Name) -> Result<Answer, Q
         }
         None => of_table(catalog, table(catalog, given)?),
     };
-    Answer::from_columns([("statement", strings([format!("CREATE {temporary}{text};")]))])
+    StatementResult::from_columns([("statement", strings([format!("CREATE {temporary}{text};")]))])
 }
 
 fn of_table(catalog: &Catalog, table: &TableEntry) -> String {

@@ -10,10 +10,10 @@ use genomdb_grammar::ast::{Describe, DescribeTarget, Query};
 use genomdb_planner::Relation;
 
 use super::names::full_name;
-use crate::{Answer, Context, QueryError, statement::bind::rows_of};
+use crate::{Context, QueryError, StatementResult, statement::bind::rows_of};
 
 /// Describes the table, view or query of the statement.
-pub(crate) async fn run(context: &Context<'_>, describe: &Describe) -> Result<Answer, QueryError> {
+pub(crate) async fn run(context: &Context<'_>, describe: &Describe) -> Result<StatementResult, QueryError> {
     let pin = context.pin().await?;
     let catalog = pin.catalog();
     let of_query = |query: &Query| {
@@ -34,7 +34,7 @@ pub(crate) async fn run(context: &Context<'_>, describe: &Describe) -> Result<An
 }
 
 /// Describes the columns of a schema; the fields of a struct, or of structs in a map, follow it.
-pub(crate) fn schema(schema: &Schema) -> Result<Answer, QueryError> {
+pub(crate) fn schema(schema: &Schema) -> Result<StatementResult, QueryError> {
     let mut rows: Vec<(String, String, bool)> = Vec::new();
     for field in schema.fields() {
         rows.push((field.name().clone(), type_name(field.data_type()), field.is_nullable()));
@@ -51,7 +51,7 @@ pub(crate) fn schema(schema: &Schema) -> Result<Answer, QueryError> {
             rows.extend(inner.iter().map(|inner| (name(inner.name()), type_name(inner.data_type()), true)));
         }
     }
-    Answer::from_columns([
+    StatementResult::from_columns([
         ("column", Arc::new(StringArray::from_iter_values(rows.iter().map(|row| &row.0))) as ArrayRef),
         ("type", Arc::new(StringArray::from_iter_values(rows.iter().map(|row| &row.1)))),
         ("nullable", Arc::new(BooleanArray::from_iter(rows.iter().map(|row| Some(row.2))))),

@@ -9,9 +9,9 @@ use genomdb_loader::{
 };
 
 use crate::{
-    Answer, Context, QueryError,
+    Context, QueryError, StatementResult,
     erasure::{
-        Eraser, Wanted, name_of,
+        Eraser, ErasureRequest, name_of,
         purge::purge,
         report::{REMAINS, Report, SCHEMA, Search},
     },
@@ -21,7 +21,11 @@ use crate::{
 #[derive(Default)]
 struct Turn(tokio::sync::Mutex<()>);
 
-pub(crate) async fn run(context: &Context<'_>, samples: &[Text], is_dry: bool) -> Result<Answer, QueryError> {
+pub(crate) async fn run(
+    context: &Context<'_>,
+    samples: &[Text],
+    is_dry: bool,
+) -> Result<StatementResult, QueryError> {
     let turn: Arc<Turn> = context.node.storage().companion();
     let _turn =
         context.registration.unless_stopped(async { Ok::<_, QueryError>(turn.0.lock().await) }).await?;
@@ -29,11 +33,11 @@ pub(crate) async fn run(context: &Context<'_>, samples: &[Text], is_dry: bool) -
     let _later = context.node.flush_audit().await;
     let eraser = Eraser::of(context.node);
     let (own, names) = (eraser.clone(), Vec::from_iter(samples.iter().map(|name| name.value.clone())));
-    let (wanted, mut report) = context.write(move |_, cancel| erase(&own, &names, is_dry, cancel)).await?;
+    let (request, mut report) = context.write(move |_, cancel| erase(&own, &names, is_dry, cancel)).await?;
     if !is_dry {
         let forgotten = super::index::forget_dropped(context.node).await;
         report.attempt("indexes", "", forgotten);
-        report = context.write(move |_, cancel| finish(&eraser, &wanted, report, cancel)).await?;
+        report = context.write(move |_, cancel| finish(&eraser, &request, report, cancel)).await?;
     }
     report.add(
         REMAINS,
@@ -44,7 +48,7 @@ pub(crate) async fn run(context: &Context<'_>, samples: &[Text], is_dry: bool) -
     let failure = report.failure().inspect(|error| context.registration.query().fail(error));
     let failure = failure.map(|error| Err(DataFusionError::External(Box::new(error))));
     let rows = futures::stream::iter([Ok(report.rows())].into_iter().chain(failure));
-    Ok(Answer::Rows(Box::pin(RecordBatchStreamAdapter::new(SCHEMA.clone(), rows))))
+    Ok(StatementResult::Rows(Box::pin(RecordBatchStreamAdapter::new(SCHEMA.clone(), rows))))
 }
 
 /// Takes the people out of all tables, unless it `is_dry`; returns them with all their names.
@@ -53,34 +57,34 @@ fn erase(
     given: &[String],
     is_dry: bool,
     cancel: &CancelToken,
-) -> Result<(Wanted, Report), LoadError> {
+) -> Result<(ErasureRequest, Report), LoadError> {
     let (storage, state) = (&eraser.storage, if is_dry { "to erase" } else { "erased" });
     let ((pin, catalog), mut report) = (VersionPin::newest(storage)?, Report::default());
     let (tables, earlier) = (eraser.census(&catalog, |_| true, cancel)?, Erasures::read(storage, &catalog)?);
     let Choice { erasures, own_names, all_names, unknown, namesakes } =
         Choice::of(&catalog, &tables, given, &earlier)?;
     // An interrupted erasure may have forgotten the names by which the statement found its people.
-    let mut wanted = Wanted::new(erasures.and(earlier.unfinished_in(&earlier)), &tables, &own_names);
-    wanted.all_names.extend(all_names);
+    let mut request = ErasureRequest::new(erasures.and(earlier.unfinished_in(&earlier)), &tables, &own_names);
+    request.all_names.extend(all_names);
     // The census could not look for the names in the headers; an erasure does so as it reaches each table.
     let planned = tables.iter().filter_map(|own| match is_dry {
-        true => eraser.find(&catalog, &own.table, &wanted, cancel).ok()?,
-        false => wanted.found_in(own),
+        true => eraser.find(&catalog, &own.table, &request, cancel).ok()?,
+        false => request.traces_in(own),
     });
     let (planned, mut rejected) = (Vec::from_iter(planned), Report::default());
     for name in unknown.iter().filter(|name| planned.iter().all(|found| !found.samples.contains(name))) {
         report.add("not found", "sample", name, "no table has it now");
     }
-    Search { eraser, wanted: &wanted, cancel }.rejected(&catalog, &planned, state, &mut rejected);
+    Search { eraser, request: &request, cancel }.rejected(&catalog, &planned, state, &mut rejected);
     if is_dry {
-        planned.iter().for_each(|found| report.add_found(state, found));
+        planned.iter().for_each(|found| report.add_traces(state, found));
     } else {
         expect_layout_16(storage, "ERASE SAMPLE")?;
         expect_layout_18(storage, "ERASE SAMPLE")?;
-        wanted.erasures.store(storage, None)?;
+        request.erasures.store(storage, None)?;
         drop(pin);
-        let erased = eraser.erase(&wanted, |_| true, cancel)?;
-        erased.found.iter().for_each(|found| report.add_found(state, found));
+        let erased = eraser.erase(&request, |_| true, cancel)?;
+        erased.found.iter().for_each(|found| report.add_traces(state, found));
         for (table, error) in erased.failures {
             report.fail("table", &table.as_deref().map(name_of).unwrap_or_default(), &error);
         }
@@ -89,25 +93,25 @@ fn erase(
     report.add(state, "history", "all tables", "dropped data, and the stored results of earlier versions");
     namesakes.iter().for_each(|(table, samples)| report.add_namesakes(table, samples));
     if is_dry {
-        Search { eraser, wanted: &wanted, cancel }.remains(&catalog, &planned, &mut report)?;
+        Search { eraser, request: &request, cancel }.remains(&catalog, &planned, &mut report)?;
     }
-    Ok((wanted, report))
+    Ok((request, report))
 }
 
 /// Erases the dropped data, and adds the places that may still hold the people.
 fn finish(
     eraser: &Eraser,
-    wanted: &Wanted,
+    request: &ErasureRequest,
     mut report: Report,
     cancel: &CancelToken,
 ) -> Result<Report, LoadError> {
-    let applied = Some(&wanted.erasures).filter(|_| report.failure().is_none());
+    let applied = Some(&request.erasures).filter(|_| report.failure().is_none());
     if let Some(left) = report.attempt("dropped data", "", purge(eraser, applied, cancel)) {
         left.warnings.into_iter().for_each(|warning| report.add(REMAINS, "dropped data", "", warning));
         left.failures.iter().for_each(|failure| report.fail("dropped data", "", failure));
     }
     if let Some((_pin, catalog)) = report.attempt("table", "", VersionPin::newest(&eraser.storage)) {
-        Search { eraser, wanted, cancel }.remains(&catalog, &[], &mut report)?;
+        Search { eraser, request, cancel }.remains(&catalog, &[], &mut report)?;
     }
     Ok(report)
 }

@@ -56,7 +56,7 @@ pub(crate) async fn run(context: &mut Context<'_>, explain: &Explain) -> Result<
     context.start_once(&prepared, pin).await
 }
 
-/// The engine's name of a format; psql's names mean the same.
+/// DataFusion's name of a format; psql's names mean the same.
 fn explain_format(format: &OptionValue) -> Result<String, QueryError> {
     let name = format.as_text().unwrap_or_default().to_lowercase();
     match name.as_str() {

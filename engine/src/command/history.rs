@@ -13,9 +13,9 @@ use genomdb_loader::{self as loader, archives, history_since};
 
 use super::{names::qualified, options::duration_ms};
 use crate::{
-    Answer, Context, Existence, Node, QueryError,
+    Context, Existence, Node, QueryError, StatementResult,
     accounts::rights::Rights,
-    output::answer::{numbers, strings, times},
+    output::result::{numbers, strings, times},
     runtime::{blocking::off_reactor, milliseconds::duration},
 };
 
@@ -24,7 +24,7 @@ pub(super) async fn show_history(
     Context { node, session, .. }: &Context<'_>,
     catalog: &Catalog,
     of: Option<&Name>,
-) -> Result<Answer, QueryError> {
+) -> Result<StatementResult, QueryError> {
     let rights = Rights::of(&catalog.lifecycle.policy, session.principal());
     let (of, catalog, storage) = (of.map(qualified).transpose()?, catalog.clone(), node.storage().clone());
     let entries = off_reactor(move || history_since(&storage, &catalog, catalog.lifecycle.oldest)).await?;
@@ -35,7 +35,7 @@ pub(super) async fn show_history(
             && of.as_ref().is_none_or(|(dataset, name)| change.dataset == *dataset && change.name == *name)
     });
     let changes = || rows.iter().map(|(_, change)| change);
-    Answer::from_columns([
+    StatementResult::from_columns([
         ("version", numbers(rows.iter().map(|(entry, _)| entry.version))),
         ("time", times(rows.iter().map(|(entry, _)| entry.time_ms))),
         ("action", strings(changes().map(action_name))),
@@ -58,17 +58,17 @@ fn action_name(change: &&Change) -> &'static str {
     }
 }
 
-pub(super) fn show_snapshots(catalog: &Catalog) -> Result<Answer, QueryError> {
+pub(super) fn show_snapshots(catalog: &Catalog) -> Result<StatementResult, QueryError> {
     let snapshots = || catalog.lifecycle.snapshots.iter();
-    Answer::from_columns([
+    StatementResult::from_columns([
         ("name", strings(snapshots().map(|snapshot| &snapshot.name))),
         ("version", numbers(snapshots().map(|snapshot| snapshot.version))),
         ("created", times(snapshots().map(|snapshot| snapshot.created_ms))),
     ])
 }
 
-pub(super) fn show_retention(catalog: &Catalog) -> Result<Answer, QueryError> {
-    Answer::from_columns([
+pub(super) fn show_retention(catalog: &Catalog) -> Result<StatementResult, QueryError> {
+    StatementResult::from_columns([
         ("retention", strings([duration(catalog.lifecycle.retention_ms)].iter())),
         ("oldest_version", numbers([catalog.lifecycle.oldest])),
         ("newest_version", numbers([catalog.version])),
@@ -80,7 +80,7 @@ pub(super) async fn show_archives(
     node: &Node,
     catalog: &Catalog,
     tables: &[&TableEntry],
-) -> Result<Answer, QueryError> {
+) -> Result<StatementResult, QueryError> {
     let mut rows = Vec::new();
     for table in tables {
         let (storage, id) = (node.storage().clone(), table.id);
@@ -95,7 +95,7 @@ pub(super) async fn show_archives(
             rows.push((table, source, state, target, rule.map(|rule| duration(rule.after_ms))));
         }
     }
-    Answer::from_columns([
+    StatementResult::from_columns([
         ("dataset", strings(rows.iter().map(|(table, ..)| &table.dataset))),
         ("table", strings(rows.iter().map(|(table, ..)| &table.name))),
         ("source", strings(rows.iter().map(|(_, source, ..)| &source.name))),

@@ -10,9 +10,9 @@ use genomdb_storage::{KeyRange, WriteBatch};
 
 use super::names::{qualified, table};
 use crate::{
-    Answer, Context, Existence, Node, QueryError,
+    Context, Existence, Node, QueryError, StatementResult,
     catalog::value_indexes,
-    output::answer::{numbers, strings},
+    output::result::{numbers, strings},
     runtime::blocking::off_reactor,
 };
 
@@ -54,7 +54,7 @@ fn definition(catalog: &Catalog, create: &CreateIndex) -> Result<(ValueIndex, bo
         entry.sources.is_empty() && index.field.is_some() && ["tags", "info"].contains(&&*index.column);
     if !is_unknown {
         Executor::check_index(entry, &index)
-            .map_err(|error| QueryError::from(error).place(create.column.at.0))?;
+            .map_err(|error| QueryError::from(error).with_span(create.column.at.0))?;
     }
     let is_same = |other: &ValueIndex| *other == ValueIndex { name: other.name.clone(), ..index.clone() };
     let in_dataset = || catalog.value_indexes().filter(|(table, _)| table.dataset == entry.dataset);
@@ -119,7 +119,7 @@ pub(super) async fn show(
     node: &Node,
     catalog: &Catalog,
     tables: &[&TableEntry],
-) -> Result<Answer, QueryError> {
+) -> Result<StatementResult, QueryError> {
     let mut rows = Vec::new();
     for (table, index) in
         catalog.value_indexes().filter(|(table, _)| tables.iter().any(|own| own.id == table.id))
@@ -128,7 +128,7 @@ pub(super) async fn show(
         let built = off_reactor(move || value_indexes::built(&storage, &own.0, &own.1)).await?;
         rows.push((table, index, built));
     }
-    Answer::from_columns([
+    StatementResult::from_columns([
         ("dataset", strings(rows.iter().map(|(table, ..)| &table.dataset))),
         ("table", strings(rows.iter().map(|(table, ..)| &table.name))),
         ("name", strings(rows.iter().map(|(_, index, _)| &index.name))),

@@ -21,28 +21,31 @@ use super::{
     names::{full_name, table},
 };
 use crate::{
-    Answer, Context, ErrorClass, IngestMode, IngestRequest, QueryError, Statement,
+    Context, ErrorClass, IngestMode, IngestRequest, QueryError, Statement, StatementResult,
     catalog::Pin,
     load::ingest::copied::{CopiedTable, is_copy},
     statement::bind::ParameterTypes,
 };
 
 /// Adds the rows of the query to the table, all of them or none.
-pub(crate) async fn run(context: &mut Context<'_>, insert: &Insert) -> Result<Answer, QueryError> {
+pub(crate) async fn run(context: &mut Context<'_>, insert: &Insert) -> Result<StatementResult, QueryError> {
     let (pin, statement) = (context.pin().await?, context.statement);
     let entry = table(pin.catalog(), &insert.rows.table)?;
     check_insert(entry, &insert.rows)?;
     if let Some(conflict) = &insert.on_conflict {
         drop(pin);
-        return Ok(Answer::wrote("INSERT", runs::run(context, Work::Upsert(insert, conflict)).await?));
+        return Ok(StatementResult::wrote(
+            "INSERT",
+            runs::run(context, Work::Upsert(insert, conflict)).await?,
+        ));
     }
     let entry = entry.clone();
     if entry.kind == TableKind::Rows {
-        return Ok(Answer::wrote("INSERT", append(context, insert, &entry, pin).await?));
+        return Ok(StatementResult::wrote("INSERT", append(context, insert, &entry, pin).await?));
     }
     let of_records = resolved(&context.executor(), (pin.catalog(), &entry), (insert, &statement.text))?;
     let error = match copy_to::table::insert(context, &of_records, (entry.clone(), pin.clone())).await {
-        Ok((count, warnings)) => return Ok(Answer::wrote("INSERT", count).with_warnings(warnings)),
+        Ok((count, warnings)) => return Ok(StatementResult::wrote("INSERT", count).with_warnings(warnings)),
         Err(error) if is_copy(&entry) && matches!(error.class(), ErrorClass::Invalid | ErrorClass::Load) => {
             error
         }
@@ -56,7 +59,7 @@ pub(crate) async fn run(context: &mut Context<'_>, insert: &Insert) -> Result<An
         Ok(count) => {
             let warning =
                 format!("`{}` is now a plain table, not one of {}: {error}", entry.name, entry.kind.name());
-            Ok(Answer::wrote("INSERT", count).with_warnings([warning]))
+            Ok(StatementResult::wrote("INSERT", count).with_warnings([warning]))
         }
         Err(other) if other.class() == ErrorClass::Invalid => Err(error),
         Err(other) => Err(other),
@@ -73,7 +76,7 @@ async fn append(
     let query = (insert, context.statement);
     let prepared = prepare(&context.executor(), (pin.catalog(), entry), query, &context.parameters)?;
     let (name, schema) = (full_name(&insert.rows.table)?, Arc::clone(&entry.schema));
-    // The query keeps its place until its rows are written.
+    // The query keeps its permit until its rows are written.
     let started = context.start(&prepared, None, pin).await?;
     if context.session.temporary().has(&name) {
         let first = context.session.temporary().rows(&name);

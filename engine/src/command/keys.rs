@@ -6,13 +6,13 @@ use arrow::array::{BooleanArray, StringArray};
 use genomdb_loader::{LoadError, archive_uses, backup_targets};
 use genomdb_storage::{KeyId, keys_of_directory};
 
-use crate::{Answer, Context, QueryError, output::answer::strings, runtime::blocking::off_reactor};
+use crate::{Context, QueryError, StatementResult, output::result::strings, runtime::blocking::off_reactor};
 
 /// Lists each key with each place that needs it. The key of a place that cannot be read is NULL.
-pub(crate) async fn show(Context { node, .. }: &Context<'_>) -> Result<Answer, QueryError> {
+pub(crate) async fn show(Context { node, .. }: &Context<'_>) -> Result<StatementResult, QueryError> {
     let (storage, own) = (node.storage().clone(), node.peers().and_then(|peers| peers.own_id()));
     let directory = node
-        .spill_folder()
+        .spill_directory()
         .parent()
         .filter(|_| own.is_some() || node.peers().is_none())
         .map(std::path::Path::to_owned);
@@ -51,7 +51,7 @@ pub(crate) async fn show(Context { node, .. }: &Context<'_>) -> Result<Answer, Q
     let flags = |test: &dyn Fn(KeyId) -> bool| {
         Arc::new(BooleanArray::from_iter(rows.iter().map(|(key, ..)| key.map(KeyId).map(test))))
     };
-    Answer::from_columns([
+    StatementResult::from_columns([
         (
             "key",
             Arc::new(StringArray::from_iter(

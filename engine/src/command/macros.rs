@@ -8,7 +8,7 @@ use genomdb_layout::catalog::{Catalog, ViewEntry};
 use genomdb_planner::{TableName, macros};
 
 use super::{create::is_free, names::full_name};
-use crate::{Answer, Context, Existence, QueryError, output::answer::strings};
+use crate::{Context, Existence, QueryError, StatementResult, output::result::strings};
 
 /// Returns the name of the entry of a macro.
 pub(super) fn entry_name(name: &Name) -> Result<TableName, QueryError> {
@@ -79,9 +79,9 @@ pub(super) async fn drop(context: &Context<'_>, written: &Name, if_exists: bool)
     context.update(is_temporary, change).await
 }
 
-pub(super) fn show(catalog: &Catalog) -> Result<Answer, QueryError> {
+pub(super) fn show(catalog: &Catalog) -> Result<StatementResult, QueryError> {
     let all = || catalog.views.iter().filter(|entry| ViewEntry::defines_macro(&entry.text));
-    Answer::from_columns([
+    StatementResult::from_columns([
         ("dataset", strings(all().map(|entry| &entry.dataset))),
         ("name", strings(all().map(|entry| entry.name.strip_suffix("()").unwrap_or(&entry.name)))),
         ("definition", strings(all().map(|entry| &entry.text))),

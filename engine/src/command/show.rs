@@ -17,14 +17,14 @@ use genomdb_planner::{DEFAULT_DATASET, TableName, did_you_mean, functions, table
 
 use super::{access, history, macros, names::tables};
 use crate::{
-    Answer, Context, Existence, Node, QueryError, QueryId, QuerySummary, Session,
+    Context, Existence, Node, QueryError, QueryId, QuerySummary, Session, StatementResult,
     files::redacted,
-    output::answer::{strings, times},
+    output::result::{strings, times},
     session::{attached::Demand, unknown_setting},
 };
 
-/// Answers `SHOW TABLES`, `SHOW SOURCES [FROM t]`, `SHOW setting` and the like.
-pub(crate) async fn run(context: &Context<'_>, show: &Show) -> Result<Answer, QueryError> {
+/// Runs `SHOW TABLES`, `SHOW SOURCES [FROM t]`, `SHOW setting` and the like.
+pub(crate) async fn run(context: &Context<'_>, show: &Show) -> Result<StatementResult, QueryError> {
     match &show.what {
         ShowWhat::Objects { object, from, like } => {
             let need = if from.is_some() { Demand::Named } else { Demand::Listed };
@@ -45,7 +45,7 @@ pub(crate) async fn run(context: &Context<'_>, show: &Show) -> Result<Answer, Qu
         }
         ShowWhat::AllSettings(_) => show_settings(context.session, None),
         ShowWhat::Setting(setting, _) => {
-            show_settings(context.session, Some(&setting.name)).map_err(|error| error.place(setting.at.0))
+            show_settings(context.session, Some(&setting.name)).map_err(|error| error.with_span(setting.at.0))
         }
     }
 }
@@ -63,11 +63,11 @@ fn lists_dataset(object: ShowObject, from: Option<&Name>, dataset: &str) -> bool
 }
 
 /// Lists the datasets; with their locations, if one is attached.
-fn show_datasets(catalog: &Catalog) -> Result<Answer, QueryError> {
+fn show_datasets(catalog: &Catalog) -> Result<StatementResult, QueryError> {
     let location = |dataset: &String| catalog.attachment(dataset).map(|own| redacted(&own.location));
     let locations = Arc::new(StringArray::from_iter(catalog.datasets.iter().map(location))) as ArrayRef;
     let locations = (!catalog.lifecycle.attachments.is_empty()).then_some(("location", locations));
-    Answer::from_columns([("dataset", strings(&catalog.datasets))].into_iter().chain(locations))
+    StatementResult::from_columns([("dataset", strings(&catalog.datasets))].into_iter().chain(locations))
 }
 
 async fn show_objects(
@@ -75,7 +75,7 @@ async fn show_objects(
     catalog: &Catalog,
     object: ShowObject,
     from: Option<&Name>,
-) -> Result<Answer, QueryError> {
+) -> Result<StatementResult, QueryError> {
     let is_of_all = matches!(
         object,
         ShowObject::Datasets
@@ -147,8 +147,12 @@ const fn name_column(object: ShowObject) -> &'static str {
 }
 
 /// Returns the rows whose column is like the pattern; capitals do not matter.
-fn rows_like(answer: Answer, column: &'static str, pattern: &str) -> Result<Answer, QueryError> {
-    let Answer::Rows(rows) = answer else { return Ok(answer) };
+fn rows_like(
+    answer: StatementResult,
+    column: &'static str,
+    pattern: &str,
+) -> Result<StatementResult, QueryError> {
+    let StatementResult::Rows(rows) = answer else { return Ok(answer) };
     let schema = rows.schema();
     let column = schema.index_of(column).map_err(DataFusionError::from)?;
     let pattern = StringArray::new_scalar(pattern);
@@ -157,11 +161,11 @@ fn rows_like(answer: Answer, column: &'static str, pattern: &str) -> Result<Answ
         let is_like = ilike(batch.column(column), &pattern)?;
         Ok(filter_record_batch(&batch, &is_like)?)
     });
-    Ok(Answer::Rows(Box::pin(RecordBatchStreamAdapter::new(schema, rows))))
+    Ok(StatementResult::Rows(Box::pin(RecordBatchStreamAdapter::new(schema, rows))))
 }
 
 /// Lists the running queries that the user may see, without this one; in a cluster, those of all nodes.
-async fn show_queries(context: &Context<'_>) -> Result<Answer, QueryError> {
+async fn show_queries(context: &Context<'_>) -> Result<StatementResult, QueryError> {
     let mut queries = context.node.queries_of_cluster(context.session.principal()).await;
     let has_nodes = queries.iter().any(|query| query.node.is_some());
     queries.retain(|query| query.id != context.registration.id().number());
@@ -179,17 +183,17 @@ async fn show_queries(context: &Context<'_>) -> Result<Answer, QueryError> {
     let nodes = has_nodes.then(|| {
         ("node", Arc::new(UInt64Array::from_iter(queries.iter().map(|query| query.node))) as ArrayRef)
     });
-    Answer::from_columns(columns.into_iter().chain(nodes))
+    StatementResult::from_columns(columns.into_iter().chain(nodes))
 }
 
 /// Lists one setting, or all, with values and descriptions.
-fn show_settings(session: &Session, name: Option<&str>) -> Result<Answer, QueryError> {
+fn show_settings(session: &Session, name: Option<&str>) -> Result<StatementResult, QueryError> {
     let all = session.settings();
     let wanted: Vec<_> = all.iter().filter(|(known, _, _)| name.is_none_or(|name| name == known)).collect();
     if let (Some(name), true) = (name, wanted.is_empty()) {
         return Err(unknown_setting(name, &all));
     }
-    Answer::from_columns([
+    StatementResult::from_columns([
         ("setting", strings(wanted.iter().map(|(name, _, _)| name))),
         (
             "value",
@@ -204,7 +208,7 @@ fn show_tables(
     context: &Context<'_>,
     catalog: &Catalog,
     dataset: Option<&Name>,
-) -> Result<Answer, QueryError> {
+) -> Result<StatementResult, QueryError> {
     let wanted = dataset.map(|name| dataset_named(catalog, name)).transpose()?;
     let tables = catalog.tables.iter().map(|table| {
         let bytes = table.sources.iter().map(|source| source.bytes).sum();
@@ -228,7 +232,7 @@ fn show_tables(
     let counts = |index: usize| {
         Arc::new(UInt64Array::from_iter(rows.iter().map(|row| *row.3.get(index)?))) as ArrayRef
     };
-    Answer::from_columns([
+    StatementResult::from_columns([
         ("dataset", strings(rows.iter().map(|row| row.0))),
         ("name", strings(rows.iter().map(|row| &row.1))),
         ("kind", strings(rows.iter().map(|row| row.2))),
@@ -257,10 +261,10 @@ fn sources<'c>(
     tables.iter().flat_map(|table| table.sources.iter().map(move |source| (*table, source)))
 }
 
-fn show_sources(tables: &[&TableEntry]) -> Result<Answer, QueryError> {
+fn show_sources(tables: &[&TableEntry]) -> Result<StatementResult, QueryError> {
     let all = || sources(tables);
     let checksums = all().map(|(_, source)| format!("{:032x}", source.checksum));
-    Answer::from_columns([
+    StatementResult::from_columns([
         ("table", strings(all().map(|(table, _)| table.name.as_str()))),
         ("source", strings(all().map(|(_, source)| source.name.as_str()))),
         ("format", strings(all().map(|(_, source)| source.format.as_str()))),
@@ -279,7 +283,7 @@ fn show_sources(tables: &[&TableEntry]) -> Result<Answer, QueryError> {
     ])
 }
 
-fn show_samples(tables: &[&TableEntry]) -> Result<Answer, QueryError> {
+fn show_samples(tables: &[&TableEntry]) -> Result<StatementResult, QueryError> {
     let mut rows = Vec::new();
     for (table, source) in sources(tables) {
         let mut groups: HashMap<&str, Vec<&str>> = HashMap::new();
@@ -291,7 +295,7 @@ fn show_samples(tables: &[&TableEntry]) -> Result<Answer, QueryError> {
         let ids = |sample: &str| groups.get(sample).map(|ids| ids.join(",")).unwrap_or_default();
         rows.extend(source.samples.iter().map(|sample| (table, source, sample, ids(sample))));
     }
-    Answer::from_columns([
+    StatementResult::from_columns([
         ("table", strings(rows.iter().map(|row| row.0.name.as_str()))),
         ("sample", strings(rows.iter().map(|row| row.2.as_str()))),
         ("source", strings(rows.iter().map(|row| row.1.name.as_str()))),
@@ -299,11 +303,11 @@ fn show_samples(tables: &[&TableEntry]) -> Result<Answer, QueryError> {
     ])
 }
 
-fn show_contigs(tables: &[&TableEntry]) -> Result<Answer, QueryError> {
+fn show_contigs(tables: &[&TableEntry]) -> Result<StatementResult, QueryError> {
     let rows =
         || tables.iter().flat_map(|table| (0_u32..).zip(table.contigs.iter()).map(move |row| (table, row)));
     let lengths = rows().map(|(_, (_, contig))| contig.length.and_then(|length| i64::try_from(length).ok()));
-    Answer::from_columns([
+    StatementResult::from_columns([
         ("table", strings(rows().map(|(table, _)| table.name.as_str()))),
         ("number", Arc::new(rows().map(|(_, (number, _))| Some(number)).collect::<UInt32Array>())),
         ("contig", strings(rows().map(|(_, (_, contig))| contig.name.to_string()))),
@@ -312,12 +316,12 @@ fn show_contigs(tables: &[&TableEntry]) -> Result<Answer, QueryError> {
     ])
 }
 
-/// Lists the references, each with the number and the letters of its sequences.
-fn show_references(tables: &[&TableEntry]) -> Result<Answer, QueryError> {
+/// Lists the references, each with the number and the bases of its sequences.
+fn show_references(tables: &[&TableEntry]) -> Result<StatementResult, QueryError> {
     let references = || tables.iter().filter(|table| table.kind == TableKind::Sequences);
     let letters = references().map(|table| table.contigs.iter().filter_map(|contig| contig.length).sum());
     let sequences = references().map(|table| Some(table.contigs.iter().count() as u64));
-    Answer::from_columns([
+    StatementResult::from_columns([
         ("name", strings(references().map(|table| table.name.as_str()))),
         ("dataset", strings(references().map(|table| table.dataset.as_str()))),
         ("sequences", Arc::new(sequences.collect::<UInt64Array>()) as ArrayRef),
@@ -330,7 +334,11 @@ fn show_references(tables: &[&TableEntry]) -> Result<Answer, QueryError> {
 }
 
 /// Lists the header lines of every source, as in its file, but with the present names of its samples.
-async fn show_header(node: &Node, catalog: &Catalog, tables: &[&TableEntry]) -> Result<Answer, QueryError> {
+async fn show_header(
+    node: &Node,
+    catalog: &Catalog,
+    tables: &[&TableEntry],
+) -> Result<StatementResult, QueryError> {
     let (mut names, mut lines) = (Vec::new(), Vec::new());
     // The entry of a source of rows is no header of a file.
     for table in tables.iter().filter(|table| table.kind != TableKind::Rows) {
@@ -344,15 +352,15 @@ async fn show_header(node: &Node, catalog: &Catalog, tables: &[&TableEntry]) -> 
             }
         }
     }
-    Answer::from_columns([("source", strings(names)), ("line", strings(lines))])
+    StatementResult::from_columns([("source", strings(names)), ("line", strings(lines))])
 }
 
-fn show_functions() -> Result<Answer, QueryError> {
+fn show_functions() -> Result<StatementResult, QueryError> {
     let (all, tables) = (functions::all(), table_functions::all());
     let usages = all.iter().map(|function| functions::usage(function));
     let types = all.iter().map(|function| function.returns.to_string());
     let examples = all.iter().map(|function| function.example.0);
-    Answer::from_columns([
+    StatementResult::from_columns([
         ("function", strings(usages.chain(tables.iter().map(table_functions::usage)))),
         ("returns", strings(types.chain(tables.iter().map(|_| "Table".to_owned())))),
         (

@@ -2,15 +2,15 @@
 
 use genomdb_grammar::ast::TransactionControl;
 
-use crate::{Answer, Context, QueryError, session::Access};
+use crate::{Context, QueryError, StatementResult, session::Access};
 
 const NO_TRANSACTION: &str = "there is no transaction in progress";
 
 pub(crate) async fn run(
     Context { node, session, .. }: &Context<'_>,
     control: TransactionControl,
-) -> Result<Answer, QueryError> {
-    let (done, commits) = (Answer::done(control.keyword()), control == TransactionControl::Commit);
+) -> Result<StatementResult, QueryError> {
+    let (done, commits) = (StatementResult::done(control.keyword()), control == TransactionControl::Commit);
     if control == TransactionControl::Begin {
         session.begin_deferred()?;
         // Without its snapshot, the transaction is aborted: the next statements must not commit on their own.

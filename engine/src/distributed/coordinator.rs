@@ -45,7 +45,7 @@ pub(crate) struct Job {
     peers: Arc<Peers>,
     executor: Executor,
     statement: Statement,
-    /// The request for the workers, without its team.
+    /// The request for the workers, without their list.
     open: Open,
     usage: Arc<Usage>,
     planned: Planned,
@@ -54,7 +54,7 @@ pub(crate) struct Job {
     heavy: Option<Arc<HeavyThreads>>,
 }
 
-/// The result of an attempt to form a team.
+/// The result of an attempt to recruit workers.
 enum Attempt {
     Opened(Box<Staged>, Run, String),
     /// Some nodes refused, and are avoided from now on.
@@ -205,7 +205,8 @@ impl Job {
                 "fewer than two nodes of this build hold its data and respond".to_owned(),
             ));
         }
-        let Some(staged) = query.staged(&exchange::team(&open, &self.peers, &self.statement)).await? else {
+        let Some(staged) = query.staged(&exchange::workers(&open, &self.peers, &self.statement)).await?
+        else {
             return Ok(Attempt::Local("none of its operators can be divided".to_owned()));
         };
         open.fingerprint = staged.fingerprint();

@@ -26,8 +26,8 @@ use super::{
 };
 use crate::{Statement, error::remote::RemoteError};
 
-/// Returns the team of a run, as the executor needs it.
-pub(crate) fn team(open: &Open, peers: &Peers, statement: &Statement) -> Team {
+/// Returns the workers of a run, as the executor needs it.
+pub(crate) fn workers(open: &Open, peers: &Peers, statement: &Statement) -> Team {
     let nodes = open.team.iter().map(|member| (member.node, peers.channel(&member.address))).collect();
     let statement = statement.clone();
     let portable = move |error| {

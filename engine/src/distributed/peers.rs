@@ -17,7 +17,7 @@ use datafusion_distributed::Worker;
 #[cfg(not(feature = "distributed"))]
 type Worker = std::convert::Infallible;
 
-/// The age up to which the state of the cluster is used without asking again.
+/// The age up to which the state of the cluster is used without a request.
 const STATUS_AGE_MAX: Duration = Duration::from_secs(1);
 /// The longest wait for that state; an older one serves as well.
 const STATUS_WITHIN: Duration = Duration::from_secs(2);
@@ -67,7 +67,7 @@ impl Peers {
         Self { admin, own, status, channels, avoided, runs, coordinated, restarted }
     }
 
-    /// Returns the nodes and ranges as they were a moment ago; `None` if the placement driver has never answered.
+    /// Returns the nodes and ranges as they were a moment ago; `None` if the placement driver has never responded.
     pub(crate) async fn status(&self) -> Option<Arc<Status>> {
         let mut known = self.status.lock().await;
         if known.as_ref().is_none_or(|(since, _)| since.elapsed() > STATUS_AGE_MAX) {

@@ -65,7 +65,7 @@ pub(crate) struct Open {
     pub(crate) seed: u32,
     #[prost(message, repeated, tag = "10")]
     pub(crate) team: Vec<Member>,
-    /// The receiver's index in the team.
+    /// The receiver's index among the workers.
     #[prost(uint32, tag = "11")]
     pub(crate) own: u32,
     #[prost(map = "uint32, message", tag = "12")]
@@ -142,14 +142,14 @@ pub(crate) struct Progress {
     /// Whether the query is planned, so that tasks may be sent.
     #[prost(bool, tag = "1")]
     pub(crate) is_ready: bool,
-    /// Whether this report is the answer to the end of the request.
+    /// Whether this report is the response to the end of the request.
     #[prost(bool, tag = "2")]
     pub(crate) is_last: bool,
     #[prost(uint64, repeated, tag = "3")]
     used: Vec<u64>,
     #[prost(message, repeated, tag = "4")]
     warnings: Vec<Finding>,
-    /// In the answer to the announcement of the first row: whether no task has failed at a large value.
+    /// In the response to the announcement of the first row: whether no task has failed at a large value.
     #[prost(bool, optional, tag = "5")]
     pub(crate) goes_on: Option<bool>,
 }

@@ -1,4 +1,4 @@
-//! One attempt at a query on a team: its workers are watched from their first report to their last.
+//! One attempt at a query on several workers, which are watched from their first report to their last.
 
 use std::{fmt::Display, sync::Arc};
 
@@ -42,15 +42,15 @@ pub(super) struct Refusal {
 }
 
 impl Run {
-    /// Sends a query to its team, and waits until all have planned it.
+    /// Sends a query to its workers, and waits until all have planned it.
     pub(super) async fn open(peers: &Peers, open: &Open, usage: &Arc<Usage>) -> Result<Self, Vec<Refusal>> {
-        let ask = |(own, member)| ask(peers, member, Open { own, ..open.clone() });
-        let answers = join_all((0..).zip(&open.team).map(ask)).await;
+        let send = |(own, member)| send(peers, member, Open { own, ..open.clone() });
+        let answers = join_all((0..).zip(&open.team).map(send)).await;
         let (agree, agreements) = mpsc::unbounded();
         let (mut run, mut refusals) =
             (Self { requests: Vec::new(), agreements, watchers: FuturesUnordered::new() }, Vec::new());
-        for (&Member { node, .. }, answer) in open.team.iter().zip(answers) {
-            match answer {
+        for (&Member { node, .. }, result) in open.team.iter().zip(answers) {
+            match result {
                 Ok((request, reports)) => {
                     let counted = Counted {
                         usage: Arc::clone(usage),
@@ -136,16 +136,16 @@ fn joined(error: tokio::task::JoinError) -> DataFusionError {
     DataFusionError::ExecutionJoin(Box::new(error))
 }
 
-async fn within<T>(answer: impl Future<Output = Result<T, Status>>) -> Result<T, Status> {
+async fn within<T>(result: impl Future<Output = Result<T, Status>>) -> Result<T, Status> {
     let silent = |_| Status::unavailable(format!("no response for {} s", SILENCE_MAX.as_secs()));
-    timeout(SILENCE_MAX, answer).await.map_err(silent)?
+    timeout(SILENCE_MAX, result).await.map_err(silent)?
 }
 
 async fn next(reports: &mut Streaming<Progress>) -> Result<Progress, Status> {
     within(reports.message()).await?.ok_or_else(|| Status::unavailable("it closed the connection"))
 }
 
-async fn ask(
+async fn send(
     peers: &Peers,
     member: &Member,
     open: Open,

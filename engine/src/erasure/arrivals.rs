@@ -12,7 +12,7 @@ use genomdb_loader::{
     read_catalog,
 };
 
-use super::{Eraser, Wanted, name_of};
+use super::{Eraser, ErasureRequest, name_of};
 
 impl Eraser {
     /// Removes the samples with erased ids from some tables of a transaction; returns a warning for each that had any.
@@ -21,7 +21,7 @@ impl Eraser {
         let erasures = Erasures::read(&self.storage, &catalog)?;
         for table in catalog.tables.iter().filter(|table| tables.contains(&table.id)) {
             let of_ids = erasures.of_ids_in(&self.identify(&catalog, table, &[], &cancel)?);
-            if let Some(found) = self.erase_from(table.id, &Wanted::new(of_ids, &[], &[]), &cancel)? {
+            if let Some(found) = self.erase_from(table.id, &ErasureRequest::new(of_ids, &[], &[]), &cancel)? {
                 let count = found.samples.len();
                 warnings
                     .push(format!("erased samples were removed from `{}` again: {count}", name_of(table)));

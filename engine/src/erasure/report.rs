@@ -21,8 +21,8 @@ use genomdb_loader::{
 };
 use genomdb_storage::{Key, Value};
 
-use super::{Eraser, Found, Wanted, incomplete, mentions, name_of, set_aside};
-use crate::{QueryError, Statement, output::answer::strings};
+use super::{Eraser, ErasureRequest, Traces, incomplete, mentions, name_of, rejected};
+use crate::{QueryError, Statement, output::result::strings};
 
 pub(crate) static SCHEMA: LazyLock<SchemaRef> = LazyLock::new(|| Report::default().rows().schema());
 
@@ -65,7 +65,7 @@ impl Report {
 
     /// Returns the error if a step has failed. It also names the other places, since a client may show no rows before it.
     pub(crate) fn failure(&self) -> Option<QueryError> {
-        let rows = |wanted: &'static str| self.0.iter().filter(move |[state, ..]| state == wanted);
+        let rows = |request: &'static str| self.0.iter().filter(move |[state, ..]| state == request);
         let place = |[_, place, name, _]: &[String; 4]| {
             if name.is_empty() { place.clone() } else { format!("{place} `{name}`") }
         };
@@ -81,7 +81,11 @@ impl Report {
         self.add(REMAINS, "namesakes", &name_of(table), detail);
     }
 
-    pub(crate) fn add_found(&mut self, state: &str, Found { table, samples, sources, headers, .. }: &Found) {
+    pub(crate) fn add_traces(
+        &mut self,
+        state: &str,
+        Traces { table, samples, sources, headers, .. }: &Traces,
+    ) {
         if !samples.is_empty() {
             let has = |name| table.schema.index_of(name).is_ok();
             let (place, detail) = match table.kind {
@@ -125,23 +129,23 @@ impl Report {
 /// The search for what is left of some samples.
 pub(crate) struct Search<'a> {
     pub(crate) eraser: &'a Eraser,
-    pub(crate) wanted: &'a Wanted,
+    pub(crate) request: &'a ErasureRequest,
     pub(crate) cancel: &'a CancelToken,
 }
 
 impl Search<'_> {
     /// Adds the rejected records that an erasure of what was found deletes.
-    pub(crate) fn rejected(&self, catalog: &Catalog, found: &[Found], state: &str, report: &mut Report) {
+    pub(crate) fn rejected(&self, catalog: &Catalog, found: &[Traces], state: &str, report: &mut Report) {
         for table in catalog.tables.iter().filter(|table| has_set_aside_records(table)) {
             let own = found.iter().filter(|found| found.table.dataset == table.dataset);
             let tests =
-                Vec::from_iter(own.map(|found| set_aside::of_sources(catalog, &found.table, &found.sources)));
-            let is_named = set_aside::with_names(&self.wanted.names);
+                Vec::from_iter(own.map(|found| rejected::of_sources(catalog, &found.table, &found.sources)));
+            let is_named = rejected::with_names(&self.request.names);
             let is_chosen = |name: &str, source: &str, texts: &[&str]| {
                 is_named(name, source, texts) || tests.iter().any(|test| test(name, source, texts))
             };
             // The erasure itself reports a table that cannot be read.
-            if let Ok(count @ 1..) = set_aside::count(self.eraser, table, &is_chosen) {
+            if let Ok(count @ 1..) = rejected::count(self.eraser, table, &is_chosen) {
                 report.add(state, "rejected records", &name_of(table), format!("rows: {count}"));
             }
         }
@@ -151,7 +155,7 @@ impl Search<'_> {
     pub(crate) fn remains(
         &self,
         catalog: &Catalog,
-        planned: &[Found],
+        planned: &[Traces],
         report: &mut Report,
     ) -> Result<(), LoadError> {
         let lineages =
@@ -163,7 +167,7 @@ impl Search<'_> {
             self.cancel.check()?;
             report.attempt("search", &name_of(table), searched);
             match lineages.get(&table.id) {
-                Some(lineage) if self.wanted.all_names.iter().any(|name| lineage.may_have(name)) => {
+                Some(lineage) if self.request.all_names.iter().any(|name| lineage.may_have(name)) => {
                     report.add(REMAINS, "derived table", &name_of(table), made_from(lineage))
                 }
                 None if table.kind == TableKind::Rows
@@ -199,20 +203,20 @@ impl Search<'_> {
     }
 
     fn is_in(&self, text: &[u8]) -> bool {
-        mentions::in_text(text, &self.wanted.names)
+        mentions::in_text(text, &self.request.names)
     }
 
     fn in_table(
         &self,
         catalog: &Catalog,
         table: &Arc<TableEntry>,
-        planned: Option<&Found>,
+        planned: Option<&Traces>,
         report: &mut Report,
     ) -> Result<(), LoadError> {
         let (name, mut columns) = (name_of(table), BTreeSet::new());
         if planned.is_none() {
-            let found = self.eraser.find(catalog, table, self.wanted, self.cancel)?;
-            found.inspect(|found| report.add_found(REMAINS, found));
+            let found = self.eraser.find(catalog, table, self.request, self.cancel)?;
+            found.inspect(|found| report.add_traces(REMAINS, found));
         }
         let goes = |samples: &[String]| {
             !samples.is_empty()
@@ -233,7 +237,7 @@ impl Search<'_> {
         if has_set_aside_records(table) {
             let has_source =
                 |own: &TableEntry, source: &str| own.sources.iter().any(|own| own.name == source);
-            let count = set_aside::count(self.eraser, table, &|_, source, _| {
+            let count = rejected::count(self.eraser, table, &|_, source, _| {
                 !catalog.tables.iter().any(|own| has_source(own, source))
             })?;
             if count > 0 {
@@ -247,7 +251,7 @@ impl Search<'_> {
         } else if table.kind == TableKind::Rows && planned.is_none() {
             for rows in rows_of(&self.eraser.storage, table)? {
                 self.cancel.check()?;
-                columns.extend(mentions::in_columns(&rows?, &self.wanted.all_names).cloned());
+                columns.extend(mentions::in_columns(&rows?, &self.request.all_names).cloned());
             }
         }
         if !columns.is_empty() {
@@ -262,8 +266,8 @@ impl Search<'_> {
             let mut tables = Vec::new();
             for table in &then.tables {
                 let all = TableSamples::read(&self.eraser.storage, catalog, table, [], &[])?;
-                let has = !self.wanted.erasures.erased_in(&all, &self.wanted.given).is_empty()
-                    || all.iter().any(|sample| self.wanted.names.iter().any(|name| name == sample.name));
+                let has = !self.request.erasures.erased_in(&all, &self.request.given).is_empty()
+                    || all.iter().any(|sample| self.request.names.iter().any(|name| name == sample.name));
                 tables.extend(has.then(|| name_of(table)));
             }
             let detail = match tables.is_empty() {
@@ -327,7 +331,7 @@ impl Search<'_> {
         let (mut sets, mut has_name, mut readers) = (BTreeSet::new(), false, BTreeMap::<_, [u64; 2]>::new());
         for found in self.stored(SampleSet::prefix()) {
             let set = SampleSet::from_bytes(&found?.1)?;
-            sets.extend(set.names.iter().any(|name| self.wanted.names.contains(name)).then_some(set.id));
+            sets.extend(set.names.iter().any(|name| self.request.names.contains(name)).then_some(set.id));
         }
         for found in self.stored(AuditEntry::prefix()) {
             for AuditRecord { entry, parameters, sample_set, .. } in AuditRecord::from_bytes(&found?.1)? {

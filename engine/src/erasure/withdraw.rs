@@ -10,7 +10,7 @@ use genomdb_loader::{
 };
 use genomdb_planner::alleles::CopiedRecords;
 
-use super::{Eraser, refused, set_aside};
+use super::{Eraser, refused, rejected};
 use crate::catalog::{retain, value_indexes};
 
 /// The samples that leave a table.
@@ -69,7 +69,7 @@ impl Eraser {
                     .sources
                     .iter()
                     .filter(|source| source.samples.iter().any(|name| is_in(source, name)));
-                set_aside::delete(
+                rejected::delete(
                     self,
                     (table, &Vec::from_iter(having.map(|source| source.name.clone()))),
                     cancel,

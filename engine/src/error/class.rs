@@ -39,7 +39,7 @@ pub enum ErrorClass {
     Failed,
     /// A file that cannot be loaded.
     Load,
-    /// A store that does not answer at the moment.
+    /// A store that does not respond at the moment.
     Unavailable,
     /// A disk that is full.
     DiskFull,
@@ -52,7 +52,7 @@ pub enum ErrorClass {
 }
 
 impl ErrorClass {
-    /// Returns the name of the class in answers.
+    /// Returns the name of the class in responses.
     pub const fn code(self) -> &'static str {
         match self {
             Self::Syntax => "syntax",

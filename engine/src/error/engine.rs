@@ -1,4 +1,4 @@
-//! Errors of the query engine in the user's words, with the place in the text where it is known.
+//! Errors of DataFusion in the user's words, with the span in the text where it is known.
 
 use datafusion::{
     arrow::error::ArrowError,
@@ -30,7 +30,7 @@ pub(crate) fn message(error: &DataFusionError) -> String {
     in_plain_words(text).trim().to_owned()
 }
 
-/// Returns a clearer error, with a place and a hint if they are known; `None` if only the message is.
+/// Returns a clearer error, with a span and a hint if they are known; `None` if only the message is.
 pub(super) fn explain(error: &DataFusionError, text: &str, statement: Span) -> Option<QueryErrorKind> {
     let own = (text, statement);
     let wrong =
@@ -112,8 +112,8 @@ pub(super) fn explain(error: &DataFusionError, text: &str, statement: Span) -> O
                 _ => None,
             }
         }
-        DataFusionError::Plan(said) | DataFusionError::Execution(said)
-            if let Some(name) = missing_field(said) =>
+        DataFusionError::Plan(requested) | DataFusionError::Execution(requested)
+            if let Some(name) = missing_field(requested) =>
         {
             let hint = "DESCRIBE table lists the available fields, such as `tags.NM`; after an alias, write g['GT'] to keep capitals";
             invalid(format!("there is no field `{name}`"), find_word(own, name), Some(hint.to_owned()))
@@ -130,9 +130,9 @@ pub(super) fn missing_table(error: &DataFusionError) -> Option<&str> {
     Some(name)
 }
 
-/// Returns the name of a missing field of a struct column, if the message of the engine is about one.
-fn missing_field(said: &str) -> Option<&str> {
-    said.split_once(" not found in struct")?.0.strip_prefix("Field ")
+/// Returns the name of a missing field of a struct column, if the message of DataFusion is about one.
+fn missing_field(requested: &str) -> Option<&str> {
+    requested.split_once(" not found in struct")?.0.strip_prefix("Field ")
 }
 
 /// Follows an error to its cause through the stages that wrapped it.
@@ -150,7 +150,7 @@ fn root(error: &DataFusionError) -> &DataFusionError {
     }
 }
 
-/// Returns the place that the planner noted.
+/// Returns the span that the planner noted.
 fn diagnostic(error: &DataFusionError) -> Option<Location> {
     match error {
         DataFusionError::Diagnostic(diagnostic, inner) => {

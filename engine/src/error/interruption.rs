@@ -11,7 +11,7 @@ use super::{QueryError, QueryErrorKind};
 #[error("{reason}; retry in {} s", .retry_after.as_secs())]
 pub struct Busy {
     pub(crate) reason: String,
-    /// The time after which to ask again.
+    /// The time after which to retry.
     pub retry_after: Duration,
 }
 

@@ -1,5 +1,5 @@
 //! The credentials for object stores. By default only those in the environment are used, so that a query never acts
-//! with the rights of its machine unless the user asks for that.
+//! with the rights of its machine unless the user requests that.
 
 use std::{
     io,

@@ -92,7 +92,7 @@ impl RemoteUrl {
         Ok(Self { url, service, path, bucket })
     }
 
-    /// Returns the version of an object that the URL asks for.
+    /// Returns the version of an object that the URL requests.
     pub(super) fn version(&self) -> Option<String> {
         let mut pairs = self.url.query_pairs().filter(|_| self.service != Service::Web);
         pairs.find(|(name, _)| name == VERSION).map(|(_, version)| version.into_owned())

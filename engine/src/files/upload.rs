@@ -221,7 +221,7 @@ impl Parts {
         let (store, path, size) = (Arc::clone(&self.store.client), self.store.path(), self.sent_bytes);
         let complete = Request::begin(async move {
             let completed = match upload.complete().await.map(drop) {
-                // When the answer of the store is lost, the request is repeated, and its parts are gone.
+                // When the response of the store is lost, the request is repeated, and its parts are gone.
                 Err(Error::NotFound { .. })
                     if store.head(&path).await.is_ok_and(|file| file.size == size) =>
                 {

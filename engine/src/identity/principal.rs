@@ -14,7 +14,7 @@ pub enum Role {
 }
 
 impl Role {
-    /// Returns the name of the role in commands and answers.
+    /// Returns the name of the role in commands and responses.
     pub const fn name(self) -> &'static str {
         match self {
             Self::Reader => "reader",
@@ -63,7 +63,7 @@ pub struct Principal {
 }
 
 impl Principal {
-    /// Returns the user of a local data folder, or of a server without authentication.
+    /// Returns the user of a local data directory, or of a server without authentication.
     pub fn local() -> Self {
         Self { name: Arc::from("local"), role: Role::Admin }
     }

@@ -28,12 +28,12 @@ impl fmt::Debug for Token {
 /// The error of a text that is no token. It does not quote the text, which may be a mistyped token.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, thiserror::Error)]
 #[error("invalid token: expected `gdb_` and 72 hexadecimal digits, the last eight of which are a checksum")]
-pub struct NoToken;
+pub struct ParseTokenError;
 
 /// The system gave no random bytes.
 #[derive(Debug, thiserror::Error)]
 #[error("the system's random number generator failed")]
-pub struct NoChance(#[source] rand::rand_core::OsError);
+pub struct RngError(#[source] rand::rand_core::OsError);
 
 /// The stored hash of a token.
 ///
@@ -62,9 +62,9 @@ impl Token {
     /// # Errors
     ///
     /// If the system gives no random bytes.
-    pub fn random() -> Result<Self, NoChance> {
+    pub fn random() -> Result<Self, RngError> {
         let mut random = [0; RANDOM_BYTES];
-        rand::rngs::OsRng.try_fill_bytes(&mut random).map_err(NoChance)?;
+        rand::rngs::OsRng.try_fill_bytes(&mut random).map_err(RngError)?;
         let mut text = String::from(PREFIX);
         put_hex(&mut text, &random);
         let check = check(&text);
@@ -77,16 +77,16 @@ impl Token {
     /// # Errors
     ///
     /// If the text is no token.
-    pub fn parse(text: &str) -> Result<Self, NoToken> {
-        let digits = text.strip_prefix(PREFIX).ok_or(NoToken)?;
+    pub fn parse(text: &str) -> Result<Self, ParseTokenError> {
+        let digits = text.strip_prefix(PREFIX).ok_or(ParseTokenError)?;
         let is_hex = digits.bytes().all(|byte| matches!(byte, b'0'..=b'9' | b'a'..=b'f'));
         if digits.len() != 2 * (RANDOM_BYTES + CHECK_BYTES) || !is_hex {
-            return Err(NoToken);
+            return Err(ParseTokenError);
         }
-        let (before, digits) = text.split_at_checked(text.len() - 2 * CHECK_BYTES).ok_or(NoToken)?;
+        let (before, digits) = text.split_at_checked(text.len() - 2 * CHECK_BYTES).ok_or(ParseTokenError)?;
         let mut expected = String::new();
         put_hex(&mut expected, &check(before));
-        if expected == digits { Ok(Self(text.to_owned())) } else { Err(NoToken) }
+        if expected == digits { Ok(Self(text.to_owned())) } else { Err(ParseTokenError) }
     }
 
     /// Returns the text of the token, for its user.
@@ -134,7 +134,7 @@ mod tests {
             let mut wrong = text.to_owned();
             let other = if text.as_bytes()[index] == b'0' { "1" } else { "0" };
             wrong.replace_range(index..=index, other);
-            assert_eq!(Token::parse(&wrong).err(), Some(NoToken), "{index}");
+            assert_eq!(Token::parse(&wrong).err(), Some(ParseTokenError), "{index}");
             assert!(Token::parse(&text[..index]).is_err());
         }
         for wrong in ["", "gdb_", "gdb_é", &format!("{text}0"), &text.to_uppercase()] {

@@ -2,7 +2,7 @@
 //!
 //! ```text
 //! one key     1. under the request's name: a digest of it, and a sender of the store, drawn now (if absent)
-//!             2. the change, as the only request of that sender: the range does it once and keeps the answer
+//!             2. the change, as the only request of that sender: the range does it once and keeps the response
 //! many keys   the change and, in the same transaction, under the request's name: a digest and the outcome
 //! ```
 //! A process that dies between 1 and 2 leaves a name whose change was not made; the change is made when the
@@ -23,7 +23,7 @@ use crate::runtime::random;
 
 /// The longest name, in bytes.
 pub(super) const NAME_BYTES_MAX: usize = 255;
-/// The time for which a name is known. Ranges keep the answer to a sender for an hour at least, so that a
+/// The time for which a name is known. Ranges keep the response to a sender for an hour at least, so that a
 /// name expires well before that.
 const KNOWN_FOR: Duration = Duration::from_secs(30 * 60);
 
@@ -54,11 +54,11 @@ impl Request {
         format!("request-{:016x}{:016x}", xxh3_64(&self.key), self.fingerprint as u64)
     }
 
-    /// Returns whether the request was answered before.
+    /// Returns whether the request has completed before.
     ///
     /// # Errors
     ///
-    /// If the name belongs to another request, or the store does not answer.
+    /// If the name belongs to another request, or the store does not respond.
     pub async fn was_done(&self, storage: &Storage) -> Result<bool, KvError> {
         match storage.get(self.key.clone()).await? {
             None => Ok(false),
@@ -71,12 +71,12 @@ impl Request {
         }
     }
 
-    /// Remembers that the request was answered.
+    /// Remembers that the request has completed.
     pub async fn is_done(&self, storage: &Storage) -> Result<(), KvError> {
         self.remember(storage, RequestState::Done).await.map(drop)
     }
 
-    /// Remembers for so long that the request was answered, or forgets it.
+    /// Remembers for so long that the request has completed, or forgets it.
     ///
     /// # Errors
     ///
@@ -125,7 +125,7 @@ impl Request {
         match storage.transact(unknown).await? {
             Outcome::Committed => Ok(state),
             Outcome::ConditionFailed { found: Some(found), .. } => self.read(&found),
-            // This answer comes from another node, and may be wrong.
+            // This response comes from another node, and may be wrong.
             Outcome::ConditionFailed { found: None, .. } => {
                 Err(StorageError::Refused { reason: "absent, and not absent".into() }.into())
             }

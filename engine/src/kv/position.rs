@@ -1,5 +1,5 @@
 //! The position of a watch, as bytes that a client keeps: `version u8`, then for each range `range u64 ·
-//! index u64 · first key · end`, numbers big-endian, keys behind their length u16.
+//! index u64 · first key · end`, numbers big-endian, keys after their length u16.
 //!
 //! A stamp is one more range, whose end is a zero byte and the stamp. Earlier releases take it for an empty span.
 //!
@@ -20,7 +20,7 @@ pub fn to_bytes(positions: &[Position]) -> Vec<u8> {
     for Position { range, keys, index } in positions {
         out.extend_from_slice(&range.0.to_be_bytes());
         out.extend_from_slice(&index.to_be_bytes());
-        // The end of all clients' keys stands for no end: no client has keys behind it.
+        // The end of all clients' keys stands for no end: no client has keys after it.
         for key in [&keys.start, keys.end.as_ref().unwrap_or(&clients_end())] {
             // Keys of the store are shorter by far.
             let length = u16::try_from(key.len()).unwrap_or(u16::MAX);
@@ -93,7 +93,7 @@ fn is_of_clients(Position { range, keys, .. }: &Position) -> bool {
     *range != RangeId::PLACEMENT && all.start <= keys.start && ends
 }
 
-/// Returns the first key behind all of clients.
+/// Returns the first key after all of clients.
 fn clients_end() -> Key {
     KeyRange::prefix(key::client_prefix()).end.unwrap_or_default()
 }

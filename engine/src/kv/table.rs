@@ -53,8 +53,8 @@ fn prefix(filter: &Expr) -> Option<String> {
             let mut letters = pattern.as_literal()?.try_as_str()??.chars();
             let plain = || match letters.next()? {
                 '%' | '_' => None,
-                '\\' => letters.next().filter(|letter| "%_\\".contains(*letter)),
-                letter => Some(letter),
+                '\\' => letters.next().filter(|character| "%_\\".contains(*character)),
+                character => Some(character),
             };
             Some(std::iter::from_fn(plain).collect())
         }

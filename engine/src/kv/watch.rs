@@ -27,7 +27,7 @@ pub enum Change {
     DeletedSpan {
         /// The first key of the span.
         from: Vec<u8>,
-        /// The first key behind the span; `None` for all that follow.
+        /// The first key after the span; `None` for all that follow.
         to: Option<Vec<u8>>,
     },
     /// The deque has one more element.
@@ -39,7 +39,7 @@ pub enum Change {
         /// The element, unless it is long.
         value: Option<Value>,
     },
-    /// The deque was asked for an element.
+    /// The deque had a pop.
     Popped {
         /// The key.
         key: Vec<u8>,
@@ -54,7 +54,7 @@ impl KeyValues {
     ///
     /// # Errors
     ///
-    /// If the store does not answer.
+    /// If the store does not respond.
     pub async fn watch_from_now(&self, span: &Span) -> Result<Vec<Position>, KvError> {
         let range = self.range(span)?;
         if range.is_empty() {
@@ -95,7 +95,7 @@ impl KeyValues {
     ///
     /// # Errors
     ///
-    /// If the positions are too old, or the store does not answer.
+    /// If the positions are too old, or the store does not respond.
     pub async fn watch(
         &self,
         positions: Vec<Position>,

@@ -17,18 +17,18 @@ use crate::{
         Peers,
         protocol::{self, CANCEL, LIST, Listing, Request},
     },
-    is_of,
+    is_visible_to,
 };
 
 /// The longest wait for a node; the queries of one that is silent are left out.
-const ANSWER_WITHIN: Duration = Duration::from_secs(2);
+const RESPONSE_TIMEOUT: Duration = Duration::from_secs(2);
 
 impl Node {
     /// Returns the running queries of all nodes that `principal` may see, the oldest first.
     pub async fn queries_of_cluster(&self, principal: &Principal) -> Vec<QuerySummary> {
         let request = Request::new(principal, 0);
         let mut queries = self.listing(&request).queries;
-        if let Some(others) = self.ask_others::<Listing>(LIST, &request).await {
+        if let Some(others) = self.query_others::<Listing>(LIST, &request).await {
             let own = self.peers().and_then(|peers| peers.own);
             queries.iter_mut().for_each(|query| query.node = own.map(|own| own.0));
             for (node, listing) in others {
@@ -45,7 +45,12 @@ impl Node {
     pub async fn cancel_in_cluster(&self, id: QueryId, principal: &Principal) -> bool {
         let request = Request::new(principal, id.number());
         self.cancel_for(&request)
-            || self.ask_others(CANCEL, &request).await.into_iter().flatten().any(|(_, is_stopped)| is_stopped)
+            || self
+                .query_others(CANCEL, &request)
+                .await
+                .into_iter()
+                .flatten()
+                .any(|(_, is_stopped)| is_stopped)
     }
 
     pub(crate) fn listing(&self, request: &Request) -> Listing {
@@ -53,7 +58,7 @@ impl Node {
         Listing {
             queries: all
                 .iter()
-                .filter(|query| is_of(query, &principal))
+                .filter(|query| is_visible_to(query, &principal))
                 .map(|query| query.as_ref().into())
                 .collect(),
         }
@@ -63,8 +68,8 @@ impl Node {
         self.queries().cancel(QueryId::from_number(request.query), &request.principal())
     }
 
-    /// Returns the answers of the other nodes; `None` if there are no others.
-    async fn ask_others<A: Message + Default + 'static>(
+    /// Returns the responses of the other nodes; `None` if there are no others.
+    async fn query_others<A: Message + Default + 'static>(
         &self,
         method: &'static str,
         request: &Request,
@@ -72,17 +77,17 @@ impl Node {
         let peers = self.peers()?;
         let status = peers.status().await?;
         let others: Vec<_> = status.nodes.iter().filter(|node| Some(node.id) != peers.own).collect();
-        let asked = others
+        let requested = others
             .iter()
             .filter(|node| node.live)
             .map(|node| (node.id.0, peers.channel(&node.address), request.clone()));
-        let answers = asked.map(|(node, channel, request)| async move {
+        let answers = requested.map(|(node, channel, request)| async move {
             let call = async {
                 let (mut client, method) =
                     (protocol::client(channel).await?, PathAndQuery::from_static(method));
                 client.unary(tonic::Request::new(request), method, ProstCodec::default()).await
             };
-            Some((node, tokio::time::timeout(ANSWER_WITHIN, call).await.ok()?.ok()?.into_inner()))
+            Some((node, tokio::time::timeout(RESPONSE_TIMEOUT, call).await.ok()?.ok()?.into_inner()))
         });
         let answers = join_all(answers.collect::<Vec<_>>()).await;
         (!others.is_empty()).then(|| answers.into_iter().flatten().collect())

@@ -14,9 +14,9 @@ pub struct Config {
     pub storage: genomdb_storage::Config,
     /// The settings of queries.
     pub executor: genomdb_executor::Config,
-    /// The settings of loads; the folder in which a sort spills is always within the data folder.
+    /// The settings of loads; the directory in which a sort spills is always within the data directory.
     pub loader: genomdb_loader::Config,
-    /// Folders of the server, and addresses of others, from which clients may load and query files.
+    /// Directories of the server, and addresses of others, from which clients may load and query files.
     ///
     /// Default: none.
     pub load_folders: Vec<PathBuf>,

@@ -34,18 +34,18 @@ fn with_settings(executor: Executor, settings: &BTreeMap<String, String>) -> Res
     settings.iter().try_fold(executor, set).map_err(OpenError::Session)
 }
 
-/// Returns the folder for the packs of attachments, where a process has no data directory that it may write to.
+/// Returns the directory for the packs of attachments, where a process has no data directory that it may write to.
 fn cache_of_user() -> Option<PathBuf> {
     let folder = |name| std::env::var_os(name).map(PathBuf::from).filter(|path| path.is_absolute());
     Some(folder("XDG_CACHE_HOME").or_else(|| Some(folder("HOME")?.join(".cache")))?.join("genomdb"))
 }
 
 impl Node {
-    /// Opens a data folder, creating it if there is none.
+    /// Opens a data directory, creating it if there is none.
     ///
     /// # Errors
     ///
-    /// If the folder cannot be used, is in use by another process, or was written by a later version.
+    /// If the directory cannot be used, is in use by another process, or was written by a later version.
     pub fn open(folder: &Path, config: &Config) -> Result<Self, OpenError> {
         check_data_directory(folder)?;
         let storage = Storage::open(folder, config.storage.clone())?;
@@ -54,41 +54,41 @@ impl Node {
         Ok(Self::new(storage.clone(), storage, loader, config)?.in_directory(folder))
     }
 
-    /// Opens a data folder together with the other processes of its user on this machine: it does not matter
-    /// which of them began, or ends. Nothing is written before a statement or a load writes, also not the folder.
+    /// Opens a data directory together with the other processes of its user on this machine: it does not matter
+    /// which of them began, or ends. Nothing is written before a statement or a load writes, also not the directory.
     ///
     /// # Errors
     ///
-    /// If the folder can neither be used nor read, or was written by a later version; or if the process that has
-    /// it open does not answer.
+    /// If the directory can neither be used nor read, or was written by a later version; or if the process that has
+    /// it open does not respond.
     pub fn share(folder: &Path, config: &Config) -> Result<Self, OpenError> {
-        /// The process that has the folder may be busy, and one that was stopped never answers.
-        const REACH_WITHIN: Duration = Duration::from_secs(15);
+        /// The process that has the directory may be busy, and one that was stopped never responses.
+        const CONNECT_TIMEOUT: Duration = Duration::from_secs(15);
         check_data_directory(folder)?;
         let storage = Storage::share(folder, config.storage.clone())?;
-        storage.reach(REACH_WITHIN)?;
+        storage.reach(CONNECT_TIMEOUT)?;
         let mut loader = config.loader.clone();
         loader.spill_folder = folder.join("spill");
         Ok(Self::new(storage.clone(), storage, loader, config)?.in_directory(folder))
     }
 
-    /// Opens a data folder to read it, as it was within the last second. Nothing is written there.
+    /// Opens a data directory to read it, as it was within the last second. Nothing is written there.
     ///
     /// # Errors
     ///
-    /// If there is no such folder, it cannot be read, or it was written by a later version.
+    /// If there is no such directory, it cannot be read, or it was written by a later version.
     pub fn share_read_only(folder: &Path, config: &Config) -> Result<Self, OpenError> {
         check_data_directory(folder)?;
         let storage = Storage::share_read_only(folder, config.storage.clone())?;
         Self::new(storage.clone(), storage, config.loader.clone(), config)
     }
 
-    /// Reaches a cluster through one of its nodes ("host:port"). What a load spills lies in the folder that
+    /// Reaches a cluster through one of its nodes ("host:port"). What a load spills lies in the directory that
     /// [`Config::loader`] says.
     ///
     /// # Errors
     ///
-    /// If no node answers within five seconds, or the session cannot be made.
+    /// If no node responds within five seconds, or the session cannot be made.
     pub fn connect(addresses: &[String], config: &Config) -> Result<Self, OpenError> {
         Self::connect_with(addresses, config, None)
     }
@@ -104,9 +104,9 @@ impl Node {
         tls: Option<ClusterTls>,
     ) -> Result<Self, OpenError> {
         /// A node that starts again is back by then; whoever mistyped an address need not wait longer.
-        const REACH_WITHIN: Duration = Duration::from_secs(5);
+        const CONNECT_TIMEOUT: Duration = Duration::from_secs(5);
         let storage = Storage::connect_with(addresses, config.storage.clone(), tls)?;
-        storage.reach(REACH_WITHIN)?;
+        storage.reach(CONNECT_TIMEOUT)?;
         genomdb_loader::check_archives_with(&storage, check_nodes);
         let peers = storage.admin().map(|admin| Arc::new(Peers::new(admin, None)));
         let node = Self { peers, ..Self::new(storage.clone(), storage, config.loader.clone(), config)? };
@@ -115,7 +115,7 @@ impl Node {
         Ok(node)
     }
 
-    /// Answers statements in a process that is a node of a cluster.
+    /// Runs statements in a process that is a node of a cluster.
     ///
     /// Scans read local replicas where there are any, with the freshness of their leaders. No request is sent yet,
     /// as the cluster may have no leader.
@@ -141,7 +141,7 @@ impl Node {
         config: &Config,
     ) -> Result<Self, OpenError> {
         let mut queries = config.executor.clone();
-        // A question leaves nothing in a folder that is not there, or belongs to somebody else.
+        // A question leaves nothing in a directory that is not there, or belongs to somebody else.
         let is_there = loader.spill_folder.parent().is_some_and(|data| data.try_exists().unwrap_or(false));
         let mut cache = None;
         if is_there && !storage.is_looking_on() {

@@ -34,7 +34,7 @@ impl Node {
     ///
     /// # Errors
     ///
-    /// With the class `Forbidden` if it has not; with another if the store does not answer.
+    /// With the class `Forbidden` if it has not; with another if the store does not respond.
     pub async fn confirm(&self, sender: &Identity, query: Option<&RunningQuery>) -> Result<(), QueryError> {
         if !self.accounts().holds(sender).await? {
             return Err(QueryError::denied(REVOKED));
@@ -102,7 +102,7 @@ impl Node {
     ///
     /// # Errors
     ///
-    /// If the store does not answer.
+    /// If the store does not respond.
     pub async fn erased_results(&self) -> Result<impl Fn(&RunningQuery) -> bool + use<>, QueryError> {
         let stored = self.storage().get(Purge::key()).await?;
         let oldest = stored.as_deref().map(Purge::from_bytes).transpose()?.unwrap_or_default().version;

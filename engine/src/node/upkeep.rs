@@ -1,4 +1,4 @@
-//! Work that nobody asks for: expiring history, merging small sources, and archiving by age.
+//! Work that nobody requests: expiring history, merging small sources, and archiving by age.
 
 use std::{sync::Arc, time::Duration};
 

@@ -1,4 +1,4 @@
-//! Rows with places as BED: `chrom`, `start` and `end`, then the other columns in their order.
+//! Rows with coordinates as BED: `chrom`, `start` and `end`, then the other columns in their order.
 
 use std::io::Write;
 
@@ -13,7 +13,7 @@ use super::{
     nested::{flat_schema, flatten},
 };
 
-const PLACE: [&str; 3] = ["chrom", "start", "end"];
+const COORDINATES: [&str; 3] = ["chrom", "start", "end"];
 
 /// Writes a line for each row, without a header.
 pub(super) struct BedWriter<W: Write> {
@@ -29,7 +29,7 @@ impl<W: Write> BedWriter<W> {
     /// Creates the writer, unless the rows have no places.
     pub(super) fn new(schema: &Schema, output: W) -> Result<Self, OutputError> {
         let schema = flat_schema(schema);
-        let place = PLACE.map(|name| schema.index_of(name).map_err(|_| name));
+        let place = COORDINATES.map(|name| schema.index_of(name).map_err(|_| name));
         let missing =
             |missing| OutputError::NoColumn { format: "BED", columns: "`chrom`, `start`, `end`", missing };
         let mut columns = place.into_iter().collect::<Result<Vec<_>, _>>().map_err(missing)?;
@@ -71,7 +71,7 @@ impl<W: Write + Send> ResultWriter for BedWriter<W> {
                         let column = batch.schema_ref().field(place).name().clone();
                         return Err(OutputError::Value { row: self.rows, column, reason: reason.to_owned() });
                     }
-                } else if let Some(column) = PLACE.get(place) {
+                } else if let Some(column) = COORDINATES.get(place) {
                     return Err(OutputError::NoValue { row: self.rows, column, format: "BED" });
                 } else {
                     self.lines.push('.');

@@ -1,4 +1,4 @@
-//! The values of a batch as texts for people.
+//! The values of a batch as strings for people.
 
 use arrow::{
     array::RecordBatch,

@@ -24,9 +24,9 @@ use super::{
 pub(super) enum Cells {
     /// CSV with quotes where a cell needs them.
     Plain,
-    /// CSV with all texts in quotes, so that an empty one is not taken for a missing value.
+    /// CSV with all strings in quotes, so that an empty one is not taken for a missing value.
     Quoted,
-    /// CSV with an apostrophe before texts that programs for spreadsheets would compute.
+    /// CSV with an apostrophe before strings that programs for spreadsheets would compute.
     Guarded,
     /// TSV without quotes: quality strings are full of quotes and backslashes that awk must see unchanged. A
     /// tab, line feed or carriage return, which no SAM field can hold, is written as `\t`, `\n` or `\r`.

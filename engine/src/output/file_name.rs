@@ -7,8 +7,8 @@ use genomdb_formats::FileType;
 use super::Format;
 use crate::files::redacted;
 
-/// The endings of names, and their formats; `.gz` may follow each.
-const ENDINGS: [(&str, Format); 22] = [
+/// The extensions of names, and their formats; `.gz` may follow each.
+const EXTENSIONS: [(&str, Format); 22] = [
     ("csv", Format::Csv),
     ("tsv", Format::Tsv),
     // awk and R expect tabs in a text file.
@@ -33,11 +33,11 @@ const ENDINGS: [(&str, Format); 22] = [
     ("fastq", Format::Fastq),
     ("fq", Format::Fastq),
 ];
-/// The endings of compressed files.
+/// The extensions of compressed files.
 const COMPRESSED: [&str; 2] = ["gz", "bgz"];
 
-/// Returns the ending of a file's name in lower case, without that of compression, and whether it has one of these.
-pub(crate) fn ending(path: &Path) -> (Option<String>, bool) {
+/// Returns the extension of a file's name in lower case, without that of compression, and whether it has one of these.
+pub(crate) fn extension(path: &Path) -> (Option<String>, bool) {
     let ending = |path: &Path| path.extension().map(|ending| ending.to_string_lossy().to_lowercase());
     let last = ending(path);
     match last.as_deref().is_some_and(|last| COMPRESSED.contains(&last)) {
@@ -58,17 +58,17 @@ pub struct FileFormat {
 /// The error of a file name that tells no format in which a result can be written.
 #[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
 pub enum FileNameError {
-    /// The ending is unknown, or that of a format that is only read.
+    /// The extension is unknown, or that of a format that is only read.
     #[error(
         "`{file}`: a result cannot be written as `.{ending}`; the supported file extensions are {}, or name \
          a format{}",
-        endings(),
+        extensions(),
         of_copy(.ending)
     )]
     Ending {
         /// The file.
         file: String,
-        /// The ending.
+        /// The extension.
         ending: String,
     },
     /// Parquet is compressed column by column, and its readers look for its end.
@@ -80,16 +80,16 @@ pub enum FileNameError {
 }
 
 impl FileFormat {
-    /// Reads a name. A format that was `said` wins over its ending; `.gz` compresses either way.
+    /// Reads a name. A format that was `requested` wins over its extension; `.gz` compresses either way.
     ///
     /// # Errors
     ///
-    /// If no format was said and the ending stands for none, or if the format is not compressed by gzip.
-    pub fn of(path: &Path, said: Option<Format>) -> Result<Self, FileNameError> {
+    /// If no format was requested and the extension stands for none, or if the format is not compressed by gzip.
+    pub fn of(path: &Path, requested: Option<Format>) -> Result<Self, FileNameError> {
         let file = || redacted(&path.to_string_lossy());
-        let (before, is_compressed) = ending(Path::new(&file()));
-        let named = |ending: &String| ENDINGS.into_iter().find(|(known, _)| known == ending);
-        let format = match (said, before) {
+        let (before, is_compressed) = extension(Path::new(&file()));
+        let named = |ending: &String| EXTENSIONS.into_iter().find(|(known, _)| known == ending);
+        let format = match (requested, before) {
             (Some(format), _) => Some(format),
             (None, None) => None,
             (None, Some(ending)) => match named(&ending) {
@@ -114,12 +114,12 @@ fn of_copy(ending: &str) -> &'static str {
     }
 }
 
-fn endings() -> String {
+fn extensions() -> String {
     let of_records =
         FileType::all().iter().filter(|known| known.is_written).flat_map(|known| known.extensions.first());
-    let of_records = of_records.copied().filter(|ending| ENDINGS.iter().all(|(known, _)| known != ending));
-    let endings = ENDINGS.into_iter().map(|(ending, _)| ending).chain(of_records);
-    endings.map(|ending| format!(".{ending}")).collect::<Vec<_>>().join(", ")
+    let of_records = of_records.copied().filter(|ending| EXTENSIONS.iter().all(|(known, _)| known != ending));
+    let extensions = EXTENSIONS.into_iter().map(|(ending, _)| ending).chain(of_records);
+    extensions.map(|ending| format!(".{ending}")).collect::<Vec<_>>().join(", ")
 }
 
 #[cfg(test)]
@@ -128,8 +128,8 @@ mod tests {
 
     #[test]
     fn an_ending_decides_unless_somebody_does() {
-        let check = |file: &str, said: Option<Format>, expected: Option<Format>, is_compressed: bool| {
-            let found = FileFormat::of(Path::new(file), said);
+        let check = |file: &str, requested: Option<Format>, expected: Option<Format>, is_compressed: bool| {
+            let found = FileFormat::of(Path::new(file), requested);
             assert_eq!(found, Ok(FileFormat { format: expected, is_compressed }), "{file}");
         };
         check("a.csv", None, Some(Format::Csv), false);
@@ -147,7 +147,7 @@ mod tests {
         check("all.bam", Some(Format::Tsv), Some(Format::Tsv), false);
         check("a.csv", Some(Format::Json), Some(Format::Json), false);
         check("a.gz", Some(Format::Csv), Some(Format::Csv), true);
-        // A name without an ending, as that of a device.
+        // A name without an extension, as that of a device.
         check("d.csv/results", None, None, false);
         check("/dev/stdout", None, None, false);
         check("results.gz", None, None, true);
@@ -160,8 +160,8 @@ mod tests {
             let error = FileFormat::of(Path::new(file), None).unwrap_err().to_string();
             assert!(error.contains(file) && error.contains(".csv, .tsv"), "{error}");
         }
-        for said in [None, Some(Format::Parquet)] {
-            let error = FileFormat::of(Path::new("x.parquet.gz"), said).unwrap_err();
+        for requested in [None, Some(Format::Parquet)] {
+            let error = FileFormat::of(Path::new("x.parquet.gz"), requested).unwrap_err();
             assert!(matches!(error, FileNameError::Compressed { .. }), "{error}");
         }
     }

@@ -1,4 +1,4 @@
-//! The names of columns for people. The engine names a column after its expression, with the types of its constants.
+//! The names of columns for people. DataFusion names a column after its expression, with the types of its constants.
 
 use std::sync::Arc;
 
@@ -17,7 +17,7 @@ const TYPES: [&str; 9] = [
     "LargeUtf8",
     "IntervalMonthDayNano",
 ];
-/// The parts of a window that the engine writes out, although the query need not.
+/// The parts of a window that DataFusion writes out, although the query need not.
 const IMPLIED: [&str; 3] = [
     " RANGE BETWEEN UNBOUNDED PRECEDING AND CURRENT ROW",
     " ROWS BETWEEN UNBOUNDED PRECEDING AND UNBOUNDED FOLLOWING",
@@ -28,7 +28,9 @@ const IMPLIED: [&str; 3] = [
 pub fn heading(name: &str) -> String {
     let (mut rest, mut shown) = (name, String::new());
     while let Some(next) = rest.chars().next() {
-        let word = rest.find(|letter: char| !letter.is_alphanumeric() && letter != '_').unwrap_or(rest.len());
+        let word = rest
+            .find(|character: char| !character.is_alphanumeric() && character != '_')
+            .unwrap_or(rest.len());
         let (text, behind) = constant(rest, word)
             .or_else(|| IMPLIED.iter().find_map(|part| Some((String::new(), rest.strip_prefix(part)?))))
             .unwrap_or_else(|| {
@@ -41,7 +43,7 @@ pub fn heading(name: &str) -> String {
     shown
 }
 
-/// Reads a constant whose type takes the first bytes of a text; returns it as a query has it, and the text behind it.
+/// Reads a constant whose type takes the first bytes of a text; returns it as a query has it, and the text after it.
 fn constant(text: &str, word: usize) -> Option<(String, &str)> {
     let (name, rest) = text.split_at(word);
     let rest = rest.strip_prefix('(').filter(|_| TYPES.contains(&name))?;

@@ -46,8 +46,8 @@ pub(super) enum Integers {
     Texts,
 }
 
-/// Encoders for texts, as most of a read is bases and qualities, which arrow's own encoder looks at byte by
-/// byte; and for integers, if they are to be texts.
+/// Encoders for strings, as most of a read is bases and qualities, which arrow's own encoder looks at byte by
+/// byte; and for integers, if they are to be strings.
 #[derive(Debug)]
 struct Encoders(Integers);
 
@@ -74,7 +74,7 @@ impl EncoderFactory for Encoders {
     }
 }
 
-/// Writes integers as texts.
+/// Writes integers as strings.
 struct IntegerEncoder<'a, T: ArrowPrimitiveType>(&'a PrimitiveArray<T>);
 
 impl<T: ArrowPrimitiveType<Native: Display>> Encoder for IntegerEncoder<'_, T> {

@@ -148,12 +148,12 @@ impl ResultFile {
         result
     }
 
-    /// Returns the format that was asked for, or else that of the file's name.
+    /// Returns the format that was requested, or else that of the file's name.
     pub const fn format(&self) -> Option<Format> {
         self.format
     }
 
-    /// Lets `cancel` end the waits for a store that does not answer.
+    /// Lets `cancel` end the waits for a store that does not respond.
     pub fn stop_with(&mut self, cancel: &CancelToken) {
         self.file().stop_with(cancel);
     }
@@ -174,7 +174,7 @@ impl ResultFile {
     /// Cuts off a result that broke off. If that fails, the file is never finished.
     pub fn take_back(&mut self) {
         if self.is_regular() {
-            // A later cut reaches back to the last whole result, which stands behind what could not be cut.
+            // A later cut reaches back to the last whole result, which follows what could not be cut.
             self.is_broken |= self.cut().is_err();
         }
     }
@@ -208,7 +208,7 @@ impl ResultFile {
         Ok([Beside::Other("fai", index.into_fai()?)].into_iter().chain(blocks).collect())
     }
 
-    /// Completes the file, and writes indexes beside it, under its name and their endings.
+    /// Completes the file, and writes sidecar indexes, under its name and their extensions.
     ///
     /// # Errors
     ///
@@ -373,9 +373,9 @@ mod tests {
 
     use super::*;
 
-    /// Returns the names in a folder, in order.
-    fn names(folder: &Path) -> Vec<String> {
-        let entries = fs::read_dir(folder).unwrap();
+    /// Returns the names in a directory, in order.
+    fn names(directory: &Path) -> Vec<String> {
+        let entries = fs::read_dir(directory).unwrap();
         let mut names: Vec<_> =
             entries.map(|entry| entry.unwrap().file_name().into_string().unwrap()).collect();
         names.sort();
@@ -384,8 +384,8 @@ mod tests {
 
     #[test]
     fn whole_or_not_there() {
-        let folder = tempfile::tempdir().unwrap();
-        let path = folder.path().join("a.csv");
+        let directory = tempfile::tempdir().unwrap();
+        let path = directory.path().join("a.csv");
         let write = |text: &str| {
             let mut file = ResultFile::create(&path, None).unwrap();
             assert_eq!(file.format(), Some(Format::Csv));
@@ -394,9 +394,12 @@ mod tests {
             file
         };
         drop(write("half"));
-        assert_eq!(names(folder.path()), [""; 0]);
+        assert_eq!(names(directory.path()), [""; 0]);
         write("whole").finish().unwrap();
-        assert_eq!((fs::read_to_string(&path).unwrap().as_str(), names(folder.path()).len()), ("whole", 1));
+        assert_eq!(
+            (fs::read_to_string(&path).unwrap().as_str(), names(directory.path()).len()),
+            ("whole", 1)
+        );
         fs::set_permissions(&path, Permissions::from_mode(0o640)).unwrap();
         drop(write("half"));
         assert_eq!(fs::read_to_string(&path).unwrap(), "whole", "it is replaced only at the end");
@@ -407,9 +410,9 @@ mod tests {
 
     #[test]
     fn a_result_that_breaks_off_is_taken_back() {
-        let folder = tempfile::tempdir().unwrap();
+        let directory = tempfile::tempdir().unwrap();
         for name in ["a.csv", "a.csv.gz"] {
-            let path = folder.path().join(name);
+            let path = directory.path().join(name);
             let mut file = ResultFile::create(&path, None).unwrap();
             file.write_all(b"one\n").unwrap();
             file.keep().unwrap();
@@ -430,14 +433,14 @@ mod tests {
 
     #[test]
     fn a_result_that_could_not_be_taken_back_is_not_forgotten() {
-        let folder = tempfile::tempdir().unwrap();
-        let path = folder.path().join("a.csv");
+        let directory = tempfile::tempdir().unwrap();
+        let path = directory.path().join("a.csv");
         let mut file = ResultFile::create(&path, None).unwrap();
         file.write_all(b"broken").unwrap();
         file.flush().unwrap();
         // A file that was opened to read cannot be cut.
         let writable = file.file().try_clone().unwrap();
-        file.output = Output::new(Unfinished::Here(File::open(folder.path()).unwrap()), false);
+        file.output = Output::new(Unfinished::Here(File::open(directory.path()).unwrap()), false);
         file.take_back();
         file.output = Output::new(writable, false);
         file.write_all(b"whole").unwrap();
@@ -446,13 +449,13 @@ mod tests {
         file.take_back();
         let error = file.finish().unwrap_err().to_string();
         assert!(error.contains("could not be removed"), "{error}");
-        assert_eq!(names(folder.path()), [""; 0]);
+        assert_eq!(names(directory.path()), [""; 0]);
     }
 
     #[test]
     fn links_devices_and_folders() {
-        let folder = tempfile::tempdir().unwrap();
-        let (path, link) = (folder.path().join("a.tsv"), folder.path().join("link.tsv"));
+        let directory = tempfile::tempdir().unwrap();
+        let (path, link) = (directory.path().join("a.tsv"), directory.path().join("link.tsv"));
         fs::write(&path, "before").unwrap();
         std::os::unix::fs::symlink("a.tsv", &link).unwrap();
         let mut file = ResultFile::create(&link, None).unwrap();
@@ -470,7 +473,7 @@ mod tests {
         let mut text = String::new();
         io::Read::read_to_string(&mut reader, &mut text).unwrap();
         assert_eq!(text, "piped");
-        for name in [folder.path(), Path::new("/no/such/folder/a.csv")] {
+        for name in [directory.path(), Path::new("/no/such/folder/a.csv")] {
             let error = ResultFile::create(name, Some(Format::Csv)).map(drop).unwrap_err();
             assert!(error.to_string().contains(&format!("cannot write {}", name.display())), "{error}");
         }

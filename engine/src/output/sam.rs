@@ -1,7 +1,7 @@
 //! Rows that hold all fields of an alignment, as lines of SAM (SAM v1 § 1.4, § 1.5).
 //!
 //! The output has no header: its rows may come from any tables, whose headers `SHOW HEADER FROM` prints. Tags
-//! come out as they stood in the file if the query ran with `genomdb.raw_tags`, which requests for SAM switch
+//! come out as they were in the file if the query ran with `genomdb.raw_tags`, which requests for SAM switch
 //! on. Rows that never had raw tags, as those of a table made by a query, have the types that their columns
 //! show.
 

@@ -1,8 +1,8 @@
 //! The admission of queries: few heavy ones run at a time, many light ones, and a limited number wait.
 //!
 //! A query gets its permit when its plan is known, and returns it after the last row or when its reader
-//! leaves. Light and heavy queries wait in separate lines, so that a lookup never stands behind a scan. A user first
-//! passes lines of its own, with half as many places.
+//! leaves. Light and heavy queries wait in separate lines, so that a lookup never waits for a scan. A user first
+//! passes lines of its own, with half as many permits.
 
 use std::{
     collections::VecDeque,
@@ -62,7 +62,7 @@ pub(crate) enum Lane {
 }
 
 /// The waiting time that makes a query one class more urgent, so that none waits for ever.
-const PATIENCE: Duration = Duration::from_secs(10);
+const PROMOTION_WAIT: Duration = Duration::from_secs(10);
 
 /// The lines of light and heavy queries; clones share them.
 #[derive(Clone, Debug)]
@@ -92,8 +92,9 @@ struct Waiter {
 impl Line {
     /// Removes and returns the query whose turn it is: the most urgent, and of those the first.
     fn next(&mut self) -> Option<Waiter> {
-        let urgency =
-            |waiter: &Waiter| waiter.priority as u64 + waiter.since.elapsed().as_secs() / PATIENCE.as_secs();
+        let urgency = |waiter: &Waiter| {
+            waiter.priority as u64 + waiter.since.elapsed().as_secs() / PROMOTION_WAIT.as_secs()
+        };
         let most = self.waiting.iter().map(urgency).max()?;
         let place = self.waiting.iter().position(|waiter| urgency(waiter) >= most)?;
         self.waiting.remove(place)
@@ -146,7 +147,7 @@ impl Admission {
                 return Ok(Permit { shared: Arc::clone(&self.0), lane, own: None });
             }
             if line.waiting.len() >= self.0.config.queued_max {
-                // Queries that were given up need no place.
+                // Queries that were given up need no permit.
                 line.waiting.retain(|waiter| !waiter.turn.is_closed());
             }
             if line.waiting.len() >= self.0.config.queued_max {
@@ -199,7 +200,7 @@ impl Shared {
         }
     }
 
-    /// Gives a free place to the next query that still waits.
+    /// Gives a free permit to the next query that still waits.
     fn release(&self, lane: Lane) {
         let mut line = self.line(lane);
         while let Some(waiter) = line.next() {
@@ -211,7 +212,7 @@ impl Shared {
     }
 }
 
-/// A waiting query. When dropped, it passes on a place that came too late.
+/// A waiting query. When dropped, it passes on a permit that came too late.
 struct Waiting<'a> {
     shared: &'a Shared,
     lane: Lane,
@@ -221,14 +222,14 @@ struct Waiting<'a> {
 impl Drop for Waiting<'_> {
     fn drop(&mut self) {
         self.receiver.close();
-        // The place came after the last poll. A place that was received already reads as closed here.
+        // The permit came after the last poll. A permit that was received already reads as closed here.
         if self.receiver.try_recv().is_ok() {
             self.shared.release(self.lane);
         }
     }
 }
 
-/// The place of a running query, which is free again when this is dropped.
+/// The permit of a running query, which is free again when this is dropped.
 #[derive(Debug)]
 pub(crate) struct Permit {
     shared: Arc<Shared>,

@@ -1,6 +1,6 @@
 //! The counters of the node since its start, for dashboards and alarms.
 //!
-//! Counting is a few atomic additions; a server adds the figures that must be asked for.
+//! Counting is a few atomic additions; a server adds the metrics that must be requested.
 
 use std::{sync::Arc, time::Duration};
 

@@ -1,4 +1,4 @@
-//! The quotas of requests, running queries, scanned bytes and CPU time. All nodes count in one stored record for each holder.
+//! The quotas of requests, running queries, scanned bytes and CPU time. All nodes count in one stored record for each grantee.
 //!
 //! The quota of stored bytes is a rule of the catalog (`loader/src/catalog/policy.rs`).
 
@@ -19,11 +19,11 @@ use crate::{
 /// A node reserves one part in this many of a period's requests at a time, so that few requests wait for a write.
 const RESERVED_PART: u64 = 50;
 
-/// For each holder, the turn of this node to change its record.
+/// For each grantee, the turn of this node to change its record.
 #[derive(Default)]
 struct Turns(Mutex<HashMap<Grantee, Arc<tokio::sync::Mutex<Reserved>>>>);
 
-/// The requests that this node may admit without asking the store.
+/// The requests that this node may admit without a write to the store.
 #[derive(Default)]
 struct Reserved {
     /// The rate, and the end of the period, for which they were reserved.
@@ -42,7 +42,7 @@ pub(crate) fn of_user(policy: &Policy, principal: &Principal) -> Vec<(Grantee, Q
     holders.filter_map(|holder| policy.quotas.get(&holder).map(|quotas| (holder, *quotas))).collect()
 }
 
-/// A holder's use of its quotas.
+/// A grantee's use of its quotas.
 #[derive(Clone, Default, PartialEq)]
 pub(crate) struct Record {
     pub(crate) used: QuotaUse,
@@ -50,7 +50,7 @@ pub(crate) struct Record {
     pub(crate) cpu_time: Counter,
 }
 
-/// Reads a holder's record, and stores it if `change` changes it; `change` runs again if another node came first.
+/// Reads a grantee's record, and stores it if `change` changes it; `change` runs again if another node came first.
 pub(crate) async fn update<T>(
     storage: &Storage,
     holder: &Grantee,

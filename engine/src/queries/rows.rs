@@ -27,7 +27,7 @@ pub(super) struct Rows {
     rows: Option<SendableRecordBatchStream>,
     schema: SchemaRef,
     stopped: Pin<Box<dyn Future<Output = Interruption> + Send>>,
-    /// The place of the query, which is given back with the rows.
+    /// The permit of the query, which is given back with the rows.
     permit: Option<Permit>,
     rows_max: u64,
     bytes_max: u64,

@@ -24,7 +24,7 @@ use crate::{
 pub struct QueryId(u64);
 
 impl QueryId {
-    /// The header with the id of a query, in requests and answers.
+    /// The header with the id of a query, in requests and responses.
     pub const HEADER: &str = "x-genomdb-query-id";
 
     /// Returns a random id.
@@ -52,14 +52,14 @@ impl fmt::Display for QueryId {
 /// The error of a text that is no id of a query.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, thiserror::Error)]
 #[error("a query id must be 16 hexadecimal digits")]
-pub struct NoQueryId;
+pub struct ParseQueryIdError;
 
 impl std::str::FromStr for QueryId {
-    type Err = NoQueryId;
+    type Err = ParseQueryIdError;
 
     fn from_str(text: &str) -> Result<Self, Self::Err> {
         let is_hex = text.len() == 16 && text.bytes().all(|byte| byte.is_ascii_hexdigit());
-        is_hex.then(|| u64::from_str_radix(text, 16).ok().map(Self)).flatten().ok_or(NoQueryId)
+        is_hex.then(|| u64::from_str_radix(text, 16).ok().map(Self)).flatten().ok_or(ParseQueryIdError)
     }
 }
 

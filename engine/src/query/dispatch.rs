@@ -8,7 +8,7 @@ use genomdb_grammar::{ast::CopyTarget, statement::StatementKind};
 
 use super::path::{Begun, start};
 use crate::{
-    Answer, Context, QueryError,
+    Context, QueryError, StatementResult,
     command::{
         access, archive, attach, change, copy, copy_to, create, definition, describe, drop, erase, explain,
         history, index, insert, keys, kill, rename, samples, set, show, transaction, vacuum,
@@ -87,8 +87,8 @@ fn rows<'a>(command: impl Future<Output = Result<Started, QueryError>> + Send + 
     command.map_ok(Begun::Rows).boxed()
 }
 
-fn result<'a>(command: impl Future<Output = Result<Answer, QueryError>> + Send + 'a) -> Running<'a> {
-    command.map_ok(Begun::Answer).boxed()
+fn result<'a>(command: impl Future<Output = Result<StatementResult, QueryError>> + Send + 'a) -> Running<'a> {
+    command.map_ok(Begun::StatementResult).boxed()
 }
 
 /// The message of a command that returns none of its own.
@@ -97,13 +97,13 @@ struct Tag(&'static str);
 
 impl Tag {
     fn after<'a>(self, command: impl Future<Output = Result<(), QueryError>> + Send + 'a) -> Running<'a> {
-        result(command.map_ok(move |()| Answer::done(self.0)))
+        result(command.map_ok(move |()| StatementResult::done(self.0)))
     }
 
     fn with_warnings<'a, W: IntoIterator<Item = String>>(
         self,
         command: impl Future<Output = Result<W, QueryError>> + Send + 'a,
     ) -> Running<'a> {
-        result(command.map_ok(move |warnings| Answer::done(self.0).with_warnings(warnings)))
+        result(command.map_ok(move |warnings| StatementResult::done(self.0).with_warnings(warnings)))
     }
 }

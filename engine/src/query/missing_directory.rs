@@ -1,4 +1,4 @@
-//! Statements on a node without a data folder: those that need its content fail, and say that there is none.
+//! Statements on a node without a data directory: those that need its content fail, and say that there is none.
 
 use genomdb_grammar::{
     ast::{ShowObject, ShowWhat},
@@ -8,7 +8,7 @@ use genomdb_storage::Storage;
 
 use crate::{QueryError, error::ErrorClass};
 
-/// Refuses to list the objects of a missing data folder: an empty list would look like an empty folder.
+/// Refuses to list the objects of a missing data directory: an empty list would look like an empty directory.
 pub(crate) fn check(storage: &Storage, statement: &StatementKind) -> Result<(), QueryError> {
     let StatementKind::Show(show) = statement else { return Ok(()) };
     match &show.what {
@@ -18,7 +18,7 @@ pub(crate) fn check(storage: &Storage, statement: &StatementKind) -> Result<(), 
     }
 }
 
-/// Replaces the error of an unknown name by that of the missing data folder, if the folder is missing.
+/// Replaces the error of an unknown name by that of the missing data directory, if the directory is missing.
 pub(crate) fn explain(storage: &Storage, error: QueryError) -> QueryError {
     match storage.expect_folder() {
         Err(absent) if error.class() == ErrorClass::NotFound => {

@@ -12,7 +12,8 @@ use genomdb_planner::{Parameters, TableName};
 
 use super::{autocommit, dispatch::execute, lineage, missing_directory};
 use crate::{
-    Answer, Context, Effect, Node, Observer, Outcome, QueryError, Registration, Role, Session, Statement,
+    Context, Effect, Node, Observer, Outcome, QueryError, Registration, Role, Session, Statement,
+    StatementResult,
     catalog::Pin,
     command::defaults,
     queries::Started,
@@ -32,7 +33,7 @@ impl Context<'_> {
     ///
     /// If the statement is wrong or fails before its first row; later failures come out of the stream, and
     /// [`Statement::error`] makes them point into the text.
-    pub async fn answer(self) -> Result<Answer, QueryError> {
+    pub async fn run(self) -> Result<StatementResult, QueryError> {
         let storage = self.node.storage();
         if let Err(error) = missing_directory::check(storage, self.statement.kind()) {
             self.registration.query().fail(&error);
@@ -47,13 +48,13 @@ impl Node {
     ///
     /// # Errors
     ///
-    /// As [`Context::answer`].
+    /// As [`Context::run`].
     pub async fn query(
         &self,
         session: &Session,
         statement: &Statement,
         observer: &Arc<dyn Observer>,
-    ) -> Result<Answer, QueryError> {
+    ) -> Result<StatementResult, QueryError> {
         self.query_with(session, statement, (Vec::new(), None), observer).await
     }
 
@@ -68,19 +69,19 @@ impl Node {
         statement: &Statement,
         (parameters, timeout): (Vec<ScalarValue>, Option<Duration>),
         observer: &Arc<dyn Observer>,
-    ) -> Result<Answer, QueryError> {
+    ) -> Result<StatementResult, QueryError> {
         let mut registration = self.queries().begin_for(statement.text.clone(), &session.identity());
         if let Some(timeout) = timeout {
             registration.set_timeout(timeout);
         }
         let parameters = Parameters::of_one_run(&parameters).map_err(|error| statement.error(error))?;
         let context = Context::new(self, session, statement, registration);
-        context.with_parameters(parameters).with_observer(Arc::clone(observer)).answer().await
+        context.with_parameters(parameters).with_observer(Arc::clone(observer)).run().await
     }
 }
 
 /// Runs a bound statement. As an `async fn`, all commands would be compiled again in each crate that awaits it.
-fn run(context: Context<'_>) -> BoxFuture<'_, Result<Answer, QueryError>> {
+fn run(context: Context<'_>) -> BoxFuture<'_, Result<StatementResult, QueryError>> {
     Box::pin(async move {
         let (Context { node, session, statement, .. }, access) = (&context, access(&context));
         let (statement, entering) = (*statement, session.enter(node, access, Some(statement)));
@@ -107,8 +108,8 @@ fn run(context: Context<'_>) -> BoxFuture<'_, Result<Answer, QueryError>> {
             Ok(()) => (begin(&mut context).await, { context }.registration),
             Err(error) => (Err(error), { context }.registration),
         };
-        let answer = finish(begun, registration);
-        scope.end(answer.map_err(|error| statement.error(error)), Some(statement))
+        let result = finish(begun, registration);
+        scope.end(result.map_err(|error| statement.error(error)), Some(statement))
     })
 }
 
@@ -123,8 +124,8 @@ fn access(Context { bound, session, statement, .. }: &Context<'_>) -> Access {
 
 /// A statement that was begun.
 pub(super) enum Begun {
-    /// The whole answer.
-    Answer(Answer),
+    /// The whole result.
+    StatementResult(StatementResult),
     /// A query whose rows are to come.
     Rows(Started),
 }
@@ -132,22 +133,22 @@ pub(super) enum Begun {
 impl Begun {
     pub(super) fn with_warnings(self, warnings: impl IntoIterator<Item = String>) -> Self {
         match self {
-            Self::Answer(answer) => Self::Answer(answer.with_warnings(warnings)),
+            Self::StatementResult(result) => Self::StatementResult(result.with_warnings(warnings)),
             rows @ Self::Rows(_) => rows,
         }
     }
 }
 
-/// Returns the answer to a statement, and notes the outcome if the statement has ended.
+/// Returns the result of a statement, and notes the outcome if the statement has ended.
 pub(super) fn finish(
     begun: Result<Begun, QueryError>,
     registration: Registration,
-) -> Result<Answer, QueryError> {
+) -> Result<StatementResult, QueryError> {
     match begun {
-        Ok(Begun::Rows(started)) => Ok(Answer::Rows(registration.rows(started))),
-        Ok(Begun::Answer(answer)) => {
+        Ok(Begun::Rows(started)) => Ok(StatementResult::Rows(registration.rows(started))),
+        Ok(Begun::StatementResult(result)) => {
             registration.query().end(Outcome::Done);
-            Ok(answer)
+            Ok(result)
         }
         Err(error) => {
             registration.query().fail(&error);

@@ -13,7 +13,7 @@ use super::{
     path::{Begun, admit, finish},
 };
 use crate::{
-    Answer, Context, Node, QueryError, Registration, Session, Statement,
+    Context, Node, QueryError, Registration, Session, Statement, StatementResult,
     catalog::Pin,
     command,
     queries::Started,
@@ -141,8 +141,8 @@ impl Prepared {
             .with_parameters(self.parameters.clone());
         let begun = self.begin(&mut context, parameters).await;
         match finish(begun.map(Begun::Rows), context.registration) {
-            Ok(Answer::Rows(rows)) => Ok(rows),
-            Ok(Answer::Done(message)) => Err(QueryError::invalid(message)),
+            Ok(StatementResult::Rows(rows)) => Ok(rows),
+            Ok(StatementResult::Done(message)) => Err(QueryError::invalid(message)),
             Err(error) => Err(self.statement.error(error)),
         }
     }

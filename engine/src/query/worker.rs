@@ -58,8 +58,8 @@ fn respond(node: &Weak<Node>, request: http::Request<Body>) -> BoxFuture<'static
     };
     match request.uri().path() {
         OPEN => streaming(Method(move |request| open(Arc::clone(&node), request).boxed()), request),
-        LIST => unary(move |asked| node.listing(&asked), request),
-        CANCEL => unary(move |asked| node.cancel_for(&asked), request),
+        LIST => unary(move |requested| node.listing(&requested), request),
+        CANCEL => unary(move |requested| node.cancel_for(&requested), request),
         ARCHIVE => {
             let method = Method(move |probe| {
                 let node = Arc::clone(&node);
@@ -97,21 +97,21 @@ fn unary<A: prost::Message + 'static>(
     answer: impl Fn(protocol::Request) -> A + Send + 'static,
     request: http::Request<Body>,
 ) -> BoxFuture<'static, http::Response<Body>> {
-    let method = Method(move |asked| std::future::ready(Ok(answer(asked))));
+    let method = Method(move |requested| std::future::ready(Ok(answer(requested))));
     Box::pin(async move { Grpc::new(ProstCodec::default()).unary(method, request).await })
 }
 
 /// A function as a gRPC method.
 struct Method<F>(F);
 
-impl<F, A, R, Answer> Service<tonic::Request<A>> for Method<F>
+impl<F, A, R, StatementResult> Service<tonic::Request<A>> for Method<F>
 where
-    F: FnMut(A) -> Answer,
-    Answer: Future<Output = Result<R, Status>>,
+    F: FnMut(A) -> StatementResult,
+    StatementResult: Future<Output = Result<R, Status>>,
 {
     type Response = Response<R>;
     type Error = Status;
-    type Future = MapOk<Answer, fn(R) -> Response<R>>;
+    type Future = MapOk<StatementResult, fn(R) -> Response<R>>;
 
     fn poll_ready(&mut self, _: &mut std::task::Context<'_>) -> std::task::Poll<Result<(), Status>> {
         std::task::Poll::Ready(Ok(()))
@@ -240,14 +240,14 @@ async fn plan(
         }
     };
     let planned = executor.physical(&prepared, values, usage).await?;
-    let staged = planned.staged(&exchange::team(&open, &peers, &statement)).await?;
+    let staged = planned.staged(&exchange::workers(&open, &peers, &statement)).await?;
     Ok((staged.filter(|staged| staged.fingerprint() == open.fingerprint).ok_or_else(differs)?, pin))
 }
 
 impl Node {
     /// Returns whether this node is encrypted, and why it could not read an archive. Blocks.
     fn verdict(&self, ArchiveProbe { target, key, is_alone }: &ArchiveProbe) -> ArchiveVerdict {
-        let directory = self.spill_folder().parent().filter(|_| *is_alone);
+        let directory = self.spill_directory().parent().filter(|_| *is_alone);
         let expected = genomdb_loader::expect_archive(self.storage(), (target, key.map(KeyId)), directory);
         let is_encrypted = self.storage().config().disk.keys().is_some();
         ArchiveVerdict {

@@ -14,7 +14,7 @@ use crate::{
     accounts::rights::Rights,
     catalog::{
         Pin,
-        attached::{STATEMENT_PATIENCE, add, may_name_reference, texts_of_views},
+        attached::{STATEMENT_TIMEOUT, add, may_name_reference, view_definitions},
         baselines,
     },
     files::DataFiles,
@@ -23,7 +23,7 @@ use crate::{
 };
 
 /// The longest wait of a client's list of tables, such as that of a completion, for a location.
-const LISTING_PATIENCE: Duration = Duration::from_secs(5);
+const LISTING_TIMEOUT: Duration = Duration::from_secs(5);
 const INFORMATION_SCHEMA: &str = "information_schema";
 
 /// The need of a statement for an attached dataset.
@@ -121,7 +121,7 @@ impl Node {
             return Ok((catalog, Vec::new()));
         };
         let read = Relation::closure(&catalog, bound.stored_reads(&catalog, temporary));
-        let views = Vec::from_iter(texts_of_views(&catalog, &read));
+        let views = Vec::from_iter(view_definitions(&catalog, &read));
         let own = temporary.into_iter().flat_map(|own| &own.views).map(|view| view.text.as_str());
         let texts =
             views.iter().copied().chain(own).chain([bound.statement.span().text(&bound.statement.text)]);
@@ -156,8 +156,8 @@ impl Node {
         let attachments = catalog.lifecycle.attachments.iter().enumerate();
         let wanted = Vec::from_iter(attachments.filter_map(|own| Some((own, demand(&own.1.name)?))));
         let reads = Vec::from_iter(wanted.iter().map(|(own, demand)| {
-            let patience = (*demand != Demand::Named).then_some(STATEMENT_PATIENCE);
-            read(self.storage(), Some(session.files().clone()), *own, patience)
+            let timeout = (*demand != Demand::Named).then_some(STATEMENT_TIMEOUT);
+            read(self.storage(), Some(session.files().clone()), *own, timeout)
         }));
         let found = futures::future::join_all(reads).await;
         let rights = Rights::of(&catalog.lifecycle.policy, session.principal());
@@ -183,7 +183,7 @@ impl Node {
     pub(crate) async fn with_reachable_attachments(&self, catalog: Arc<Catalog>) -> Arc<Catalog> {
         let attachments = catalog.lifecycle.attachments.iter().enumerate();
         let reads =
-            Vec::from_iter(attachments.map(|own| read(self.storage(), None, own, Some(LISTING_PATIENCE))));
+            Vec::from_iter(attachments.map(|own| read(self.storage(), None, own, Some(LISTING_TIMEOUT))));
         let parts = futures::future::join_all(reads).await.into_iter().filter_map(|part| {
             part.inspect_err(|error| tracing::warn!(%error, "an attached dataset is not listed")).ok()
         });
@@ -209,12 +209,12 @@ impl Node {
     }
 }
 
-/// Reads the objects of an attachment, if `files` allows its location; with a `patience`, for so long at most.
+/// Reads the objects of an attachment, if `files` allows its location; with a `timeout`, for so long at most.
 fn read(
     storage: &Storage,
     files: Option<DataFiles>,
     (position, attachment): (usize, &Attachment),
-    patience: Option<Duration>,
+    timeout: Option<Duration>,
 ) -> impl Future<Output = Result<Arc<Catalog>, QueryError>> + use<> {
     let (storage, attachment) = (storage.clone(), attachment.clone());
     let work = move || {
@@ -222,13 +222,13 @@ fn read(
         Ok::<_, QueryError>(attached(&storage, (position, &attachment), false)?)
     };
     async move {
-        let Some(patience) = patience else { return off_reactor(work).await };
+        let Some(timeout) = timeout else { return off_reactor(work).await };
         let (sender, receiver) = tokio::sync::oneshot::channel();
         // A task of the runtime would keep the process from ending.
         std::thread::spawn(move || sender.send(work()).is_ok());
         let late =
             || Err(QueryError::of_class(ErrorClass::Unavailable, "its location does not respond".to_owned()));
-        tokio::time::timeout(patience, receiver).await.ok().and_then(Result::ok).unwrap_or_else(late)
+        tokio::time::timeout(timeout, receiver).await.ok().and_then(Result::ok).unwrap_or_else(late)
     }
 }
 

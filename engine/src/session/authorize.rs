@@ -153,7 +153,7 @@ impl Node {
     ///
     /// # Errors
     ///
-    /// If the user or its tenant has no requests left in this period, or the store does not answer.
+    /// If the user or its tenant has no requests left in this period, or the store does not respond.
     pub async fn admit_request(&self, principal: &Principal) -> Result<(), QueryError> {
         quota::admit_request(self.storage(), principal).await
     }

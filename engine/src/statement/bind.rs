@@ -207,7 +207,7 @@ impl<'s> BoundStatement<'s> {
         Self { role, needs: vec![Need::Unrestricted(changed.and_then(TableName::resolve))], ..self }
     }
 
-    /// Returns the relations that the statement names to read them. Few statements ask, so they are found on demand.
+    /// Returns the relations that the statement names to read them. Few statements need them, so they are found on demand.
     pub(crate) fn reads(&self, catalog: &Catalog) -> BTreeSet<Relation> {
         self.query
             .as_ref()

@@ -1,4 +1,4 @@
-//! Completion in the shell and in the page: the names that can stand at a cursor.
+//! Completion in the shell and in the web UI: the names that can appear at a cursor.
 //!
 //! Names come from statements such as `SHOW TABLES`. The caller runs these, on a node or through a server.
 
@@ -14,28 +14,30 @@ use arrow::{
 use genomdb_grammar::KEYWORDS;
 use genomdb_planner::TableName;
 
-pub use self::context::{Context, Wanted, context};
+pub use self::context::{Context, NameKind, context};
+#[expect(deprecated)]
+pub use crate::compat::{Offer, Wanted};
 
 /// The most names that are offered at once.
-const OFFERS_MAX: usize = 10_000;
+const ITEMS_MAX: usize = 10_000;
 
 /// A name with its description.
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub struct Offer {
+pub struct CompletionItem {
     /// The text that takes the place of the typed one.
     pub name: String,
     /// A type, a length or a purpose; may be empty.
     pub about: String,
 }
 
-impl Offer {
+impl CompletionItem {
     /// Creates an offer.
     pub fn new(name: impl Into<String>, about: impl Into<String>) -> Self {
         Self { name: name.into(), about: about.into() }
     }
 }
 
-impl Wanted {
+impl NameKind {
     /// Returns the statements that list the names of this kind.
     pub fn statements(&self) -> Vec<String> {
         let each = |begin: &str, tables: &[String]| {
@@ -62,19 +64,20 @@ impl Wanted {
     }
 
     /// Returns all names of this kind, given the `rows` of its statements. Keywords take the case of `prefix`.
-    pub fn offers(&self, rows: &[RecordBatch], prefix: &str) -> Vec<Offer> {
-        let pairs = |name, about| texts(rows, name).into_iter().zip(texts(rows, about));
-        let listed = |name, about| pairs(name, about).map(|(name, about)| Offer { name, about }).collect();
+    pub fn items(&self, rows: &[RecordBatch], prefix: &str) -> Vec<CompletionItem> {
+        let pairs = |name, about| strings(rows, name).into_iter().zip(strings(rows, about));
+        let listed =
+            |name, about| pairs(name, about).map(|(name, about)| CompletionItem { name, about }).collect();
         match self {
             Self::Tables => {
                 let names =
                     pairs("dataset", "name").map(|(dataset, name)| TableName { dataset, name }.written());
-                names.zip(texts(rows, "kind")).map(|(name, about)| Offer { name, about }).collect()
+                names.zip(strings(rows, "kind")).map(|(name, about)| CompletionItem { name, about }).collect()
             }
             Self::Columns(_) => listed("column", "type"),
             Self::Fields(column, _) => {
                 let own = |(name, about): (String, String)| {
-                    Some(Offer::new(name.strip_prefix(column)?.strip_prefix('.')?, about))
+                    Some(CompletionItem::new(name.strip_prefix(column)?.strip_prefix('.')?, about))
                 };
                 pairs("column", "type").filter_map(own).collect()
             }
@@ -82,7 +85,7 @@ impl Wanted {
             Self::Functions => pairs("function", "purpose")
                 .map(|(usage, purpose)| {
                     let name = usage.split('(').next().unwrap_or_default();
-                    Offer::new(format!("{name}("), format!("{usage}: {purpose}"))
+                    CompletionItem::new(format!("{name}("), format!("{usage}: {purpose}"))
                 })
                 .collect(),
             Self::Contigs(_) => listed("contig", "length"),
@@ -90,26 +93,27 @@ impl Wanted {
             Self::Keywords => {
                 let is_lower = prefix.starts_with(char::is_lowercase);
                 let cased = |word: &str| if is_lower { word.to_lowercase() } else { word.to_owned() };
-                KEYWORDS.iter().map(|word| Offer::new(cased(word), "")).collect()
+                KEYWORDS.iter().map(|word| CompletionItem::new(cased(word), "")).collect()
             }
-            Self::Words(words) => words.iter().map(|word| Offer::new(*word, "")).collect(),
+            Self::Words(words) => words.iter().map(|word| CompletionItem::new(*word, "")).collect(),
         }
     }
 }
 
 /// Returns the offers that begin with the typed text, each name once. Case and an opening quote do not matter.
-pub fn fitting(offers: impl IntoIterator<Item = Offer>, prefix: &str) -> Vec<Offer> {
+pub fn fitting(items: impl IntoIterator<Item = CompletionItem>, prefix: &str) -> Vec<CompletionItem> {
     let plain = |name: &str| name.trim_start_matches('"').to_lowercase();
     let (typed, mut seen) = (plain(prefix), BTreeSet::new());
-    let fits = |offer: &Offer| plain(&offer.name).starts_with(&typed) && seen.insert(offer.name.clone());
-    offers.into_iter().filter(fits).take(OFFERS_MAX).collect()
+    let fits =
+        |offer: &CompletionItem| plain(&offer.name).starts_with(&typed) && seen.insert(offer.name.clone());
+    items.into_iter().filter(fits).take(ITEMS_MAX).collect()
 }
 
-/// Returns the values of a column as texts; NULL is an empty one.
-fn texts(rows: &[RecordBatch], column: &str) -> Vec<String> {
-    let mut texts = Vec::new();
+/// Returns the values of a column as strings; NULL is an empty one.
+fn strings(rows: &[RecordBatch], column: &str) -> Vec<String> {
+    let mut strings = Vec::new();
     for values in rows.iter().filter_map(|batch| cast(batch.column_by_name(column)?, &DataType::Utf8).ok()) {
-        texts.extend(values.as_string::<i32>().iter().map(|text| text.unwrap_or_default().to_owned()));
+        strings.extend(values.as_string::<i32>().iter().map(|text| text.unwrap_or_default().to_owned()));
     }
-    texts
+    strings
 }

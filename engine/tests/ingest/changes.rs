@@ -4,7 +4,7 @@ use std::sync::Arc;
 
 use datafusion::scalar::ScalarValue;
 use futures::future::join_all;
-use genomdb_engine::{Answer, Config, Node, Observer, Principal, Session, Silent, Statement, kv};
+use genomdb_engine::{Config, Node, Observer, Principal, Session, Silent, Statement, StatementResult, kv};
 
 use crate::node::TestNode;
 
@@ -16,13 +16,13 @@ async fn error_in(test: &TestNode, session: &Session, text: &str) -> Option<Stri
 #[tokio::test(flavor = "multi_thread")]
 async fn concurrent_changes_are_all_kept() {
     let test = TestNode::new();
-    test.ask("CREATE TABLE t AS SELECT 0 AS id, 0 AS n").await.unwrap();
+    test.query("CREATE TABLE t AS SELECT 0 AS id, 0 AS n").await.unwrap();
     let texts = (1..=6).flat_map(|id| {
         ["UPDATE t SET n = n + 1 WHERE id = 0".to_owned(), format!("INSERT INTO t VALUES ({id}, 10)")]
     });
     let texts = Vec::from_iter(texts);
-    for answer in join_all(texts.iter().map(|text| test.ask(text))).await {
-        assert!(answer.unwrap().ends_with(" 1"));
+    for result in join_all(texts.iter().map(|text| test.query(text))).await {
+        assert!(result.unwrap().ends_with(" 1"));
     }
     assert_eq!(test.rows("SELECT count(*), sum(n) FROM t").await, ["7|66"]);
 }
@@ -38,7 +38,7 @@ async fn changes_of_several_processes_begin_again_until_they_succeed() {
     run(&nodes[0], "CREATE TABLE t AS SELECT 0 AS n").await;
     join_all((0..48).map(|client| run(&nodes[client % 4], "UPDATE t SET n = n + 1"))).await;
     assert!(
-        matches!(run(&nodes[0], "DELETE FROM t WHERE n = 48").await, Answer::Done(done) if done == "DELETE 1")
+        matches!(run(&nodes[0], "DELETE FROM t WHERE n = 48").await, StatementResult::Done(done) if done == "DELETE 1")
     );
 }
 
@@ -57,13 +57,13 @@ async fn a_change_means_the_same_however_many_sources_the_table_has() {
     ] {
         for sources in [vec![rows.join(", ")], rows.map(str::to_owned).into()] {
             let test = TestNode::new();
-            test.ask("CREATE MACRO twice(x) AS x * 2").await.unwrap();
-            test.ask("CREATE TABLE t (id INT, d DATE)").await.unwrap();
+            test.query("CREATE MACRO twice(x) AS x * 2").await.unwrap();
+            test.query("CREATE TABLE t (id INT, d DATE)").await.unwrap();
             for rows in &sources {
-                test.ask(&format!("INSERT INTO t VALUES {rows}")).await.unwrap();
+                test.query(&format!("INSERT INTO t VALUES {rows}")).await.unwrap();
             }
             assert!(test.error("UPDATE t SET id = unnest([1, 2])").await.contains("one value for each row"));
-            test.ask(change).await.unwrap();
+            test.query(change).await.unwrap();
             assert_eq!(test.rows("SELECT id FROM t").await.join(" "), expected, "{change}: {sources:?}");
         }
     }
@@ -72,21 +72,21 @@ async fn a_change_means_the_same_however_many_sources_the_table_has() {
 #[tokio::test(flavor = "multi_thread")]
 async fn a_random_subquery_chooses_once_for_all_sources() {
     let test = TestNode::new();
-    test.ask("CREATE TABLE t (id INT)").await.unwrap();
+    test.query("CREATE TABLE t (id INT)").await.unwrap();
     for id in 0..12 {
-        test.ask(&format!("INSERT INTO t VALUES ({id})")).await.unwrap();
+        test.query(&format!("INSERT INTO t VALUES ({id})")).await.unwrap();
     }
     for _ in 0..8 {
         let delete = "DELETE FROM t WHERE id IN (SELECT id FROM t ORDER BY random() LIMIT 1)";
-        assert_eq!(test.ask(delete).await.unwrap(), "DELETE 1");
+        assert_eq!(test.query(delete).await.unwrap(), "DELETE 1");
     }
 }
 
 #[tokio::test(flavor = "multi_thread")]
 async fn the_rows_from_before_an_update_do_not_come_back_beside_the_new_ones() {
     let test = TestNode::new();
-    test.ask("CREATE TABLE t AS SELECT 1 AS n").await.unwrap();
-    test.ask("UPDATE t SET n = 2").await.unwrap();
+    test.query("CREATE TABLE t AS SELECT 1 AS n").await.unwrap();
+    test.query("UPDATE t SET n = 2").await.unwrap();
     assert!(test.error("UNDROP SOURCE 'ingest-1' FROM t").await.contains("has a source 'ingest-1'"));
 }
 
@@ -96,7 +96,7 @@ async fn a_drop_is_undone_once_whatever_the_table_is_called_later() {
     test.session = test.node.session(Principal::local());
     let run = async |statements: &str| {
         for statement in statements.split("; ") {
-            test.ask(statement).await.unwrap();
+            test.query(statement).await.unwrap();
         }
     };
     run("CREATE TABLE t AS SELECT 1 AS n; DROP TABLE t; UNDROP TABLE t; ALTER TABLE t RENAME TO u").await;
@@ -113,19 +113,19 @@ async fn a_drop_is_undone_once_whatever_the_table_is_called_later() {
 #[tokio::test(flavor = "multi_thread")]
 async fn an_insert_is_dropped_by_its_name_after_it_was_merged() {
     let test = TestNode::new();
-    test.ask("CREATE TABLE t (n INT, k INT)").await.unwrap();
+    test.query("CREATE TABLE t (n INT, k INT)").await.unwrap();
     let mut names = Vec::new();
     for n in 0..70 {
-        test.ask(&format!("INSERT INTO t VALUES ({n}, 1), ({n}, 2)")).await.unwrap();
+        test.query(&format!("INSERT INTO t VALUES ({n}, 1), ({n}, 2)")).await.unwrap();
         let sources = test.rows("SHOW SOURCES FROM t").await;
         names.push(sources.last().unwrap().split('|').nth(1).unwrap().to_owned());
     }
     genomdb_loader::compact(test.node.storage(), &Default::default(), &Default::default()).ok();
-    test.ask("DELETE FROM t WHERE n < 9 AND k = 1").await.unwrap();
+    test.query("DELETE FROM t WHERE n < 9 AND k = 1").await.unwrap();
     assert!(test.rows("SHOW SOURCES FROM t").await.len() < 8);
     for n in [3, 20] {
         let drop = format!("DROP SOURCE '{}' FROM t", names[n]);
-        assert_eq!(test.ask(&drop).await.unwrap(), "DROP SOURCE");
+        assert_eq!(test.query(&drop).await.unwrap(), "DROP SOURCE");
         assert!(test.error(&drop).await.contains("has no source"));
     }
     assert_eq!(test.rows("SELECT count(*), count(*) FILTER (WHERE n IN (3, 20)) FROM t").await, ["128|0"]);
@@ -135,11 +135,11 @@ async fn an_insert_is_dropped_by_its_name_after_it_was_merged() {
 #[tokio::test(flavor = "multi_thread")]
 async fn of_concurrent_rows_with_one_key_one_is_inserted() {
     let test = TestNode::new();
-    test.ask("CREATE TABLE t (id INT PRIMARY KEY, client INT)").await.unwrap();
+    test.query("CREATE TABLE t (id INT PRIMARY KEY, client INT)").await.unwrap();
     let texts =
         Vec::from_iter((0..24).map(|client| format!("INSERT INTO t VALUES ({}, {client})", client % 3)));
     let errors = Vec::from_iter(
-        join_all(texts.iter().map(|text| test.ask(text))).await.into_iter().filter_map(Result::err),
+        join_all(texts.iter().map(|text| test.query(text))).await.into_iter().filter_map(Result::err),
     );
     assert!(errors.iter().all(|error| error.to_string().starts_with("duplicate key")), "{errors:?}");
     assert_eq!(
@@ -152,24 +152,24 @@ async fn of_concurrent_rows_with_one_key_one_is_inserted() {
 async fn only_the_sources_with_chosen_rows_are_written() {
     let test = TestNode::new();
     // Larger than what is held back.
-    test.ask(
+    test.query(
         "CREATE TABLE t AS SELECT value AS id, repeat('x', 200) AS text FROM generate_series(1, 100000)",
     )
     .await
     .unwrap();
-    test.ask("INSERT INTO t VALUES (0, 'y')").await.unwrap();
+    test.query("INSERT INTO t VALUES (0, 'y')").await.unwrap();
     let before = test.rows("SHOW SOURCES FROM t").await;
     test.rows_with("UPDATE t SET text = 'z' WHERE id % 1000000 = $1", ScalarValue::from(0)).await;
     let after = test.rows("SHOW SOURCES FROM t").await;
     assert!(before[0] == after[0] && before[1] != after[1], "{before:?} {after:?}");
-    assert_eq!(test.ask("DELETE FROM t WHERE id > 99990").await.unwrap(), "DELETE 10");
+    assert_eq!(test.query("DELETE FROM t WHERE id > 99990").await.unwrap(), "DELETE 10");
     assert_eq!(test.rows("SELECT count(*), max(id), max(text) FROM t").await, ["99991|99990|z"]);
 }
 
 #[tokio::test(flavor = "multi_thread")]
 async fn the_update_of_a_named_request_takes_effect_once() {
     let test = TestNode::new();
-    test.ask("CREATE TABLE t AS SELECT 0 AS n").await.unwrap();
+    test.query("CREATE TABLE t AS SELECT 0 AS n").await.unwrap();
     let request = kv::Request::new("eva", b"first", 1).unwrap();
     let session = test.node.session(Principal::local()).of_named_request(request.clone());
     assert_eq!(error_in(&test, &session, "UPDATE t SET n = n + 1").await, None);
@@ -181,7 +181,7 @@ async fn the_update_of_a_named_request_takes_effect_once() {
 #[tokio::test(flavor = "multi_thread")]
 async fn a_temporary_table_belongs_to_its_session_and_has_its_memory() {
     let test = TestNode::new();
-    test.ask("CREATE TEMP TABLE t AS VALUES (1), (2)").await.unwrap();
+    test.query("CREATE TEMP TABLE t AS VALUES (1), (2)").await.unwrap();
     assert!(test.rows("SHOW TABLES").await[0].starts_with("main|t|temporary rows|0|2|"));
     assert_eq!(
         error_in(&test, &test.node.session(Principal::local()), "FROM t").await.unwrap(),
@@ -189,7 +189,7 @@ async fn a_temporary_table_belongs_to_its_session_and_has_its_memory() {
     );
     let client = test.node.session_of_client(Principal::local());
     assert!(error_in(&test, &client, "SET VARIABLE a = 1").await.unwrap().contains("needs a session"));
-    test.ask("SET query.max_memory = '16MiB'").await.unwrap();
+    test.query("SET query.max_memory = '16MiB'").await.unwrap();
     assert!(test.error("INSERT INTO t FROM generate_series(1, 3000000)").await.contains("query.max_memory"));
     assert_eq!(test.rows("FROM t").await, ["1", "2"]);
 }

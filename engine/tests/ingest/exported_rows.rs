@@ -38,7 +38,7 @@ impl Tables {
             ("g", "g.gtf", GTF.to_owned()),
         ] {
             fs::write(tables.path(name), text).unwrap();
-            tables.0.ask(&format!("COPY {table} FROM '{}'", tables.path(name))).await.unwrap();
+            tables.0.query(&format!("COPY {table} FROM '{}'", tables.path(name))).await.unwrap();
         }
         tables
     }
@@ -50,7 +50,7 @@ impl Tables {
     /// Writes a query; returns the lines of the file that begin with `start`, with spaces for tabs.
     pub(crate) async fn lines(&self, query: &str, name: &str, start: &str) -> Vec<String> {
         let statement = format!("COPY ({query}) TO '{}'", self.path(name));
-        self.0.ask(&statement).await.unwrap_or_else(|error| panic!("{statement}: {error}"));
+        self.0.query(&statement).await.unwrap_or_else(|error| panic!("{statement}: {error}"));
         self.read(name, start)
     }
 
@@ -66,7 +66,7 @@ impl Tables {
         for (query, extension) in queries.zip(extensions.iter().cycle()) {
             let path = self.path(&format!("out.{extension}"));
             self.0
-                .ask(&format!("COPY ({query}) TO '{path}'"))
+                .query(&format!("COPY ({query}) TO '{path}'"))
                 .await
                 .unwrap_or_else(|error| panic!("{query}: {error}"));
             let mut rows = [format!("({query})"), format!("'{path}'")]
@@ -85,8 +85,8 @@ impl Tables {
 #[tokio::test(flavor = "multi_thread")]
 async fn variants_are_read_back_as_the_rows_of_their_query() {
     let tables = Tables::new().await;
-    tables.0.ask("CREATE TABLE copied AS FROM v UNION ALL FROM v WHERE FALSE").await.unwrap();
-    tables.0.ask("CREATE VIEW viewed AS FROM v WHERE pos > 2").await.unwrap();
+    tables.0.query("CREATE TABLE copied AS FROM v UNION ALL FROM v WHERE FALSE").await.unwrap();
+    tables.0.query("CREATE VIEW viewed AS FROM v WHERE pos > 2").await.unwrap();
     let relations = [
         "v",
         "viewed",
@@ -112,10 +112,10 @@ async fn reads_are_read_back_as_the_rows_of_their_query() {
     let tables = Tables::new().await;
     tables
         .0
-        .ask("CREATE TABLE copied AS FROM r WHERE source = 's.sam' UNION ALL FROM r WHERE FALSE")
+        .query("CREATE TABLE copied AS FROM r WHERE source = 's.sam' UNION ALL FROM r WHERE FALSE")
         .await
         .unwrap();
-    tables.0.ask("CREATE TABLE merged AS FROM r UNION ALL FROM r WHERE FALSE").await.unwrap();
+    tables.0.query("CREATE TABLE merged AS FROM r UNION ALL FROM r WHERE FALSE").await.unwrap();
     let relations = ["r", "copied", "merged", "(FROM r WHERE flag > 16 UNION ALL FROM r WHERE flag <= 16)"];
     let changes = [
         "FROM {}",
@@ -138,8 +138,8 @@ async fn features_are_read_back_as_the_rows_of_their_query() {
     ];
     let columns = "chrom, start, \"end\", name, score, strand, type, feature_source, phase, \
         attributes['gene_id'], attribute_values(attributes, 'tag')";
-    tables.0.ask("CREATE TABLE p2 AS FROM p UNION ALL FROM p WHERE FALSE").await.unwrap();
-    tables.0.ask("CREATE TABLE g2 AS FROM g UNION ALL FROM g WHERE FALSE").await.unwrap();
+    tables.0.query("CREATE TABLE p2 AS FROM p UNION ALL FROM p WHERE FALSE").await.unwrap();
+    tables.0.query("CREATE TABLE g2 AS FROM g UNION ALL FROM g WHERE FALSE").await.unwrap();
     tables.compare((&["p", "p2"], &changes), &["bed"], columns).await;
     tables.compare((&["g", "g2"], &changes), &["gtf", "gff3", "gtf.gz"], columns).await;
 }
@@ -209,7 +209,7 @@ async fn several_sources_share_a_header() {
             .split_off("#CHROM POS ID REF ALT QUAL FILTER INFO FORMAT ".len());
         assert!(line.contains(&format!(" {} ", sample.to_lowercase())), "{sample}: {line}");
     }
-    tables.0.ask(&format!("COPY w TO '{}' PARTITION BY sample", tables.path("of.vcf"))).await.unwrap();
+    tables.0.query(&format!("COPY w TO '{}' PARTITION BY sample", tables.path("of.vcf"))).await.unwrap();
     assert_eq!(tables.read("of.Y.vcf", "c "), ["c 3 y A T . . DP=2 GT 1/1"]);
     let groups = tables.lines("FROM r", "r.sam", "@RG").await;
     assert_eq!(groups, ["@RG ID:1 SM:s", "@RG ID:1-2 SM:t"]);
@@ -229,14 +229,17 @@ async fn definitions_and_read_groups_follow_their_columns() {
     );
     let reads = tables.lines("SELECT * EXCLUDE (tags) FROM r", "a.sam", "t1").await;
     assert_eq!(reads, ["t1 99 c 5 9 2M = 9 6 AC II RG:Z:1-2"]);
-    tables.0.ask("CREATE TABLE copied AS FROM w UNION ALL FROM w WHERE FALSE").await.unwrap();
-    assert_eq!(tables.0.ask(&format!("COPY copied TO '{}'", tables.path("b.vcf"))).await.unwrap(), "COPY 2");
-    tables.0.ask("SET query.warnings = 'error'").await.unwrap();
+    tables.0.query("CREATE TABLE copied AS FROM w UNION ALL FROM w WHERE FALSE").await.unwrap();
+    assert_eq!(
+        tables.0.query(&format!("COPY copied TO '{}'", tables.path("b.vcf"))).await.unwrap(),
+        "COPY 2"
+    );
+    tables.0.query("SET query.warnings = 'error'").await.unwrap();
     let query = "SELECT * REPLACE ('P' AS sample) FROM r WHERE read_group IS NULL";
     let error = tables.0.error(&format!("COPY ({query}) TO '{}'", tables.path("b.sam"))).await;
     assert!(error.contains("cannot name sample `P`"), "{error}");
     // A client gets an early error instead of a broken file.
-    let error = tables.0.ask("COPY (FROM v) TO STDOUT (FORMAT vcf, SAMPLES 'Z')").await.unwrap_err();
+    let error = tables.0.query("COPY (FROM v) TO STDOUT (FORMAT vcf, SAMPLES 'Z')").await.unwrap_err();
     assert!(matches!(error.kind(), QueryErrorKind::Invalid { .. }), "{error:?}");
 }
 
@@ -245,7 +248,7 @@ async fn a_query_runs_once_for_any_number_of_files() {
     let tables = Tables::new().await;
     let query = "SELECT value % 300 AS k FROM generate_series(1, 5000) TABLESAMPLE (2000 ROWS)";
     let done =
-        tables.0.ask(&format!("COPY ({query}) TO '{}' (PARTITION_BY k)", tables.path("part.csv"))).await;
+        tables.0.query(&format!("COPY ({query}) TO '{}' (PARTITION_BY k)", tables.path("part.csv"))).await;
     assert_eq!(done.unwrap(), "COPY 2000");
     assert_eq!(
         tables.0.rows(&format!("SELECT count(*) FROM '{}'", tables.path("part.*.csv"))).await,
@@ -279,7 +282,7 @@ async fn a_value_that_does_not_fit_is_named_with_its_record() {
         assert!(error.contains(expected), "{query}: {error}");
         assert!(!fs::exists(tables.path(name)).unwrap(), "{query}");
     }
-    tables.0.ask("SET query.warnings = 'error'").await.unwrap();
+    tables.0.query("SET query.warnings = 'error'").await.unwrap();
     for query in ["SELECT *, pos + 1 FROM v", "SELECT v.* FROM p LEFT JOIN v ON p.start = v.start"] {
         let error = tables.0.error(&format!("COPY ({query}) TO '{}'", tables.path("x.vcf"))).await;
         assert!(error.contains("[not_written]"), "{error}");
@@ -298,13 +301,13 @@ async fn other_programs_read_nested_values_and_sequences() {
     )
     .unwrap();
     let (reads, parquet) = (format!("FROM '{}'", tables.path("bare.sam")), tables.path("a.parquet"));
-    tables.0.ask(&format!("COPY ({reads}) TO '{parquet}'")).await.unwrap();
+    tables.0.query(&format!("COPY ({reads}) TO '{parquet}'")).await.unwrap();
     assert_eq!(
         tables.0.rows(&format!("SELECT pos, tags IS NULL FROM '{parquet}'")).await,
         ["1|true", "5|true"]
     );
     assert_eq!(
-        tables.0.ask(&format!("COPY ({reads}) TO '{}'", tables.path("a.fq"))).await.unwrap(),
+        tables.0.query(&format!("COPY ({reads}) TO '{}'", tables.path("a.fq"))).await.unwrap(),
         "COPY 1"
     );
     assert_eq!(tables.read("a.fq", ""), ["@q", "AC", "+", "II"]);
@@ -318,14 +321,14 @@ async fn other_programs_read_nested_values_and_sequences() {
 async fn a_view_may_name_a_tag_of_a_file() {
     let tables = Tables::new().await;
     let view = format!("CREATE VIEW exact AS FROM '{}' WHERE tags.NM = 0", tables.path("s.sam"));
-    tables.0.ask(&view).await.unwrap();
+    tables.0.query(&view).await.unwrap();
     assert_eq!(tables.lines("FROM exact", "o.sam", "s").await.len(), 1);
 }
 
 #[tokio::test(flavor = "multi_thread")]
 async fn a_join_does_not_decide_the_format_of_copied_features() {
     let tables = Tables::new().await;
-    tables.0.ask("CREATE TABLE plain AS FROM p ORDER BY name").await.unwrap();
+    tables.0.query("CREATE TABLE plain AS FROM p ORDER BY name").await.unwrap();
     let query = "SELECT plain.* FROM plain JOIN g ON g.start = plain.start";
     assert_eq!(tables.lines(query, "o.bed", "").await, ["c 6 8"]);
 }

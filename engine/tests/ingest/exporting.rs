@@ -23,13 +23,13 @@ async fn a_file_comes_out_as_it_went_in() {
     {
         let (input, output) = (path(&format!("in.{ending}")), path(&format!("out.{ending}")));
         fs::write(&input, text).unwrap();
-        test.ask(&format!("COPY {table} FROM '{}'", input.display())).await.unwrap();
-        let done = test.ask(&format!("COPY {table} TO '{}'", output.display())).await.unwrap();
+        test.query(&format!("COPY {table} FROM '{}'", input.display())).await.unwrap();
+        let done = test.query(&format!("COPY {table} TO '{}'", output.display())).await.unwrap();
         assert!(done.starts_with("COPY ") && done != "COPY 0", "{done}");
         assert_eq!(fs::read_to_string(&output).unwrap(), text);
         // Over what is there, and compressed.
-        test.ask(&format!("COPY {table} TO '{}'", output.display())).await.unwrap();
-        test.ask(&format!("COPY {table} TO '{}.gz'", output.display())).await.unwrap();
+        test.query(&format!("COPY {table} TO '{}'", output.display())).await.unwrap();
+        test.query(&format!("COPY {table} TO '{}.gz'", output.display())).await.unwrap();
         let packed = fs::read(output.with_extension(format!("{ending}.gz"))).unwrap();
         let mut unpacked = String::new();
         std::io::Read::read_to_string(&mut flate2::read::MultiGzDecoder::new(&*packed), &mut unpacked)
@@ -45,7 +45,7 @@ async fn what_cannot_be_written_leaves_no_file() {
     let path = |name: &str| test.folder.path().join(name).display().to_string();
     fs::write(path("a.bed"), BED).unwrap();
     fs::write(path("b.bed"), "c\t1\t2\n").unwrap();
-    test.ask(&format!("COPY f FROM '{}', '{}'", path("a.bed"), path("b.bed"))).await.unwrap();
+    test.query(&format!("COPY f FROM '{}', '{}'", path("a.bed"), path("b.bed"))).await.unwrap();
     let out = path("out.bed");
     assert!(test.error(&format!("COPY f TO '{out}' (SOURCE 'c')")).await.contains("no source 'c'"));
     assert!(
@@ -62,9 +62,9 @@ async fn what_cannot_be_written_leaves_no_file() {
     let mut left: Vec<_> = left.map(|entry| entry.unwrap().file_name().into_string().unwrap()).collect();
     left.retain(|name| name.contains("out") || name.contains('x'));
     assert!(left.is_empty(), "{left:?}");
-    test.ask(&format!("COPY f TO '{out}' (SOURCE 'b.bed')")).await.unwrap();
+    test.query(&format!("COPY f TO '{out}' (SOURCE 'b.bed')")).await.unwrap();
     assert_eq!(fs::read_to_string(out).unwrap(), "c\t1\t2\n");
-    assert_eq!(test.ask(&format!("COPY f TO '{}'", path("all.bed"))).await.unwrap(), "COPY 3");
+    assert_eq!(test.query(&format!("COPY f TO '{}'", path("all.bed"))).await.unwrap(), "COPY 3");
 }
 
 #[tokio::test(flavor = "multi_thread")]
@@ -72,9 +72,9 @@ async fn rows_take_the_format_of_the_name() {
     let mut test = TestNode::new();
     test.session = test.node.session(Principal::local());
     let path = |name: &str| test.folder.path().join(name).display().to_string();
-    test.ask("CREATE TABLE t AS SELECT 1 AS a, 'x,y' AS b").await.unwrap();
+    test.query("CREATE TABLE t AS SELECT 1 AS a, 'x,y' AS b").await.unwrap();
     let copy = async |what: &str, name: &str, options: &str| {
-        let done = test.ask(&format!("COPY {what} TO '{}' {options}", path(name))).await.unwrap();
+        let done = test.query(&format!("COPY {what} TO '{}' {options}", path(name))).await.unwrap();
         assert_eq!(done, "COPY 1");
         fs::read_to_string(path(name)).unwrap()
     };
@@ -82,8 +82,8 @@ async fn rows_take_the_format_of_the_name() {
     assert_eq!(copy("(SELECT a + 1 AS c FROM t)", "t.tsv", "").await, "c\n2\n");
     assert_eq!(copy("t", "t.csv", "(FORMAT ndjson)").await, "{\"a\":1,\"b\":\"x,y\"}\n");
     let parquet = path("t.parquet");
-    test.ask(&format!("COPY t TO '{parquet}'")).await.unwrap();
-    test.ask(&format!("COPY again FROM '{parquet}'")).await.unwrap();
+    test.query(&format!("COPY t TO '{parquet}'")).await.unwrap();
+    test.query(&format!("COPY again FROM '{parquet}'")).await.unwrap();
     assert_eq!(test.rows("SELECT * FROM again").await, ["1|x,y"]);
 }
 
@@ -93,9 +93,9 @@ async fn selected_alignments_have_a_header() {
     test.session = test.node.session(Principal::local());
     let path = |name: &str| test.folder.path().join(name).display().to_string();
     fs::write(path("in.sam"), SAM).unwrap();
-    test.ask(&format!("COPY reads FROM '{}'", path("in.sam"))).await.unwrap();
+    test.query(&format!("COPY reads FROM '{}'", path("in.sam"))).await.unwrap();
     let query = "SELECT * FROM reads WHERE tags.NM = 0";
-    assert_eq!(test.ask(&format!("COPY ({query}) TO '{}'", path("out.sam"))).await.unwrap(), "COPY 1");
+    assert_eq!(test.query(&format!("COPY ({query}) TO '{}'", path("out.sam"))).await.unwrap(), "COPY 1");
     let expected = format!(
         "@HD\tVN:1.6\tSO:coordinate\n@SQ\tSN:c\tLN:9\n@CO\tas it is\n@PG\tID:genomdb\tPN:genomdb\tVN:{}\n\
          b\t0\tc\t5\t9\t2M\t=\t1\t0\tAC\tII\tXX:Z:a\tNM:i:0\n",
@@ -103,12 +103,12 @@ async fn selected_alignments_have_a_header() {
     );
     assert_eq!(fs::read_to_string(path("out.sam")).unwrap(), expected);
     // A BAM of the same, loaded again.
-    assert_eq!(test.ask(&format!("COPY ({query}) TO '{}'", path("out.bam"))).await.unwrap(), "COPY 1");
-    test.ask(&format!("COPY again FROM '{}'", path("out.bam"))).await.unwrap();
-    test.ask(&format!("COPY again TO '{}'", path("again.sam"))).await.unwrap();
+    assert_eq!(test.query(&format!("COPY ({query}) TO '{}'", path("out.bam"))).await.unwrap(), "COPY 1");
+    test.query(&format!("COPY again FROM '{}'", path("out.bam"))).await.unwrap();
+    test.query(&format!("COPY again TO '{}'", path("again.sam"))).await.unwrap();
     assert_eq!(fs::read_to_string(path("again.sam")).unwrap(), expected);
     let sorted = format!("COPY ({query} ORDER BY qname) TO '{}'", path("sorted.sam"));
-    test.ask(&sorted).await.unwrap();
+    test.query(&sorted).await.unwrap();
     assert!(fs::read_to_string(path("sorted.sam")).unwrap().contains("SO:unknown"));
 }
 
@@ -123,15 +123,15 @@ async fn selected_variants_and_features_are_the_lines_of_their_file() {
     let path = |name: &str| test.folder.path().join(name).display().to_string();
     fs::write(path("in.vcf"), VCF).unwrap();
     fs::write(path("in.bed"), BED).unwrap();
-    test.ask(&format!("COPY calls FROM '{}'", path("in.vcf"))).await.unwrap();
-    test.ask(&format!("COPY peaks FROM '{}'", path("in.bed"))).await.unwrap();
+    test.query(&format!("COPY calls FROM '{}'", path("in.vcf"))).await.unwrap();
+    test.query(&format!("COPY peaks FROM '{}'", path("in.bed"))).await.unwrap();
     let copy = async |query: &str, name: &str, options: &str| {
-        test.ask(&format!("COPY ({query}) TO '{}' {options}", path(name))).await.unwrap();
+        test.query(&format!("COPY ({query}) TO '{}' {options}", path(name))).await.unwrap();
         fs::read_to_string(path(name)).unwrap()
     };
     let lines: Vec<&str> = VCF.split_inclusive('\n').collect();
     let version = format!("##genomdbVersion={}\n", env!("CARGO_PKG_VERSION"));
-    // In the order of their places, as an index needs them.
+    // Coordinate-sorted, as an index needs them.
     let expected = [lines[0], lines[1], &version, lines[2], lines[4], lines[3]].concat();
     assert_eq!(copy("SELECT * FROM calls WHERE pos < 9", "out.vcf", "").await, expected);
     let some = copy("SELECT * FROM calls WHERE pos = 7", "some.vcf", "(SAMPLES 'A')").await;
@@ -150,8 +150,8 @@ async fn selected_variants_and_features_are_the_lines_of_their_file() {
     assert!(error.contains("no sample `C`"), "{error}");
     let error = test.error(&format!("COPY calls TO '{}' (INDEX)", path("x.vcf.gz"))).await;
     assert!(error.contains("not coordinate-sorted"), "{error}");
-    test.ask(&format!("COPY calls TO '{}'", path("plain.vcf.gz"))).await.unwrap();
-    test.ask(&format!("COPY (SELECT * FROM calls) TO '{}' (INDEX)", path("sorted.vcf.gz"))).await.unwrap();
+    test.query(&format!("COPY calls TO '{}'", path("plain.vcf.gz"))).await.unwrap();
+    test.query(&format!("COPY (SELECT * FROM calls) TO '{}' (INDEX)", path("sorted.vcf.gz"))).await.unwrap();
     let there = |name: &str| fs::exists(path(name)).unwrap();
     assert_eq!(
         (there("x.vcf.gz"), there("plain.vcf.gz.tbi"), there("sorted.vcf.gz.tbi")),
@@ -165,9 +165,9 @@ async fn rows_with_places_or_sequences_are_bed_fasta_and_fastq() {
     test.session = test.node.session(Principal::local());
     let path = |name: &str| test.folder.path().join(name).display().to_string();
     fs::write(path("in.sam"), SAM.replace("a\t0\tc", "a\t16\tc").replace("GT\t*", "GT\t!I")).unwrap();
-    test.ask(&format!("COPY reads FROM '{}'", path("in.sam"))).await.unwrap();
+    test.query(&format!("COPY reads FROM '{}'", path("in.sam"))).await.unwrap();
     let copy = async |query: &str, name: &str| {
-        test.ask(&format!("COPY ({query}) TO '{}'", path(name))).await.unwrap();
+        test.query(&format!("COPY ({query}) TO '{}'", path(name))).await.unwrap();
         fs::read_to_string(path(name)).unwrap()
     };
     let places =

@@ -30,11 +30,11 @@ impl Files {
     async fn load(&self, table: &str, (name, text): (&str, &str), options: &str) -> String {
         fs::write(self.path(name), text).unwrap();
         let statement = format!("COPY {table} FROM '{}' {options}", self.path(name));
-        self.0.ask(&statement).await.unwrap_or_else(|error| format!("error: {error}"))
+        self.0.query(&statement).await.unwrap_or_else(|error| format!("error: {error}"))
     }
 
     async fn export(&self, subject: &str, name: &str) -> String {
-        match self.0.ask(&format!("COPY {subject} TO '{}'", self.path(name))).await {
+        match self.0.query(&format!("COPY {subject} TO '{}'", self.path(name))).await {
             Ok(_) => fs::read_to_string(self.path(name)).unwrap(),
             Err(error) => format!("error: {error}"),
         }
@@ -114,7 +114,7 @@ async fn bigwig_and_bigbed_hold_the_rows_of_their_query() {
         ("SELECT chrom, start, end, name FROM i", "o.bb", "", "name"),
     ] {
         let path = files.path(name);
-        files.0.ask(&format!("COPY ({query}) TO '{path}' {options}")).await.unwrap();
+        files.0.query(&format!("COPY ({query}) TO '{path}' {options}")).await.unwrap();
         let rows = |from| format!("SELECT chrom, start, end, {columns} FROM {from} ORDER BY 1, 2");
         let expected = files.0.rows(&rows(format!("({query})"))).await;
         assert_eq!(
@@ -140,7 +140,8 @@ async fn an_error_of_the_system_keeps_its_class() {
     fs::create_dir(files.path("directory.vcf")).unwrap();
     for subject in ["v", "(FROM v)"] {
         for (name, class) in [("directory.vcf", ErrorClass::Storage), ("none/a.vcf", ErrorClass::NotFound)] {
-            let error = files.0.ask(&format!("COPY {subject} TO '{}'", files.path(name))).await.unwrap_err();
+            let error =
+                files.0.query(&format!("COPY {subject} TO '{}'", files.path(name))).await.unwrap_err();
             assert!(error.class() == class && error.to_string().contains(name), "{error:?}");
         }
     }
@@ -217,7 +218,7 @@ async fn options_override_the_detection() {
         assert_eq!(files.0.rows(&format!("SELECT {columns} FROM {table}")).await, [expected]);
     }
     let book = files.path("book.xlsx");
-    files.0.ask(&format!("COPY (SELECT 7 AS n) TO '{book}'")).await.unwrap();
+    files.0.query(&format!("COPY (SELECT 7 AS n) TO '{book}'")).await.unwrap();
     assert_eq!(files.0.rows(&format!("FROM read_xlsx('{book}', sheet => 'Sheet1')")).await, ["7"]);
     let error = files.0.error(&format!("COPY f FROM '{book}' (SHEET 'Other')")).await;
     assert!(error.contains("no sheet `Other`; its sheets are Sheet1"), "{error}");
@@ -229,7 +230,7 @@ async fn only_the_needed_columns_of_parquet_are_read() {
     let path = files.path("wide.parquet");
     let query =
         "SELECT md5(value::TEXT) AS hash, value AS a, {'x': value * 2} AS s, -value AS b FROM range(3000)";
-    files.0.ask(&format!("COPY ({query}) TO '{path}'")).await.unwrap();
+    files.0.query(&format!("COPY ({query}) TO '{path}'")).await.unwrap();
     // The pages of the first column no longer inflate.
     let mut bytes = fs::read(&path).unwrap();
     bytes[4..400].fill(0xff);
@@ -245,7 +246,7 @@ async fn feather_is_an_arrow_file_whatever_the_dictionaries_of_its_batches() {
     files.load("a", ("a.bed", "c\t3\t5\n"), "").await;
     files.load("b", ("b.bed", "b\t1\t2\n"), "").await;
     let path = files.path("o.feather");
-    files.0.ask(&format!("COPY (FROM a UNION ALL FROM b) TO '{path}'")).await.unwrap();
+    files.0.query(&format!("COPY (FROM a UNION ALL FROM b) TO '{path}'")).await.unwrap();
     assert!(fs::read(&path).unwrap().starts_with(b"ARROW1"));
     assert_eq!(files.0.rows(&format!("SELECT chrom, start FROM '{path}' ORDER BY 1")).await, ["b|1", "c|3"]);
 }
@@ -269,7 +270,7 @@ async fn a_file_does_not_keep_the_index_of_the_one_that_it_replaces() {
     let files = Files::new();
     files.load("v", ("a.vcf", VCF), "").await;
     for (options, has_index) in [("", true), ("(INDEX FALSE)", false), ("", true)] {
-        files.0.ask(&format!("COPY (FROM v) TO '{}' {options}", files.path("o.vcf.gz"))).await.unwrap();
+        files.0.query(&format!("COPY (FROM v) TO '{}' {options}", files.path("o.vcf.gz"))).await.unwrap();
         assert_eq!(fs::exists(files.path("o.vcf.gz.tbi")).unwrap(), has_index);
     }
 }

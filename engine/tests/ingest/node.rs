@@ -1,4 +1,4 @@
-//! A node in a temporary folder, and short ways to run statements on it.
+//! A node in a temporary directory, and short ways to run statements on it.
 
 use std::sync::Arc;
 
@@ -13,8 +13,8 @@ use datafusion::{
 };
 use futures::{Stream, TryStreamExt};
 use genomdb_engine::{
-    Answer, CancelToken, Config, IngestMode, IngestRequest, Node, Observer, Principal, QueryError, Role,
-    Session, Silent, Statement,
+    CancelToken, Config, IngestMode, IngestRequest, Node, Observer, Principal, QueryError, Role, Session,
+    Silent, Statement, StatementResult,
 };
 
 /// A node, and a session of a user who may write and no more.
@@ -67,12 +67,12 @@ impl TestNode {
         self.node.ingest(&self.session, request(table, mode), rows, &CancelToken::new()).await
     }
 
-    /// Returns the answer to a statement: rows as a table, or a message.
-    pub(crate) async fn ask(&self, text: &str) -> Result<String, QueryError> {
-        self.ask_with(text, Vec::new()).await
+    /// Returns the result of a statement: rows as a table, or a message.
+    pub(crate) async fn query(&self, text: &str) -> Result<String, QueryError> {
+        self.query_with(text, Vec::new()).await
     }
 
-    pub(crate) async fn ask_with(
+    pub(crate) async fn query_with(
         &self,
         text: &str,
         parameters: Vec<ScalarValue>,
@@ -80,28 +80,28 @@ impl TestNode {
         let observer: Arc<dyn Observer> = Arc::new(Silent);
         let statement = Statement::parse(text)?;
         match self.node.query_with(&self.session, &statement, (parameters, None), &observer).await? {
-            Answer::Done(done) => Ok(done),
-            Answer::Rows(rows) => {
+            StatementResult::Done(done) => Ok(done),
+            StatementResult::Rows(rows) => {
                 let batches: Vec<_> = rows.try_collect().await.map_err(|error| statement.error(error))?;
                 Ok(pretty_format_batches(&batches).unwrap().to_string())
             }
         }
     }
 
-    /// Returns the rows of an answer, without frame and header, with a `|` between columns.
+    /// Returns the rows of the result, without frame and header, with a `|` between columns.
     pub(crate) async fn rows(&self, text: &str) -> Vec<String> {
-        rows_of(&self.ask(text).await.unwrap_or_else(|error| panic!("{text}: {error}")))
+        rows_of(&self.query(text).await.unwrap_or_else(|error| panic!("{text}: {error}")))
     }
 
     /// Returns the rows of a statement with the value of `$1`.
     pub(crate) async fn rows_with(&self, text: &str, value: ScalarValue) -> Vec<String> {
-        let table = self.ask_with(text, vec![value]).await;
+        let table = self.query_with(text, vec![value]).await;
         rows_of(&table.unwrap_or_else(|error| panic!("{text}: {error}")))
     }
 
     pub(crate) async fn error(&self, text: &str) -> String {
-        match self.ask(text).await {
-            Ok(answer) => panic!("{text} answers {answer}"),
+        match self.query(text).await {
+            Ok(result) => panic!("{text} answers {result}"),
             Err(error) => error.to_string(),
         }
     }

@@ -11,7 +11,7 @@ use crate::node::TestNode;
 
 async fn depths() -> TestNode {
     let test = TestNode::new();
-    test.ask("CREATE TABLE t AS FROM (VALUES (10, 0.0), (40, 0.0), (NULL, 0.0)) v (depth, weight)")
+    test.query("CREATE TABLE t AS FROM (VALUES (10, 0.0), (40, 0.0), (NULL, 0.0)) v (depth, weight)")
         .await
         .unwrap();
     test
@@ -50,7 +50,7 @@ async fn statements_store_the_fraction() {
     let statement = Statement::parse("INSERT INTO t VALUES (3, $1), (4, 0)").unwrap();
     let registration = test.node.queries().begin(statement.script().clone(), test.session.principal());
     let context = Context::new(&test.node, &test.session, &statement, registration);
-    context.with_parameters(parameters).answer().await.unwrap();
+    context.with_parameters(parameters).run().await.unwrap();
     assert_eq!(
         test.rows("FROM t WHERE weight > 0 ORDER BY weight").await,
         ["1|0.25", "10|0.5", "3|0.75", "3|1.5"]
@@ -62,15 +62,15 @@ async fn a_value_whose_type_does_not_fit_is_converted_but_never_cut() {
     let test = depths().await;
     assert_eq!(test.rows_with("SELECT starts_with('123', $1)", 12_i64.into()).await, ["true"]);
     assert_eq!(test.rows_with("SELECT repeat('a', $1)", 2.0.into()).await, ["aa"]);
-    let error = test.ask_with("SELECT repeat('a', $1)", vec![2.5.into()]).await.unwrap_err();
+    let error = test.query_with("SELECT repeat('a', $1)", vec![2.5.into()]).await.unwrap_err();
     assert!(error.to_string().contains("2.5 is used as an integer"), "{error}");
 
     // Another parameter of the statement does not fit.
-    test.ask("CREATE TABLE u (weight DOUBLE, label TEXT)").await.unwrap();
+    test.query("CREATE TABLE u (weight DOUBLE, label TEXT)").await.unwrap();
     let insert = "INSERT INTO u VALUES ($1, $2), (1, $3)";
-    test.ask_with(insert, vec![0.5.into(), "x".into(), 3_i64.into()]).await.unwrap();
+    test.query_with(insert, vec![0.5.into(), "x".into(), 3_i64.into()]).await.unwrap();
     assert_eq!(test.rows("FROM u ORDER BY 1").await, ["0.5|x", "1.0|3"]);
     let insert = "INSERT INTO u FROM (VALUES ($1, repeat('a', $2)), (1, 'b'))";
-    let error = test.ask_with(insert, vec![0.5.into(), 2.0.into()]).await.unwrap_err();
+    let error = test.query_with(insert, vec![0.5.into(), 2.0.into()]).await.unwrap_err();
     assert!(error.to_string().contains("0.5 is used as an integer"), "{error}");
 }

@@ -7,7 +7,7 @@ use crate::{exported_rows::Tables, node::samples};
 
 impl Tables {
     async fn run(&self, statement: &str) -> String {
-        self.0.ask(statement).await.unwrap_or_else(|error| panic!("{statement}: {error}"))
+        self.0.query(statement).await.unwrap_or_else(|error| panic!("{statement}: {error}"))
     }
 
     async fn kind(&self, table: &str) -> String {

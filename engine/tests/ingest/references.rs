@@ -27,14 +27,14 @@ async fn with_reference() -> TestNode {
     fs::write(&fasta, FASTA).unwrap();
     fs::write(&aliases, ALIASES).unwrap();
     let (fasta, aliases) = (fasta.display(), aliases.display());
-    test.ask(&format!("CREATE REFERENCE g FROM '{fasta}' (aliases '{aliases}')")).await.unwrap();
+    test.query(&format!("CREATE REFERENCE g FROM '{fasta}' (aliases '{aliases}')")).await.unwrap();
     test
 }
 
 #[tokio::test(flavor = "multi_thread")]
 async fn one_contig_has_one_name_whatever_its_files_call_it() {
     let test = with_reference().await;
-    test.ask("CREATE TABLE f TYPE FEATURES REFERENCE g").await.unwrap();
+    test.query("CREATE TABLE f TYPE FEATURES REFERENCE g").await.unwrap();
     assert_eq!(test.rows("SHOW CONTIGS FROM f").await.len(), 2);
     assert_eq!(load(&test, "f", "ucsc.bed", "chr1\t1\t5\tucsc\nchr2\t0\t2\tucsc\n").await, Ok(2));
     assert_eq!(load(&test, "f", "ensembl.bed", "1\t2\t6\tensembl\n").await, Ok(1));
@@ -50,7 +50,7 @@ async fn one_contig_has_one_name_whatever_its_files_call_it() {
 #[tokio::test(flavor = "multi_thread")]
 async fn reads_must_be_of_the_reference_and_keep_their_names() {
     let test = with_reference().await;
-    test.ask("CREATE TABLE reads TYPE ALIGNMENTS REFERENCE g").await.unwrap();
+    test.query("CREATE TABLE reads TYPE ALIGNMENTS REFERENCE g").await.unwrap();
     let sam = |length: u32| {
         format!(
             "@HD\tVN:1.6\n@SQ\tSN:1\tLN:{length}\n@SQ\tSN:2\tLN:4\nr\t0\t1\t3\t60\t4M\t2\t1\t0\tGTAC\tIIII\n"
@@ -67,7 +67,7 @@ async fn reads_must_be_of_the_reference_and_keep_their_names() {
     let names: Vec<_> = source.contigs().iter().map(|contig| contig.name.to_string()).collect();
     assert_eq!(names, ["1", "2"]);
     // The reads stay when the reference goes.
-    test.ask("DROP REFERENCE g").await.unwrap();
+    test.query("DROP REFERENCE g").await.unwrap();
     assert_eq!(test.rows("SELECT count(*) FROM reads WHERE chrom = 'chr1'").await, ["1"]);
     assert!(test.error("CREATE TABLE t TYPE VARIANTS REFERENCE g").await.contains("unknown table `g`"));
     assert!(test.error("CREATE TABLE t TYPE VARIANTS REFERENCE reads").await.contains("not a reference"));

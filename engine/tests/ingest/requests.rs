@@ -73,8 +73,8 @@ async fn other_columns_are_refused_by_name_and_type() {
 #[tokio::test(flavor = "multi_thread")]
 async fn what_is_no_table_of_rows_is_left_alone() {
     let test = TestNode::new();
-    test.ask("CREATE TABLE reads TYPE ALIGNMENTS").await.unwrap();
-    test.ask("CREATE VIEW v AS SELECT 1").await.unwrap();
+    test.query("CREATE TABLE reads TYPE ALIGNMENTS").await.unwrap();
+    test.query("CREATE VIEW v AS SELECT 1").await.unwrap();
     for (table, is) in [("reads", "a table of alignments"), ("v", "a view")] {
         for mode in [IngestMode::Create, IngestMode::Append, IngestMode::Replace, IngestMode::CreateOrAppend]
         {
@@ -167,8 +167,8 @@ async fn a_query_sees_one_version_while_the_table_is_replaced() {
     test.ingest("samples", IngestMode::Create, [samples(&[("old", Some(1))])]).await.unwrap();
     let observer: Arc<dyn genomdb_engine::Observer> = Arc::new(genomdb_engine::Silent);
     let statement = genomdb_engine::Statement::parse("SELECT name FROM samples").unwrap();
-    let answer = test.node.query(&test.session, &statement, &observer).await.unwrap();
-    let genomdb_engine::Answer::Rows(mut rows) = answer else { panic!("a SELECT has rows") };
+    let result = test.node.query(&test.session, &statement, &observer).await.unwrap();
+    let genomdb_engine::StatementResult::Rows(mut rows) = result else { panic!("a SELECT has rows") };
     test.ingest("samples", IngestMode::Replace, [samples(&[("new", Some(2))])]).await.unwrap();
     let batch = rows.next().await.unwrap().unwrap();
     assert_eq!(batch, samples(&[("old", Some(1))]).project(&[0]).unwrap());

@@ -31,9 +31,9 @@ async fn it_is_shown_and_described_as_other_tables_are() {
     assert!(test.rows("SHOW TABLES").await[0].starts_with("main|t|rows|1|2|"));
     assert!(test.rows("SHOW SOURCES FROM t").await[0].starts_with("t|ingest-1|Arrow|2|"));
     assert!(test.rows("SHOW HEADER FROM t").await.is_empty());
-    assert_eq!(test.ask("DROP SOURCE 'ingest-1' FROM t").await.unwrap(), "DROP SOURCE");
+    assert_eq!(test.query("DROP SOURCE 'ingest-1' FROM t").await.unwrap(), "DROP SOURCE");
     assert!(test.rows("SELECT * FROM t").await.is_empty());
-    assert_eq!(test.ask("DROP TABLE t").await.unwrap(), "DROP TABLE");
+    assert_eq!(test.query("DROP TABLE t").await.unwrap(), "DROP TABLE");
     assert_eq!(test.error("SELECT * FROM t").await, "unknown table `t`");
 }
 
@@ -47,7 +47,7 @@ async fn values_of_settings_that_could_make_results_wrong_are_ignored() {
         ("sql_parser.enable_ident_normalization", "false"),
     ] {
         let before = test.rows(&format!("SHOW datafusion.{name}")).await;
-        let done = test.ask(&format!("SET datafusion.{name} = {value}")).await.unwrap();
+        let done = test.query(&format!("SET datafusion.{name} = {value}")).await.unwrap();
         assert!(done.starts_with("SET\nwarning: ") && done.contains("is ignored"), "{done}");
         assert_eq!(test.rows(&format!("SHOW datafusion.{name}")).await, before);
     }
@@ -61,7 +61,7 @@ async fn the_plan_reads_the_columns_and_rows_that_are_wanted() {
     let batch = RecordBatch::try_from_iter([("n", numbers), ("x", halves)]).unwrap();
     test.ingest("t", IngestMode::Create, [batch]).await.unwrap();
     let plan = async |query: &str| {
-        let plan = test.ask(&format!("EXPLAIN {query}")).await.unwrap();
+        let plan = test.query(&format!("EXPLAIN {query}")).await.unwrap();
         let line = plan.lines().find(|line| line.contains("TableScanExec")).map(str::to_owned);
         line.map(|line| line.split("TableScanExec: ").nth(1).unwrap().trim_end_matches(['|', ' ']).to_owned())
     };
@@ -98,7 +98,7 @@ async fn names_of_other_tables_mean_nothing_special() {
     let test = TestNode::new();
     let query = "SELECT 'chr1' AS chrom, 5 AS start, 9 AS \"end\", 70 AS mapq, 'x' AS flag, \
          named_struct('NM', 1, 'MD', 'a') AS tags UNION ALL SELECT 'chr2', 1, 3, 400, 'y', named_struct('NM', 2, 'MD', 'b')";
-    test.ask(&format!("CREATE TABLE t AS {query}")).await.unwrap();
+    test.query(&format!("CREATE TABLE t AS {query}")).await.unwrap();
     assert_eq!(test.rows("SELECT flag FROM t WHERE chrom = 'chr2' AND mapq > 255").await, ["y"]);
     assert_eq!(test.rows("SELECT flag FROM t WHERE interval INTERSECTS 'chr1:6-7'").await, ["x"]);
     assert_eq!(test.rows("SELECT tags['MD'] FROM t WHERE tags['NM'] = 2").await, ["b"]);
@@ -113,8 +113,8 @@ async fn reads_join_their_samples() {
     let test = TestNode::new();
     let sam = "@HD\tVN:1.6\n@SQ\tSN:chr1\tLN:1000\n@RG\tID:a\tSM:one\n@RG\tID:b\tSM:two\n\
         r1\t0\tchr1\t1\t60\t4M\t*\t0\t0\tACGT\t####\tRG:Z:a\nr2\t0\tchr1\t90\t60\t4M\t*\t0\t0\tACGT\t####\tRG:Z:b\n";
-    let folder = tempfile::tempdir().unwrap();
-    let path = folder.path().join("a.sam");
+    let directory = tempfile::tempdir().unwrap();
+    let path = directory.path().join("a.sam");
     std::fs::write(&path, sam).unwrap();
     let load = genomdb_engine::LoadRequest {
         path: Some(path),
@@ -129,8 +129,8 @@ async fn reads_join_their_samples() {
     let joined = "SELECT qname, age FROM reads JOIN samples ON reads.sample = samples.name ORDER BY qname";
     assert_eq!(test.rows(joined).await, ["r1|7", "r2|44"]);
     // Regions of a table of rows, and overlaps with it.
-    test.ask("CREATE TABLE genes AS VALUES ('chr1', 2, 20, 'g'), ('chr1', 500, 600, 'h')").await.unwrap();
-    test.ask("CREATE VIEW gene AS SELECT column1 AS chrom, column2 AS start, column3 AS \"end\", column4 AS name FROM genes").await.unwrap();
+    test.query("CREATE TABLE genes AS VALUES ('chr1', 2, 20, 'g'), ('chr1', 500, 600, 'h')").await.unwrap();
+    test.query("CREATE VIEW gene AS SELECT column1 AS chrom, column2 AS start, column3 AS \"end\", column4 AS name FROM genes").await.unwrap();
     let overlaps = "SELECT r.qname, g.name FROM reads r JOIN gene g ON r.interval INTERSECTS g.interval";
     assert_eq!(test.rows(overlaps).await, ["r1|g"]);
     assert_eq!(test.rows("SELECT name FROM gene WHERE interval INTERSECTS 'chr1:550-560'").await, ["h"]);
@@ -140,26 +140,26 @@ async fn reads_join_their_samples() {
 async fn a_query_makes_a_table() {
     let test = TestNode::new();
     assert_eq!(
-        test.ask("CREATE TABLE t AS SELECT 1 AS a, 'x' AS b UNION ALL SELECT 2, 'y'").await.unwrap(),
+        test.query("CREATE TABLE t AS SELECT 1 AS a, 'x' AS b UNION ALL SELECT 2, 'y'").await.unwrap(),
         "CREATE TABLE 2"
     );
     assert_eq!(test.rows("SELECT * FROM t ORDER BY a").await, ["1|x", "2|y"]);
     // Later rows may hold NULL, although none of these does.
     assert_eq!(test.rows("DESCRIBE t").await, ["a|Int64|true", "b|Utf8|true"]);
     assert_eq!(test.error("CREATE TABLE t AS SELECT 3 AS a").await, "`t` exists already");
-    assert_eq!(test.ask("CREATE TABLE IF NOT EXISTS t AS SELECT 3 AS a").await.unwrap(), "CREATE TABLE");
+    assert_eq!(test.query("CREATE TABLE IF NOT EXISTS t AS SELECT 3 AS a").await.unwrap(), "CREATE TABLE");
     assert_eq!(test.rows("SELECT count(*) FROM t").await, ["2"]);
     // The query reads the table that it replaces: the old rows are read to the end.
     assert_eq!(
-        test.ask("CREATE OR REPLACE TABLE t AS SELECT a * 10 AS a FROM t").await.unwrap(),
+        test.query("CREATE OR REPLACE TABLE t AS SELECT a * 10 AS a FROM t").await.unwrap(),
         "CREATE TABLE 2"
     );
     assert_eq!(test.rows("SELECT * FROM t ORDER BY a").await, ["10", "20"]);
     assert_eq!(test.rows("SHOW SOURCES").await.len(), 1);
-    assert_eq!(test.ask("CREATE TABLE e AS SELECT a FROM t WHERE false").await.unwrap(), "CREATE TABLE 0");
+    assert_eq!(test.query("CREATE TABLE e AS SELECT a FROM t WHERE false").await.unwrap(), "CREATE TABLE 0");
     assert_eq!(test.rows("SELECT count(*) FROM e").await, ["0"]);
     let twice = "CREATE TABLE twice AS SELECT l.a, r.a FROM t l JOIN t r USING (a)";
-    assert_eq!(test.ask(twice).await.unwrap(), "CREATE TABLE 2");
+    assert_eq!(test.query(twice).await.unwrap(), "CREATE TABLE 2");
     assert_eq!(test.rows("SELECT a + a_1 FROM twice ORDER BY 1").await, ["20", "40"]);
     let fails = test.error("CREATE TABLE u AS SELECT 1 / (a - 10) AS x FROM t").await;
     assert!(fails.contains("Divide by zero"), "{fails}");
@@ -172,7 +172,7 @@ async fn columns_make_a_table() {
     let test = TestNode::new();
     let text = "CREATE TABLE t (name VARCHAR(20) NOT NULL, \"Age\" INT, at TIMESTAMP(3), of TIME(6), \
         raw VARBINARY(9), tags TEXT[], cost NUMERIC(9, 2), seen TIMESTAMPTZ)";
-    assert_eq!(test.ask(text).await.unwrap(), "CREATE TABLE");
+    assert_eq!(test.query(text).await.unwrap(), "CREATE TABLE");
     assert_eq!(
         test.rows("DESCRIBE t").await,
         [
@@ -187,7 +187,7 @@ async fn columns_make_a_table() {
         ]
     );
     let row = "INSERT INTO t VALUES ('a', 7, '2026-01-02T03:04:05.678', '01:02:03.000004', X'0A', ['x'], 1.5, '1066-10-14T09:00:00Z')";
-    assert_eq!(test.ask(row).await.unwrap(), "INSERT 1");
+    assert_eq!(test.query(row).await.unwrap(), "INSERT 1");
     assert_eq!(
         test.rows("SELECT * FROM t").await,
         ["a|7|2026-01-02T03:04:05.678|01:02:03.000004|0a|[x]|1.50|1066-10-14T09:00:00Z"]
@@ -198,8 +198,8 @@ async fn columns_make_a_table() {
     let kept = "2026-01-02T03:04:05.123456789|03:04:05.123456700|0001-01-01T00:00:00.500";
     assert_eq!(test.rows(written).await, [kept]);
     assert_eq!(test.error("CREATE TABLE t (a INT)").await, "`t` exists already");
-    assert_eq!(test.ask("CREATE TABLE IF NOT EXISTS t (a INT)").await.unwrap(), "CREATE TABLE");
-    assert_eq!(test.ask("CREATE OR REPLACE TABLE t (a INT)").await.unwrap(), "CREATE TABLE");
+    assert_eq!(test.query("CREATE TABLE IF NOT EXISTS t (a INT)").await.unwrap(), "CREATE TABLE");
+    assert_eq!(test.query("CREATE OR REPLACE TABLE t (a INT)").await.unwrap(), "CREATE TABLE");
     assert_eq!(test.rows("DESCRIBE t").await, ["a|Int32|true"]);
     let twice = test.error("CREATE TABLE u (a INT, A TEXT)").await;
     assert_eq!(twice, "column `a` cannot be stored: another column has the same name");
@@ -210,16 +210,16 @@ async fn columns_make_a_table() {
 async fn rows_are_inserted() {
     let test = TestNode::new();
     test.ingest("samples", IngestMode::Create, [samples(&[("a", Some(1))])]).await.unwrap();
-    assert_eq!(test.ask("INSERT INTO samples VALUES ('b', 2), ('c', NULL)").await.unwrap(), "INSERT 2");
-    assert_eq!(test.ask("INSERT INTO samples (age, name) SELECT '7', 'd'").await.unwrap(), "INSERT 1");
+    assert_eq!(test.query("INSERT INTO samples VALUES ('b', 2), ('c', NULL)").await.unwrap(), "INSERT 2");
+    assert_eq!(test.query("INSERT INTO samples (age, name) SELECT '7', 'd'").await.unwrap(), "INSERT 1");
     assert_eq!(
-        test.ask("INSERT INTO samples (name) SELECT name || '2' FROM samples WHERE age = 1").await.unwrap(),
+        test.query("INSERT INTO samples (name) SELECT name || '2' FROM samples WHERE age = 1").await.unwrap(),
         "INSERT 1"
     );
-    assert_eq!(test.ask("INSERT INTO samples SELECT * FROM samples").await.unwrap(), "INSERT 5");
+    assert_eq!(test.query("INSERT INTO samples SELECT * FROM samples").await.unwrap(), "INSERT 5");
     let all = "SELECT DISTINCT * FROM samples ORDER BY name";
     assert_eq!(test.rows(all).await, ["a|1", "a2|", "b|2", "c|", "d|7"]);
-    test.ask("CREATE TABLE reads TYPE ALIGNMENTS").await.unwrap();
+    test.query("CREATE TABLE reads TYPE ALIGNMENTS").await.unwrap();
     for (text, expected) in [
         ("INSERT INTO samples VALUES ('x')", "the query has 1 columns, expected 2"),
         ("INSERT INTO samples (name, ago) VALUES ('x', 1)", "table `samples` has no column `ago`"),
@@ -245,8 +245,8 @@ async fn rows_are_inserted() {
 #[tokio::test(flavor = "multi_thread")]
 async fn a_value_is_compared_with_a_column_of_another_type() {
     let test = TestNode::new();
-    test.ask("CREATE TABLE ages (name TEXT, age INT)").await.unwrap();
-    test.ask("INSERT INTO ages VALUES ('a', 29), ('b', 30)").await.unwrap();
+    test.query("CREATE TABLE ages (name TEXT, age INT)").await.unwrap();
+    test.query("INSERT INTO ages VALUES ('a', 29), ('b', 30)").await.unwrap();
     for (text, value, expected) in [
         ("SELECT name FROM ages WHERE age >= $1", ScalarValue::Int64(Some(30)), "b"),
         ("SELECT name FROM ages WHERE age < $1", ScalarValue::Float64(Some(29.5)), "a"),

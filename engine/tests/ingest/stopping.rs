@@ -4,7 +4,7 @@ use std::{sync::Arc, time::Duration};
 
 use datafusion::scalar::ScalarValue;
 use futures::TryStreamExt as _;
-use genomdb_engine::{Answer, IngestMode, Interruption, Observer, Principal, Silent, Statement};
+use genomdb_engine::{IngestMode, Interruption, Observer, Principal, Silent, Statement, StatementResult};
 use genomdb_layout::key::table_prefixes;
 use genomdb_storage::{KeyRange, ScanLimit};
 use genomdb_test_support::Wait;
@@ -20,8 +20,8 @@ async fn an_insert_that_is_stopped_or_too_late_adds_nothing() {
     let statement = Statement::parse(text).unwrap();
     let observer: Arc<dyn Observer> = Arc::new(Silent);
     let insert = |timeout| {
-        let asked = (vec![ScalarValue::Int64(Some(2))], timeout);
-        test.node.query_with(&test.session, &statement, asked, &observer)
+        let requested = (vec![ScalarValue::Int64(Some(2))], timeout);
+        test.node.query_with(&test.session, &statement, requested, &observer)
     };
     let stop = async {
         let wait = Wait::new();
@@ -57,15 +57,15 @@ async fn a_dropped_table_is_erased_only_after_its_last_reader() {
     };
     let observer: Arc<dyn Observer> = Arc::new(Silent);
     let statement = Statement::parse("SELECT * FROM samples").unwrap();
-    let answer = test.node.query(&test.session, &statement, &observer).await.unwrap();
-    let Answer::Rows(rows) = answer else { panic!("a SELECT returns rows") };
+    let result = test.node.query(&test.session, &statement, &observer).await.unwrap();
+    let StatementResult::Rows(rows) = result else { panic!("a SELECT returns rows") };
 
-    assert_eq!(test.ask("DROP TABLE samples").await.unwrap(), "DROP TABLE");
-    assert!(test.ask("VACUUM").await.unwrap_err().to_string().contains("needs an admin"));
+    assert_eq!(test.query("DROP TABLE samples").await.unwrap(), "DROP TABLE");
+    assert!(test.query("VACUUM").await.unwrap_err().to_string().contains("needs an admin"));
     let admin = test.node.session(genomdb_engine::Principal::local());
     let vacuum = async || {
-        let answer = test.node.query(&admin, &Statement::parse("VACUUM").unwrap(), &observer).await;
-        format!("{:?}", answer.unwrap())
+        let result = test.node.query(&admin, &Statement::parse("VACUUM").unwrap(), &observer).await;
+        format!("{:?}", result.unwrap())
     };
     assert!(vacuum().await.contains("is still running"));
     assert_ne!(stored().await, 0);

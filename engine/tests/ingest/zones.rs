@@ -5,7 +5,7 @@ use genomdb_engine::Config;
 use crate::node::TestNode;
 
 /// Rows of every type that has zones, in blocks of some dozen: ordered by `id`, with NULL, with numbers that are none,
-/// and with texts too long for a zone.
+/// and with strings too long for a zone.
 const ROWS: &str = "CREATE TABLE t AS SELECT
     value AS id,
     arrow_cast(value % 251, 'UInt8') AS small,
@@ -29,9 +29,9 @@ fn small_blocks() -> Config {
 #[tokio::test(flavor = "multi_thread")]
 async fn a_filter_reads_only_blocks_that_may_match() {
     let test = TestNode::with(&small_blocks());
-    test.ask(ROWS).await.unwrap();
+    test.query(ROWS).await.unwrap();
     let read = async |condition: &str| {
-        let plan = test.ask(&format!("EXPLAIN SELECT * FROM t WHERE {condition}")).await.unwrap();
+        let plan = test.query(&format!("EXPLAIN SELECT * FROM t WHERE {condition}")).await.unwrap();
         let blocks = plan.split_once("blocks=").unwrap_or_else(|| panic!("{plan}")).1;
         let mut numbers = blocks.split(|c: char| !c.is_ascii_digit()).filter_map(|part| part.parse().ok());
         (numbers.next().unwrap(), numbers.next().unwrap())
@@ -58,7 +58,7 @@ async fn a_filter_reads_only_blocks_that_may_match() {
 #[tokio::test(flavor = "multi_thread")]
 async fn no_row_is_lost_by_zones() {
     let test = TestNode::with(&small_blocks());
-    test.ask(ROWS).await.unwrap();
+    test.query(ROWS).await.unwrap();
     for condition in [
         "id > 2990 OR small = 3",
         "part IS NULL",

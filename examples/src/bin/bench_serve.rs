@@ -15,7 +15,7 @@ use std::{
 
 use arrow_flight::sql::client::FlightSqlServiceClient;
 use futures::TryStreamExt;
-use genomdb_engine::{Answer, Config, Node, Observer, Principal, Silent, Statement};
+use genomdb_engine::{Config, Node, Observer, Principal, Silent, Statement, StatementResult};
 use genomdb_server::http;
 use serde_json::Value;
 use tonic::transport::Endpoint;
@@ -345,7 +345,7 @@ fn paired(folder: &str, time: Duration, queries: &[String]) -> Result<()> {
     let observer: Arc<dyn Observer> = Arc::new(Silent);
     let direct = async |query: &str| -> Result<()> {
         let answer = node.query(&session, &Statement::parse(query)?, &observer).await?;
-        let Answer::Rows(rows) = answer else { return Err("not a query".into()) };
+        let StatementResult::Rows(rows) = answer else { return Err("not a query".into()) };
         Ok(rows.try_for_each(|_| async { Ok(()) }).await?)
     };
     let mut times: [Vec<Duration>; 4] = Default::default();

@@ -7,7 +7,7 @@ use std::{error::Error, path::PathBuf, sync::Arc};
 use arrow::util::pretty::pretty_format_batches;
 use futures::TryStreamExt;
 use genomdb_engine::{
-    Answer, CancelToken, Config, LoadRequest, Node, Observer, Principal, Silent, Statement,
+    CancelToken, Config, LoadRequest, Node, Observer, Principal, Silent, Statement, StatementResult,
 };
 
 #[tokio::main]
@@ -34,7 +34,7 @@ async fn main() -> Result<(), Box<dyn Error>> {
          WHERE interval INTERSECTS ANY('11:5,012,000-5,013,000', '20:6,031,000-6,032,000') \
          GROUP BY chrom ORDER BY chrom",
     )?;
-    if let Answer::Rows(rows) = node.query(&session, &query, &observer).await? {
+    if let StatementResult::Rows(rows) = node.query(&session, &query, &observer).await? {
         let batches: Vec<_> = rows.try_collect().await?;
         eprintln!("{}", pretty_format_batches(&batches)?);
     }

@@ -45,7 +45,7 @@ pub enum Securable {
     Keys(Text),
 }
 
-/// The holder of a right.
+/// The grantee of a right.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub enum Grantee {
     /// `USER alice`, or only the name.

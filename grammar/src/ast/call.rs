@@ -54,7 +54,7 @@ pub struct Argument {
     pub name: Option<(Ident, &'static str)>,
     /// The value.
     pub value: ArgumentValue,
-    /// The place in the text.
+    /// The span in the text.
     pub at: At,
 }
 

@@ -11,7 +11,7 @@ pub struct OnConflict {
     pub key: Vec<Ident>,
     /// The treatment.
     pub action: ConflictAction,
-    /// The place in the text.
+    /// The span in the text.
     pub at: At,
 }
 

@@ -8,7 +8,7 @@ use crate::span::At;
 pub struct DataType {
     /// The kind.
     pub kind: DataTypeKind,
-    /// The place in the text.
+    /// The span in the text.
     pub at: At,
 }
 

@@ -8,12 +8,12 @@ use crate::span::{At, Span};
 pub struct Expr {
     /// The form.
     pub kind: ExprKind,
-    /// The place in the text.
+    /// The span in the text.
     pub at: At,
 }
 
 impl Expr {
-    /// Creates an expression at a place.
+    /// Creates an expression at a span.
     pub fn new(kind: ExprKind, span: Span) -> Expr {
         Expr { kind, at: At(span) }
     }
@@ -256,7 +256,7 @@ pub enum ExprKind {
     Lambda {
         /// The parameters.
         parameters: Vec<Ident>,
-        /// Whether the parameters stood in parentheses.
+        /// Whether the parameters were written in parentheses.
         parenthesised: bool,
         /// The body.
         body: Box<Expr>,
@@ -268,7 +268,7 @@ pub enum ExprKind {
 pub struct Literal {
     /// The kind.
     pub kind: LiteralKind,
-    /// The place in the text.
+    /// The span in the text.
     pub at: At,
 }
 
@@ -367,9 +367,9 @@ pub enum LikeKind {
 pub enum RegionOperator {
     /// The intervals share a base.
     Intersects,
-    /// The right one lies inside the left one.
+    /// The right one is inside the left one.
     Contains,
-    /// The left one lies inside the right one; with a distance: the gap is no longer.
+    /// The left one is inside the right one; with a distance: the gap is no longer.
     Within,
 }
 

@@ -18,7 +18,7 @@ pub struct Query {
     pub limit: Limit,
     /// `|> …`
     pub pipes: Vec<Pipe>,
-    /// The place in the text.
+    /// The span in the text.
     pub at: At,
 }
 
@@ -49,7 +49,7 @@ impl Query {
     }
 }
 
-/// A step behind a query, which takes the rows of the one before it.
+/// A step after a query, which takes the rows of the one before it.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub enum Pipe {
     /// `|> WHERE x`
@@ -138,7 +138,7 @@ pub struct Values {
     pub row_word: bool,
     /// The rows.
     pub rows: Vec<Vec<Expr>>,
-    /// The place in the text.
+    /// The span in the text.
     pub at: At,
 }
 
@@ -147,9 +147,9 @@ pub struct Values {
 pub struct Select {
     /// `DISTINCT`
     pub distinct: Option<Distinct>,
-    /// The columns asked for.
+    /// The select list.
     pub items: Vec<SelectItem>,
-    /// `FROM` stood first.
+    /// `FROM` was written first.
     pub from_first: bool,
     /// The word `SELECT` is there.
     pub select_word: bool,
@@ -165,9 +165,9 @@ pub struct Select {
     pub windows: Vec<NamedWindow>,
     /// `QUALIFY`
     pub qualify: Option<Expr>,
-    /// `WINDOW` stood before `QUALIFY`.
+    /// `WINDOW` was written before `QUALIFY`.
     pub windows_first: bool,
-    /// The place in the text.
+    /// The span in the text.
     pub at: At,
 }
 
@@ -178,7 +178,7 @@ impl Select {
         Self { items, from_first: false, select_word: true, ..Self::all_of(from.into_iter().collect(), at) }
     }
 
-    /// Returns `FROM a, b`, which asks for all columns of the tables.
+    /// Returns `FROM a, b`, which requests all columns of the tables.
     pub(crate) const fn all_of(from: Vec<TableWithJoins>, at: At) -> Self {
         Self {
             distinct: None,
@@ -208,7 +208,7 @@ pub enum Distinct {
     On(Vec<Expr>),
 }
 
-/// A column asked for.
+/// An item of the select list.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub enum SelectItem {
     /// An expression, perhaps with a name.
@@ -252,7 +252,7 @@ pub struct Join {
     pub table: TableFactor,
     /// The condition.
     pub constraint: JoinConstraint,
-    /// The place in the text.
+    /// The span in the text.
     pub at: At,
 }
 
@@ -315,7 +315,7 @@ pub struct TableFactor {
     pub alias: Option<TableAlias>,
     /// `TABLESAMPLE …`
     pub sample: Option<Sample>,
-    /// The place in the text.
+    /// The span in the text.
     pub at: At,
 }
 
@@ -367,7 +367,7 @@ pub struct Sample {
     pub is_rows: bool,
     /// The seed, as written.
     pub seed: Option<String>,
-    /// The place in the text.
+    /// The span in the text.
     pub at: At,
 }
 
@@ -384,7 +384,7 @@ pub enum TableKind {
     Unnest(Vec<Expr>, bool),
     /// `(a JOIN b)`
     Nested(Box<TableWithJoins>),
-    /// `'sample.bam'`, a file that is read where it lies.
+    /// `'sample.bam'`, a file that is read directly.
     File(Text),
     /// `reads AS OF VERSION 12`: a table or view as it was.
     AsOf(Name, super::Moment),

@@ -10,7 +10,7 @@ pub struct Reshape {
     pub table: TableFactor,
     /// The operation.
     pub kind: ReshapeKind,
-    /// The place in the text.
+    /// The span in the text.
     pub at: At,
 }
 

@@ -8,7 +8,7 @@ use crate::span::At;
 pub struct Text {
     /// The string, unquoted.
     pub value: String,
-    /// The place in the text.
+    /// The span in the text.
     pub at: At,
 }
 
@@ -57,7 +57,7 @@ pub struct Drop {
     pub if_exists: bool,
     /// The object to drop.
     pub kind: DropKind,
-    /// The place in the text.
+    /// The span in the text.
     pub at: At,
 }
 
@@ -92,7 +92,7 @@ pub struct Insert {
     pub columns: Vec<Ident>,
     /// The query that gives the rows; also `VALUES …`.
     pub query: Box<Query>,
-    /// The place in the text.
+    /// The span in the text.
     pub at: At,
 }
 
@@ -107,7 +107,7 @@ pub struct Copy {
     pub partition: Option<Ident>,
     /// `(FORMAT bam, …)`
     pub options: Vec<OptionEntry>,
-    /// The place in the text.
+    /// The span in the text.
     pub at: At,
 }
 
@@ -138,7 +138,7 @@ pub struct OptionEntry {
     pub name: Name,
     /// Its value; an option without one is switched on.
     pub value: Option<OptionValue>,
-    /// The place in the text.
+    /// The span in the text.
     pub at: At,
 }
 
@@ -147,7 +147,7 @@ pub struct OptionEntry {
 pub struct OptionValue {
     /// The value.
     pub kind: OptionValueKind,
-    /// The place in the text.
+    /// The span in the text.
     pub at: At,
 }
 
@@ -185,7 +185,7 @@ impl OptionValue {
 pub struct Show {
     /// The list or setting to show.
     pub what: ShowWhat,
-    /// The place in the text.
+    /// The span in the text.
     pub at: At,
 }
 
@@ -259,7 +259,7 @@ pub enum ShowObject {
 pub struct Describe {
     /// The table or query to describe.
     pub target: DescribeTarget,
-    /// The place in the text.
+    /// The span in the text.
     pub at: At,
 }
 
@@ -277,7 +277,7 @@ pub enum DescribeTarget {
 pub struct Setting {
     /// The parts, joined by dots, in lower case; `TIME ZONE` is `datafusion.execution.time_zone`.
     pub name: String,
-    /// The place in the text.
+    /// The span in the text.
     pub at: At,
 }
 
@@ -288,7 +288,7 @@ pub struct SetVariable {
     pub setting: Setting,
     /// The values; at least one.
     pub values: Vec<OptionValue>,
-    /// The place in the text.
+    /// The span in the text.
     pub at: At,
 }
 
@@ -297,7 +297,7 @@ pub struct SetVariable {
 pub struct Reset {
     /// The setting; `None` resets all.
     pub setting: Option<Setting>,
-    /// The place in the text.
+    /// The span in the text.
     pub at: At,
 }
 
@@ -306,6 +306,6 @@ pub struct Reset {
 pub struct Kill {
     /// The query's id.
     pub query_id: Text,
-    /// The place in the text.
+    /// The span in the text.
     pub at: At,
 }

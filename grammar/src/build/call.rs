@@ -45,7 +45,7 @@ impl Build<'_> {
 
     fn call(&self, name: Name, node: Node<'_>) -> Result<FunctionCall> {
         let mut call = FunctionCall::new(name, []);
-        // IGNORE NULLS stands inside or after the parentheses; the next `)` tells which.
+        // IGNORE NULLS is inside or after the parentheses; the next `)` tells which.
         let text = node.as_str();
         let start = node.as_span().start();
         for kid in node.into_inner() {

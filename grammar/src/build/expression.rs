@@ -56,7 +56,7 @@ impl Build<'_> {
 
     /// Returns `$1` or `$name`; a `?` gets its number among those of the text.
     pub(super) fn placeholder(&self, node: &Node<'_>) -> String {
-        match self.questions.binary_search(&node.as_span().start()) {
+        match self.question_marks.binary_search(&node.as_span().start()) {
             Ok(before) => format!("${}", before + 1),
             Err(_) => node.as_str().to_owned(),
         }

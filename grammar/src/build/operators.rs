@@ -116,11 +116,11 @@ impl Build<'_> {
         let expr = self.nest(span, || self.climb(&mut tokens, p::LOWEST))?;
         match tokens.nodes.next() {
             None => Ok(expr),
-            Some(extra) => self.out_of_place(&extra),
+            Some(extra) => self.unexpected(&extra),
         }
     }
 
-    pub(super) fn out_of_place<T>(&self, node: &Node<'_>) -> Result<T> {
+    pub(super) fn unexpected<T>(&self, node: &Node<'_>) -> Result<T> {
         let found = Some(node.as_str().chars().take(40).collect());
         let kind = ParseErrorKind::Unexpected { found, expected: vec!["an operator".to_owned()] };
         Err(ParseError::new(kind, self.text, self.span(node)))
@@ -416,7 +416,7 @@ impl Build<'_> {
             };
             let literal: Literal = self.literal(&node)?;
             if !matches!(literal.kind, LiteralKind::String(_) | LiteralKind::EscapedString(_)) {
-                return self.out_of_place(&node);
+                return self.unexpected(&node);
             }
             span = span.to(literal.at.0);
             escape = Some(literal);
@@ -447,7 +447,7 @@ impl Build<'_> {
             _ => return self.invalid(place, "POSITION searches a string"),
         };
         match tokens.nodes.next() {
-            Some(extra) => self.out_of_place(&extra),
+            Some(extra) => self.unexpected(&extra),
             None => Ok(ExprKind::Position { needle, haystack: Box::new(haystack) }),
         }
     }

@@ -1,4 +1,4 @@
-//! Builds `|> …`, the steps behind a query.
+//! Builds `|> …`, the steps after a query.
 
 use super::{Build, Result, query::set_operator};
 use crate::ast::{Limit, Pipe, QueryBody};

@@ -111,12 +111,12 @@ impl Build<'_> {
                     let column = by.and_then(|by| by.into_inner().find(|kid| is_name(kid.as_rule())));
                     partition = column.map(|column| self.ident(&column));
                     let is_for_client = has(&kid.clone().into_inner(), Rule::kw_stdout);
-                    let texts = kid.into_inner().filter(|kid| is_text(kid.as_rule()));
-                    let mut texts = texts.map(|kid| self.text(&kid)).collect::<Result<Vec<Text>>>()?;
+                    let strings = kid.into_inner().filter(|kid| is_text(kid.as_rule()));
+                    let mut strings = strings.map(|kid| self.text(&kid)).collect::<Result<Vec<Text>>>()?;
                     target = match (from, is_for_client) {
-                        (true, _) => Some(CopyTarget::From(texts)),
+                        (true, _) => Some(CopyTarget::From(strings)),
                         (false, true) => Some(CopyTarget::ToClient),
-                        (false, false) => texts.pop().map(CopyTarget::To),
+                        (false, false) => strings.pop().map(CopyTarget::To),
                     };
                 }
                 _ => {}

@@ -105,8 +105,8 @@ impl Build<'_> {
                     kind = table.map(|table| TableKind::OfSamples(Box::new(table), query));
                 }
                 Rule::sample_list => {
-                    let texts = kid.into_inner().filter(|kid| !kid.as_rule().is_keyword());
-                    samples = texts.map(|text| self.text(&text)).collect::<Result<_>>()?;
+                    let strings = kid.into_inner().filter(|kid| !kid.as_rule().is_keyword());
+                    samples = strings.map(|text| self.text(&text)).collect::<Result<_>>()?;
                 }
                 Rule::table_alias => alias = Some(self.table_alias(kid)?),
                 Rule::sample => sample = Some(self.sample(kid)?),

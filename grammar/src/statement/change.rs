@@ -20,7 +20,7 @@ pub struct Change {
     pub from: Vec<TableWithJoins>,
     /// `WHERE`
     pub predicate: Option<Expr>,
-    /// The place in the text.
+    /// The span in the text.
     pub at: At,
 }
 

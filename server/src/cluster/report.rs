@@ -1,4 +1,4 @@
-//! A cluster as data for programs: the output of `genomdb cluster --json` and the answers of `/v1/cluster`.
+//! A cluster as data for programs: the output of `genomdb cluster --json` and the responses of `/v1/cluster`.
 
 use std::collections::BTreeMap;
 
@@ -232,7 +232,7 @@ impl From<&(RangeId, Vec<ReplicaChecksum>)> for Check {
     }
 }
 
-/// Returns whether all replicas answered with the same checksum.
+/// Returns whether all replicas responded with the same checksum.
 pub fn are_equal(replicas: &[ReplicaChecksum]) -> bool {
     let first = replicas.first().and_then(|replica| replica.checksum);
     first.is_some() && replicas.iter().all(|replica| replica.checksum == first)

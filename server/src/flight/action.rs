@@ -18,7 +18,7 @@ use super::{
     Caller, Flight, Stream,
     caller::TRANSACTIONS,
     handle::Handle,
-    info::{self, Asked, no_substrait},
+    info::{self, FlightRequest, no_substrait},
     session_options, statement, transaction, wire_schema,
 };
 
@@ -71,7 +71,7 @@ pub(super) async fn act(
         "RenewFlightEndpoint" => {
             let request: RenewFlightEndpointRequest = decode(body)?;
             let endpoint = request.endpoint.unwrap_or_default();
-            Asked::of_bytes(&endpoint.ticket.clone().unwrap_or_default().ticket)?;
+            FlightRequest::of_bytes(&endpoint.ticket.clone().unwrap_or_default().ticket)?;
             Some(endpoint.encode_to_vec().into())
         }
         "SetSessionOptions" => Some(session_options::set(flight, &caller, decode(body)?).await?),
@@ -120,7 +120,7 @@ fn cancel(flight: &Flight, caller: &Caller, info: &FlightInfo) -> Result<CancelS
     let mut stopped = false;
     for endpoint in &info.endpoint {
         let ticket = endpoint.ticket.clone().unwrap_or_default();
-        if let Asked::Statement(handle) = Asked::of_bytes(&ticket.ticket)? {
+        if let FlightRequest::Statement(handle) = FlightRequest::of_bytes(&ticket.ticket)? {
             let id = QueryId::from_number(handle.query);
             stopped |= flight.node.queries().cancel(id, &caller.sender);
         }

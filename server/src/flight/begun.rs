@@ -16,7 +16,7 @@ use crate::sessions::Key;
 /// The most queries that wait for their readers; further ones begin when their readers come.
 const BEGUN_MAX: usize = 128;
 /// The longest time that a query waits for its reader.
-const PATIENCE: Duration = Duration::from_secs(1);
+const TIMEOUT: Duration = Duration::from_secs(1);
 
 type Task = OwnedTask<Result<Run, Status>>;
 
@@ -47,7 +47,7 @@ impl Begun {
     ) {
         let own = self.clone();
         let end = async move {
-            tokio::time::sleep(PATIENCE).await;
+            tokio::time::sleep(TIMEOUT).await;
             let _given_up = own.0.lock().remove(&query);
         };
         let entry = Entry {

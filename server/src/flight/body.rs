@@ -26,7 +26,7 @@ pub(super) enum Part {
 
 /// A body of messages that are encoded already.
 ///
-/// The body travels as an extension of an answer whose own body is empty, and replaces that behind `tonic`,
+/// The body travels as an extension of a response whose own body is empty, and replaces that after `tonic`,
 /// which would copy each message once more.
 #[derive(Clone)]
 pub(super) struct Body(Arc<Mutex<Option<axum::body::Body>>>);
@@ -44,8 +44,8 @@ impl Body {
     }
 }
 
-/// Gives an answer the body that was made for it.
-pub(super) async fn put_in_place(mut response: axum::response::Response) -> axum::response::Response {
+/// Gives a response the body that was made for it.
+pub(super) async fn attach_body(mut response: axum::response::Response) -> axum::response::Response {
     match Body::take(response.extensions_mut()) {
         Some(body) => response.map(|_| body),
         None => response,

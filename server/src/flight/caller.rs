@@ -11,7 +11,7 @@ use crate::sessions::{Key, Sessions, random_name};
 
 /// The cookie that names a session.
 const COOKIE: &str = "arrow_flight_session_id";
-/// The header by which a client asks for the transaction calls.
+/// The header by which a client requests the transaction calls.
 pub(super) const TRANSACTIONS: &str = "x-genomdb-transactions";
 /// The start of the user agent of ADBC's driver.
 const ADBC: &str = "ADBC Flight SQL Driver";
@@ -86,12 +86,12 @@ impl Caller {
         kv::Request::new(&self.sender.name, mark.as_bytes(), 0).ok()
     }
 
-    /// Tells the client in the answer that the session is over.
+    /// Tells the client in the response that the session is over.
     pub(super) fn forget_session(&mut self) {
         self.cookie = Some(format!("{COOKIE}=; Max-Age=0"));
     }
 
-    /// Makes an answer, with the cookie if there is one.
+    /// Makes a response, with the cookie if there is one.
     pub(super) fn answer<T>(&self, message: T) -> Response<T> {
         let mut response = Response::new(message);
         if let Some(cookie) = self.cookie.as_ref().and_then(|cookie| cookie.parse().ok()) {
@@ -101,12 +101,12 @@ impl Caller {
     }
 }
 
-/// Returns the token behind `Bearer` in the authorization.
+/// Returns the token after `Bearer` in the authorization.
 pub(super) fn bearer(metadata: &MetadataMap) -> Option<&str> {
     scheme(metadata, "bearer")
 }
 
-/// Returns the text behind the name of an authorization scheme.
+/// Returns the text after the name of an authorization scheme.
 pub(super) fn scheme<'m>(metadata: &'m MetadataMap, wanted: &str) -> Option<&'m str> {
     let mut values = metadata.get_all("authorization").iter().filter_map(|value| value.to_str().ok());
     values.find_map(|value| {

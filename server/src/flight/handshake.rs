@@ -7,7 +7,7 @@ use tonic::{Request, Response, Status, Streaming, metadata::MetadataValue};
 use super::Stream;
 use crate::{http::Secret, sessions::random_name};
 
-/// Answers with the token that the client sent, be it as a password. Without authentication, the answer is a
+/// Responds with the token that the client sent, be it as a password. Without authentication, the response is a
 /// random name, which only identifies a session.
 pub(super) async fn answer(
     request: Request<Streaming<HandshakeRequest>>,

@@ -23,14 +23,14 @@ use super::{
 use crate::warnings;
 
 /// The request in a descriptor or a ticket.
-pub(super) enum Asked {
+pub(super) enum FlightRequest {
     /// The rows of a statement.
     Statement(Handle),
     /// The rows of a catalog call.
     Metadata(Command),
 }
 
-impl Asked {
+impl FlightRequest {
     fn of(descriptor: &FlightDescriptor) -> Result<Self, Status> {
         match descriptor.r#type() {
             DescriptorType::Path => match descriptor.path.as_slice() {
@@ -81,8 +81,8 @@ pub(super) async fn execute(
     descriptor: FlightDescriptor,
 ) -> Result<FlightInfo, Status> {
     let mut found = None;
-    let (schema, ticket) = match Asked::of(&descriptor)? {
-        Asked::Statement(mut handle) => {
+    let (schema, ticket) = match FlightRequest::of(&descriptor)? {
+        FlightRequest::Statement(mut handle) => {
             statement::reserve(&mut handle);
             if let Some(values) =
                 flight.bindings.take(caller, &handle).filter(|_| handle.parameters.is_empty())
@@ -113,7 +113,7 @@ pub(super) async fn execute(
             let ticket = TicketStatementQuery { statement_handle: handle.to_bytes()? };
             (schema, ticket.as_any())
         }
-        Asked::Metadata(command) => {
+        FlightRequest::Metadata(command) => {
             let any = command.clone().into_any();
             (metadata::run(flight, caller, command).await?.schema(), any)
         }
@@ -134,12 +134,12 @@ pub(super) async fn schema(
     caller: &Caller,
     descriptor: FlightDescriptor,
 ) -> Result<SchemaRef, Status> {
-    match Asked::of(&descriptor)? {
-        Asked::Statement(handle) => {
+    match FlightRequest::of(&descriptor)? {
+        FlightRequest::Statement(handle) => {
             let statement = statement::parse(&handle.text, caller)?;
             Ok(self::describe(flight, caller, (&statement, &handle)).await?.schema)
         }
-        Asked::Metadata(command) => Ok(metadata::run(flight, caller, command).await?.schema()),
+        FlightRequest::Metadata(command) => Ok(metadata::run(flight, caller, command).await?.schema()),
     }
 }
 

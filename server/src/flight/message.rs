@@ -1,6 +1,6 @@
 //! Batches as gRPC messages, whose columns are sent without a copy.
 //!
-//! A message is `FlightData` as `Flight.proto` defines it: the metadata of an Arrow IPC message, and behind
+//! A message is `FlightData` as `Flight.proto` defines it: the metadata of an Arrow IPC message, and after
 //! it, as the last field, its body. The body is most of a result; a codec that takes a finished `FlightData`
 //! would copy it twice.
 

@@ -11,7 +11,7 @@ use tonic::{Response, Status};
 use super::{
     Caller, Flight, Stream,
     body::{Body, Part},
-    info::Asked,
+    info::FlightRequest,
     message::MessageEncoder,
     metadata, statement,
     statement::Rows,
@@ -28,9 +28,9 @@ pub(super) async fn get(
     caller: &Caller,
     ticket: Ticket,
 ) -> Result<Response<Stream<FlightData>>, Status> {
-    let handle = match Asked::of_bytes(&ticket.ticket)? {
-        Asked::Statement(handle) => handle,
-        Asked::Metadata(command) => {
+    let handle = match FlightRequest::of_bytes(&ticket.ticket)? {
+        FlightRequest::Statement(handle) => handle,
+        FlightRequest::Metadata(command) => {
             let batch = metadata::run(flight, caller, command).await?;
             let (schema, rows) = (batch.schema(), stream::iter([Ok(batch)]).boxed());
             return Ok(answer(caller, send(flight, schema, rows, None)));
@@ -55,7 +55,7 @@ pub(super) async fn get(
     Ok(response)
 }
 
-/// Returns an answer with a body of its own.
+/// Returns a response with a body of its own.
 fn answer(caller: &Caller, body: Body) -> Response<Stream<FlightData>> {
     let mut response = caller.answer(stream::empty().boxed());
     response.extensions_mut().insert(body);

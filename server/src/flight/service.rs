@@ -14,7 +14,7 @@ use tonic::{Request, Response, Status, Streaming};
 
 use super::{Caller, Flight, Stream, action, handshake, info, metadata, put, rows, wire_schema};
 
-/// The future of an answer.
+/// The future of a response.
 type Reply<'a, T> = Pin<Box<dyn Future<Output = Result<Response<T>, Status>> + Send + 'a>>;
 
 impl Flight {
@@ -40,7 +40,7 @@ impl Flight {
         Box::pin(async move {
             let caller = Caller::of(&request, &self.sessions)?;
             let info = info::execute(&self, &caller, request.into_inner()).await?;
-            // Without a descriptor, the client does not poll again: all endpoints are in this answer.
+            // Without a descriptor, the client does not poll again: all endpoints are in this response.
             let poll = PollInfo { info: Some(info), progress: Some(1.0), ..PollInfo::default() };
             Ok(caller.answer(poll))
         })
@@ -76,7 +76,7 @@ impl Flight {
     }
 }
 
-/// Returns an answer that is known already, as a future.
+/// Returns a response that is known already, as a future.
 fn ready<T: Send + 'static>(answer: Result<Response<T>, Status>) -> Reply<'static, T> {
     Box::pin(std::future::ready(answer))
 }

@@ -143,7 +143,7 @@ impl Flight {
     ) -> Result<(), Status> {
         let storage = self.node.storage();
         if control == Some(TransactionControl::Rollback) {
-            // A mark that stays only asks for another ROLLBACK.
+            // A mark that stays only requests another ROLLBACK.
             let _stays = mark.keep_for(storage, None).await;
             return Ok(());
         }

@@ -35,11 +35,11 @@ enum Value {
     #[prost(double, tag = "4")]
     Float(f64),
     #[prost(message, tag = "5")]
-    Texts(Texts),
+    StringList(StringList),
 }
 
 #[derive(Clone, PartialEq, Message)]
-struct Texts {
+struct StringList {
     #[prost(string, repeated, tag = "1")]
     values: Vec<String>,
 }
@@ -113,7 +113,7 @@ fn set_one(session: &Session, name: &str, value: Option<Value>) -> Result<(), Er
         Some(Value::Integer(value)) => Some(value.to_string()),
         Some(Value::Float(value)) => Some(value.to_string()),
         // No setting takes a list.
-        Some(Value::Texts(_)) => return Err(ErrorValue::InvalidValue),
+        Some(Value::StringList(_)) => return Err(ErrorValue::InvalidValue),
     };
     match name {
         CATALOG_OPTION if text.as_deref().is_none_or(|text| text == CATALOG) => Ok(()),

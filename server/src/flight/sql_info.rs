@@ -24,7 +24,7 @@ const NUMERIC: &[&str] = &[
     "abs", "acos", "asin", "atan", "atan2", "ceil", "cos", "cot", "degrees", "exp", "floor", "ln", "log",
     "log10", "log2", "pi", "power", "radians", "random", "round", "signum", "sin", "sqrt", "tan", "trunc",
 ];
-/// Functions of texts.
+/// Functions of strings.
 const STRING: &[&str] = &[
     "ascii",
     "btrim",

@@ -9,8 +9,8 @@ use arrow::{
 use datafusion::common::ParamValues;
 use futures::{StreamExt as _, TryStreamExt as _, stream, stream::BoxStream};
 use genomdb_engine::{
-    Answer, Context, Effect, Node, Outcome, Parameters, Prepared, QueryId, Registration, RunningQuery,
-    Session, Statement, query::ParameterTypes,
+    Context, Effect, Node, Outcome, Parameters, Prepared, QueryId, Registration, RunningQuery, Session,
+    Statement, StatementResult, query::ParameterTypes,
 };
 use genomdb_grammar::{TokenKind, statement::StatementKind, tokens};
 use tonic::{Code, Status};
@@ -36,7 +36,7 @@ pub(super) fn parse(text: &str, caller: &Caller) -> Result<Statement, Status> {
     }
 }
 
-/// Returns whether a statement has rows; one without rows is carried out as soon as it is asked for.
+/// Returns whether a statement has rows; one without rows is carried out as soon as it is requested.
 pub(super) fn returns_rows(statement: &Statement) -> bool {
     matches!(statement.effect(), Effect::Query | Effect::Report) || statement.report_schema().is_some()
 }
@@ -86,12 +86,12 @@ pub(super) async fn describe(
             let registration = node.queries().begin_for(Arc::clone(statement.script()), &session.identity());
             match Context::new(node, session, statement, registration)
                 .with_parameters(parameters)
-                .answer()
+                .run()
                 .await
                 .map_err(failed)?
             {
-                Answer::Rows(rows) => wire_schema::of_any_run(&rows.schema()),
-                Answer::Done(_) => Arc::new(Schema::empty()),
+                StatementResult::Rows(rows) => wire_schema::of_any_run(&rows.schema()),
+                StatementResult::Done(_) => Arc::new(Schema::empty()),
             }
         }
         false => Arc::new(Schema::empty()),
@@ -193,14 +193,14 @@ pub(super) async fn run(
     }
 
     let context = Context::new(node, session, statement, registration);
-    match context.with_parameters(parameters.clone()).answer().await.map_err(failed)? {
-        Answer::Rows(rows) => {
+    match context.with_parameters(parameters.clone()).run().await.map_err(failed)? {
+        StatementResult::Rows(rows) => {
             let schema = wire_schema::of_any_run(&rows.schema());
             let statement = statement.clone();
             let rows = rows.map_err(move |error| status::of_statement(&statement.error(error), &statement));
             Ok(Run::of(listed, schema, rows.boxed()))
         }
-        Answer::Done(_) => {
+        StatementResult::Done(_) => {
             let changed = i64::try_from(listed.written()).unwrap_or(i64::MAX);
             Ok(Run { changed, ..Run::of(listed, Arc::new(Schema::empty()), stream::empty().boxed()) })
         }

@@ -1,4 +1,4 @@
-//! `BeginTransaction` and `EndTransaction`, for clients that ask for them. A connection has one transaction at a time.
+//! `BeginTransaction` and `EndTransaction`, for clients that request them. A connection has one transaction at a time.
 
 use arrow_flight::sql::{
     ActionBeginTransactionResult, ActionEndTransactionRequest, EndTransaction, ProstMessageExt as _,

@@ -1,4 +1,4 @@
-//! The activity of a connection: requests that are being answered, and bytes that the client takes.
+//! The activity of a connection: requests that are being served, and bytes that the client takes.
 
 use std::{
     io,
@@ -28,17 +28,17 @@ pub(super) struct Activity(Arc<Mutex<State>>);
 
 #[derive(Debug)]
 struct State {
-    /// The number of requests whose answers are not finished.
+    /// The number of requests whose responses are not finished.
     requests: usize,
     /// Whether there was a request.
     asked: bool,
-    /// The time of the last event: the beginning, the end of an answer, or a write.
+    /// The time of the last event: the beginning, the end of a response, or a write.
     since: Instant,
     /// The time since which the client has taken nothing of the bytes to be written.
     blocked: Option<Instant>,
     /// Whether a response has begun whose end is the end of the connection, and whether all of it was produced.
     unframed: Option<Progress>,
-    /// The place of the connection among those of the user of its latest request, with the id of that user.
+    /// The permit of the connection among those of the user of its latest request, with the id of that user.
     share: Option<(u64, Share)>,
 }
 
@@ -53,7 +53,7 @@ enum Progress {
 pub(super) enum Late {
     /// The client sends no requests.
     Idle,
-    /// The client does not read the answer.
+    /// The client does not read the response.
     Unread,
 }
 
@@ -69,7 +69,7 @@ impl Activity {
         })))
     }
 
-    /// Returns when the connection has to end, and why; `None` while a request is being answered. `closing`
+    /// Returns when the connection has to end, and why; `None` while a request is being served. `closing`
     /// is the time when the server began to close it.
     pub(super) fn deadline(&self, limits: &Limits, closing: Option<Instant>) -> Option<(Instant, Late)> {
         let state = self.0.lock();
@@ -84,7 +84,7 @@ impl Activity {
         }
     }
 
-    /// Returns whether the connection had requests, and has answered them all.
+    /// Returns whether the connection had requests, and has served them all.
     pub(super) fn is_spare(&self) -> bool {
         let state = self.0.lock();
         state.asked && state.requests == 0 && state.blocked.is_none()
@@ -99,12 +99,12 @@ impl Activity {
         share.is_some()
     }
 
-    /// Counts a request until its [`Answering`] is dropped.
-    pub(super) fn begin(&self) -> Answering {
+    /// Counts a request until its [`ActiveRequest`] is dropped.
+    pub(super) fn begin(&self) -> ActiveRequest {
         let mut state = self.0.lock();
         state.requests += 1;
         state.asked = true;
-        Answering(self.clone())
+        ActiveRequest(self.clone())
     }
 
     fn wrote<T>(&self, written: &Poll<T>) {
@@ -121,17 +121,17 @@ impl Activity {
     }
 }
 
-/// A request that is being answered.
+/// A request that is being served.
 #[derive(Debug)]
-pub(super) struct Answering(Activity);
+pub(super) struct ActiveRequest(Activity);
 
-impl Answering {
+impl ActiveRequest {
     pub(super) fn activity(&self) -> Activity {
         self.0.clone()
     }
 }
 
-impl Drop for Answering {
+impl Drop for ActiveRequest {
     fn drop(&mut self) {
         let mut state = self.0.0.lock();
         state.requests = state.requests.saturating_sub(1);
@@ -139,15 +139,15 @@ impl Drop for Answering {
     }
 }
 
-/// The body of an answer; the request counts until this is dropped.
-pub(super) struct Answer {
+/// The body of a response; the request counts until this is dropped.
+pub(super) struct CountedBody {
     pub(super) body: Body,
-    pub(super) answering: Answering,
+    pub(super) active: ActiveRequest,
     /// Whether the end of the body is the end of the connection, as in HTTP/1.0.
     pub(super) ends_connection: bool,
 }
 
-impl HttpBody for Answer {
+impl HttpBody for CountedBody {
     type Data = Bytes;
     type Error = axum::Error;
 
@@ -157,7 +157,7 @@ impl HttpBody for Answer {
     ) -> Poll<Option<Result<Frame<Bytes>, axum::Error>>> {
         let frame = Pin::new(&mut self.body).poll_frame(context);
         if self.ends_connection {
-            self.answering.0.0.lock().unframed = Some(match &frame {
+            self.active.0.0.lock().unframed = Some(match &frame {
                 Poll::Ready(None) => Progress::Complete,
                 Poll::Ready(Some(Ok(frame))) if frame.is_trailers() || self.body.is_end_stream() => {
                     Progress::Complete
@@ -268,7 +268,7 @@ mod tests {
         drop(second);
         let (deadline, late) = activity.deadline(&limits, None).unwrap();
         assert!(late == Late::Idle && deadline >= began + limits.idle_timeout && activity.is_spare());
-        let answering = activity.begin();
+        let active = activity.begin();
         activity.wrote(&Poll::<()>::Pending);
         let (deadline, late) = activity.deadline(&limits, None).unwrap();
         assert!(late == Late::Unread && deadline > Instant::now() + limits.write_timeout / 2);
@@ -277,6 +277,6 @@ mod tests {
         assert_eq!(activity.deadline(&limits, None), Some((deadline, Late::Unread)));
         activity.wrote(&Poll::Ready(()));
         assert_eq!(activity.deadline(&limits, None), None);
-        drop(answering);
+        drop(active);
     }
 }

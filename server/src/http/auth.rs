@@ -60,11 +60,11 @@ enum Refused {
     User(#[from] QueryError),
 }
 
-/// The secret of a Flight handshake, which its answer repeats.
+/// The secret of a Flight handshake, which its response repeats.
 #[derive(Clone)]
 pub(crate) struct Secret(pub(crate) String);
 
-/// Returns whether a path needs a token. The files of the page have no data, and the address of a download is a
+/// Returns whether a path needs a token. The files of the web UI have no data, and the address of a download is a
 /// secret itself.
 pub(super) fn needs_token(path: &str) -> bool {
     !(HEALTH.contains(&path)

@@ -213,7 +213,7 @@ impl Sink {
 /// The document in which a result is written.
 enum Document {
     Arrow(Box<StreamEncoder>),
-    /// JSON with the schema before the rows, and their number behind them.
+    /// JSON with the schema before the rows, and their number after them.
     Json(Box<dyn ResultWriter>),
     Other(Box<dyn ResultWriter>),
 }

@@ -1,4 +1,4 @@
-//! Web pages of other origins: which of them may send requests, and which answers a browser lets them read.
+//! Web pages of other origins: which of them may send requests, and which responses a browser lets them read.
 //!
 //! A browser sends requests for any page that it shows, without asking its user. Where no token is needed, or
 //! the browser knows one, any page of the web could read everything or drop a table.
@@ -16,7 +16,7 @@ use tower_http::cors::{AllowHeaders, AllowOrigin, AllowPrivateNetwork, CorsLayer
 const FETCH_SITE: HeaderName = HeaderName::from_static("sec-fetch-site");
 const FETCH_MODE: HeaderName = HeaderName::from_static("sec-fetch-mode");
 const FETCH_DEST: HeaderName = HeaderName::from_static("sec-fetch-dest");
-/// The header that names the sites that may embed the answer as a script or a picture.
+/// The header that names the sites that may embed the response as a script or a picture.
 const RESOURCE_POLICY: HeaderName = HeaderName::from_static("cross-origin-resource-policy");
 
 /// The origin of web pages: scheme, host and port, as in `https://lab.example.org`.
@@ -73,7 +73,7 @@ fn is_own(origin: &HeaderValue, request: &Request) -> bool {
     origin.is_some_and(|(_, authority)| own.contains(&Some(authority)))
 }
 
-/// Returns whether the user followed a link: the browser shows the answer to the user, and keeps it from the
+/// Returns whether the user followed a link: the browser shows the response to the user, and keeps it from the
 /// page with the link.
 fn is_followed_link(request: &Request) -> bool {
     let is = |name, value: &str| request.headers().get(name).is_some_and(|said| said == value);
@@ -97,7 +97,7 @@ fn asked(request: &Request) -> Option<Authority> {
     request.uri().authority().cloned().or_else(host)
 }
 
-/// Tells browsers not to guess the type of an answer, and not to embed it in other pages.
+/// Tells browsers not to guess the type of a response, and not to embed it in other pages.
 pub(super) async fn protect(mut response: Response) -> Response {
     let headers = response.headers_mut();
     headers.insert(header::X_CONTENT_TYPE_OPTIONS, HeaderValue::from_static("nosniff"));
@@ -105,7 +105,7 @@ pub(super) async fn protect(mut response: Response) -> Response {
     response
 }
 
-/// Tells browsers that pages of these origins may send requests and read the answers.
+/// Tells browsers that pages of these origins may send requests and read the responses.
 pub(super) fn cors(known: &[Origin]) -> CorsLayer {
     CorsLayer::new()
         .allow_origin(AllowOrigin::list(known.iter().map(|origin| origin.0.clone())))

@@ -1,4 +1,4 @@
-//! `/v1/cluster`: the state of the cluster, and changes by an operator. Any node answers: it asks the
+//! `/v1/cluster`: the state of the cluster, and changes by an operator. Any node responds: it asks the
 //! placement driver.
 
 use axum::{
@@ -76,7 +76,7 @@ pub(super) struct Lag {
 )]
 pub(super) async fn status(State(app): State<App>, uri: Uri) -> Result<Json<report::Cluster>, Problem> {
     Parameters::of(&uri)?.finish()?;
-    Ok(Json(ask(&app, |admin| Ok(report::Cluster::with_versions(&admin.status()?, admin))).await?))
+    Ok(Json(call_admin(&app, |admin| Ok(report::Cluster::with_versions(&admin.status()?, admin))).await?))
 }
 
 /// Lists the ranges with their keys, replicas, size and load.
@@ -87,7 +87,7 @@ pub(super) async fn status(State(app): State<App>, uri: Uri) -> Result<Json<repo
 )]
 pub(super) async fn ranges(State(app): State<App>, uri: Uri) -> Result<Json<report::Ranges>, Problem> {
     Parameters::of(&uri)?.finish()?;
-    Ok(Json(report::Ranges::from(&ask(&app, Admin::status).await?)))
+    Ok(Json(report::Ranges::from(&call_admin(&app, Admin::status).await?)))
 }
 
 /// Lists the replicas that are behind their leaders.
@@ -98,7 +98,7 @@ pub(super) async fn ranges(State(app): State<App>, uri: Uri) -> Result<Json<repo
 )]
 pub(super) async fn lags(State(app): State<App>, uri: Uri) -> Result<Json<Vec<Lag>>, Problem> {
     Parameters::of(&uri)?.finish()?;
-    let lags = ask(&app, Admin::lags).await?.into_iter();
+    let lags = call_admin(&app, Admin::lags).await?.into_iter();
     Ok(Json(lags.map(|lag| Lag { range: lag.range.0, node: lag.node.0, entries: lag.entries }).collect()))
 }
 
@@ -114,7 +114,7 @@ pub(super) async fn drain(
     uri: Uri,
 ) -> Result<(StatusCode, Json<Done>), Problem> {
     let node = NodeId(number(&app, &sender, &uri)?);
-    ask(&app, move |admin| admin.drain(node, true)).await?;
+    call_admin(&app, move |admin| admin.drain(node, true)).await?;
     Ok((StatusCode::ACCEPTED, Json(Done { done: format!("node {node} is being drained") })))
 }
 
@@ -130,7 +130,7 @@ pub(super) async fn undrain(
     uri: Uri,
 ) -> Result<Json<Done>, Problem> {
     let node = NodeId(number(&app, &sender, &uri)?);
-    ask(&app, move |admin| admin.drain(node, false)).await?;
+    call_admin(&app, move |admin| admin.drain(node, false)).await?;
     Ok(Json(Done { done: format!("node {node} is back in service") }))
 }
 
@@ -152,7 +152,7 @@ pub(super) async fn remove(
     let force = parameters.flag("force")?;
     parameters.finish()?;
     let node = NodeId(number_of_path(&app, &sender, &uri)?);
-    ask(&app, move |admin| admin.remove(node, force)).await?;
+    call_admin(&app, move |admin| admin.remove(node, force)).await?;
     Ok(Json(Done { done: format!("node {node} is no longer a member") }))
 }
 
@@ -178,7 +178,7 @@ pub(super) async fn split(
     };
     let at = cut.and_then(|cut| cut.at).map(|at| key_text::parse(&at)).transpose();
     let at = at.map_err(|error| Problem::bad_request(error.to_string()))?;
-    ask(&app, move |admin| admin.split(range, at)).await?;
+    call_admin(&app, move |admin| admin.split(range, at)).await?;
     Ok((StatusCode::ACCEPTED, Json(Done { done: format!("range {range} is being split") })))
 }
 
@@ -199,7 +199,7 @@ pub(super) async fn transfer_leader(
     let range = RangeId(number(&app, &sender, &uri)?);
     let Leader { node } = request_body::json(&headers, &request_body::whole(body)?)?;
     let node = NodeId(node);
-    ask(&app, move |admin| admin.transfer_leader(range, node)).await?;
+    call_admin(&app, move |admin| admin.transfer_leader(range, node)).await?;
     let done = format!("range {range} is being handed to node {node}");
     Ok((StatusCode::ACCEPTED, Json(Done { done })))
 }
@@ -216,7 +216,7 @@ pub(super) async fn check(
     uri: Uri,
 ) -> Result<Json<report::Check>, Problem> {
     let range = RangeId(number(&app, &sender, &uri)?);
-    let replicas = ask(&app, move |admin| admin.check(range)).await?;
+    let replicas = call_admin(&app, move |admin| admin.check(range)).await?;
     Ok(Json(report::Check::from(&(range, replicas))))
 }
 
@@ -236,15 +236,15 @@ fn number_of_path(app: &App, sender: &Identity, uri: &Uri) -> Result<u64, Proble
     number.ok_or_else(|| Problem::bad_request("node and range ids must be integers"))
 }
 
-/// Asks the placement driver; the answer may take long, so a thread of its own waits for it.
-async fn ask<T: Send + 'static>(
+/// Asks the placement driver; the response may take long, so a thread of its own waits for it.
+async fn call_admin<T: Send + 'static>(
     app: &App,
     question: impl FnOnce(&Admin) -> Result<T, StorageError> + Send + 'static,
 ) -> Result<T, Problem> {
     let admin = app.node.storage().admin().ok_or_else(no_cluster)?;
-    let answer = tokio::task::spawn_blocking(move || question(&admin)).await;
-    let answer = answer.map_err(|_| Problem::internal("the request to the cluster failed"))?;
-    answer.map_err(|error| Problem::of_storage(&error))
+    let response = tokio::task::spawn_blocking(move || question(&admin)).await;
+    let response = response.map_err(|_| Problem::internal("the request to the cluster failed"))?;
+    response.map_err(|error| Problem::of_storage(&error))
 }
 
 fn no_cluster() -> Problem {

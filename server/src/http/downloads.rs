@@ -1,7 +1,7 @@
-//! Downloads for browsers, which save an answer of any size only if they fetch it themselves, and then send no
+//! Downloads for browsers, which save a response of any size only if they fetch it themselves, and then send no
 //! token.
 //!
-//! A request with a token begins the answer. The answer waits under a secret address, which serves once.
+//! A request with a token begins the response. The response waits under a secret address, which serves once.
 
 use std::{collections::HashMap, convert::Infallible, sync::Arc, time::Duration};
 
@@ -25,21 +25,21 @@ use utoipa::ToSchema;
 use super::{
     App, USERS_AT_LIMIT, format,
     load::LINES,
-    openapi::{Asking, Operating},
+    openapi::{Operating, StatementErrors},
     problem::Problem,
     query::Request,
     request_body, session,
     statement::{self, Submitted},
 };
 
-/// The beginning of the addresses under which answers wait.
+/// The beginning of the addresses under which responses wait.
 pub(super) const PREFIX: &str = "/v1/downloads/";
-/// The time for which an answer waits; its query keeps a place among the running ones meanwhile.
+/// The time for which a response waits; its query keeps a place among the running ones meanwhile.
 const WAITS_FOR: Duration = Duration::from_secs(30);
-/// The most answers of a user that wait.
+/// The most responses of a user that wait.
 const WAITING_MAX: u64 = 256;
 
-/// The answers that wait, by their secrets; clones share them.
+/// The responses that wait, by their secrets; clones share them.
 #[derive(Clone)]
 pub(super) struct Downloads(Arc<Mutex<HashMap<String, Waiting>>>, Pool);
 
@@ -51,10 +51,10 @@ impl Default for Downloads {
 
 struct Waiting {
     answer: Response,
-    /// The user and the query whose rights must still hold when the answer is fetched.
+    /// The user and the query whose rights must still hold when the response is fetched.
     origin: (Identity, Arc<RunningQuery>),
     _place: Share,
-    /// The task that drops the answer when its time is over.
+    /// The task that drops the response when its time is over.
     _expiry: OwnedTask<()>,
 }
 
@@ -66,7 +66,7 @@ impl std::fmt::Debug for Downloads {
 }
 
 impl Downloads {
-    /// Lets an answer wait, and returns its secret.
+    /// Lets a response wait, and returns its secret.
     fn keep(&self, answer: Response, origin: (Identity, Arc<RunningQuery>)) -> Result<String, Problem> {
         let random = Token::random().map_err(|error| Problem::internal(&error.to_string()))?;
         // Without its prefix, nobody takes the secret for a token.
@@ -91,7 +91,8 @@ impl Downloads {
 /// A file to download: the result of a `query`, or a kept `result`.
 #[derive(Debug, Deserialize, ToSchema)]
 #[serde(deny_unknown_fields)]
-pub(super) struct DownloadWanted {
+#[schema(as = DownloadWanted)]
+pub(super) struct DownloadRequest {
     /// The name under which the browser saves the file.
     name: String,
     /// Format of the file, as for `/v1/query`.
@@ -115,8 +116,8 @@ pub(super) struct Download {
 /// the reason as `error`.
 #[utoipa::path(
     post, path = "/v1/downloads", tag = "queries",
-    request_body = DownloadWanted,
-    responses((status = 201, description = "The download is ready.", body = Download), Asking, Operating),
+    request_body = DownloadRequest,
+    responses((status = 201, description = "The download is ready.", body = Download), StatementErrors, Operating),
 )]
 pub(super) async fn begin_download(
     State(app): State<App>,
@@ -124,9 +125,9 @@ pub(super) async fn begin_download(
     headers: HeaderMap,
     body: Bytes,
 ) -> Result<Response, Problem> {
-    let DownloadWanted { name, format, query, result } = request_body::json(&headers, &body)?;
+    let DownloadRequest { name, format, query, result } = request_body::json(&headers, &body)?;
     let is_followed = headers.get(header::ACCEPT).is_some_and(|accept| accept == LINES);
-    // `Accept` is about the answer to this request, not about the file.
+    // `Accept` is about the response to this request, not about the file.
     let no_headers = HeaderMap::new();
     let (query, mut answer) = match (query, result) {
         (Some(query), None) => {

@@ -6,7 +6,7 @@ use axum::{Extension, Json, body::Bytes, extract::State, http::HeaderMap};
 use futures::TryStreamExt as _;
 use genomdb_engine::{
     Effect, Identity, Session, Statement,
-    completion::{self, Offer},
+    completion::{self, CompletionItem},
 };
 use genomdb_planner::Relation;
 use serde::{Deserialize, Serialize};
@@ -68,7 +68,7 @@ pub(super) async fn complete(
     }
     let session = session::of_request(&app, &sender, &headers)?;
     let context = completion::context(&query, offset);
-    let mut offers = Vec::new();
+    let mut items = Vec::new();
     for wanted in &context.wanted {
         let mut batches = Vec::new();
         for text in wanted.statements().iter().take(STATEMENTS_MAX) {
@@ -79,10 +79,10 @@ pub(super) async fn complete(
                 batches.extend(rows.try_collect::<Vec<_>>().await.unwrap_or_default());
             }
         }
-        offers.extend(wanted.offers(&batches, &context.prefix));
+        items.extend(wanted.items(&batches, &context.prefix));
     }
-    let names = completion::fitting(offers, &context.prefix).into_iter();
-    let names = names.map(|Offer { name, about }| Completion { name, about }).collect();
+    let names = completion::fitting(items, &context.prefix).into_iter();
+    let names = names.map(|CompletionItem { name, about }| Completion { name, about }).collect();
     Ok(Json(Completions { offset: context.begin, names }))
 }
 
@@ -166,7 +166,7 @@ pub(super) async fn check_script(
 }
 
 async fn plan(app: &App, session: Arc<Session>, statements: &[Statement]) -> Result<(), Problem> {
-    // A change may create the tables of the queries behind it.
+    // A change may create the tables of the queries after it.
     let before =
         statements.iter().take_while(|statement| StatementKind::of(statement) != StatementKind::Change);
     let queries = Vec::from_iter(

@@ -1,4 +1,4 @@
-//! The format of an answer: the one that `format=` or the JSON body names, or the first choice of `Accept`.
+//! The format of a response: the one that `format=` or the JSON body names, or the first choice of `Accept`.
 
 use axum::http::{HeaderMap, HeaderValue, header};
 use genomdb_engine::output::Format;
@@ -32,17 +32,17 @@ pub(super) fn is_packed(media_type: &HeaderValue) -> bool {
         .any(|name| media_type == media_type_of_file(name))
 }
 
-/// Returns the format of a file with whole records that a request names, or asks for before any other format.
+/// Returns the format of a file with whole records that a request names, or requests before any other format.
 pub(super) fn file(named: Option<&str>, headers: &HeaderMap) -> Result<Option<&'static str>, Problem> {
-    let wishes = if named.is_some() { Vec::new() } else { wishes(headers)? };
+    let media_ranges = if named.is_some() { Vec::new() } else { media_ranges(headers)? };
     let is_wanted = |(name, media_type): &(&str, &str)| match named {
         Some(named) => named.eq_ignore_ascii_case(name),
-        None => wishes.first().map(String::as_str) == media_type.split(';').next(),
+        None => media_ranges.first().map(String::as_str) == media_type.split(';').next(),
     };
     Ok(files().find(is_wanted).map(|(name, _)| name))
 }
 
-/// Returns the `Content-Type` of an answer.
+/// Returns the `Content-Type` of a response.
 pub(super) const fn media_type(format: Format) -> &'static str {
     match format {
         Format::Table | Format::Vertical => "text/plain; charset=utf-8",
@@ -73,11 +73,11 @@ pub(super) fn choose(named: Option<&str>, headers: &HeaderMap) -> Result<Format,
     if let Some(name) = named {
         return name.parse().map_err(Problem::bad_request);
     }
-    let wishes = wishes(headers)?;
-    if wishes.is_empty() {
+    let media_ranges = media_ranges(headers)?;
+    if media_ranges.is_empty() {
         return Ok(DEFAULT);
     }
-    wishes.iter().find_map(|media_type| matching(media_type)).ok_or_else(|| {
+    media_ranges.iter().find_map(|media_type| matching(media_type)).ok_or_else(|| {
         let mut known = Format::ALL.map(bare).to_vec();
         known.dedup();
         Problem::not_acceptable(format!("the response can be {}", known.join(", ")))
@@ -85,18 +85,18 @@ pub(super) fn choose(named: Option<&str>, headers: &HeaderMap) -> Result<Format,
 }
 
 /// Returns the media ranges of `Accept`, the preferred ones first; equal ones keep their order.
-pub(super) fn wishes(headers: &HeaderMap) -> Result<Vec<String>, Problem> {
-    let mut wishes = Vec::new();
+pub(super) fn media_ranges(headers: &HeaderMap) -> Result<Vec<String>, Problem> {
+    let mut media_ranges = Vec::new();
     for value in headers.get_all(header::ACCEPT) {
         let text = value.to_str().map_err(|_| Problem::bad_request("the Accept header is not valid text"))?;
-        wishes.extend(text.split(',').filter_map(wish));
+        media_ranges.extend(text.split(',').filter_map(media_range));
     }
-    wishes.sort_by(|(_, a), (_, b)| b.total_cmp(a));
-    Ok(wishes.into_iter().map(|(media_type, _)| media_type).collect())
+    media_ranges.sort_by(|(_, a), (_, b)| b.total_cmp(a));
+    Ok(media_ranges.into_iter().map(|(media_type, _)| media_type).collect())
 }
 
 /// Returns a media range and its weight; `None` if it is empty or not wanted.
-fn wish(text: &str) -> Option<(String, f32)> {
+fn media_range(text: &str) -> Option<(String, f32)> {
     let mut parts = text.split(';').map(str::trim);
     let media_type = parts.next().filter(|media_type| !media_type.is_empty())?.to_ascii_lowercase();
     let weight =

@@ -30,7 +30,7 @@ use serde_json::{Map, Value};
 use utoipa::ToSchema;
 
 use self::{operation::Operation, page::Run, schema::ValidateOnly};
-use super::{App, openapi::Asking, problem::Problem, request_body};
+use super::{App, openapi::StatementErrors, problem::Problem, request_body};
 
 const BODY_BYTES_MAX: usize = 256 << 10;
 
@@ -58,7 +58,7 @@ pub(super) struct GraphqlRequest {
 /// Reads tables by GraphQL.
 #[utoipa::path(
     post, path = "/graphql", tag = "queries", request_body = GraphqlRequest,
-    responses((status = 200, description = "`data`, `errors`, and warnings in `extensions`.", body = Value), Asking),
+    responses((status = 200, description = "`data`, `errors`, and warnings in `extensions`.", body = Value), StatementErrors),
 )]
 pub(super) async fn graphql(
     State(app): State<App>,

@@ -1,4 +1,4 @@
-//! The health of the node: whether it lives, and whether it can answer.
+//! The health of the node: whether it lives, and whether it can respond.
 
 use std::time::Duration;
 

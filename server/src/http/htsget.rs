@@ -1,6 +1,6 @@
 //! htsget 1.3: whole records of a region, for samtools, IGV and igv.js.
 //!
-//! A client asks for a ticket, which says where the file is. Here that is a query whose answer is a file, so that the
+//! A client requests a ticket, which says where the file is. Here that is a query whose response is a file, so that the
 //! server keeps nothing. An id is a table, a view, or a query in parentheses.
 
 use std::{collections::BTreeMap, sync::Arc};
@@ -33,7 +33,7 @@ const MEDIA_TYPE: &str = "application/vnd.ga4gh.htsget.v1.3.0+json; charset=utf-
 const REGIONS_MAX: usize = 500;
 /// The end of a region that has none: no contig of a BAM is longer.
 const POSITION_MAX: u64 = (1 << 31) - 1;
-/// The name that stands for reads without a place.
+/// The name that stands for reads without a position.
 const UNPLACED: &str = "*";
 
 /// Records that are served: their name in the path, the kind of their tables, and their formats, the default first.
@@ -52,9 +52,8 @@ const ALL: [Records; 2] = [
 
 /// The records that a client wants.
 #[derive(Debug, Default, Deserialize, ToSchema)]
-#[schema(as = HtsgetRequest)]
 #[serde(rename_all = "camelCase")]
-pub(super) struct Wish {
+pub(super) struct HtsgetRequest {
     /// `BAM` or `CRAM` for reads, `VCF` or `BCF` for variants.
     format: Option<String>,
     /// `header`: the header alone.
@@ -113,16 +112,16 @@ impl From<Problem> for Refused {
 impl IntoResponse for Refused {
     fn into_response(self) -> Response {
         let Self(status, error, message) = self;
-        answer(status, &json!({ "error": error, "message": message }))
+        respond(status, &json!({ "error": error, "message": message }))
     }
 }
 
-fn answer(status: StatusCode, content: &Value) -> Response {
+fn respond(status: StatusCode, content: &Value) -> Response {
     let body = json!({ "htsget": content }).to_string();
     (status, [(header::CONTENT_TYPE, MEDIA_TYPE)], body).into_response()
 }
 
-/// The answers to a request for a ticket, for the description of the interface.
+/// The responses to a request for a ticket, for the description of the interface.
 struct Ticketed;
 
 impl IntoResponses for Ticketed {
@@ -166,7 +165,7 @@ pub(super) async fn get(
     Query(parameters): Query<BTreeMap<String, String>>,
     (uri, headers): (Uri, HeaderMap),
 ) -> Result<Response, Refused> {
-    ticket(&app, &sender, (&records, &id), Wish::of(parameters)?, (&uri, &headers)).await
+    ticket(&app, &sender, (&records, &id), HtsgetRequest::of(parameters)?, (&uri, &headers)).await
 }
 
 /// The same, for any number of regions.
@@ -176,7 +175,7 @@ pub(super) async fn get(
         ("records" = String, Path, description = "`reads` or `variants`."),
         ("id" = String, Path, description = "A table or view, as `reads` or `dataset.reads`, or a query in parentheses."),
     ),
-    request_body = Wish,
+    request_body = HtsgetRequest,
     responses(Ticketed),
 )]
 pub(super) async fn post(
@@ -184,10 +183,10 @@ pub(super) async fn post(
     Extension(sender): Extension<Identity>,
     Path((records, id)): Path<(String, String)>,
     (uri, headers): (Uri, HeaderMap),
-    wish: Result<Json<Wish>, JsonRejection>,
+    htsget: Result<Json<HtsgetRequest>, JsonRejection>,
 ) -> Result<Response, Refused> {
-    let Json(wish) = wish.map_err(|error| Refused::input(error.body_text()))?;
-    ticket(&app, &sender, (&records, &id), wish, (&uri, &headers)).await
+    let Json(htsget) = htsget.map_err(|error| Refused::input(error.body_text()))?;
+    ticket(&app, &sender, (&records, &id), htsget, (&uri, &headers)).await
 }
 
 /// Describes the service (GA4GH service-info).
@@ -227,7 +226,7 @@ fn records(name: &str) -> Result<&'static Records, Refused> {
     known.ok_or_else(|| Refused::absent(format!("`{name}` are not served, but reads and variants are")))
 }
 
-impl Wish {
+impl HtsgetRequest {
     /// Reads the parameters of a GET.
     fn of(mut parameters: BTreeMap<String, String>) -> Result<Self, Refused> {
         let mut take = |name: &str| parameters.remove(name);
@@ -255,11 +254,11 @@ async fn ticket(
     app: &App,
     sender: &Identity,
     (name, id): (&str, &str),
-    wish: Wish,
+    htsget: HtsgetRequest,
     (uri, headers): (&Uri, &HeaderMap),
 ) -> Result<Response, Refused> {
     let records = records(name)?;
-    let format = match &wish.format {
+    let format = match &htsget.format {
         None => Some(records.formats[0]),
         Some(wished) => records.formats.into_iter().find(|format| format.eq_ignore_ascii_case(wished)),
     };
@@ -267,7 +266,7 @@ async fn ticket(
         let message = format!("{name} are available as {}", records.formats.join(" or "));
         return Err(Refused(StatusCode::BAD_REQUEST, "UnsupportedFormat", message));
     };
-    if let Some(tag) = wish.tags.iter().find(|tag| wish.notags.contains(tag)) {
+    if let Some(tag) = htsget.tags.iter().find(|tag| htsget.notags.contains(tag)) {
         return Err(Refused::input(format!("the tag {tag} is both included and excluded")));
     }
     let catalog = app.node.catalog_for(sender).await;
@@ -297,20 +296,20 @@ async fn ticket(
     } else if id.starts_with('(') {
         plan().await?;
     }
-    if let Some((table, source)) = entry.zip(wish.source.as_deref())
+    if let Some((table, source)) = entry.zip(htsget.source.as_deref())
         && table.sources.iter().all(|known| known.name != source)
     {
         return Err(Refused::absent(format!("the table has no source `{source}`")));
     }
-    let condition = match wish.class.as_deref() {
-        None => wish.regions.as_deref().map(|regions| condition(entry, regions)).transpose()?,
+    let condition = match htsget.class.as_deref() {
+        None => htsget.regions.as_deref().map(|regions| condition(entry, regions)).transpose()?,
         Some("header") => Some(LiteralKind::Boolean(false).into()),
         Some(class) => return Err(Refused::input(format!("invalid class: `{class}`"))),
     };
     // The address is the only state, so the ticket has the text of the statement.
     let request = ExportRequest::of_query(&ast::Query::select_all(from, condition).to_string())
         .with_text("format", Some(format));
-    let query = request.without("program").with_text("source", wish.source.as_deref()).to_string();
+    let query = request.without("program").with_text("source", htsget.source.as_deref()).to_string();
     let origin = own_address::origin(app, uri, headers);
     let url = format!("{origin}/v1/query?q={}", utf8_percent_encode(&query, NON_ALPHANUMERIC));
     let file = match headers.get(header::AUTHORIZATION).and_then(|token| token.to_str().ok()) {
@@ -318,7 +317,7 @@ async fn ticket(
         // htsjdk 3 fails without `headers`.
         None => json!({ "url": url, "headers": {} }),
     };
-    Ok(answer(StatusCode::OK, &json!({ "format": format, "urls": [file] })))
+    Ok(respond(StatusCode::OK, &json!({ "format": format, "urls": [file] })))
 }
 
 /// Returns the table of an id. A dot follows a dataset, unless only a name with the dot exists.

@@ -36,7 +36,7 @@ pub struct Limits {
     ///
     /// Default: 1 KiB. Bounds: 1..=1 GiB.
     pub body_pace_min: u32,
-    /// The longest time that an answer waits for a reader that takes nothing at all.
+    /// The longest time that a response waits for a reader that takes nothing at all.
     ///
     /// Default: 10 min. Bounds: 1 ms..=1 day.
     pub write_timeout: Duration,
@@ -48,7 +48,7 @@ pub struct Limits {
     ///
     /// Default: 16 MiB. Bounds: 256 KiB..=1 GiB.
     pub window_bytes: u32,
-    /// The interval of pings on a silent connection of HTTP/2, and the longest time to answer one.
+    /// The interval of pings on a silent connection of HTTP/2, and the longest time to respond to one.
     ///
     /// Default: 20 s. Bounds: 1 ms..=1 h.
     pub ping_interval: Duration,

@@ -38,7 +38,7 @@ use tokio_rustls::{TlsAcceptor, server::TlsStream};
 use super::metrics::Traffic;
 use super::{
     Options, Tls,
-    activity::{Activity, Answer, Answering, Late, Watched},
+    activity::{Activity, Answering, CountedBody, Late, Watched},
     limits::Limits,
     pace::Paced,
     problem::Problem,
@@ -46,12 +46,12 @@ use super::{
 
 /// The longest DATA frame that is accepted; a few large ones cost less than many of 16 KiB.
 const FRAME_BYTES: u32 = 1 << 20;
-/// The most bytes of one answer over HTTP/2 that wait for its window.
+/// The most bytes of one response over HTTP/2 that wait for its window.
 const SEND_BYTES: usize = 1 << 20;
 /// The interval at which a connection is checked, if no limit is shorter.
 const LOOK_EVERY: Duration = Duration::from_secs(1);
 /// The shortest time between two warnings about too many connections.
-const TELL_EVERY: Duration = Duration::from_secs(60);
+const WARN_EVERY: Duration = Duration::from_secs(60);
 /// The pause after an error that is not of one connection, such as too many open files.
 const ACCEPT_PAUSE: Duration = Duration::from_millis(50);
 
@@ -68,7 +68,7 @@ struct Shared {
     limits: Limits,
     traffic: Traffic,
     tls: Option<TlsAcceptor>,
-    house: House,
+    limiter: ConnectionLimiter,
     stop: watch::Receiver<bool>,
 }
 
@@ -81,24 +81,24 @@ pub(super) async fn serve(
 ) {
     let Options { limits, tls, .. } = options;
     let connections_max = u32::try_from(connections_max).unwrap_or(u32::MAX);
-    let house = House::new(connections_max as usize);
+    let limiter = ConnectionLimiter::new(connections_max as usize);
     let router = TowerToHyperService::new(router);
     let tls = tls.as_ref().map(Tls::acceptor);
-    let connections = Arc::clone(&house.connections);
-    let shared = Arc::new(Shared { router, limits, traffic, tls, house, stop: stop.clone() });
-    let mut told = None;
+    let connections = Arc::clone(&limiter.connections);
+    let shared = Arc::new(Shared { router, limits, traffic, tls, limiter, stop: stop.clone() });
+    let mut warned = None;
     let mut tasks = JoinSet::new();
     loop {
         let accepting = async {
-            let place = shared.house.place(&mut told).await;
+            let admission = shared.limiter.admission(&mut warned).await;
             let (stream, peer) = accept(&listener).await;
-            (place, stream, peer)
+            (admission, stream, peer)
         };
         tokio::select! {
             biased;
             _stopped = stop.wait_for(|stop| *stop) => break,
-            (place, stream, peer) = accepting => {
-                tasks.spawn(Arc::clone(&shared).admit(stream, peer, place));
+            (admission, stream, peer) = accepting => {
+                tasks.spawn(Arc::clone(&shared).admit(stream, peer, admission));
                 // The set keeps tasks that have ended until they are joined.
                 while tasks.try_join_next().is_some() {}
             }
@@ -119,42 +119,42 @@ pub(super) fn connections_max(limits: &Limits) -> usize {
     connections
 }
 
-/// The places for connections that are served, and for those that wait until one of these has ended.
-struct House {
+/// The permits for connections that are served, and for those that wait until one of these has ended.
+struct ConnectionLimiter {
     connections: Arc<Semaphore>,
     queue: Arc<Semaphore>,
-    /// The number of connections in the queue that wait for a place.
+    /// The number of connections in the queue that wait for a permit.
     waiting: watch::Sender<usize>,
 }
 
-/// The place of a connection; `None` stands for a server that is ending.
-enum Place {
+/// The permit of a connection; `None` stands for a server that is ending.
+enum ConnectionPermit {
     Served(Option<OwnedSemaphorePermit>),
     Queued(OwnedSemaphorePermit),
 }
 
-/// The most connections in the queue; a health check among them is answered at once.
+/// The most connections in the queue; a health check among them is served at once.
 const QUEUE_MAX: usize = 64;
 
-impl House {
+impl ConnectionLimiter {
     fn new(connections_max: usize) -> Self {
         let semaphore = |places| Arc::new(Semaphore::new(places));
         let (waiting, _) = watch::channel(0);
         Self { connections: semaphore(connections_max), queue: semaphore(QUEUE_MAX), waiting }
     }
 
-    /// Waits for a place for one more connection, be it in the queue.
-    async fn place(&self, told: &mut Option<Instant>) -> Place {
+    /// Waits for a permit for one more connection, be it in the queue.
+    async fn admission(&self, warned: &mut Option<Instant>) -> ConnectionPermit {
         if let Ok(permit) = Arc::clone(&self.connections).try_acquire_owned() {
-            return Place::Served(Some(permit));
+            return ConnectionPermit::Served(Some(permit));
         }
-        if told.is_none_or(|told| told.elapsed() > TELL_EVERY) {
+        if warned.is_none_or(|warned| warned.elapsed() > WARN_EVERY) {
             tracing::warn!("the connection limit is reached; new connections wait");
-            *told = Some(Instant::now());
+            *warned = Some(Instant::now());
         }
         match Arc::clone(&self.queue).acquire_owned().await {
-            Ok(place) => Place::Queued(place),
-            Err(_) => Place::Served(None),
+            Ok(admission) => ConnectionPermit::Queued(admission),
+            Err(_) => ConnectionPermit::Served(None),
         }
     }
 
@@ -168,11 +168,11 @@ impl House {
     }
 }
 
-/// Returns whether a connection begins with a health check, which needs no place.
-async fn asks_whether_it_lives(stream: &TcpStream) -> bool {
-    const QUESTION: &[u8; 12] = b"GET /healthz";
-    let mut first = [0; QUESTION.len()];
-    stream.peek(&mut first).await.is_ok_and(|_| first == *QUESTION)
+/// Returns whether a connection begins with a health check, which needs no permit.
+async fn is_health_check(stream: &TcpStream) -> bool {
+    const REQUEST: &[u8; 12] = b"GET /healthz";
+    let mut first = [0; REQUEST.len()];
+    stream.peek(&mut first).await.is_ok_and(|_| first == *REQUEST)
 }
 
 async fn accept(listener: &TcpListener) -> (TcpStream, SocketAddr) {
@@ -195,14 +195,14 @@ async fn accept(listener: &TcpListener) -> (TcpStream, SocketAddr) {
 
 impl Shared {
     /// Serves a connection when it has its place.
-    async fn admit(self: Arc<Self>, stream: TcpStream, address: SocketAddr, place: Place) {
-        let (_counts, _queued) = match place {
-            Place::Served(permit) => (permit, None),
-            Place::Queued(queued) => {
-                let question = asks_whether_it_lives(&stream);
+    async fn admit(self: Arc<Self>, stream: TcpStream, address: SocketAddr, admission: ConnectionPermit) {
+        let (_counts, _queued) = match admission {
+            ConnectionPermit::Served(permit) => (permit, None),
+            ConnectionPermit::Queued(queued) => {
+                let question = is_health_check(&stream);
                 let is_short = self.tls.is_none()
                     && tokio::time::timeout(self.limits.header_timeout, question).await.unwrap_or(false);
-                if is_short { (None, Some(queued)) } else { (self.house.enter(queued).await, None) }
+                if is_short { (None, Some(queued)) } else { (self.limiter.enter(queued).await, None) }
             }
         };
         self.connection(stream, address).await;
@@ -210,7 +210,7 @@ impl Shared {
 
     async fn connection(self: Arc<Self>, stream: TcpStream, address: SocketAddr) {
         let _counted = self.traffic.connection_begins();
-        // With this option small answers go at once; without it they are only late.
+        // With this option small responses go at once; without it they are only late.
         let _late = stream.set_nodelay(true);
         let activity = Activity::new(Instant::now());
         let stream = Watched { stream, activity: activity.clone(), resets: false };
@@ -236,12 +236,12 @@ impl Shared {
         let service = {
             let (shared, activity) = (Arc::clone(&self), activity.clone());
             hyper::service::service_fn(move |request| {
-                Arc::clone(&shared).answer(request, peer, activity.begin())
+                Arc::clone(&shared).respond(request, peer, activity.begin())
             })
         };
         let builder = builder(&self.limits);
         let mut connection = pin!(builder.serve_connection(TokioIo::new(stream), service));
-        let (mut stop, mut waiting) = (self.stop.clone(), self.house.waiting.subscribe());
+        let (mut stop, mut waiting) = (self.stop.clone(), self.limiter.waiting.subscribe());
         let look_every = LOOK_EVERY.min(self.limits.shortest());
         let mut closing = None;
         loop {
@@ -280,11 +280,11 @@ impl Shared {
         }
     }
 
-    async fn answer(
+    async fn respond(
         self: Arc<Self>,
         request: hyper::Request<Incoming>,
         peer: Peer,
-        answering: Answering,
+        active: Answering,
     ) -> Result<Response, Infallible> {
         let late = Arc::new(AtomicBool::new(false));
         let mut request = match is_grpc(&request) {
@@ -293,7 +293,7 @@ impl Shared {
             false => request.map(|body| Body::new(Paced::new(body, &self.limits, Arc::clone(&late)))),
         };
         request.extensions_mut().insert(peer);
-        request.extensions_mut().insert(answering.activity());
+        request.extensions_mut().insert(active.activity());
         let ends_connection = request.version() == Version::HTTP_10;
         let response = call(&self.router, request).await;
         let response = match late.load(Ordering::Relaxed) {
@@ -302,7 +302,7 @@ impl Shared {
         };
         let has_length = response.headers().contains_key(header::CONTENT_LENGTH);
         Ok(response.map(|body| {
-            Body::new(Answer { body, answering, ends_connection: ends_connection && !has_length })
+            Body::new(CountedBody { body, active, ends_connection: ends_connection && !has_length })
         }))
     }
 }
@@ -321,7 +321,7 @@ async fn shake_hands(tls: &TlsAcceptor, mut stream: Watched) -> io::Result<Optio
     if first == [HANDSHAKE] {
         return tls.accept(stream).await.map(Some);
     }
-    // Unread bytes would break the connection before the answer is read.
+    // Unread bytes would break the connection before the response is read.
     let _some = stream.stream.try_read(&mut [0; 8 << 10]);
     stream.write_all(PLAIN).await?;
     stream.shutdown().await?;
@@ -340,7 +340,7 @@ fn is_grpc<B>(request: &hyper::Request<B>) -> bool {
     media_type.is_some_and(|media_type| media_type.as_bytes().starts_with(b"application/grpc"))
 }
 
-/// Returns the answer to a body that comes too slowly. Its rest is not waited for, so nothing else can come
+/// Returns the response to a body that comes too slowly. Its rest is not waited for, so nothing else can come
 /// on the connection.
 fn too_slow() -> Response {
     let mut response = Problem::request_timeout().into_response();

@@ -28,7 +28,7 @@ use tokio::task::JoinHandle;
 use utoipa::ToSchema;
 use utoipa_axum::{router::OpenApiRouter, routes};
 
-use self::progress::{Latest, Told};
+use self::progress::{Latest, LoadEvent};
 use super::{
     App, format, idempotency, openapi::Loading, parameters::Parameters, problem::Problem, query::QUERY_ID,
     request_body, session,
@@ -141,7 +141,7 @@ impl Warning {
     request_body(content((Vec<u8> = "application/octet-stream"), (ServerFile = "application/json"))),
     responses(
         (status = 200, description = "The report of the load, or lines with its progress.",
-            content((Report = "application/json"), (Told = "application/x-ndjson")),
+            content((Report = "application/json"), (LoadEvent = "application/x-ndjson")),
             headers(("X-GenomDB-Query-Id" = String, description = "The id of the load, by which it can be stopped."))),
         Loading,
     ),
@@ -241,11 +241,11 @@ fn on_bad_record(parameters: &mut Parameters) -> Result<OnBadRecord, Problem> {
 
 /// Returns whether the client wants lines that report the progress.
 fn as_lines(headers: &HeaderMap) -> Result<bool, Problem> {
-    let wishes = format::wishes(headers)?;
-    if wishes.is_empty() {
+    let media_ranges = format::media_ranges(headers)?;
+    if media_ranges.is_empty() {
         return Ok(false);
     }
-    for wish in wishes {
+    for wish in media_ranges {
         match wish.as_str() {
             LINES => return Ok(true),
             "application/json" | "application/*" | "*/*" => return Ok(false),

@@ -1,4 +1,4 @@
-//! `/metrics`: figures for Prometheus, as OpenMetrics text, which it reads best.
+//! `/metrics`: metrics for Prometheus, as OpenMetrics text, which it reads best.
 
 mod process;
 mod traffic;
@@ -32,7 +32,7 @@ use crate::cluster::{Lag, Status};
 
 /// The media type of the page.
 const MEDIA_TYPE: &str = "application/openmetrics-text; version=1.0.0; charset=utf-8";
-/// The longest wait for the state of the cluster; without an answer, the page has no figures of the cluster.
+/// The longest wait for the state of the cluster; without a response, the page has no metrics of the cluster.
 const CLUSTER_WITHIN: Duration = Duration::from_secs(1);
 /// The label for an unknown path or method.
 const UNKNOWN: &str = "unknown";
@@ -120,9 +120,9 @@ fn bytes(registry: &mut Registry, name: &str, help: &str, value: u64) {
     registry.register_with_unit(name, help, Unit::Bytes, gauge);
 }
 
-/// Adds the figures of the store of this process.
+/// Adds the metrics of the store of this process.
 async fn store(app: &App, registry: &mut Registry) {
-    // A store that is closing has no figures.
+    // A store that is closing has no metrics.
     let Ok(stats) = app.node.storage().stats().await else { return };
     gauge(registry, "genomdb_storage_keys", "Keys that this node has, of all its ranges", stats.keys);
     bytes(registry, "genomdb_storage_state", "Bytes of the state files", stats.state_bytes);
@@ -136,7 +136,7 @@ async fn store(app: &App, registry: &mut Registry) {
     );
 }
 
-/// Adds the figures of this node: its replicas, its log and its disk.
+/// Adds the metrics of this node: its replicas, its log and its disk.
 fn of_node(figures: &Figures, registry: &mut Registry) {
     let help = "Bytes that are free on the disk of the data directory";
     bytes(registry, "genomdb_disk_free", help, figures.disk_free_bytes);
@@ -163,7 +163,7 @@ async fn cluster(app: &App) -> Option<(Status, Vec<Lag>)> {
     tokio::time::timeout(CLUSTER_WITHIN, asking).await.ok()?.ok()?.ok()
 }
 
-/// Adds the figures of the cluster, which are the same on all nodes.
+/// Adds the metrics of the cluster, which are the same on all nodes.
 fn of_cluster(status: &Status, registry: &mut Registry) {
     let live = status.nodes.iter().filter(|node| node.live).count();
     gauge(registry, "genomdb_cluster_nodes", "Nodes of the cluster", status.nodes.len());
@@ -205,7 +205,7 @@ fn of_members(status: &Status, lags: &[Lag], registry: &mut Registry) {
     registry.register("genomdb_cluster_member_disk_used_ratio", "Used part of a node's disk", used);
 }
 
-/// Counts a request, the time until its answer begins, and the bytes of the answer.
+/// Counts a request, the time until its response begins, and the bytes of the response.
 pub(super) async fn count(State(app): State<App>, request: Request, next: Next) -> Response {
     let began = Instant::now();
     let method = match request.method().as_str() {
@@ -217,7 +217,7 @@ pub(super) async fn count(State(app): State<App>, request: Request, next: Next) 
     let path = request.extensions().get::<MatchedPath>().map_or(UNKNOWN, MatchedPath::as_str).to_owned();
     let response = next.run(request).await;
     let status = response.status().as_u16().to_string();
-    app.traffic.request_answered([("method", method), ("path", path), ("status", status)], began.elapsed());
+    app.traffic.response_began([("method", method), ("path", path), ("status", status)], began.elapsed());
     let sent = app.traffic.response_bytes();
     response.map(|body| Body::new(Sent { body, sent }))
 }
@@ -249,7 +249,7 @@ impl HttpBody for Sent {
         self.body.is_end_stream()
     }
 
-    // The known length is passed on, so that the answer can state it.
+    // The known length is passed on, so that the response can state it.
     fn size_hint(&self) -> SizeHint {
         self.body.size_hint()
     }

@@ -3,7 +3,9 @@
 use std::sync::Arc;
 
 use datafusion::execution::SendableRecordBatchStream;
-use genomdb_engine::{Answer, Observer, OwnedTask, Prepared, QueryError, Session, Silent, Statement};
+use genomdb_engine::{
+    Observer, OwnedTask, Prepared, QueryError, Session, Silent, Statement, StatementResult,
+};
 use genomdb_layout::catalog::Catalog;
 
 use super::{App, problem::Problem};
@@ -18,8 +20,8 @@ pub(super) async fn rows(
     let node = Arc::clone(&app.node);
     let observer: Arc<dyn Observer> = Arc::new(Silent);
     match among_queries(app, text, async move { node.query(&session, &statement, &observer).await }).await? {
-        Answer::Rows(rows) => Ok(rows),
-        Answer::Done(message) => Err(Problem::internal(&message)),
+        StatementResult::Rows(rows) => Ok(rows),
+        StatementResult::Done(message) => Err(Problem::internal(&message)),
     }
 }
 

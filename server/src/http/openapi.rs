@@ -1,4 +1,4 @@
-//! The description of everything that HTTP answers: OpenAPI, made from the handlers themselves.
+//! The description of all routes: OpenAPI, made from the handlers themselves.
 
 use std::collections::BTreeMap;
 
@@ -47,7 +47,7 @@ struct Document;
 pub(super) fn with_document(routes: OpenApiRouter<App>) -> Router<App> {
     let (router, mut document) =
         OpenApiRouter::with_openapi(Document::openapi()).merge(routes).split_for_parts();
-    add_what_connections_answer(&mut document);
+    add_common_responses(&mut document);
     name_apart(&mut document);
     router.route(PATH, routing::get(async move || Json(document.clone())))
 }
@@ -76,8 +76,8 @@ fn name_apart(document: &mut OpenApiDocument) {
     }
 }
 
-/// Adds the answers that come before a handler runs.
-fn add_what_connections_answer(document: &mut OpenApiDocument) {
+/// Adds the responses that come before a handler runs.
+fn add_common_responses(document: &mut OpenApiDocument) {
     let token = SecurityScheme::Http(Http::new(HttpAuthScheme::Bearer));
     document.components.get_or_insert_default().add_security_scheme("token", token);
     // A server without authentication takes requests without a token.
@@ -145,9 +145,9 @@ impl IntoResponses for Loading {
 }
 
 /// The errors of a statement.
-pub(super) struct Asking;
+pub(super) struct StatementErrors;
 
-impl IntoResponses for Asking {
+impl IntoResponses for StatementErrors {
     fn responses() -> BTreeMap<String, RefOr<Response>> {
         problems(&[400, 403, 406, 409, 413, 415, 422, 429, 500, 503, 504, 507])
     }
@@ -162,10 +162,10 @@ impl IntoResponses for OfSequences {
     }
 }
 
-/// The answer to a statement: rows in the requested format, or a problem.
-pub(super) struct Answered;
+/// The response to a statement: rows in the requested format, or a problem.
+pub(super) struct StatementResponses;
 
-impl IntoResponses for Answered {
+impl IntoResponses for StatementResponses {
     fn responses() -> BTreeMap<String, RefOr<Response>> {
         let text =
             |what: &str| ObjectBuilder::new().schema_type(Type::String).description(Some(what)).build();
@@ -188,7 +188,7 @@ impl IntoResponses for Answered {
         let about = "A JSON array of the warnings up to the first rows, if there are any; the trailer of this name has all.";
         let warnings = HeaderBuilder::new().schema(Some(string())).description(Some(about)).build();
         let rows = rows.header("X-GenomDB-Query-Id", id).header("X-GenomDB-Warnings", warnings).build();
-        let mut all = Asking::responses();
+        let mut all = StatementErrors::responses();
         all.insert("200".to_owned(), RefOr::T(rows));
         all
     }

@@ -31,7 +31,7 @@ pub(super) struct Paced<B> {
     pace: Pace,
     /// The start of the current wait for the sender, and the timer that ends it.
     waiting: Option<(Instant, Pin<Box<Sleep>>)>,
-    /// Set when the body is too slow, for the answer to the request.
+    /// Set when the body is too slow, for the response to the request.
     late: Arc<AtomicBool>,
 }
 

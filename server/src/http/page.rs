@@ -1,4 +1,4 @@
-//! The page for browsers: its files, which `server/build.rs` puts into the program, and the rules for them.
+//! The web UI: its files, which `server/build.rs` puts into the program, and the rules for them.
 
 use axum::{
     Router,
@@ -16,7 +16,7 @@ const FILES: &[(&str, &[u8])] = include!(concat!(env!("OUT_DIR"), "/page.rs"));
 const POLICY: &str = "default-src 'none'; script-src 'self'; style-src 'self'; img-src 'self' data: blob:; \
     connect-src 'self'; base-uri 'none'; form-action 'none'; frame-ancestors 'none'";
 
-/// Returns whether a path is that of a file of the page.
+/// Returns whether a path is that of a files of the web UI.
 pub(super) fn has(path: &str) -> bool {
     FILES.iter().any(|(own, _)| *own == path)
 }

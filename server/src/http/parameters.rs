@@ -1,4 +1,4 @@
-//! The parameters behind the `?` of an address; malformed, unknown and repeated ones are refused.
+//! The parameters after the `?` of an address; malformed, unknown and repeated ones are refused.
 
 use std::{collections::BTreeMap, str::FromStr};
 

@@ -1,4 +1,4 @@
-//! Errors as the body of an answer: RFC 9457.
+//! Errors as the body of a response: RFC 9457.
 
 use axum::{
     http::{HeaderValue, StatusCode, header},
@@ -10,7 +10,7 @@ use genomdb_storage::StorageError;
 use serde::Serialize;
 use utoipa::ToSchema;
 
-/// An error, as the answer to a request.
+/// An error, as the response to a request.
 #[derive(Clone, Debug)]
 pub(super) struct Problem(Box<Details>);
 
@@ -219,7 +219,7 @@ impl Problem {
         self
     }
 
-    /// Returns the details, as a part of a longer answer.
+    /// Returns the details, as a part of a longer response.
     pub(super) fn into_details(self) -> Details {
         *self.0
     }

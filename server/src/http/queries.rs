@@ -10,7 +10,7 @@ use genomdb_engine::{Identity, QueryId, QuerySummary, RunningQuery};
 use serde::{Deserialize, Serialize};
 use utoipa::ToSchema;
 
-use super::{App, format, openapi::Answered, problem::Problem, statement};
+use super::{App, format, openapi::StatementResponses, problem::Problem, statement};
 use crate::warnings::{self, QueryWarning};
 
 /// A running or ended query.
@@ -139,7 +139,7 @@ pub(super) async fn get(
         ("Accept" = Option<String>, Header, description = "The media type of the response."),
     ),
     responses(
-        Answered,
+        StatementResponses,
         (status = 404, description = "This node has no result of the query.", body = super::problem::Details, content_type = "application/problem+json"),
     ),
 )]

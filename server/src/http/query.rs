@@ -16,7 +16,7 @@ use serde_json::{Value, value::RawValue};
 use utoipa::ToSchema;
 
 use super::{
-    App, openapi::Answered, own_address, problem::Problem, request_body::decoded, session,
+    App, openapi::StatementResponses, own_address, problem::Problem, request_body::decoded, session,
     statement::Submitted,
 };
 
@@ -73,7 +73,7 @@ impl Request {
         ("Prefer" = Option<String>, Header, description = "`respond-async`: the result is fetched later; with `wait=N`, a result that is complete within \
              N seconds is the response."),
     ),
-    responses(Answered),
+    responses(StatementResponses),
 )]
 pub(super) async fn get(
     State(app): State<App>,
@@ -103,7 +103,7 @@ pub(super) async fn get(
         ("Idempotency-Key" = Option<String>, Header, description = "Idempotency key, retained for 30 minutes: a repeated statement that writes takes effect once.", min_length = 1, max_length = 255),
     ),
     request_body(content((Request = "application/json"), (String = "text/plain"), (String = "application/sql"))),
-    responses(Answered),
+    responses(StatementResponses),
 )]
 pub(super) async fn post(
     State(app): State<App>,
@@ -138,7 +138,7 @@ pub(super) async fn post(
     answer(&app, &sender, request, &headers, false).await
 }
 
-/// Answers at once, or later if the client prefers that.
+/// Responds at once, or later if the client prefers that.
 async fn answer(
     app: &App,
     sender: &Identity,

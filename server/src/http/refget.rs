@@ -1,4 +1,4 @@
-//! refget 2.0: the letters of sequences by their digests, of every reference that is stored.
+//! refget 2.0: the bases of sequences by their digests, of every reference that is stored.
 //!
 //! A reference is a table of pieces, which leave as they are read: a chromosome takes no memory.
 
@@ -82,7 +82,7 @@ pub(super) async fn get(
         ast::Query::select(columns.into(), sequence.table.to_table(), Some(Expr::in_regions(vec![region])));
     let rows = rows(&app, session::unnamed(&app, &sender), query.into()).await?;
     let (sender, letters) = mpsc::channel(PIECES_AHEAD);
-    // Dropping the answer ends the work.
+    // Dropping the response ends the work.
     let work = OwnedTask::spawn(&app.queries, send(rows, start..end, sender));
     let letters = letters.map(move |piece| {
         let _work = &work;
@@ -104,14 +104,14 @@ fn accept(headers: &HeaderMap, kind: &str, form: &str) -> Result<(), Problem> {
         let subtype = wish.strip_prefix(kind).and_then(|rest| rest.strip_prefix('/'));
         wish == "*/*" || subtype.is_some_and(|subtype| subtype == "*" || subtype.ends_with(form))
     };
-    let wishes = format::wishes(headers)?;
-    match wishes.is_empty() || wishes.iter().any(fits) {
+    let media_ranges = format::media_ranges(headers)?;
+    match media_ranges.is_empty() || media_ranges.iter().any(fits) {
         true => Ok(()),
         false => Err(Problem::not_acceptable(format!("the response is {kind}/{form}"))),
     }
 }
 
-/// Reads the stretch of `start` and `end`.
+/// Reads the interval of `start` and `end`.
 fn of_parameters(parameters: &BTreeMap<String, String>, length: u64) -> Result<Range<u64>, Problem> {
     let number = |name: &str| {
         let number = parameters.get(name).map(|text| text.parse::<u64>()).transpose();
@@ -133,7 +133,7 @@ fn of_parameters(parameters: &BTreeMap<String, String>, length: u64) -> Result<R
     Ok(start..end)
 }
 
-/// Reads the stretch of a `Range`, whose last letter may be left out or lie behind the sequence.
+/// Reads the interval of a `Range`, whose last base may be left out or be after the sequence.
 fn of_header(range: &HeaderValue, length: u64) -> Result<Range<u64>, Problem> {
     let numbers = || {
         let (first, last) = range.to_str().ok()?.strip_prefix("bytes=")?.split_once('-')?;
@@ -175,7 +175,8 @@ pub(super) async fn metadata(
     let aliases = [json!({ "alias": name, "naming_authority": format!("{}.{}", table.dataset, table.name) })];
     let body =
         Json(json!({ "metadata": { "md5": md5, "ga4gh": ga4gh, "length": length, "aliases": aliases } }));
-    let wants_plain_json = format::wishes(&headers)?.first().is_some_and(|first| first == "application/json");
+    let wants_plain_json =
+        format::media_ranges(&headers)?.first().is_some_and(|first| first == "application/json");
     Ok(([(header::CONTENT_TYPE, if wants_plain_json { "application/json" } else { JSON })], body)
         .into_response())
 }
@@ -206,7 +207,7 @@ async fn find(app: &App, sender: &Identity, id: &str) -> Result<Sequence, Proble
     let unread = |error: genomdb_engine::QueryError| Problem::unavailable(error.to_string());
     let catalog = app.node.catalog_for(sender).await.map_err(unread)?;
     let digest = id.strip_prefix("md5:").or_else(|| id.strip_prefix("ga4gh:")).unwrap_or(id);
-    let is_md5 = digest.len() == 32 && digest.bytes().all(|letter| letter.is_ascii_hexdigit());
+    let is_md5 = digest.len() == 32 && digest.bytes().all(|character| character.is_ascii_hexdigit());
     for table in catalog.tables.iter().filter(|table| table.kind == TableKind::Sequences) {
         let has_md5 = || {
             let mut digests = table.contigs.iter().filter_map(|contig| contig.md5.as_deref());
@@ -258,7 +259,7 @@ async fn sequences(app: &App, sender: &Identity, table: &TableEntry) -> Result<V
     Ok(sequences)
 }
 
-/// Sends the letters of pieces that lie in a stretch, until nobody takes them.
+/// Sends the bases of pieces that are in an interval, until nobody takes them.
 async fn send(
     mut rows: SendableRecordBatchStream,
     stretch: Range<u64>,
@@ -282,7 +283,7 @@ async fn send(
     }
 }
 
-/// Cuts the pieces of a batch to a stretch of their sequence.
+/// Cuts the pieces of a batch to an interval of their sequence.
 fn cut(batch: &RecordBatch, stretch: &Range<u64>) -> Result<Vec<Bytes>, String> {
     let column = |place: usize, data_type| {
         cast(batch.column(place), data_type)

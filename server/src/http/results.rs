@@ -19,7 +19,7 @@ use self::spool::{Spool, Stored};
 use super::{USERS_AT_LIMIT, problem::Problem};
 
 /// The time for which a result is kept, counted anew after each fetch.
-const KEPT_FOR: Duration = Duration::from_secs(3600);
+const RETENTION: Duration = Duration::from_secs(3600);
 /// The most queries of a user whose results are kept or expected, and the most bytes of these.
 const RESULTS_MAX: u64 = 1_000;
 const BYTES_MAX: u64 = 10 << 30;
@@ -32,16 +32,16 @@ pub(super) struct Results(Arc<Shared>);
 #[derive(Debug)]
 struct Shared {
     node: Arc<Node>,
-    kept: Mutex<BTreeMap<QueryId, Kept>>,
+    kept: Mutex<BTreeMap<QueryId, ResultEntry>>,
     places: Pool,
     bytes: Pool,
 }
 
 #[derive(Debug)]
-struct Kept {
+struct ResultEntry {
     owner: Identity,
     query: Arc<RunningQuery>,
-    _place: Share,
+    _share: Share,
     /// The time when the result is deleted; `None` while the query runs.
     until: Option<Instant>,
     work: Option<AbortHandle>,
@@ -49,7 +49,7 @@ struct Kept {
 }
 
 /// A result, with the query whose rights its reader needs.
-pub(super) struct Found {
+pub(super) struct StoredResult {
     pub(super) query: Arc<RunningQuery>,
     pub(super) result: Later,
 }
@@ -83,7 +83,7 @@ impl Results {
         let (query, result) = (Arc::clone(query), Later::Running);
         self.0.kept.lock().insert(
             query.id,
-            Kept { owner: owner.clone(), query, _place: place, until: None, work: None, result },
+            ResultEntry { owner: owner.clone(), query, _share: place, until: None, work: None, result },
         );
         Ok(self.0.bytes.share_of(owner))
     }
@@ -116,22 +116,22 @@ impl Results {
     pub(super) fn keep(&self, id: QueryId, result: Later) {
         if let Some(kept) = self.0.kept.lock().get_mut(&id) {
             (kept.result, kept.work) = (result, None);
-            kept.until = Instant::now().checked_add(KEPT_FOR);
+            kept.until = Instant::now().checked_add(RETENTION);
         }
     }
 
     /// Returns the state of a query, if it is registered here and belongs to `sender`.
-    pub(super) fn find(&self, id: QueryId, sender: &Identity) -> Option<Found> {
+    pub(super) fn find(&self, id: QueryId, sender: &Identity) -> Option<StoredResult> {
         let mut kept = self.0.kept.lock();
         let kept = kept.get_mut(&id).filter(|kept| kept.owner.is(sender))?;
         if kept.until.is_some() {
-            kept.until = Instant::now().checked_add(KEPT_FOR);
+            kept.until = Instant::now().checked_add(RETENTION);
         }
-        Some(Found { query: Arc::clone(&kept.query), result: kept.result.clone() })
+        Some(StoredResult { query: Arc::clone(&kept.query), result: kept.result.clone() })
     }
 
     /// Returns the same for an id as a client writes it, if the sender still has the rights of the query.
-    pub(super) async fn named(&self, id: &str, sender: &Identity) -> Result<Found, Problem> {
+    pub(super) async fn named(&self, id: &str, sender: &Identity) -> Result<StoredResult, Problem> {
         let refused = |error| Problem::of_statement(&error, "");
         self.sweep().await.map_err(refused)?;
         let found = id.parse().ok().and_then(|id| self.find(id, sender));
@@ -162,8 +162,8 @@ impl Results {
         first: Option<RecordBatch>,
         rest: SendableRecordBatchStream,
     ) -> Result<Arc<Stored>, Problem> {
-        let (folder, schema) = (self.0.node.spill_folder().join("results"), rest.schema());
-        let mut spool = blocking(move || Spool::begin(&folder, statement, schema, held)).await?;
+        let (directory, schema) = (self.0.node.spill_directory().join("results"), rest.schema());
+        let mut spool = blocking(move || Spool::begin(&directory, statement, schema, held)).await?;
         let stored = spool.stored();
         if let Some(kept) = self.0.kept.lock().get_mut(&id) {
             kept.result = Later::Growing(Arc::clone(&stored));

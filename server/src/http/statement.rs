@@ -1,4 +1,4 @@
-//! Statements sent over HTTP, from their text to the answer, which comes at once or later.
+//! Statements sent over HTTP, from their text to the response, which comes at once or later.
 
 use std::{
     ops::Range,
@@ -14,11 +14,11 @@ use axum::{
 use datafusion::execution::SendableRecordBatchStream;
 use futures::{StreamExt as _, future::BoxFuture};
 use genomdb_engine::{
-    Answer, Context, Effect, Identity, NoQueryId, Node, Outcome, OwnedTask, Parameters, QueryError, QueryId,
-    Registration, RunningQuery, Session, Share, Statement, json_parameters,
+    Context, Effect, Identity, Node, Outcome, OwnedTask, Parameters, ParseQueryIdError, QueryError, QueryId,
+    Registration, RunningQuery, Session, Share, Statement, StatementResult, json_parameters,
     kv::{self, KvError},
     output::{self, Format},
-    told,
+    replayed_command_tag,
 };
 use serde_json::json;
 use tokio::task::JoinError;
@@ -30,11 +30,11 @@ use super::{
     problem::Problem,
     queries::Listed,
     query::{QUERY_ID, Request},
-    results::{Found, Later, Results},
+    results::{Later, Results, StoredResult},
 };
 use crate::{server_files, warnings};
 
-/// The time that a query has after its timeout to end by itself. Then the client gets its answer, such as
+/// The time that a query has after its timeout to end by itself. Then the client gets its response, such as
 /// while a long text is still planned. Statements that write are always waited for: they may be done by then.
 const GRACE: Duration = Duration::from_millis(500);
 
@@ -120,7 +120,7 @@ impl Submitted {
         Arc::clone(&self.query)
     }
 
-    /// Answers when the first rows are there.
+    /// Responds when the first rows are there.
     pub(super) async fn now(self, app: &App) -> Result<Response, Problem> {
         let Self { id, query, statement, format, timeout, began, work } = self;
         let work = OwnedTask::spawn(&app.queries, work);
@@ -156,7 +156,7 @@ impl Submitted {
         Ok(response)
     }
 
-    /// Answers with the result if it is complete within `wait`, or else with the address of the query.
+    /// Responds with the result if it is complete within `wait`, or else with the address of the query.
     pub(super) async fn later(
         self,
         app: &App,
@@ -213,7 +213,7 @@ fn named(sender: &Identity, request: &Request, headers: &HeaderMap) -> Result<Op
     idempotency::request(sender, headers, parts)
 }
 
-/// Runs a statement, unless the same request was answered before: then it is only answered again.
+/// Runs a statement, unless the same request was served before: then only the response is repeated.
 async fn once(
     node: Arc<Node>,
     session: Arc<Session>,
@@ -229,7 +229,7 @@ async fn once(
         let catalog = node.catalog_for(session.principal()).await;
         let catalog = catalog.map_err(|error| Problem::of_statement(&error, "").of_query(id))?;
         registration.query().end(Outcome::Done);
-        return Ok(Begun::Done(told(&statement, &session, &catalog)));
+        return Ok(Begun::Done(replayed_command_tag(&statement, &session, &catalog)));
     }
     let storage = node.storage().clone();
     let begun = work(node, session, statement, parameters, registration).await?;
@@ -251,10 +251,10 @@ async fn work(
     let id = registration.id();
     let problem = |error: QueryError| Problem::of_statement(&error, statement.script()).of_query(id);
     let context = Context::new(&node, &session, &statement, registration).with_parameters(parameters);
-    match context.answer().await.map_err(problem)? {
-        Answer::Done(message) => Ok(Begun::Done(message)),
-        // An error before the first row can still be the whole answer.
-        Answer::Rows(mut rows) => match rows.next().await.transpose() {
+    match context.run().await.map_err(problem)? {
+        StatementResult::Done(message) => Ok(Begun::Done(message)),
+        // An error before the first row can still be the whole response.
+        StatementResult::Rows(mut rows) => match rows.next().await.transpose() {
             Ok(first) => Ok(Begun::Rows(first, rows)),
             Err(error) => Err(problem(statement.error(error))),
         },
@@ -278,12 +278,12 @@ async fn store(
     results.keep(id, result);
 }
 
-/// Answers with the kept result of an earlier request: all of it, or the rows of a `window`. A query that still
-/// runs answers as soon as the window is full.
+/// Responds with the kept result of an earlier request: all of it, or the rows of a `window`. A query that still
+/// runs responds as soon as the window is full.
 pub(super) fn fetch(
     app: &App,
     sender: &Identity,
-    Found { query, result }: Found,
+    StoredResult { query, result }: StoredResult,
     format: Format,
     window: Option<Range<u64>>,
 ) -> Result<Response, Problem> {
@@ -344,13 +344,13 @@ fn begin(
     let Some(id) = headers.get(&QUERY_ID) else {
         return Ok(node.queries().begin_for(Arc::clone(statement.script()), sender));
     };
-    let id = id.to_str().map_err(|_| NoQueryId).and_then(str::parse);
-    let id = id.map_err(|error: NoQueryId| Problem::bad_request(error.to_string()))?;
+    let id = id.to_str().map_err(|_| ParseQueryIdError).and_then(str::parse);
+    let id = id.map_err(|error: ParseQueryIdError| Problem::bad_request(error.to_string()))?;
     let registration = node.queries().begin_with_id(id, Arc::clone(statement.script()), sender);
     registration.ok_or_else(|| Problem::conflict(format!("query id `{id}` is already in use")))
 }
 
-/// Returns the answer to a statement without rows.
+/// Returns the response to a statement without rows.
 fn done(id: QueryId, message: &str) -> Response {
     let body = json!({ "query_id": id.to_string(), "message": message });
     let mut response = (StatusCode::OK, axum::Json(body)).into_response();

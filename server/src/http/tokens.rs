@@ -20,7 +20,7 @@ use super::{App, openapi::Operating, problem::Problem, request_body::decoded, us
 #[derive(Debug, Deserialize, ToSchema)]
 #[schema(as = TokenWanted)]
 #[serde(deny_unknown_fields)]
-pub(super) struct Wanted {
+pub(super) struct TokenRequest {
     /// Name of the token; lists of queries show it as the user.
     name: String,
     /// Role of the token: `reader`, `writer` or `admin`.
@@ -89,7 +89,7 @@ pub(super) async fn list(
 /// Creates a token; only this response shows its secret.
 #[utoipa::path(
     post, path = "/v1/tokens", tag = "tokens",
-    request_body = Wanted,
+    request_body = TokenRequest,
     responses((status = 201, description = "The token was created, and is accepted from now on.", body = Made), Operating),
 )]
 pub(super) async fn create(
@@ -98,7 +98,7 @@ pub(super) async fn create(
     body: Bytes,
 ) -> Result<Response, Problem> {
     Problem::unless_allowed(&sender, Role::Admin)?;
-    let wanted: Wanted = serde_json::from_str(&decoded(text::decode(&body))?).map_err(|error| {
+    let wanted: TokenRequest = serde_json::from_str(&decoded(text::decode(&body))?).map_err(|error| {
         Problem::bad_request(format!("the body is not a valid token request: {error}"))
             .with_hint(r#"{"name": "pipeline", "role": "reader", "expires_in_s": 86400}"#)
     })?;

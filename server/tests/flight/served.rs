@@ -31,11 +31,11 @@ impl Served {
     }
 
     pub(crate) fn start_with(options: Options) -> Self {
-        let folder = tempfile::tempdir().unwrap();
-        let node = Arc::new(Node::open(folder.path(), &Config::default()).unwrap());
+        let directory = tempfile::tempdir().unwrap();
+        let node = Arc::new(Node::open(directory.path(), &Config::default()).unwrap());
         let listener = TcpListener::bind("127.0.0.1:0").unwrap();
         let server = Server::start_with(Arc::clone(&node), listener, options).unwrap();
-        Self { server: Some(server), node, _folder: folder }
+        Self { server: Some(server), node, _folder: directory }
     }
 
     /// Starts a server with a table `reads` of 3,278 records.

@@ -43,7 +43,7 @@ async fn a_client_that_keeps_cookies_has_a_session() {
     assert!(pushdown(&mut kept).await.contains("true"), "the session is over");
 }
 
-/// The options are written as protocol buffers by hand here: a map of texts to values, of which a text is
+/// The options are written as protocol buffers by hand here: a map of strings to values, of which a text is
 /// field 1 and a truth field 2.
 #[tokio::test(flavor = "multi_thread")]
 async fn options_are_set_and_told() {

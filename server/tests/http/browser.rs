@@ -1,4 +1,4 @@
-//! Requests of browsers for the pages that they show, and the answers that pages may read.
+//! Requests of browsers for the pages that they show, and the responses that pages may read.
 
 use genomdb_server::{Config, http::Options};
 
@@ -8,13 +8,13 @@ use crate::http::{
 };
 
 const LAB: &str = "https://lab.example.org";
-const QUESTION: &str = "/v1/query?q=SELECT%201";
+const QUERY: &str = "/v1/query?q=SELECT%201";
 
 /// Sends a request as a browser does for a page: `site` tells whose page it is, `mode` and `to` the purpose.
 fn fetch(served: &Served, [site, mode, to]: [&str; 3]) -> Reply {
     let headers = [("Site", site), ("Mode", mode), ("Dest", to)];
     let headers = headers.map(|(what, value)| format!("Sec-Fetch-{what}: {value}"));
-    call(served.address(), "GET", QUESTION, &headers.each_ref().map(String::as_str), "")
+    call(served.address(), "GET", QUERY, &headers.each_ref().map(String::as_str), "")
 }
 
 #[test]
@@ -28,21 +28,21 @@ fn a_page_of_another_site_is_not_answered() {
     assert_eq!(create("a", &["Origin: http://test"]), 200);
     assert_eq!(create("b", &[]), 200);
     // Requests for scripts, pictures and frames come without an origin.
-    for asked in [
+    for requested in [
         ["cross-site", "no-cors", "script"],
         ["same-site", "no-cors", "image"],
         ["cross-site", "navigate", "iframe"],
         ["cross-site", "navigate", "embed"],
     ] {
-        assert_eq!(fetch(&served, asked).status, 403, "{asked:?}");
+        assert_eq!(fetch(&served, requested).status, 403, "{requested:?}");
     }
     // The user typed the address or followed a link, or the page is the server's own.
-    for asked in [
+    for requested in [
         ["none", "navigate", "document"],
         ["cross-site", "navigate", "document"],
         ["same-origin", "no-cors", "script"],
     ] {
-        assert_eq!(fetch(&served, asked).status, 200, "{asked:?}");
+        assert_eq!(fetch(&served, requested).status, 200, "{requested:?}");
     }
     let form = ["Sec-Fetch-Site: cross-site", "Sec-Fetch-Mode: navigate", "Sec-Fetch-Dest: document"];
     assert_eq!(create("c", &form), 403, "a form of another page");
@@ -51,7 +51,7 @@ fn a_page_of_another_site_is_not_answered() {
 #[test]
 fn every_answer_says_that_it_is_no_part_of_another_page() {
     let served = Served::start();
-    for path in [QUESTION, "/v1/query?q=nonsense", "/nowhere", "/healthz"] {
+    for path in [QUERY, "/v1/query?q=nonsense", "/nowhere", "/healthz"] {
         let reply = call(served.address(), "GET", path, &[], "");
         assert_eq!(reply.header("x-content-type-options"), Some("nosniff"), "{path}");
         assert_eq!(reply.header("cross-origin-resource-policy"), Some("same-origin"), "{path}");

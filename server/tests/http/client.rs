@@ -1,17 +1,17 @@
-//! A small HTTP client for tests: one request a connection, and the answer byte by byte.
+//! A small HTTP client for tests: one request a connection, and the response byte by byte.
 
 use std::{
     io::{Read as _, Write as _},
     net::{SocketAddr, TcpStream},
 };
 
-/// An answer.
+/// A response.
 #[derive(Debug)]
 pub(crate) struct Reply {
     pub(crate) status: u16,
     pub(crate) head: String,
     pub(crate) body: Vec<u8>,
-    /// The trailers behind a chunked body.
+    /// The trailers after a chunked body.
     pub(crate) trailers: String,
     /// Whether the body is complete.
     pub(crate) whole: bool,
@@ -67,12 +67,12 @@ pub(crate) fn call(to: SocketAddr, method: &str, path: &str, headers: &[&str], b
     call_with(to, method, path, headers, body.as_bytes())
 }
 
-/// Sends a request with a body of any bytes, and reads the answer.
+/// Sends a request with a body of any bytes, and reads the response.
 pub(crate) fn call_with(to: SocketAddr, method: &str, path: &str, headers: &[&str], body: &[u8]) -> Reply {
     receive(&mut send_with(to, method, path, headers, body))
 }
 
-/// Reads an answer to its end.
+/// Reads a response to its end.
 pub(crate) fn receive(stream: &mut TcpStream) -> Reply {
     let mut bytes = Vec::new();
     // If the connection is cut, reading fails, and the bytes before that are there.

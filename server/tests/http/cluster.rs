@@ -5,15 +5,15 @@ use serde_json::{Value, json};
 
 use super::{Served, client::call};
 
-/// Asks until the answer is as expected.
+/// Asks until the response is as expected.
 fn until(what: &str, mut ask: impl FnMut() -> Value, is_so: impl Fn(&Value) -> bool) -> Value {
     let wait = Wait::new();
     loop {
-        let answer = ask();
-        if is_so(&answer) {
-            return answer;
+        let response = ask();
+        if is_so(&response) {
+            return response;
         }
-        wait.pause(format_args!("{what}: {answer}"));
+        wait.pause(format_args!("{what}: {response}"));
     }
 }
 

@@ -40,8 +40,8 @@ fn rest(mut stream: TcpStream) -> String {
     String::from_utf8(bytes).unwrap()
 }
 
-/// Reads one answer with a `Content-Length`, and leaves the connection open.
-fn one_answer(stream: &mut TcpStream) -> String {
+/// Reads one response with a `Content-Length`, and leaves the connection open.
+fn one_response(stream: &mut TcpStream) -> String {
     let mut bytes = Vec::new();
     let mut byte = [0];
     while !bytes.ends_with(b"\r\n\r\n") {
@@ -66,7 +66,7 @@ fn who_says_nothing_or_half_a_head_is_cut() {
     assert!(rest(begin(served.address(), "GET /healthz HTTP/1.0\r\n\r\n")).ends_with("ok\n"));
 }
 
-/// In HTTP/1.0, the end of the connection is the end of the answer: only a reset tells a part from the whole.
+/// In HTTP/1.0, the end of the connection is the end of the response: only a reset tells a part from the whole.
 #[test]
 fn an_error_in_the_middle_resets_a_connection_of_http_1_0() {
     let served = served(Limits::default());
@@ -85,9 +85,9 @@ fn an_error_in_the_middle_resets_a_connection_of_http_1_0() {
 fn a_connection_is_used_again_until_it_is_idle_too_long() {
     let served = served(Limits { idle_timeout: SHORT * 10, ..Limits::default() });
     let mut stream = begin(served.address(), "GET /healthz HTTP/1.1\r\nHost: a\r\n\r\n");
-    assert!(one_answer(&mut stream).ends_with("ok\n"));
+    assert!(one_response(&mut stream).ends_with("ok\n"));
     stream.write_all(b"GET /readyz HTTP/1.1\r\nHost: a\r\n\r\n").unwrap();
-    assert!(one_answer(&mut stream).ends_with("ok\n"));
+    assert!(one_response(&mut stream).ends_with("ok\n"));
     // Half of the next head does not keep the connection open.
     stream.write_all(b"GET /readyz HTTP/1.1\r\n").unwrap();
     assert_eq!(rest(stream), "");
@@ -97,11 +97,11 @@ fn a_connection_is_used_again_until_it_is_idle_too_long() {
 fn a_body_that_drips_is_refused() {
     let served = served(Limits { body_timeout: SHORT, ..Limits::default() });
     let head = "POST /v1/query HTTP/1.1\r\nHost: a\r\nContent-Length: 100\r\n\r\nSELECT";
-    let answer = rest(begin(served.address(), head));
-    assert!(answer.starts_with("HTTP/1.1 408 "), "{answer}");
+    let response = rest(begin(served.address(), head));
+    assert!(response.starts_with("HTTP/1.1 408 "), "{response}");
     assert!(
-        answer.contains("connection: close") && answer.contains("\"code\":\"request_timeout\""),
-        "{answer}"
+        response.contains("connection: close") && response.contains("\"code\":\"request_timeout\""),
+        "{response}"
     );
     let head = "POST /v1/query HTTP/1.1\r\nHost: a\r\nContent-Length: 8\r\nConnection: close\r\n\r\nSELECT 1";
     assert!(rest(begin(served.address(), head)).starts_with("HTTP/1.1 200 "));
@@ -121,17 +121,17 @@ fn heads_have_a_size() {
 #[test]
 fn a_full_house_lets_one_in_for_each_that_leaves() {
     let served = served(Limits { connections_max: 2, ..Limits::default() });
-    // One connection is being answered, and one waits for its next request.
+    // One connection is being served, and one waits for its next request.
     let busy = send(served.address(), "POST", "/v1/query", &[], &numbers(8));
     let mut idle = begin(served.address(), "GET /healthz HTTP/1.1\r\nHost: a\r\n\r\n");
-    assert!(one_answer(&mut idle).ends_with("ok\n"));
-    // A health check needs no place.
+    assert!(one_response(&mut idle).ends_with("ok\n"));
+    // A health check needs no permit.
     let probe = begin(served.address(), "GET /healthz HTTP/1.0\r\n\r\n");
     assert!(rest(probe).ends_with("ok\n"));
     let late = begin(served.address(), "GET /readyz HTTP/1.1\r\nHost: a\r\n\r\n");
     assert_eq!(rest(idle), "", "it makes room");
     let mut late = late;
-    assert!(one_answer(&mut late).ends_with("ok\n"));
+    assert!(one_response(&mut late).ends_with("ok\n"));
     let queued = begin(served.address(), "GET /readyz HTTP/1.0\r\n\r\n");
     drop((busy, late));
     assert!(rest(queued).ends_with("ok\n"));
@@ -155,7 +155,7 @@ fn stopping_does_not_wait_for_those_who_ask_nothing() {
     genomdb_test_support::eventually("a stop is prompt", || {
         let mut served = served(Limits::default());
         let mut used = begin(served.address(), "GET /healthz HTTP/1.1\r\nHost: a\r\n\r\n");
-        assert!(one_answer(&mut used).ends_with("ok\n"));
+        assert!(one_response(&mut used).ends_with("ok\n"));
         let unused = begin(served.address(), "");
         let began = Instant::now();
         served.server.take().unwrap().stop();

@@ -26,8 +26,8 @@ fn samtools_reads_regions_as_those_of_the_file() {
     let loaded = call(address, "POST", "/v1/load?table=reads&name=x.sam", &[], &text);
     assert_eq!(loaded.status, 200, "{}", loaded.text());
     let header = samtools(&["view", "-H", "--no-PG", READS]).unwrap();
-    let folder = tempfile::tempdir().unwrap();
-    let copy = folder.path().join("x.bam").display().to_string();
+    let directory = tempfile::tempdir().unwrap();
+    let copy = directory.path().join("x.bam").display().to_string();
     std::fs::copy(READS, &copy).unwrap();
     samtools(&["index", &copy]).unwrap();
     let ticket = |query: &str| format!("http://{address}/htsget/reads/reads{query}");

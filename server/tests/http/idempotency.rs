@@ -12,7 +12,7 @@ fn count(served: &Served, table: &str) -> Value {
     served.post(&format!("SELECT count(*) AS n FROM {table}"), &[]).json()["rows"][0]["n"].clone()
 }
 
-/// Deletes the remembered answers to requests, as if the process had died after it wrote the rows.
+/// Deletes the remembered responses to requests, as if the process had died after it wrote the rows.
 fn forget_requests(served: &Served) {
     const REQUESTS: u8 = 17;
     let storage = served.node.storage();
@@ -73,7 +73,7 @@ fn a_load_that_is_sent_again_is_no_error() {
     assert_eq!(load("/v1/load?force=true").status, 400);
 }
 
-/// A query always gets the least memory that it needs; beyond that, the answer is 429.
+/// A query always gets the least memory that it needs; beyond that, the response is 429.
 #[test]
 fn a_node_without_memory_says_so() {
     let mut config = Config::default();

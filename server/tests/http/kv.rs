@@ -83,7 +83,7 @@ fn nothing_else_is_reached() {
     let served = Served::start();
     let kv = Kv(served.address());
     served.post("CREATE VIEW v AS SELECT 1 AS one", &[]);
-    // The catalog lies under this key of the store.
+    // The catalog is under this key of the store.
     for path in ["/v1/kv/%01", "/v1/kv/-?key_base64=AQ=="] {
         assert_eq!(kv.get(path).status, 404);
         assert_eq!(kv.put(path, &[], "mine"), 204);
@@ -116,7 +116,7 @@ fn a_value_is_compared_and_set() {
         call(served.address(), "GET", "/v1/kv/c", &[&format!("If-None-Match: {tag}")], "").status,
         304
     );
-    // A proxy compressed the answer, and marked its tag.
+    // A proxy compressed the response, and marked its tag.
     assert_eq!(
         call(served.address(), "GET", "/v1/kv/c", &[&format!("If-None-Match: W/{tag}")], "").status,
         304
@@ -284,7 +284,7 @@ fn a_named_request_counts_once() {
     assert_eq!(keys["entries"], json!([{"key": "c"}, {"key": "n"}, {"key": "new"}]));
 }
 
-/// Returns the events of a watch, up to `last` and the position behind it.
+/// Returns the events of a watch, up to `last` and the position after it.
 fn told(to: SocketAddr, path: &str, act: impl FnOnce(), last: &Value) -> Vec<Value> {
     let stream = send(to, "GET", path, &[], "");
     let mut lines = BufReader::new(stream).lines().map(Result::unwrap).filter(|line| line.starts_with('{'));

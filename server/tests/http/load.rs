@@ -105,24 +105,24 @@ fn slips_and_records_set_aside_are_in_the_report() {
 
 #[test]
 fn a_file_of_the_server_where_that_is_allowed() {
-    let folder = tempfile::tempdir().unwrap();
-    std::fs::write(folder.path().join("a.sam"), sam(0..5)).unwrap();
-    let config = Config { load_folders: vec![folder.path().to_owned()], ..Config::default() };
+    let directory = tempfile::tempdir().unwrap();
+    std::fs::write(directory.path().join("a.sam"), sam(0..5)).unwrap();
+    let config = Config { load_folders: vec![directory.path().to_owned()], ..Config::default() };
     let served = Served::start_with(&config);
     let load = |path: &std::path::Path| {
         let body = json!({ "path": path }).to_string();
         call(served.address(), "POST", "/v1/load", &["Content-Type: application/json"], &body)
     };
-    let report = load(&folder.path().join("a.sam")).json();
+    let report = load(&directory.path().join("a.sam")).json();
     assert_eq!((&report["records"], &report["source"]), (&json!(5), &json!("a.sam")), "{report}");
     assert_eq!(rows(&served, "reads"), 5);
-    assert_eq!(load(&folder.path().join("../none.sam")).status, 403);
+    assert_eq!(load(&directory.path().join("../none.sam")).status, 403);
     assert_eq!(load(std::path::Path::new("/etc/passwd")).status, 403);
-    // Queries read the same files where they lie, and no others.
+    // Queries read the same files directly, and no others.
     let asked =
         |path: &std::path::Path| served.post(&format!("SELECT count(*) AS n FROM '{}'", path.display()), &[]);
-    assert_eq!(asked(&folder.path().join("a.sam")).json()["rows"], json!([{ "n": 5 }]));
-    assert_eq!(asked(&folder.path().join("none.sam")).status, 403);
+    assert_eq!(asked(&directory.path().join("a.sam")).json()["rows"], json!([{ "n": 5 }]));
+    assert_eq!(asked(&directory.path().join("none.sam")).status, 403);
     assert_eq!(asked(std::path::Path::new("/etc/passwd")).status, 403);
 }
 

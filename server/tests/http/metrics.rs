@@ -1,10 +1,10 @@
-//! The page for Prometheus.
+//! The metrics for Prometheus.
 
 use std::collections::BTreeMap;
 
 use super::{Served, client::call};
 
-/// Returns the types of the figures on a page, and every sample with its value; each line must be valid.
+/// Returns the types of the metrics on a page, and every sample with its value; each line must be valid.
 fn parsed(page: &str) -> (BTreeMap<String, String>, BTreeMap<String, f64>) {
     let (mut types, mut helps, mut samples) = (BTreeMap::new(), BTreeMap::new(), BTreeMap::new());
     let lines: Vec<&str> = page.lines().collect();
@@ -68,7 +68,7 @@ fn what_happened_is_counted() {
     #[cfg(target_os = "linux")]
     assert!(of("process_resident_memory_bytes") > 1e6 && of("process_cpu_seconds_total") > 0.0);
     assert_eq!(types.get("genomdb_query_duration_seconds").map(String::as_str), Some("histogram"));
-    // Unknown methods and paths make no figures of their own.
+    // Unknown methods and paths make no metrics of their own.
     for path in ["/no", "/nowhere", "/v1/kv/%01"] {
         call(served.address(), "BREW", path, &[], "");
     }

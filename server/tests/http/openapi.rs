@@ -1,4 +1,4 @@
-//! The OpenAPI document, compared with the answers of the server.
+//! The OpenAPI document, compared with the responses of the server.
 
 use std::collections::BTreeSet;
 
@@ -14,7 +14,7 @@ fn document(served: &Served) -> Value {
     reply.json()
 }
 
-/// A path answers the documented methods, and no others.
+/// A path serves the documented methods, and no others.
 #[test]
 fn documented_methods_are_those_that_are_answered() {
     let served = Served::start();
@@ -24,7 +24,7 @@ fn documented_methods_are_those_that_are_answered() {
     for (path, item) in paths {
         let mut documented: BTreeSet<&str> = item.as_object().unwrap().keys().map(String::as_str).collect();
         documented.retain(|name| METHODS.contains(name));
-        // A path with GET also answers HEAD.
+        // A path with GET also serves HEAD.
         documented.extend(documented.contains("get").then_some("head"));
         let reply = call(served.address(), "PATCH", path, &[], "");
         assert_eq!(reply.status, 405, "{path}: {reply:?}");

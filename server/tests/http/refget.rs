@@ -8,8 +8,8 @@ const GA4GH: &str = "SQ.aKF498dAxcJAqme6QYQ7EZ07-fiw8Kw2";
 #[test]
 fn sequences_are_found_by_their_digests() {
     let served = Served::start();
-    let folder = tempfile::tempdir().unwrap();
-    let fasta = folder.path().join("x.fa");
+    let directory = tempfile::tempdir().unwrap();
+    let fasta = directory.path().join("x.fa");
     let long = "acgtnACGTNR".repeat(300_000);
     std::fs::write(&fasta, format!(">it's {{1}}\n{long}\n>b\nACGT\n")).unwrap();
     let runtime = tokio::runtime::Runtime::new().unwrap();

@@ -21,16 +21,16 @@ use tokio_rustls::rustls::{
 
 use crate::http::{Served, numbers};
 
-/// A certificate for `localhost` and its key, in files of a folder.
+/// A certificate for `localhost` and its key, in files of a directory.
 struct Pair {
     cert: PathBuf,
     key: PathBuf,
     der: CertificateDer<'static>,
 }
 
-fn pair(folder: &Path, name: &str) -> Pair {
+fn pair(directory: &Path, name: &str) -> Pair {
     let CertifiedKey { cert, signing_key } = generate_simple_self_signed(["localhost".to_owned()]).unwrap();
-    let path = |kind: &str| folder.join(format!("{name}.{kind}.pem"));
+    let path = |kind: &str| directory.join(format!("{name}.{kind}.pem"));
     let made = Pair { cert: path("cert"), key: path("key"), der: cert.der().clone() };
     std::fs::write(&made.cert, cert.pem()).unwrap();
     std::fs::write(&made.key, signing_key.serialize_pem()).unwrap();
@@ -61,21 +61,21 @@ fn connect(to: SocketAddr, trusted: &Pair, version: &'static SupportedProtocolVe
 /// Sends a health check; returns whether it succeeds.
 fn healthy(stream: &mut Stream) -> bool {
     stream.write_all(b"GET /healthz HTTP/1.1\r\nHost: localhost\r\n\r\n").unwrap();
-    let mut answer = Vec::new();
-    while !answer.ends_with(b"\r\n\r\nok\n") {
+    let mut response = Vec::new();
+    while !response.ends_with(b"\r\n\r\nok\n") {
         let mut bytes = [0; 1000];
         match stream.read(&mut bytes) {
             Ok(0) | Err(_) => return false,
-            Ok(count) => answer.extend_from_slice(&bytes[..count]),
+            Ok(count) => response.extend_from_slice(&bytes[..count]),
         }
     }
-    answer.starts_with(b"HTTP/1.1 200 ")
+    response.starts_with(b"HTTP/1.1 200 ")
 }
 
 #[test]
 fn both_versions_of_tls_and_of_http() {
-    let folder = tempfile::tempdir().unwrap();
-    let pair = pair(folder.path(), "a");
+    let directory = tempfile::tempdir().unwrap();
+    let pair = pair(directory.path(), "a");
     let (served, _) = served(&pair);
     for version in [&rustls::version::TLS12, &rustls::version::TLS13] {
         let mut stream = connect(served.address(), &pair, version, "http/1.1");
@@ -101,23 +101,23 @@ fn both_versions_of_tls_and_of_http() {
 
 #[test]
 fn who_speaks_plainly_is_told() {
-    let folder = tempfile::tempdir().unwrap();
-    let (served, _) = served(&pair(folder.path(), "a"));
+    let directory = tempfile::tempdir().unwrap();
+    let (served, _) = served(&pair(directory.path(), "a"));
     let mut stream = TcpStream::connect(served.address()).unwrap();
     stream.write_all(b"GET /healthz HTTP/1.1\r\nHost: a\r\n\r\n").unwrap();
-    let mut answer = String::new();
-    stream.read_to_string(&mut answer).unwrap();
-    assert!(answer.starts_with("HTTP/1.1 400 ") && answer.contains("https://"), "{answer}");
+    let mut response = String::new();
+    stream.read_to_string(&mut response).unwrap();
+    assert!(response.starts_with("HTTP/1.1 400 ") && response.contains("https://"), "{response}");
 }
 
 #[test]
 fn a_certificate_is_renewed_while_connections_go_on() {
-    let folder = tempfile::tempdir().unwrap();
-    let old = pair(folder.path(), "old");
+    let directory = tempfile::tempdir().unwrap();
+    let old = pair(directory.path(), "old");
     let (served, tls) = served(&old);
     let mut open = connect(served.address(), &old, &rustls::version::TLS13, "http/1.1");
     assert!(healthy(&mut open));
-    let new = pair(folder.path(), "new");
+    let new = pair(directory.path(), "new");
     // A new certificate without its key changes nothing.
     std::fs::copy(&new.cert, &old.cert).unwrap();
     let error = tls.reload().unwrap_err().to_string();
@@ -133,12 +133,12 @@ fn a_certificate_is_renewed_while_connections_go_on() {
 
 #[test]
 fn errors_name_the_file_and_what_is_wrong_with_it() {
-    let folder = tempfile::tempdir().unwrap();
-    let (a, b) = (pair(folder.path(), "a"), pair(folder.path(), "b"));
-    let (text, broken) = (folder.path().join("text"), folder.path().join("broken"));
+    let directory = tempfile::tempdir().unwrap();
+    let (a, b) = (pair(directory.path(), "a"), pair(directory.path(), "b"));
+    let (text, broken) = (directory.path().join("text"), directory.path().join("broken"));
     std::fs::write(&text, "no certificate").unwrap();
     std::fs::write(&broken, "-----BEGIN CERTIFICATE-----\n!!!!\n-----END CERTIFICATE-----\n").unwrap();
-    let missing = folder.path().join("missing");
+    let missing = directory.path().join("missing");
     for (cert, key, words) in [
         (&missing, &a.key, &["cannot read", "missing"][..]),
         (&a.cert, &missing, &["cannot read", "missing"]),

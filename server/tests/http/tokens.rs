@@ -67,7 +67,7 @@ fn who_says_nothing_learns_nothing() {
     let grpc = call(served.address(), "POST", "/a.b/C", &["Content-Type: application/grpc"], "");
     assert_eq!((grpc.status, grpc.header("grpc-status")), (200, Some("16")), "{grpc:?}");
     assert!(grpc.header("grpc-message").unwrap().contains("send%20a%20token"), "{grpc:?}");
-    // The server answers without waiting for the body.
+    // The server responds without waiting for the body.
     let mut stream = TcpStream::connect(served.address()).unwrap();
     let head = b"POST /v1/query HTTP/1.1\r\nHost: a\r\nContent-Length: 1000000\r\n\r\nSELECT";
     stream.write_all(head).unwrap();

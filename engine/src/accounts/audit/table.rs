@@ -19,7 +19,7 @@ use genomdb_storage::{Key, KeyRange, Storage, Value};
 use super::{Audit, follow::pages};
 use crate::{
     QueryError,
-    output::answer::{numbers, strings, times},
+    output::result::{numbers, strings, times},
 };
 
 static ENTRIES: LazyLock<SchemaRef> = LazyLock::new(|| entries(&[]).schema());

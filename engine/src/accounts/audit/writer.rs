@@ -121,9 +121,10 @@ impl Audit {
         if is_idle && writer.mark.as_ref().is_some_and(|mark| !mark.is_due(storage)) {
             return Ok(());
         }
-        let asked = storage.clone();
+        let requested = storage.clone();
         if writer.mark.is_none()
-            && off_reactor(move || Ok::<_, QueryError>(genomdb_loader::all_read_layout_16(&asked))).await?
+            && off_reactor(move || Ok::<_, QueryError>(genomdb_loader::all_read_layout_16(&requested)))
+                .await?
         {
             writer.mark = Some(Mark::new(writer.id));
         }

@@ -37,7 +37,7 @@ impl Edit<'_> {
             ));
         }
         let may_write = view.is_none() && grant.privilege != Privilege::Select;
-        for holder in self.holders(grant, groups)? {
+        for holder in self.all_grantees(grant, groups)? {
             self.add((holder.clone(), end_ms), &on, may_write)?;
             if let Some(end_ms) = end_ms {
                 self.warn_of_others((&holder, &on), |other| {
@@ -91,7 +91,7 @@ impl Edit<'_> {
 
     pub(super) fn revoke(&mut self, grant: &ast::Grant, groups: &[Text]) -> Result<(), QueryError> {
         let (on, keeps_reading) = (self.securable(&grant.on)?, grant.privilege == Privilege::Write);
-        for holder in self.holders(grant, groups)? {
+        for holder in self.all_grantees(grant, groups)? {
             let (grants, is_meant) =
                 (&mut self.policy.grants, |known: &Grant| known.on == on && known.is_held_by(&holder));
             if !grants.iter().any(is_meant) {
@@ -104,13 +104,13 @@ impl Edit<'_> {
         Ok(())
     }
 
-    /// Warns of the chosen grants by which a holder keeps a right.
+    /// Warns of the chosen grants by which a grantee keeps a right.
     fn warn_of_others(&mut self, (holder, on): (&Grantee, &Securable), is_chosen: impl Fn(&Grant) -> bool) {
-        let holders = match holder {
+        let all_grantees = match holder {
             Grantee::User(name) => self.policy.grantees_of(name),
             other => vec![other.clone(), Grantee::Public],
         };
-        let others = self.policy.grants.iter().filter(|known| known.applies_to(&holders, self.now_ms));
+        let others = self.policy.grants.iter().filter(|known| known.applies_to(&all_grantees, self.now_ms));
         self.warnings.extend(others.filter(|known| includes(&known.on, on) && is_chosen(known)).map(
             |known| {
                 format!(
@@ -143,7 +143,7 @@ impl Edit<'_> {
         }
     }
 
-    fn holders(&self, grant: &ast::Grant, groups: &[Text]) -> Result<Vec<Grantee>, QueryError> {
+    fn all_grantees(&self, grant: &ast::Grant, groups: &[Text]) -> Result<Vec<Grantee>, QueryError> {
         let named = grant.grantees.iter().map(|grantee| match grantee {
             ast::Grantee::User(name) => self.user(name),
             ast::Grantee::Tenant(name) => self.tenant(name),

@@ -11,14 +11,14 @@ use genomdb_layout::{
 use genomdb_planner::{TableName, written};
 
 use crate::{
-    Answer, Context, QueryError, Role,
+    Context, QueryError, Role, StatementResult,
     accounts::{login, rights::Rights},
-    output::answer::{numbers, strings},
+    output::result::{numbers, strings},
     queries::quota,
     runtime::milliseconds::duration,
 };
 
-/// Returns the test whether the user may know about a holder.
+/// Returns the test whether the user may know about a grantee.
 fn visibility(context: &Context<'_>, policy: &Policy) -> impl Fn(&Grantee) -> bool + use<> {
     let principal = context.session.principal();
     let (is_admin, own) = (principal.role == Role::Admin, policy.grantees_of(&principal.name));
@@ -39,7 +39,7 @@ pub(super) fn object(on: &Securable) -> String {
 }
 
 /// Lists the users and the tokens without one, each with its highest role; a user without token and login has none.
-pub(crate) async fn users(context: &Context<'_>, catalog: &Catalog) -> Result<Answer, QueryError> {
+pub(crate) async fn users(context: &Context<'_>, catalog: &Catalog) -> Result<StatementResult, QueryError> {
     let (policy, tokens) = (&catalog.lifecycle.policy, context.node.accounts().list_with_users().await?);
     let is_visible = visibility(context, policy);
     let tokens = tokens.iter().map(|(token, user)| (user.as_ref().unwrap_or(&token.name), token.role));
@@ -51,7 +51,7 @@ pub(crate) async fn users(context: &Context<'_>, catalog: &Catalog) -> Result<An
         of_tokens.chain(login(name).map(|_| login::role_of(policy, name))).max()
     };
     let restricted = names.iter().map(|name| Some(role(name) != Some(Role::Admin) && policy.restricts(name)));
-    Answer::from_columns([
+    StatementResult::from_columns([
         ("user", strings(&names)),
         ("role", optional(names.iter().map(|name| role(name).map(Role::name)))),
         ("restricted", Arc::new(BooleanArray::from_iter(restricted))),
@@ -61,7 +61,7 @@ pub(crate) async fn users(context: &Context<'_>, catalog: &Catalog) -> Result<An
 }
 
 /// Lists each member of each group; a group without members has one row.
-pub(crate) async fn groups(context: &Context<'_>) -> Result<Answer, QueryError> {
+pub(crate) async fn groups(context: &Context<'_>) -> Result<StatementResult, QueryError> {
     let catalog = &*context.node.catalog().await?;
     let (policy, mut rows) = (&catalog.lifecycle.policy, Vec::new());
     let is_visible = visibility(context, policy);
@@ -75,7 +75,7 @@ pub(crate) async fn groups(context: &Context<'_>) -> Result<Answer, QueryError> 
             members.is_empty().then_some(None).into_iter().chain(members).map(|user| (name, group, user)),
         );
     }
-    Answer::from_columns([
+    StatementResult::from_columns([
         ("group", strings(rows.iter().map(|(name, ..)| name))),
         ("user", optional(rows.iter().map(|(.., user)| *user))),
         ("claim", optional(rows.iter().map(|(_, group, _)| group.claim.as_ref()))),
@@ -83,19 +83,19 @@ pub(crate) async fn groups(context: &Context<'_>) -> Result<Answer, QueryError> 
     ])
 }
 
-pub(crate) fn tenants(context: &Context<'_>, catalog: &Catalog) -> Result<Answer, QueryError> {
+pub(crate) fn tenants(context: &Context<'_>, catalog: &Catalog) -> Result<StatementResult, QueryError> {
     let policy = &catalog.lifecycle.policy;
     let (is_visible, holder) = (visibility(context, policy), |name: &String| Grantee::Tenant(name.clone()));
     let names: Vec<_> = policy.tenants.iter().filter(|name| is_visible(&holder(name))).collect();
     let members = |name: &&String| policy.users.values().flatten().filter(|own| own == name).count() as u64;
-    Answer::from_columns([
+    StatementResult::from_columns([
         ("tenant", strings(&names)),
         ("users", numbers(names.iter().map(members))),
         ("bytes_stored", numbers(names.iter().map(|name| catalog.bytes_stored_by(&holder(name))))),
     ])
 }
 
-pub(crate) fn grants(context: &Context<'_>, catalog: &Catalog) -> Result<Answer, QueryError> {
+pub(crate) fn grants(context: &Context<'_>, catalog: &Catalog) -> Result<StatementResult, QueryError> {
     let is_visible = visibility(context, &catalog.lifecycle.policy);
     let now_ms = context.node.storage().now().0;
     let is_shown = |(holder, end_ms): (Grantee, Option<u64>)| {
@@ -103,7 +103,7 @@ pub(crate) fn grants(context: &Context<'_>, catalog: &Catalog) -> Result<Answer,
     };
     let grants = || catalog.lifecycle.policy.grants.iter().filter(|grant| is_shown(grant.holder()));
     let ends = grants().map(|grant| grant.holder().1.map(|end_ms| i64::try_from(end_ms).unwrap_or(i64::MAX)));
-    Answer::from_columns([
+    StatementResult::from_columns([
         ("holder", strings(grants().map(|grant| grant.holder().0.to_string()))),
         ("privilege", strings(grants().map(|grant| if grant.may_write { "WRITE" } else { "SELECT" }))),
         ("object", strings(grants().map(|grant| object(&grant.on)))),
@@ -111,7 +111,7 @@ pub(crate) fn grants(context: &Context<'_>, catalog: &Catalog) -> Result<Answer,
     ])
 }
 
-pub(crate) async fn quotas(context: &Context<'_>, catalog: &Catalog) -> Result<Answer, QueryError> {
+pub(crate) async fn quotas(context: &Context<'_>, catalog: &Catalog) -> Result<StatementResult, QueryError> {
     let (is_visible, mut rows) = (visibility(context, &catalog.lifecycle.policy), Vec::new());
     for (holder, quotas) in &catalog.lifecycle.policy.quotas {
         if !is_visible(holder) {
@@ -137,7 +137,7 @@ pub(crate) async fn quotas(context: &Context<'_>, catalog: &Catalog) -> Result<A
         ];
         rows.extend(own.into_iter().flatten().map(|row| (holder, row)));
     }
-    Answer::from_columns([
+    StatementResult::from_columns([
         ("holder", strings(rows.iter().map(|(holder, _)| holder.to_string()))),
         ("quota", strings(rows.iter().map(|(_, (name, ..))| name))),
         ("used", numbers(rows.iter().map(|(_, (_, used, ..))| *used))),
@@ -146,7 +146,7 @@ pub(crate) async fn quotas(context: &Context<'_>, catalog: &Catalog) -> Result<A
     ])
 }
 
-pub(crate) fn ttls(context: &Context<'_>, catalog: &Catalog) -> Result<Answer, QueryError> {
+pub(crate) fn ttls(context: &Context<'_>, catalog: &Catalog) -> Result<StatementResult, QueryError> {
     let policy = &catalog.lifecycle.policy;
     let rights = Rights::of(policy, context.session.principal());
     let concerns = |rights: &Rights<'_>, prefix: &str| {
@@ -159,7 +159,7 @@ pub(crate) fn ttls(context: &Context<'_>, catalog: &Catalog) -> Result<Answer, Q
             .iter()
             .filter(|(prefix, _)| rights.as_ref().is_none_or(|rights| concerns(rights, prefix)))
     };
-    Answer::from_columns([
+    StatementResult::from_columns([
         ("prefix", strings(ttls().map(|(prefix, _)| prefix))),
         ("ttl", strings(ttls().map(|(_, ttl_ms)| duration(*ttl_ms)))),
     ])

@@ -89,7 +89,7 @@ fn name<'a>(value: Option<&'a str>, column: &str) -> Result<&'a str, QueryError>
 }
 
 /// Returns the path of a list beside `PREFIXmatrix.mtx` or `PREFIX.mtx`.
-fn beside(matrix: &Path, list: &str, is_compressed: bool) -> PathBuf {
+fn sidecar_path(matrix: &Path, list: &str, is_compressed: bool) -> PathBuf {
     let name = matrix.file_name().unwrap_or_default().to_string_lossy();
     let stem = name.rsplit_once(".mtx").map_or(&*name, |(stem, _)| stem);
     let prefix = stem.strip_suffix("matrix").map_or_else(|| format!("{stem}."), str::to_owned);
@@ -113,7 +113,7 @@ pub(super) fn write(
     // Readers know the compressed files as those of Cell Ranger 3, and the plain ones as those of its predecessors.
     let (list, kind) = if target.is_compressed { ("features", "\tGene Expression") } else { ("genes", "") };
     let [genes, cells] =
-        [list, "barcodes"].map(|list| open(&beside(&target.path, list, target.is_compressed)));
+        [list, "barcodes"].map(|list| open(&sidecar_path(&target.path, list, target.is_compressed)));
     let (mut matrix, mut genes, mut cells) = (open(&target.path)?, genes?, cells?);
     let (mut names, mut entries, mut count) = (Names::default(), Spool::new(spill_folder), 0);
     for batch in rows {

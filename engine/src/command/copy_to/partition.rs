@@ -44,7 +44,7 @@ impl<'a> Names<'a> {
     }
 }
 
-/// Returns the name of the file for a value, which comes before the ending: `calls.NA12878.vcf.gz`.
+/// Returns the name of the file for a value, which comes before the extension: `calls.NA12878.vcf.gz`.
 fn named(path: &Path, value: String) -> PathBuf {
     let (stem, ending) = divided(path);
     let value: String = value.chars().map(|c| if c == '/' || c.is_control() { '_' } else { c }).collect();
@@ -55,7 +55,7 @@ fn named(path: &Path, value: String) -> PathBuf {
 /// Divides the name of a file: `calls`, and `.vcf.gz`.
 fn divided(path: &Path) -> (String, String) {
     let name = path.file_name().unwrap_or_default().to_string_lossy();
-    let (ending, is_compressed) = output::ending(path);
+    let (ending, is_compressed) = output::extension(path);
     let packed = if is_compressed { name.rsplit('.').next().map_or(0, |ending| ending.len() + 1) } else { 0 };
     let length = packed + ending.map_or(0, |ending| ending.len() + 1);
     let (stem, ending) = name.split_at_checked(name.len().saturating_sub(length)).unwrap_or((&name, ""));

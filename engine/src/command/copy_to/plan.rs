@@ -81,7 +81,7 @@ pub(super) async fn start(
         content,
         target: target.clone(),
         options: Options { cram: cram_options(context, options), ..options.clone() },
-        spill_folder: context.session.executor().spill_folder().to_owned(),
+        spill_folder: context.session.executor().spill_directory().to_owned(),
         warnings: context.registration.usage().warnings().clone(),
     };
     Ok(sink.begin(rows, permit))

@@ -1,4 +1,4 @@
-//! The file that a statement names, and what its ending or the option `FORMAT` says of its format.
+//! The file that a statement names, and what its extension or the option `FORMAT` says of its format.
 
 use std::{
     path::{Path, PathBuf},
@@ -37,14 +37,14 @@ impl AnalysisFile {
 #[derive(Clone)]
 pub(super) struct Target {
     pub(super) path: PathBuf,
-    /// The ending that decides on the format.
+    /// The extension that decides on the format.
     pub(super) ending: String,
     pub(super) is_compressed: bool,
     /// The kind of files to which it belongs, if its records have a header or are lines.
     pub(super) kind: Option<FileKind>,
     pub(super) analysis: Option<AnalysisFile>,
-    /// The format of rows that was asked for.
-    pub(super) said: Option<Format>,
+    /// The format of rows that was requested.
+    pub(super) requested_format: Option<Format>,
     /// The binary format that the lines become.
     pub(super) big: Option<BigFormat>,
     /// Whether the lines of a VCF become the three files of PLINK.
@@ -56,26 +56,29 @@ pub(super) struct Target {
 }
 
 impl Target {
-    /// Reads the name of a file; the format `said` wins over its ending.
-    pub(super) fn of(path: &Path, said: Option<&str>) -> Result<Self, QueryError> {
-        let said = said.map(str::to_lowercase);
-        let (said, is_packed) = match said.as_deref().and_then(|said| said.strip_suffix(".gz")) {
-            Some(said) => (Some(said), true),
-            None => (said.as_deref(), false),
+    /// Reads the name of a file; the format `requested_format` wins over its extension.
+    pub(super) fn of(path: &Path, requested_format: Option<&str>) -> Result<Self, QueryError> {
+        let requested_format = requested_format.map(str::to_lowercase);
+        let (requested_format, is_packed) = match requested_format
+            .as_deref()
+            .and_then(|requested_format| requested_format.strip_suffix(".gz"))
+        {
+            Some(requested_format) => (Some(requested_format), true),
+            None => (requested_format.as_deref(), false),
         };
-        let (ending, is_compressed) = output::ending(path);
-        let is_plink = said == Some("plink");
+        let (ending, is_compressed) = output::extension(path);
+        let is_plink = requested_format == Some("plink");
         if is_plink && (is_compressed || is_packed || ending.as_deref() != Some("bed")) {
             return Err(QueryError::invalid(
                 "FORMAT plink writes a file whose name ends in `.bed`, and a .bim and a .fam beside it",
             )
             .with_hint("a server writes them on its own machine, with COPY … TO 'name.bed' (FORMAT plink)"));
         }
-        let said = if is_plink { Some("vcf") } else { said };
+        let requested_format = if is_plink { Some("vcf") } else { requested_format };
         let is_compressed = is_compressed || is_packed;
-        let ending = said.map(str::to_owned).or(ending).unwrap_or_default();
+        let ending = requested_format.map(str::to_owned).or(ending).unwrap_or_default();
         let (kind, analysis) = (FileKind::of(&ending), AnalysisFile::of(&ending));
-        let rows: Option<Format> = match said.map(str::parse) {
+        let rows: Option<Format> = match requested_format.map(str::parse) {
             Some(Ok(format)) => Some(format),
             Some(Err(reason)) if kind.is_none() && analysis.is_none() => {
                 return Err(QueryError::invalid(reason));
@@ -96,7 +99,7 @@ impl Target {
             is_compressed,
             kind,
             analysis,
-            said: rows,
+            requested_format: rows,
             big,
             is_plink,
             client: None,
@@ -168,10 +171,10 @@ impl Target {
         if self.analysis.is_some() {
             return Ok(Format::Tsv);
         }
-        // The option FORMAT may have given an ending that the path lacks.
-        let is_named = self.kind.is_none() || output::ending(&self.path).0.as_ref() == Some(&self.ending);
+        // The option FORMAT may have given an extension that the path lacks.
+        let is_named = self.kind.is_none() || output::extension(&self.path).0.as_ref() == Some(&self.ending);
         let name = if is_named { self.path.clone() } else { Path::new("file").with_extension(&self.ending) };
-        let format = FileFormat::of(&name, self.said).map_err(refused)?;
+        let format = FileFormat::of(&name, self.requested_format).map_err(refused)?;
         Ok(format.format.unwrap_or(Format::Tsv))
     }
 }

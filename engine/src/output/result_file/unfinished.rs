@@ -46,7 +46,7 @@ impl Unfinished {
             Err(error) if error.kind() == io::ErrorKind::NotFound => (name.to_owned(), None),
             Err(error) => return Err(error),
             Ok(known) => {
-                // A user who may not write a file may not replace it either, though the folder would allow it.
+                // A user who may not write a file may not replace it either, though the directory would allow it.
                 let file = OpenOptions::new().write(true).open(name)?;
                 if !known.is_file() {
                     return Ok((Self::Here(file), Naming::InPlace));
@@ -55,7 +55,7 @@ impl Unfinished {
                 (fs::canonicalize(name)?, Some(known.permissions()))
             }
         };
-        let (file, temporary) = match nameless(folder_of(&path)) {
+        let (file, temporary) = match nameless(directory_of(&path)) {
             Some(file) => (file, None),
             None => {
                 let (file, partial) = with_temporary_name(&path)?;
@@ -165,9 +165,9 @@ impl Write for Unfinished {
 
 /// Opens a file without a name, of which a killed process leaves nothing; `None` where the system has no such files.
 #[cfg(target_os = "linux")]
-fn nameless(folder: &Path) -> Option<File> {
+fn nameless(directory: &Path) -> Option<File> {
     let flags = rustix::fs::OFlags::TMPFILE.bits().cast_signed();
-    let file = OpenOptions::new().write(true).mode(MODE).custom_flags(flags).open(folder).ok()?;
+    let file = OpenOptions::new().write(true).mode(MODE).custom_flags(flags).open(directory).ok()?;
     // By this path it gets its name, and without `/proc` it would not.
     fs::symlink_metadata(path_of(&file)).is_ok().then_some(file)
 }
@@ -177,7 +177,7 @@ fn nameless(_: &Path) -> Option<File> {
     None
 }
 
-/// Opens a file with a temporary name in the folder of `path`.
+/// Opens a file with a temporary name in the directory of `path`.
 fn with_temporary_name(path: &Path) -> io::Result<(File, TempPath)> {
     let open = |partial: &Path| OpenOptions::new().write(true).create_new(true).mode(MODE).open(partial);
     named_partial(path, open).map(NamedTempFile::into_parts)
@@ -195,16 +195,16 @@ fn link(file: &File, path: &Path) -> io::Result<TempPath> {
     named_partial(path, link).map(|partial| partial.into_temp_path())
 }
 
-/// Makes a file with a temporary name in the folder of `path`.
+/// Makes a file with a temporary name in the directory of `path`.
 fn named_partial<F>(path: &Path, make: impl FnMut(&Path) -> io::Result<F>) -> io::Result<NamedTempFile<F>> {
     let name = path.file_name().unwrap_or_default().to_string_lossy();
     // A name has at most 255 bytes.
     let prefix = format!(".{}.", name.chars().take(50).collect::<String>());
-    tempfile::Builder::new().prefix(&prefix).suffix(".partial").make_in(folder_of(path), make)
+    tempfile::Builder::new().prefix(&prefix).suffix(".partial").make_in(directory_of(path), make)
 }
 
-fn folder_of(path: &Path) -> &Path {
-    path.parent().filter(|folder| !folder.as_os_str().is_empty()).unwrap_or(Path::new("."))
+fn directory_of(path: &Path) -> &Path {
+    path.parent().filter(|directory| !directory.as_os_str().is_empty()).unwrap_or(Path::new("."))
 }
 
 #[cfg(test)]
@@ -215,8 +215,8 @@ mod tests {
 
     #[test]
     fn a_file_gets_its_name_at_the_end_with_and_without_a_temporary_one() {
-        let folder = tempfile::tempdir().unwrap();
-        let path = folder.path().join("ü".repeat(120));
+        let directory = tempfile::tempdir().unwrap();
+        let path = directory.path().join("ü".repeat(120));
         for is_named in [false, true] {
             let (mut unfinished, naming) = match is_named {
                 true => {
@@ -226,14 +226,14 @@ mod tests {
                 false => Unfinished::begin(&path).unwrap(),
             };
             unfinished.write_all(b"bytes").unwrap();
-            let names = fs::read_dir(folder.path()).unwrap().count();
+            let names = fs::read_dir(directory.path()).unwrap().count();
             unfinished.publish(naming).unwrap();
             assert_eq!(fs::read(&path).unwrap(), b"bytes");
-            assert_eq!(fs::read_dir(folder.path()).unwrap().count(), 1);
+            assert_eq!(fs::read_dir(directory.path()).unwrap().count(), 1);
             if is_named {
                 assert_eq!(names, 2, "the older file, and the unfinished one");
             }
-            let made = folder.path().join("usual");
+            let made = directory.path().join("usual");
             File::create(&made).unwrap();
             let mode = |path: &Path| fs::metadata(path).unwrap().permissions().mode();
             assert_eq!(mode(&path), mode(&made));

@@ -48,7 +48,7 @@ async fn who_leaves_the_line_passes_the_place_on() {
     let mut late = Box::pin(admission.admit(Lane::Heavy, Priority::Normal));
     assert!(gone.as_mut().now_or_never().is_none());
     assert!(late.as_mut().now_or_never().is_none());
-    // The place goes to a query that is no longer polled.
+    // The permit goes to a query that is no longer polled.
     drop(running);
     drop(gone);
     drop(late.await.unwrap());

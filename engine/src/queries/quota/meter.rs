@@ -1,4 +1,4 @@
-//! Counts one query in the records of its holders.
+//! Counts one query in the records of its grantees.
 
 use std::{
     sync::Arc,

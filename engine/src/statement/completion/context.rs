@@ -1,10 +1,10 @@
-//! Finds out which names can stand at the cursor. No I/O: the caller looks the names up.
+//! Finds out which names can appear at the cursor. No I/O: the caller looks the names up.
 
 use genomdb_grammar::{Token, TokenKind, tokens};
 
 /// A kind of names.
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub enum Wanted {
+pub enum NameKind {
     /// Tables and views.
     Tables,
     /// Columns of these tables.
@@ -25,15 +25,15 @@ pub enum Wanted {
     Attributes(Vec<String>),
 }
 
-/// The name at the cursor, and the kinds of names that can stand there.
+/// The name at the cursor, and the kinds of names that can appear there.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Context {
     /// The offset at which the name begins.
     pub begin: usize,
     /// The part of the name before the cursor.
     pub prefix: String,
-    /// The kinds of names that can stand there, the most likely first.
-    pub wanted: Vec<Wanted>,
+    /// The kinds of names that can appear there, the most likely first.
+    pub wanted: Vec<NameKind>,
 }
 
 /// The words that SHOW takes besides settings.
@@ -55,7 +55,7 @@ const BEFORE_REGIONS: [&str; 5] = ["INTERSECTS", "CONTAINS", "WITHIN", "ANY", "O
 /// The most tokens before a string that are read to see whether it is a region.
 const LOOK_BACK: usize = 8;
 
-/// Finds out which names can stand at byte `position` of `text`.
+/// Finds out which names can appear at byte `position` of `text`.
 pub fn context(text: &str, position: usize) -> Context {
     let typed = text.get(..position).unwrap_or(text);
     let mut words: Vec<Word<'_>> = tokens(typed).iter().map(|token| Word::new(typed, token)).collect();
@@ -73,12 +73,12 @@ pub fn context(text: &str, position: usize) -> Context {
             let is_region = is_region(&words) && !prefix.contains(':');
             let wanted = match words.as_slice() {
                 [.., column, open] if open.text == "[" && column.text.eq_ignore_ascii_case("attributes") => {
-                    vec![Wanted::Attributes(tables)]
+                    vec![NameKind::Attributes(tables)]
                 }
                 [.., column, open] if open.text == "[" => {
-                    vec![Wanted::Fields(column.text.to_lowercase(), tables)]
+                    vec![NameKind::Fields(column.text.to_lowercase(), tables)]
                 }
-                _ if is_region => vec![Wanted::Contigs(tables)],
+                _ if is_region => vec![NameKind::Contigs(tables)],
                 _ => Vec::new(),
             };
             Context { begin: typed.len() - prefix.len(), prefix, wanted }
@@ -108,9 +108,9 @@ fn name(words: Vec<Word<'_>>, typed: Option<Word<'_>>, end: usize, sources: &[So
         let joined: String = words.iter().skip(1).map(|word| word.text).chain([prefix.as_str()]).collect();
         let is_one = words.len() == 1 || words.last().is_some_and(|word| word.text == ".");
         if dotted && is_one {
-            let mut wanted = vec![Wanted::Settings];
+            let mut wanted = vec![NameKind::Settings];
             if first == "SHOW" && words.len() == 1 {
-                wanted.insert(0, Wanted::Words(SHOWN));
+                wanted.insert(0, NameKind::Words(SHOWN));
             }
             return Context { begin: end - joined.len(), prefix: joined, wanted };
         }
@@ -122,8 +122,8 @@ fn name(words: Vec<Word<'_>>, typed: Option<Word<'_>>, end: usize, sources: &[So
         let table = sources.iter().find(|source| source.alias.eq_ignore_ascii_case(qualifier));
         let all = || sources.iter().map(|source| source.table.clone()).collect();
         return found(vec![match table {
-            Some(source) => Wanted::Columns(vec![source.table.clone()]),
-            None => Wanted::Fields(qualifier.to_lowercase(), all()),
+            Some(source) => NameKind::Columns(vec![source.table.clone()]),
+            None => NameKind::Fields(qualifier.to_lowercase(), all()),
         }]);
     }
     let keyword = previous.map(upper).unwrap_or_default();
@@ -143,19 +143,19 @@ fn name(words: Vec<Word<'_>>, typed: Option<Word<'_>>, end: usize, sources: &[So
     ]
     .contains(&keyword.as_str())
     {
-        return found(vec![Wanted::Tables]);
+        return found(vec![NameKind::Tables]);
     }
     if keyword == "," && is_in_from(&words) {
-        return found(vec![Wanted::Tables]);
+        return found(vec![NameKind::Tables]);
     }
     if words.is_empty() {
-        return found(vec![Wanted::Keywords]);
+        return found(vec![NameKind::Keywords]);
     }
     let mut wanted = Vec::new();
     if !sources.is_empty() {
-        wanted.push(Wanted::Columns(sources.iter().map(|source| source.table.clone()).collect()));
+        wanted.push(NameKind::Columns(sources.iter().map(|source| source.table.clone()).collect()));
     }
-    wanted.extend([Wanted::Keywords, Wanted::Functions]);
+    wanted.extend([NameKind::Keywords, NameKind::Functions]);
     found(wanted)
 }
 
@@ -167,7 +167,7 @@ fn is_in_from(words: &[Word<'_>]) -> bool {
     clauses.next().is_some_and(|clause| clause == "FROM")
 }
 
-/// Returns whether a string behind these words is a region, or the name of a contig.
+/// Returns whether a string after these words is a region, or the name of a contig.
 fn is_region(words: &[Word<'_>]) -> bool {
     let last = words.iter().rev().take(LOOK_BACK).take_while(|word| {
         // The search skips earlier strings of `ANY('chr1', '…`, and the tokens between them.
@@ -184,7 +184,7 @@ struct Source {
     table: String,
 }
 
-/// Returns the tables of the statement at a place of a text.
+/// Returns the tables of the statement at an offset of a text.
 fn sources(text: &str, position: usize) -> Vec<Source> {
     let words: Vec<Word<'_>> = tokens(text).iter().map(|token| Word::new(text, token)).collect();
     let begin =
@@ -248,25 +248,25 @@ impl<'t> Word<'t> {
 mod tests {
     use super::*;
 
-    /// The cursor stands at `|`.
-    fn check(text: &str, prefix: &str, wanted: &[Wanted]) {
+    /// The cursor is at `|`.
+    fn check(text: &str, prefix: &str, wanted: &[NameKind]) {
         let position = text.find('|').unwrap();
         let context = context(&text.replacen('|', "", 1), position);
         assert_eq!((context.prefix.as_str(), context.wanted.as_slice()), (prefix, wanted), "{text}");
         assert_eq!(context.begin, position - prefix.len(), "{text}");
     }
 
-    fn columns(tables: &[&str]) -> Wanted {
-        Wanted::Columns(tables.iter().map(|table| (*table).to_owned()).collect())
+    fn columns(tables: &[&str]) -> NameKind {
+        NameKind::Columns(tables.iter().map(|table| (*table).to_owned()).collect())
     }
 
-    fn contigs(tables: &[&str]) -> Wanted {
-        Wanted::Contigs(tables.iter().map(|table| (*table).to_owned()).collect())
+    fn contigs(tables: &[&str]) -> NameKind {
+        NameKind::Contigs(tables.iter().map(|table| (*table).to_owned()).collect())
     }
 
     #[test]
     fn names_of_statements() {
-        use Wanted::{Functions, Keywords, Tables};
+        use NameKind::{Functions, Keywords, Tables};
         check("|", "", &[Keywords]);
         check("sel|", "sel", &[Keywords]);
         check("SELECT ma|", "ma", &[Keywords, Functions]);
@@ -278,11 +278,11 @@ mod tests {
         check("SELECT a FROM reads WHERE |", "", &[columns(&["reads"]), Keywords, Functions]);
         check("SELECT r.m| FROM d.reads AS r, other o", "m", &[columns(&["d.reads"])]);
         check("SELECT o.| FROM d.reads AS r, other o", "", &[columns(&["other"])]);
-        let fields = |column: &str| [Wanted::Fields(column.to_owned(), vec!["t".to_owned()])];
+        let fields = |column: &str| [NameKind::Fields(column.to_owned(), vec!["t".to_owned()])];
         check("SELECT tags.| FROM t", "", &fields("tags"));
         check("SELECT t.INFO.A| FROM t", "A", &fields("info"));
         check("FROM t WHERE info['A|", "A", &fields("info"));
-        check("FROM t WHERE attributes['ge|", "ge", &[Wanted::Attributes(vec!["t".to_owned()])]);
+        check("FROM t WHERE attributes['ge|", "ge", &[NameKind::Attributes(vec!["t".to_owned()])]);
         check(
             "SELECT 1 FROM a; SELECT | FROM b; SELECT 1 FROM c",
             "",
@@ -305,10 +305,10 @@ mod tests {
 
     #[test]
     fn settings_have_dots() {
-        check("SET |", "", &[Wanted::Settings]);
-        check("SET query.ti|", "query.ti", &[Wanted::Settings]);
-        check("SHOW query.|", "query.", &[Wanted::Settings]);
-        check("SHOW ta|", "ta", &[Wanted::Words(SHOWN), Wanted::Settings]);
-        check("SHOW CONTIGS FROM r|", "r", &[Wanted::Tables]);
+        check("SET |", "", &[NameKind::Settings]);
+        check("SET query.ti|", "query.ti", &[NameKind::Settings]);
+        check("SHOW query.|", "query.", &[NameKind::Settings]);
+        check("SHOW ta|", "ta", &[NameKind::Words(SHOWN), NameKind::Settings]);
+        check("SHOW CONTIGS FROM r|", "r", &[NameKind::Tables]);
     }
 }

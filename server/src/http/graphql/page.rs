@@ -12,7 +12,7 @@ use arrow::{
 use async_graphql::{Error, ErrorExtensions as _, Result, SelectionField, Value, dynamic::ResolverContext};
 use futures::TryStreamExt as _;
 use genomdb_engine::{
-    Answer, Context, Node, QueryError, Session, Statement,
+    Context, Node, QueryError, Session, Statement, StatementResult,
     output::{self, Format},
 };
 use genomdb_grammar::{
@@ -199,8 +199,8 @@ impl Run {
         let registration =
             self.node.queries().begin_for(Arc::clone(statement.script()), &self.session.identity());
         let (query, mut rows) = (Arc::clone(registration.query()), Vec::new());
-        let answer = Context::new(&self.node, &self.session, &statement, registration).answer().await;
-        let Answer::Rows(mut batches) = answer.map_err(failed)? else { return Ok(rows) };
+        let response = Context::new(&self.node, &self.session, &statement, registration).run().await;
+        let StatementResult::Rows(mut batches) = response.map_err(failed)? else { return Ok(rows) };
         while let Some(batch) = batches.try_next().await.map_err(|error| failed(statement.error(error)))? {
             if batch.columns().iter().any(|column| has_infinity(column)) {
                 self.warn("infinite numbers are null, since JSON has none".to_owned());

@@ -126,7 +126,7 @@ fn scalar(data_type: &DataType) -> Option<&'static str> {
 fn field_names(names: Vec<String>) -> Vec<String> {
     let valid = |name: &str| {
         let words =
-            name.split(|letter: char| !letter.is_ascii_alphanumeric()).filter(|word| !word.is_empty());
+            name.split(|character: char| !character.is_ascii_alphanumeric()).filter(|word| !word.is_empty());
         let plain = Vec::from_iter(words).join("_");
         if plain.starts_with(char::is_alphabetic) { plain } else { format!("x{plain}") }
     };

@@ -19,13 +19,13 @@ const KEYS_MAX: usize = 1_000;
 /// The number of keys that are read at a time: values may be long.
 const KEYS_AT_ONCE: usize = 16;
 /// The bytes of values after which no more are read.
-const ANSWER_BYTES_MAX: usize = 8 << 20;
+const RESPONSE_BYTES_MAX: usize = 8 << 20;
 
 /// Keys whose values are to be read.
 #[derive(Debug, Deserialize, ToSchema)]
 #[schema(as = KeysWanted)]
 #[serde(deny_unknown_fields)]
-pub(super) struct Wanted {
+pub(super) struct BatchRequest {
     /// The keys, at most 1,000.
     #[schema(max_items = 1000)]
     keys: Vec<JsonBytes>,
@@ -59,7 +59,7 @@ pub(super) struct Values {
         ("freshness" = Option<String>, Query, description = "Freshness of the response: `linearizable` (default), `nearby` or `stale`."),
         ("stale_ms" = Option<u64>, Query, description = "Maximum age of the response, in milliseconds."),
     ),
-    request_body = Wanted,
+    request_body = BatchRequest,
     responses(
         (status = 200, description = "The values.", body = Values,
             headers(("X-GenomDB-Freshness" = String, description = "The guaranteed freshness of the response."))),
@@ -79,10 +79,10 @@ pub(super) async fn get(
     let mut parameters = Parameters::of(&uri)?;
     let freshness = freshness::choose(&mut parameters)?;
     parameters.finish()?;
-    let Wanted { keys } = json(&headers, &body)?;
+    let BatchRequest { keys } = json(&headers, &body)?;
     let names: Vec<&[u8]> = keys.iter().map(|key| key.0.as_slice()).collect();
     let kv = app.node.key_values_of(&sender).with_freshness(freshness);
-    let values = first_values(&kv, &names, ANSWER_BYTES_MAX).await?;
+    let values = first_values(&kv, &names, RESPONSE_BYTES_MAX).await?;
     let left = keys.len() - values.len();
     let entries = keys.into_iter().zip(values);
     let entries = entries

@@ -45,7 +45,7 @@ impl Tags {
         }
     }
 
-    /// Compares weakly (RFC 9110 § 8.8.3.2): a proxy that compresses an answer marks its tag with `W/`.
+    /// Compares weakly (RFC 9110 § 8.8.3.2): a proxy that compresses a response marks its tag with `W/`.
     fn name_weakly(&self, found: &Value) -> bool {
         let Self::These(tags) = self else { return true };
         let found = tag(found);
@@ -71,7 +71,7 @@ pub(super) async fn of_change(call: &Call, headers: &HeaderMap) -> Result<Vec<Co
             Ok(match found.filter(|found| tags.name(Some(found))) {
                 Some(found) => vec![Condition::Equals(key(), found)],
                 // These conditions never both hold. The change fails in the store, because the store may know
-                // the answer to an earlier attempt of the same request.
+                // the response to an earlier attempt of the same request.
                 None => vec![Condition::Present(key()), Condition::Absent(key())],
             })
         }

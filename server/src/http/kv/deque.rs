@@ -20,11 +20,11 @@ use crate::http::{
     problem::Problem,
 };
 
-/// The default number of elements in an answer.
+/// The default number of elements in a response.
 const ELEMENTS_DEFAULT: usize = 100;
-/// The most elements in an answer.
+/// The most elements in a response.
 const ELEMENTS_MAX: usize = 10_000;
-/// The bytes of elements after which an answer ends; the element that reaches them is included.
+/// The bytes of elements after which a response ends; the element that reaches them is included.
 const ELEMENT_BYTES_MAX: usize = 4 << 20;
 
 /// An end of a deque.

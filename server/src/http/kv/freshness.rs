@@ -1,4 +1,4 @@
-//! The freshness of an answer: the requested one, and the header that tells it.
+//! The freshness of a response: the requested one, and the header that tells it.
 
 use std::time::Duration;
 
@@ -7,10 +7,10 @@ use genomdb_storage::Freshness;
 
 use crate::http::{parameters::Parameters, problem::Problem};
 
-/// The header that tells how fresh an answer is at least.
+/// The header that tells how fresh a response is at least.
 pub(super) const FRESHNESS: HeaderName = HeaderName::from_static("x-genomdb-freshness");
 
-/// Returns the freshness that `freshness` and `stale_ms` ask for.
+/// Returns the freshness that `freshness` and `stale_ms` request.
 pub(super) fn choose(parameters: &mut Parameters) -> Result<Freshness, Problem> {
     let stale_ms: Option<u64> = parameters.number("stale_ms")?;
     match (parameters.text("freshness")?.as_deref(), stale_ms) {
@@ -27,7 +27,7 @@ pub(super) fn choose(parameters: &mut Parameters) -> Result<Freshness, Problem> 
     }
 }
 
-/// Returns the header that tells the freshness of an answer.
+/// Returns the header that tells the freshness of a response.
 pub(super) fn header(freshness: Freshness) -> (HeaderName, HeaderValue) {
     let text = match freshness {
         Freshness::Linearizable => return (FRESHNESS, HeaderValue::from_static("linearizable")),

@@ -21,10 +21,10 @@ const STEPS_MAX: usize = 10_000;
 #[derive(Debug, Deserialize, ToSchema)]
 #[schema(as = Transaction)]
 #[serde(deny_unknown_fields)]
-pub(super) struct Wanted {
+pub(super) struct TransactionRequest {
     /// Conditions that must all hold.
     #[serde(default)]
-    conditions: Vec<Wish>,
+    conditions: Vec<Precondition>,
     /// Changes, made in this order.
     #[serde(default)]
     writes: Vec<Write>,
@@ -33,7 +33,8 @@ pub(super) struct Wanted {
 /// A condition on a key.
 #[derive(Debug, Deserialize, ToSchema)]
 #[serde(tag = "is", rename_all = "snake_case", deny_unknown_fields)]
-pub(super) enum Wish {
+#[schema(as = Wish)]
+pub(super) enum Precondition {
     /// The key has no value.
     Absent { key: JsonBytes },
     /// The key has a value.
@@ -84,7 +85,7 @@ pub(super) struct Outcome {
 #[utoipa::path(
     post, path = "/v1/kv/transaction", tag = "keys and values",
     params(("Idempotency-Key" = Option<String>, Header, description = "Idempotency key, retained for 30 minutes: a repeated request takes effect once.", min_length = 1, max_length = 255)),
-    request_body = Wanted,
+    request_body = TransactionRequest,
     responses((status = 200, description = "All changes were made.", body = Outcome), Changing),
 )]
 pub(super) async fn transact(
@@ -97,7 +98,7 @@ pub(super) async fn transact(
 ) -> Result<Json<Outcome>, Problem> {
     let body = whole(body)?;
     Parameters::of(&uri)?.finish()?;
-    let wanted: Wanted = json(&headers, &body)?;
+    let wanted: TransactionRequest = json(&headers, &body)?;
     check_steps(wanted.conditions.len() + wanted.writes.len())?;
     let kv = app.node.key_values_of(&sender);
     let transaction = transaction(&kv, wanted)?;
@@ -127,14 +128,14 @@ pub(super) async fn commit(
     }
 }
 
-fn transaction(kv: &KeyValues, wanted: Wanted) -> Result<Transaction, Problem> {
+fn transaction(kv: &KeyValues, wanted: TransactionRequest) -> Result<Transaction, Problem> {
     let stored = |key: &JsonBytes| kv.key(&key.0).map_err(|error| Problem::of_kv(&error));
     let mut conditions = Vec::with_capacity(wanted.conditions.len());
     for wish in &wanted.conditions {
         conditions.push(match wish {
-            Wish::Absent { key } => Condition::Absent(stored(key)?),
-            Wish::Present { key } => Condition::Present(stored(key)?),
-            Wish::Equal { key, value } => Condition::Equals(stored(key)?, value.0.clone().into()),
+            Precondition::Absent { key } => Condition::Absent(stored(key)?),
+            Precondition::Present { key } => Condition::Present(stored(key)?),
+            Precondition::Equal { key, value } => Condition::Equals(stored(key)?, value.0.clone().into()),
         });
     }
     let mut batch = WriteBatch::new();

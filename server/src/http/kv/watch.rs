@@ -1,6 +1,6 @@
 //! Watching keys: changes as they happen, and a position to go on from.
 //!
-//! The answer is lines of JSON, or server-sent events. A position follows the changes of each moment. A
+//! The response is lines of JSON, or server-sent events. A position follows the changes of each moment. A
 //! client that was cut off sends its last one to miss nothing, or learns that it is too old.
 
 use std::time::{Duration, Instant};
@@ -137,7 +137,7 @@ pub(super) async fn watch(
         Some(_) if is_ambiguous => {
             return Err(Problem::bad_request("a position already determines which keys are watched"));
         }
-        // A position that is too old must be refused before the answer begins.
+        // A position that is too old must be refused before the response begins.
         Some(token) => {
             let positions = kv.resume_watch(&token).await.map_err(failed)?;
             kv.watch(positions, Duration::ZERO).await.map_err(failed)?
@@ -154,11 +154,11 @@ pub(super) async fn watch(
 }
 
 fn form(headers: &HeaderMap) -> Result<Form, Problem> {
-    let mut wishes = headers.get_all(header::ACCEPT).iter().peekable();
-    if wishes.peek().is_none() {
+    let mut media_ranges = headers.get_all(header::ACCEPT).iter().peekable();
+    if media_ranges.peek().is_none() {
         return Ok(Form::Lines);
     }
-    for wish in wishes {
+    for wish in media_ranges {
         let text = wish.to_str().map_err(|_| Problem::bad_request("the Accept header is not valid text"))?;
         for media_type in text.split(',').map(|part| part.split(';').next().unwrap_or_default().trim()) {
             match media_type {
@@ -221,7 +221,7 @@ impl Watching {
     }
 }
 
-/// Returns the text of changes, and of the position behind them.
+/// Returns the text of changes, and of the position after them.
 fn written(changes: Vec<Change>, token: &[u8], form: Form) -> Bytes {
     let mut out = Vec::new();
     changes.into_iter().for_each(|change| write(&change.into(), form, &mut out));

@@ -73,7 +73,7 @@ fn class(error: &LoadError) -> (StatusCode, &'static str) {
             (StatusCode::CONFLICT, "conflict")
         }
         LoadError::Row { .. } => (StatusCode::UNPROCESSABLE_ENTITY, "damaged_file"),
-        // These errors come from queries that read files where they lie.
+        // These errors come from queries that read files directly.
         LoadError::NoFile { .. } => (StatusCode::NOT_FOUND, "not_found"),
         LoadError::SeveralKinds { .. } | LoadError::FilesDiffer { .. } | LoadError::UnknownColumns { .. } => {
             (StatusCode::CONFLICT, "conflict")

@@ -1,4 +1,4 @@
-//! Files of the server that a client may load: those in folders that the operator allowed.
+//! Files of the server that a client may load: those in directories that the operator allowed.
 
 use std::path::PathBuf;
 
@@ -10,9 +10,9 @@ use crate::http::{App, problem::Problem};
 ///
 /// The error for a path that is not allowed does not tell whether the file exists.
 pub(super) async fn find(app: &App, path: &str) -> Result<PathBuf, Problem> {
-    let folders = app.node.load_folders().to_vec();
+    let directories = app.node.load_directories().to_vec();
     let named = PathBuf::from(path);
-    let found = tokio::task::spawn_blocking(move || file_within(&folders, &named)).await;
+    let found = tokio::task::spawn_blocking(move || file_within(&directories, &named)).await;
     found.map_err(|_| Problem::internal("the path could not be accessed"))?.ok_or_else(|| {
         let detail =
             format!("`{}` is not a file in a directory that loads are allowed from", path.escape_debug());

@@ -29,9 +29,10 @@ impl Observer for Latest {
 /// A line of the response: the progress of the load, or its end.
 #[derive(Debug, Serialize, ToSchema)]
 #[serde(rename_all = "snake_case")]
-pub(super) enum Told {
+#[schema(as = Told)]
+pub(super) enum LoadEvent {
     /// The progress of the load.
-    Progress(Far),
+    Progress(LoadProgress),
     /// The report of the completed load; the last line.
     Report(Report),
     /// The error of the failed load, of which nothing is kept; the last line.
@@ -40,7 +41,8 @@ pub(super) enum Told {
 
 /// The progress of a load.
 #[derive(Debug, Serialize, ToSchema)]
-pub(super) struct Far {
+#[schema(as = Far)]
+pub(super) struct LoadProgress {
     /// Phase of the load: loading, sorting, merging or publishing; null before the first record.
     phase: Option<&'static str>,
     /// Records that went through this phase.
@@ -62,21 +64,21 @@ pub(super) fn lines(running: Running) -> Body {
         let told = tokio::select! {
             biased;
             loaded = &mut running.work => match running.report(loaded) {
-                Ok(report) => Told::Report(report),
-                Err(problem) => Told::Error(Problem::of_query(problem, running.id).into_details()),
+                Ok(report) => LoadEvent::Report(report),
+                Err(problem) => LoadEvent::Error(Problem::of_query(problem, running.id).into_details()),
             },
-            () = tokio::time::sleep(EVERY) => Told::Progress(far(&running)),
+            () = tokio::time::sleep(EVERY) => LoadEvent::Progress(far(&running)),
         };
-        let goes_on = matches!(told, Told::Progress(_));
+        let goes_on = matches!(told, LoadEvent::Progress(_));
         // A line has only strings and numbers, which can always be written.
         let line = serde_json::to_string(&told).unwrap_or_default() + "\n";
         Some((Ok::<_, Infallible>(Bytes::from(line)), goes_on.then_some(running)))
     }))
 }
 
-fn far(running: &Running) -> Far {
+fn far(running: &Running) -> LoadProgress {
     let latest = *running.latest.0.lock();
-    Far {
+    LoadProgress {
         phase: latest.map(|progress| match progress.phase {
             Phase::Loading => "loading",
             Phase::Sorting => "sorting",

@@ -1,4 +1,4 @@
-//! The resources that this process uses, as Linux reports them; on other systems there are no figures.
+//! The resources that this process uses, as Linux reports them; on other systems there are no metrics.
 
 use std::{fs, sync::atomic::AtomicU64};
 
@@ -49,8 +49,8 @@ pub(super) fn register(registry: &mut Registry) {
 
 /// Reads proc(5)'s `stat` and `status` of the process, and the `stat` of the system.
 fn read(stat: &str, status: &str, system: &str) -> Option<Usage> {
-    // The name of the program stands in parentheses and may hold anything; utime and stime are the 12th and
-    // 13th fields behind it.
+    // The name of the program is in parentheses and may hold anything; utime and stime are the 12th and
+    // 13th fields after it.
     let (_, behind) = stat.rsplit_once(')')?;
     let mut fields = behind.split_ascii_whitespace().skip(11);
     let mut ticks = || fields.next()?.parse::<u64>().ok();

@@ -35,15 +35,15 @@ impl Default for Counters {
 }
 
 impl Traffic {
-    /// Counts a request whose answer begins.
-    pub(super) fn request_answered(&self, labels: RequestLabels, took: Duration) {
+    /// Counts a request whose response begins.
+    pub(super) fn response_began(&self, labels: RequestLabels, took: Duration) {
         let [method, path, _] = &labels;
         let timed = [method.clone(), path.clone()];
         self.0.request_seconds.get_or_create(&timed).observe(took.as_secs_f64());
         self.0.requests.get_or_create(&labels).inc();
     }
 
-    /// Returns the counter for bytes of answers' bodies.
+    /// Returns the counter for bytes of responses' bodies.
     pub(super) fn response_bytes(&self) -> Counter {
         self.0.response_bytes.clone()
     }

@@ -19,7 +19,7 @@ const TIMEOUT: Duration = Duration::from_secs(5);
 /// The time between two reads of the keys, and the shortest one for tokens whose key is unknown: anybody can send those.
 const READ_EVERY: Duration = Duration::from_secs(300);
 const READ_PAUSE: Duration = Duration::from_secs(1);
-const ANSWER_BYTES_MAX: usize = 1 << 20;
+const RESPONSE_BYTES_MAX: usize = 1 << 20;
 /// The most logins that wait for the provider.
 const RELAYED_MAX: usize = 32;
 
@@ -82,7 +82,7 @@ impl Key {
     }
 }
 
-/// Refuses a URL whose answers somebody on the way could change.
+/// Refuses a URL whose responses somebody on the way could change.
 fn protected(text: &str) -> Result<Url, String> {
     let is_local = |url: &Url| match url.host() {
         Some(Host::Ipv4(address)) => address.is_loopback(),
@@ -149,8 +149,8 @@ impl Provider {
         if let Some(known) = self.known.lock().clone().filter(|_| may_be_old) {
             return Ok(known);
         }
-        let (asked, mut last) = (Instant::now(), self.read.lock().await);
-        if last.as_ref().is_none_or(|(began, _)| *began < asked) {
+        let (requested, mut last) = (Instant::now(), self.read.lock().await);
+        if last.as_ref().is_none_or(|(began, _)| *began < requested) {
             if let Some((began, _)) = &*last {
                 tokio::time::sleep_until((*began + READ_PAUSE).into()).await;
             }
@@ -178,7 +178,7 @@ impl Provider {
         Ok(Known { endpoints, keys: keys.iter().filter_map(Key::of).collect() })
     }
 
-    /// Posts a form in the name of the database; returns the answer, which may be an error of OAuth.
+    /// Posts a form in the name of the database; returns the response, which may be an error of OAuth.
     pub(super) async fn post(&self, endpoint: &str, fields: &[(&str, &str)]) -> Result<Value, String> {
         let _turn = self.relayed.try_acquire().map_err(|_| "too many logins are under way")?;
         let form = form_urlencoded::Serializer::new(String::new())
@@ -202,7 +202,7 @@ async fn json<T: DeserializeOwned>(request: RequestBuilder) -> Result<T, String>
         request.header(header::ACCEPT, "application/json").send().await.map_err(|error| cause(&error))?;
     let mut body = Vec::new();
     while let Some(chunk) =
-        response.chunk().await.map_err(|error| cause(&error))?.filter(|_| body.len() < ANSWER_BYTES_MAX)
+        response.chunk().await.map_err(|error| cause(&error))?.filter(|_| body.len() < RESPONSE_BYTES_MAX)
     {
         body.extend_from_slice(&chunk);
     }

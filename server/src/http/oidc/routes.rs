@@ -1,4 +1,4 @@
-//! `/v1/login`: the server passes the requests of the page and the shell on to the provider, so that these need neither
+//! `/v1/login`: the server passes the requests of the web UI and the shell on to the provider, so that these need neither
 //! its address nor the client's secret.
 
 use axum::{
@@ -85,9 +85,9 @@ impl Oidc {
         let endpoint = endpoint(&known.endpoints).as_ref();
         let endpoint = endpoint
             .ok_or_else(|| Problem::not_found("the identity provider does not offer this way to log in"))?;
-        let answer = self.0.post(endpoint, fields).await.map_err(down)?;
-        let text = |name| answer.get(name).and_then(Value::as_str);
-        let Some(error) = text("error") else { return Ok(answer) };
+        let response = self.0.post(endpoint, fields).await.map_err(down)?;
+        let text = |name| response.get(name).and_then(Value::as_str);
+        let Some(error) = text("error") else { return Ok(response) };
         let code = ["authorization_pending", "slow_down"].into_iter().find(|code| *code == error);
         let detail = format!("the identity provider refuses: {}", text("error_description").unwrap_or(error));
         Err(Problem::new(StatusCode::BAD_REQUEST, code.unwrap_or("login_refused"), detail))
@@ -120,8 +120,8 @@ pub(in crate::http) async fn begin_device_login(
 ) -> Result<Unstored<DeviceLogin>, Problem> {
     let oidc = of(&app)?;
     let fields = [("scope", oidc.scope()), ("prompt", "consent")];
-    let answer = oidc.relay(|all| &all.device_authorization_endpoint, &fields).await?;
-    serde_json::from_value(answer).map(unstored).map_err(|error| down(error.to_string()))
+    let response = oidc.relay(|all| &all.device_authorization_endpoint, &fields).await?;
+    serde_json::from_value(response).map(unstored).map_err(|error| down(error.to_string()))
 }
 
 /// Completes or renews a login. Until a person has confirmed a device's login, the error has the code
@@ -157,8 +157,8 @@ pub(in crate::http) async fn login_token(
             ));
         }
     };
-    let answer = oidc.relay(|all| &all.token_endpoint, &fields).await?;
-    let text = |name| answer.get(name).and_then(Value::as_str).map(str::to_owned);
+    let response = oidc.relay(|all| &all.token_endpoint, &fields).await?;
+    let text = |name| response.get(name).and_then(Value::as_str).map(str::to_owned);
     let token = text("id_token").or_else(|| text("access_token")).unwrap_or_default();
     let claims = oidc.verify(&token).await.map_err(|rejection| match rejection {
         Rejection::NoKeys(reason) => down(reason),

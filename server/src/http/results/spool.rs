@@ -49,7 +49,7 @@ pub(in crate::http) struct Stored {
 
 #[derive(Clone, Debug)]
 struct Part {
-    /// The place of the part in the file.
+    /// The offset of the part in the file.
     offset: u64,
     /// The numbers of the rows that are written whole.
     rows: Range<u64>,
@@ -101,13 +101,13 @@ pub(super) struct Spool {
 
 impl Spool {
     pub(super) fn begin(
-        folder: &Path,
+        directory: &Path,
         statement: Statement,
         schema: SchemaRef,
         held: Share,
     ) -> io::Result<Self> {
-        std::fs::create_dir_all(folder)?;
-        let file = TempFile::new_in(folder)?;
+        std::fs::create_dir_all(directory)?;
+        let file = TempFile::new_in(directory)?;
         let stored = Stored {
             statement,
             schema,

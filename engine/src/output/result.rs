@@ -1,4 +1,4 @@
-//! The answer to a statement, and small answers as streams.
+//! The result of a statement, and small results as streams.
 
 use std::{fmt, sync::Arc};
 
@@ -10,15 +10,15 @@ use datafusion::{execution::SendableRecordBatchStream, physical_plan::memory::Me
 
 use crate::QueryError;
 
-/// The answer to a statement.
-pub enum Answer {
+/// The result of a statement.
+pub enum StatementResult {
     /// Rows, streamed; dropping the stream stops the query.
     Rows(SendableRecordBatchStream),
     /// The message of a statement without rows, in the words of psql: `CREATE TABLE`, `COPY 39918`.
     Done(String),
 }
 
-impl fmt::Debug for Answer {
+impl fmt::Debug for StatementResult {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         match self {
             Self::Rows(rows) => f.debug_tuple("Rows").field(&rows.schema()).finish(),
@@ -27,13 +27,13 @@ impl fmt::Debug for Answer {
     }
 }
 
-impl Answer {
-    /// Makes the answer to a statement that has done what it says.
+impl StatementResult {
+    /// Makes the result of a statement that has done what it says.
     pub(crate) fn done(what: &str) -> Self {
         Self::Done(what.to_owned())
     }
 
-    /// Makes the answer to a statement that wrote rows, or had written them before.
+    /// Makes the result of a statement that wrote rows, or had written them before.
     pub(crate) fn wrote(what: &str, rows: u64) -> Self {
         Self::Done(format!("{what} {rows}"))
     }
@@ -46,7 +46,7 @@ impl Answer {
         self
     }
 
-    /// Makes an answer from whole columns; a column may hold NULL if one of its values is NULL.
+    /// Makes a result from whole columns; a column may hold NULL if one of its values is NULL.
     pub(crate) fn from_columns(
         columns: impl IntoIterator<Item = (&'static str, ArrayRef)>,
     ) -> Result<Self, QueryError> {

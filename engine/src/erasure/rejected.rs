@@ -9,7 +9,7 @@ use genomdb_loader::{CancelToken, EditedRows, LoadError, VersionPin, has_set_asi
 
 use super::Eraser;
 
-/// The values of `table_name`, `source`, and all texts of a row.
+/// The values of `table_name`, `source`, and all strings of a row.
 type IsChosen<'a> = dyn Fn(&str, &str, &[&str]) -> bool + 'a;
 
 pub(super) fn chosen(rows: &RecordBatch, is_chosen: &IsChosen<'_>) -> BooleanArray {
