@@ -1,4 +1,4 @@
-//! The page in a real browser: runs `page/tests` against the `genomdb` of this build.
+//! The web UI in a real browser: runs `page/tests` against the `genomdb` of this build.
 //!
 //! The tests run where `npm ci` has been run in `page/`, and Chromium and samtools are installed, as in `.ci/run`.
 

@@ -38,7 +38,7 @@ impl Served {
         Self::on(loaded(), &[])
     }
 
-    /// Starts a server that asks for tokens, and returns it with the token of a reader.
+    /// Starts a server that requests tokens, and returns it with the token of a reader.
     fn for_a_reader() -> (Self, String) {
         let folder = loaded();
         let data = folder.path().join("data");
@@ -91,7 +91,7 @@ fn genomdb<'a>(arguments: impl IntoIterator<Item = &'a OsStr>) -> String {
     String::from_utf8(output.stdout).unwrap()
 }
 
-/// Creates a data folder with the table, within another folder.
+/// Creates a data directory with the table, within another directory.
 fn loaded() -> tempfile::TempDir {
     let folder = tempfile::tempdir().unwrap();
     let data = folder.path().join("data");

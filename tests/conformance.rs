@@ -11,10 +11,10 @@ mod exported_alignments;
 mod exported_variants;
 mod exports;
 mod features;
-mod questions;
 #[path = "../formats/tests/cram/references.rs"]
 mod references;
 mod round_trip;
 mod sequences;
 mod simulated_variants;
+mod variant_queries;
 mod variants;

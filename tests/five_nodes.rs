@@ -4,7 +4,7 @@
 
 use std::{path::Path, sync::Arc, time::Duration};
 
-use genomdb_engine::{Answer, Config, Node, Observer, Principal, Silent, Statement};
+use genomdb_engine::{Config, Node, Observer, Principal, Silent, Statement, StatementResult};
 use genomdb_storage::{ClusterNode, NodeConfig, NodeId};
 use genomdb_test_support::{PATIENCE, Wait};
 
@@ -76,7 +76,7 @@ impl FiveNodes {
             .map(|name| format!("DROP DATASET {}", quoted(name)));
         for text in views.chain(tables).chain(datasets).collect::<Vec<_>>() {
             let done = node.query(&session, &Statement::parse(&text).unwrap(), &observer).await;
-            assert!(matches!(done, Ok(Answer::Done(_))), "{text}: {:?}", done.err());
+            assert!(matches!(done, Ok(StatementResult::Done(_))), "{text}: {:?}", done.err());
         }
     }
 }

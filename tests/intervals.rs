@@ -5,9 +5,9 @@
 
 #![expect(clippy::unwrap_used, clippy::indexing_slicing, reason = "a test may panic")]
 
-mod asked;
 mod bedtools;
 mod brute_force;
+mod database;
 mod deletions;
 mod depth;
 mod distributed;

@@ -1,14 +1,14 @@
 //! The manual is true: the statements and commands on its pages run, and give the results that the pages
 //! show.
 //!
-//! A page is run from top to bottom, as a reader would type it, in a folder of its own (for its files see
+//! A page is run from top to bottom, as a reader would type it, in a directory of its own (for its files see
 //! [`folder`]). To have a page run, add its name to `pages!`. On a page,
 //!
 //! - a block ```` ```sql ```` is statements of GQL: each of them must succeed;
-//! - `-- → 3` behind a statement, on its last line, is its rows: cells with a blank, rows with `; ` between;
+//! - `-- → 3` after a statement, on its last line, is its rows: cells with a blank, rows with `; ` between;
 //! - `-- → error: no field` says instead that the statement is refused, and what the refusal says;
 //! - a block ```` ```sh ```` is commands of a shell: each of them must succeed;
-//! - a block ```` ```text ```` right behind one of these is what it prints: of statements the last result, of
+//! - a block ```` ```text ```` right after one of these is what it prints: of statements the last result, of
 //!   commands everything. How columns are aligned and drawn does not matter;
 //! - `…` stands for anything, in what is shown and in what a refusal says;
 //! - a block below the comment `<!-- not run: why -->` needs what no test has: five machines, a
@@ -17,7 +17,7 @@
 #![expect(clippy::unwrap_used, reason = "a test may panic")]
 
 mod commands;
-mod folder;
+mod directory;
 mod page;
 mod settings;
 mod shown;
@@ -30,7 +30,7 @@ use std::{
 
 use genomdb_test_support::run_in_child;
 
-use self::{commands::Commands, folder::Folder, page::Language, statements::Statements};
+use self::{commands::Commands, directory::PageDirectory, page::Language, statements::Statements};
 
 fn repository() -> PathBuf {
     Path::new(env!("CARGO_MANIFEST_DIR")).parent().unwrap().to_owned()
@@ -45,7 +45,7 @@ fn check_page(test: &str, path: &str) {
         run_in_child(module_path!(), test, |child| child.env(IS_CHILD, path));
         return;
     }
-    let (text, folder) = (fs::read_to_string(repository().join(path)).unwrap(), Folder::new());
+    let (text, folder) = (fs::read_to_string(repository().join(path)).unwrap(), PageDirectory::new());
     env::set_current_dir(folder.path()).unwrap();
     let wrong = check(&text, &folder);
     assert!(wrong.is_empty(), "{path} is wrong at these lines:\n\n{}", wrong.join("\n\n"));
@@ -85,14 +85,14 @@ pages! {
 }
 
 /// Runs a page, and returns its differences, each with its line.
-fn check(text: &str, folder: &Folder) -> Vec<String> {
+fn check(text: &str, folder: &PageDirectory) -> Vec<String> {
     let (mut statements, mut commands) = (Statements::new(folder), Commands::new(folder));
     let mut wrong = Vec::new();
     for block in page::blocks(text) {
         match block.language {
             Language::Statements => wrong.extend(statements.run(&block)),
             Language::Commands => {
-                // A data folder is open in one process at a time.
+                // A data directory is open in one process at a time.
                 statements.close();
                 // The rest of the page may need what its commands do.
                 let Some(differences) = commands.run(&block) else { break };
@@ -132,7 +132,7 @@ b
 SELECT nothing;
 ```
 ";
-    let wrong = check(page, &Folder::new());
+    let wrong = check(page, &PageDirectory::new());
     let lines: Vec<_> = wrong.iter().map(|mistake| mistake.split(':').next().unwrap()).collect();
     assert_eq!(lines, ["3", "4", "6", "7", "11"], "{}", wrong.join("\n"));
 }

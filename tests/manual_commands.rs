@@ -1,6 +1,6 @@
 //! The commands of the manual, run as they stand on its pages, with their results.
 //!
-//! A page is one session of bash in a folder of its own: its `sh` blocks run in their order, and programs
+//! A page is one session of bash in a directory of its own: its `sh` blocks run in their order, and programs
 //! that they start stop with the page. The output of each command is compared with `tests/manual/results`.
 //! Where it may differ from run to run, an `…` stands there for anything, and on a line of its own for any
 //! lines. With `GENOMDB_WRITE_RESULTS=1` the new output is written there instead.

@@ -21,7 +21,7 @@ use std::{
 use arrow::util::display::{ArrayFormatter, FormatOptions};
 use futures::TryStreamExt;
 use genomdb_engine::{
-    Answer, CancelToken, Config, LoadRequest, Node, Observer, Principal, Silent, Statement,
+    CancelToken, Config, LoadRequest, Node, Observer, Principal, Silent, Statement, StatementResult,
 };
 use genomdb_test_support::{corpus_path, has_program};
 use rand::{Rng, SeedableRng, rngs::StdRng};
@@ -76,13 +76,13 @@ fn essence(line: &str) -> String {
     [fields[0], fields[1], fields[3], fields[5], fields[8], fields[9], fields[10]].join("\t")
 }
 
-/// Copies a file into a folder, indexes it there, and loads it into the table `reads`.
-async fn loaded(file: &Path, folder: &Path) -> (String, Node) {
-    let bam = folder.join("reads.bam");
+/// Copies a file into a directory, indexes it there, and loads it into the table `reads`.
+async fn loaded(file: &Path, directory: &Path) -> (String, Node) {
+    let bam = directory.join("reads.bam");
     std::fs::copy(file, &bam).unwrap();
     let bam = bam.to_str().unwrap().to_owned();
     samtools(&["index", &bam]);
-    let node = Node::open(&folder.join("data"), &Config::default()).unwrap();
+    let node = Node::open(&directory.join("data"), &Config::default()).unwrap();
     load(&node, file, "reads").await;
     (bam, node)
 }
@@ -98,7 +98,7 @@ async fn rows(node: &Node, text: &str) -> Vec<String> {
     let observer: Arc<dyn Observer> = Arc::new(Silent);
     let session = node.session(Principal::local());
     let answer = node.query(&session, &Statement::parse(text).unwrap(), &observer).await;
-    let Answer::Rows(stream) = answer.map_err(|error| error.render()).unwrap() else {
+    let StatementResult::Rows(stream) = answer.map_err(|error| error.render()).unwrap() else {
         panic!("no query: {text}")
     };
     let batches: Vec<_> = stream.try_collect().await.unwrap();
@@ -131,8 +131,8 @@ async fn regions_are_those_of_samtools() {
     let mut random = StdRng::seed_from_u64(SEED);
     let mut reads = 0;
     for file in files() {
-        let folder = tempfile::tempdir().unwrap();
-        let (bam, node) = loaded(&file, folder.path()).await;
+        let directory = tempfile::tempdir().unwrap();
+        let (bam, node) = loaded(&file, directory.path()).await;
         let bam = bam.as_str();
         let spans = spans(bam);
         for _ in 0..REGIONS_PER_FILE {

@@ -4,9 +4,9 @@
 
 mod faults;
 #[expect(dead_code, reason = "made for the tests of local files")]
-#[path = "in_place/lab.rs"]
+#[path = "direct/lab.rs"]
 mod lab;
-#[path = "in_place/mock_server.rs"]
+#[path = "direct/mock_server.rs"]
 mod mock_server;
 mod object_store;
 mod s3;

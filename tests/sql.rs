@@ -1,4 +1,4 @@
-//! The language as users see it: each `.slt` file beside this one runs in a data folder of its own, whose table
+//! The language as users see it: each `.slt` file beside this one runs in a data directory of its own, whose table
 //! `reads` has the 3,278 reads of the example.
 //!
 //! A row is written as `--format table` prints it, with one blank between values. Each warning follows as a row
@@ -17,15 +17,15 @@ use std::{
 
 use futures::TryStreamExt as _;
 use genomdb_engine::{
-    Answer, CancelToken, Config, Context, LoadRequest, Node, Observer, Principal, QueryError, Session,
-    Silent, Statement,
+    CancelToken, Config, Context, LoadRequest, Node, Observer, Principal, QueryError, Session, Silent,
+    Statement, StatementResult,
     output::{Format, writer},
 };
 use sqllogictest::{
     DB, DBOutput, DefaultColumnType, Runner, default_column_validator, default_normalizer, default_validator,
 };
 
-/// A session on the data folder of one file.
+/// A session on the data directory of one file.
 struct Connection {
     node: Arc<Node>,
     session: Session,
@@ -65,8 +65,8 @@ impl Connection {
             .await
             .map_err(refusal)?
         {
-            Answer::Done(_) => return Ok(DBOutput::StatementComplete(0)),
-            Answer::Rows(rows) => rows,
+            StatementResult::Done(_) => return Ok(DBOutput::StatementComplete(0)),
+            StatementResult::Rows(rows) => rows,
         };
         let mut printed = Vec::new();
         let mut table = writer(Format::Table, rows.schema(), &mut printed).unwrap();
@@ -91,9 +91,9 @@ fn observer() -> Arc<dyn Observer> {
     Arc::new(Silent)
 }
 
-/// Opens a new data folder with the table `reads`.
-async fn open(folder: &Path) -> Arc<Node> {
-    let node = Node::open(folder, &Config::default()).unwrap();
+/// Opens a new data directory with the table `reads`.
+async fn open(directory: &Path) -> Arc<Node> {
+    let node = Node::open(directory, &Config::default()).unwrap();
     load_reads(&node).await;
     Arc::new(node)
 }
@@ -106,8 +106,8 @@ async fn load_reads(node: &Node) {
 
 /// Runs a file; returns its first wrong record.
 async fn run(file: &Path) -> Result<(), String> {
-    let folder = tempfile::tempdir().unwrap();
-    let node = open(folder.path()).await;
+    let directory = tempfile::tempdir().unwrap();
+    let node = open(directory.path()).await;
     let mut runner = Runner::new(|| {
         let node = Arc::clone(&node);
         async move { Ok(Connection { session: node.session(Principal::local()), node }) }

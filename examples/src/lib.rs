@@ -1,1 +1,1 @@
-//! Examples of GenomDB: programs under `src/bin`, GQL beside this folder. The gate runs each of them.
+//! Examples of GenomDB: programs under `src/bin`, GQL beside this directory. The gate runs each of them.

@@ -1,4 +1,4 @@
-//! A load and queries over a cluster whose nodes die, come and go: the answers stay those of one folder.
+//! A load and queries over a cluster whose nodes die, come and go: the answers stay those of one directory.
 
 #![expect(clippy::unwrap_used, reason = "a test may panic")]
 #![expect(clippy::indexing_slicing, reason = "a test may panic")]
@@ -114,7 +114,7 @@ impl Cluster {
         node.child.wait().unwrap();
     }
 
-    /// Starts a node again, with its folder and address.
+    /// Starts a node again, with its directory and address.
     fn restart(&mut self, id: u64) {
         let node = self.nodes.iter_mut().find(|node| node.id == id).unwrap();
         *node = Node::start(&node.folder.clone(), id, &node.address.clone(), None);

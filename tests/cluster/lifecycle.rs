@@ -1,4 +1,4 @@
-//! A cluster grows out of a folder, is drained and restarted, and answers the same throughout.
+//! A cluster grows out of a directory, is drained and restarted, and answers the same throughout.
 
 use std::sync::{
     Arc,
@@ -57,7 +57,7 @@ fn a_folder_becomes_a_cluster_grows_shrinks_and_goes_on() {
     let addresses = cluster.addresses();
     assert_eq!(succeed(&["query", COUNT, "--connect", &addresses]), COUNTED);
 
-    // A restart with the same folder keeps the node's number.
+    // A restart with the same directory keeps the node's number.
     let second = cluster.nodes.remove(1).restart(&["--node-id", "2"]);
     assert!(second.first_line.starts_with("node 2 of cluster "), "{}", second.first_line);
     let data = second.folder.to_str().unwrap().to_owned();
@@ -79,7 +79,7 @@ fn a_node_without_its_volume_founds_no_other_cluster() {
     let second = Node::start(&folder.path().join("node2"), &["--join", &first.address]);
     eventually("the node is noted", || notes.join("genomdb/nodes").try_exists().unwrap());
     assert_eq!((second.stop(), first.stop()), (0, 0));
-    // A volume that is not mounted leaves an empty folder.
+    // A volume that is not mounted leaves an empty directory.
     std::fs::rename(&data, folder.path().join("volume")).unwrap();
     std::fs::create_dir(&data).unwrap();
     let data_text = data.to_str().unwrap();

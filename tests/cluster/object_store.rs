@@ -53,12 +53,12 @@ fn proxy(server: String, budget: Arc<AtomicI64>) -> String {
 
 #[test]
 fn backups_and_archives_in_s3_outlive_its_failures() {
-    let folder = tempfile::tempdir().unwrap();
-    let Some(server) = Seaweed::start(folder.path()) else { return };
+    let directory = tempfile::tempdir().unwrap();
+    let Some(server) = Seaweed::start(directory.path()) else { return };
     let budget = Arc::new(AtomicI64::new(i64::MAX));
     let endpoint = proxy(server.address.clone(), Arc::clone(&budget));
     let [database, restored] = ["data", "new"].map(|name| {
-        let mut database = Database::in_directory(&folder.path().join(name));
+        let mut database = Database::in_directory(&directory.path().join(name));
         database.variables.extend(Seaweed::environment(&endpoint));
         database
     });

@@ -4,8 +4,8 @@ use super::process::{Node, genomdb};
 
 #[test]
 fn the_port_of_nodes_and_that_of_http_are_told_apart() {
-    let folder = tempfile::tempdir().unwrap();
-    let node = Node::start(&folder.path().join("node1"), &["--replicas", "1"]);
+    let directory = tempfile::tempdir().unwrap();
+    let node = Node::start(&directory.path().join("node1"), &["--replicas", "1"]);
     let http = node.http.clone().unwrap();
     let (code, _, err) = genomdb(&["query", "--host", &format!("http://{}", node.address), "SELECT 1"]);
     assert!(code == 3 && err.contains("`--connect`"), "{code}: {err}");

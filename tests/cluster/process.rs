@@ -19,7 +19,7 @@ pub(crate) fn command(arguments: &[&str]) -> Command {
     for name in ours {
         command.env_remove(name);
     }
-    // Notes about the test's nodes would outlive their folders.
+    // Notes about the test's nodes would outlive their directories.
     command.args(arguments).env("XDG_STATE_HOME", "/dev/null").stdin(Stdio::null());
     command
 }
@@ -66,7 +66,7 @@ pub(crate) struct Node {
 }
 
 impl Node {
-    /// Starts a node on a folder, at a port that the system chooses unless `more` says another one.
+    /// Starts a node on a directory, at a port that the system chooses unless `more` says another one.
     pub(crate) fn start(folder: &Path, more: &[&str]) -> Self {
         // The log of the node is shown only if the test fails.
         Self::start_with(folder, more, |_| {})
@@ -180,7 +180,7 @@ pub(crate) struct Cluster {
 }
 
 impl Cluster {
-    /// Starts a cluster of so many nodes; the first goes on with the folder `node1`, if there is one.
+    /// Starts a cluster of so many nodes; the first goes on with the directory `node1`, if there is one.
     pub(crate) fn start(folder: tempfile::TempDir, count: u64) -> Self {
         let mut nodes: Vec<Node> = Vec::new();
         for id in 1..=count {

@@ -4,8 +4,8 @@ use crate::cluster::database::{Database, text};
 
 #[test]
 fn only_the_named_sources_are_read() {
-    let folder = tempfile::tempdir().unwrap();
-    let database = Database::in_directory(&folder.path().join("data"));
+    let directory = tempfile::tempdir().unwrap();
+    let database = Database::in_directory(&directory.path().join("data"));
     for number in 0..6 {
         let groups =
             format!("@SQ\tSN:1\tLN:9999\n@RG\tID:a\tSM:s{number}\n@RG\tID:b\tSM:shared{}\n", number / 3);
@@ -16,7 +16,7 @@ fn only_the_named_sources_are_read() {
                 ["\tRG:Z:a", "\tRG:Z:b", ""].get(n % 3).unwrap()
             )
         };
-        let file = folder.path().join(format!("{number}.sam"));
+        let file = directory.path().join(format!("{number}.sam"));
         std::fs::write(&file, groups + &(0..90).map(read).collect::<String>()).unwrap();
         database.run(&["load", text(&file), "--into", "reads"]);
     }

@@ -74,11 +74,11 @@ fn a_token_counts_on_every_node_and_ends_on_every_node() {
 
 #[test]
 fn no_token_is_in_a_log() {
-    let folder = tempfile::tempdir().unwrap();
-    let data = folder.path().join("node1");
+    let directory = tempfile::tempdir().unwrap();
+    let data = directory.path().join("node1");
     let token = succeed(&["token", "create", "a", "--role", "admin", "--data", data.to_str().unwrap()]);
     let token = token.trim_end();
-    let log = folder.path().join("log");
+    let log = directory.path().join("log");
     let node = Node::start_with(&data, &["--auth", "on", "--replicas", "1"], |command| {
         command.env("GENOMDB_LOG", "trace").stderr(File::create(&log).unwrap());
     });
@@ -112,9 +112,9 @@ fn no_token_is_in_a_log() {
 }
 
 /// Creates a certificate for `localhost` and its key.
-fn pair(folder: &Path, name: &str) -> (PathBuf, PathBuf) {
+fn pair(directory: &Path, name: &str) -> (PathBuf, PathBuf) {
     let made = rcgen::generate_simple_self_signed(["localhost".to_owned()]).unwrap();
-    let (cert, key) = (folder.join(format!("{name}.cert.pem")), folder.join(format!("{name}.key.pem")));
+    let (cert, key) = (directory.join(format!("{name}.cert.pem")), directory.join(format!("{name}.key.pem")));
     std::fs::write(&cert, made.cert.pem()).unwrap();
     std::fs::write(&key, made.signing_key.serialize_pem()).unwrap();
     (cert, key)
@@ -122,10 +122,10 @@ fn pair(folder: &Path, name: &str) -> (PathBuf, PathBuf) {
 
 #[test]
 fn a_node_encrypts_and_reads_its_certificate_again() {
-    let folder = tempfile::tempdir().unwrap();
-    let (cert, key) = pair(folder.path(), "node");
+    let directory = tempfile::tempdir().unwrap();
+    let (cert, key) = pair(directory.path(), "node");
     let (cert, key) = (cert.to_str().unwrap(), key.to_str().unwrap());
-    let data = folder.path().join("node1");
+    let data = directory.path().join("node1");
     let node = Node::start(&data, &["--replicas", "1", "--tls-cert", cert, "--tls-key", key]);
     let port = node.http.as_deref().unwrap().rsplit_once(':').unwrap().1;
     let healthy = |trusted: &str| {
@@ -138,9 +138,9 @@ fn a_node_encrypts_and_reads_its_certificate_again() {
         return;
     }
     assert!(healthy(cert).unwrap());
-    let old = folder.path().join("old.pem");
+    let old = directory.path().join("old.pem");
     std::fs::copy(cert, &old).unwrap();
-    let (new_cert, new_key) = pair(folder.path(), "new");
+    let (new_cert, new_key) = pair(directory.path(), "new");
     std::fs::copy(new_key, key).unwrap();
     std::fs::copy(new_cert, cert).unwrap();
     assert!(healthy(old.to_str().unwrap()).unwrap(), "nothing is read again before it is told");
@@ -155,11 +155,11 @@ fn a_node_encrypts_and_reads_its_certificate_again() {
 
 #[test]
 fn what_is_not_protected_is_refused_unless_it_is_told_twice() {
-    let folder = tempfile::tempdir().unwrap();
-    let (cert, key) = pair(folder.path(), "node");
+    let directory = tempfile::tempdir().unwrap();
+    let (cert, key) = pair(directory.path(), "node");
     let (cert, key) = (cert.to_str().unwrap(), key.to_str().unwrap());
     let tls = ["--tls-cert", cert, "--tls-key", key];
-    let data = folder.path().join("a");
+    let data = directory.path().join("a");
     let data = data.to_str().unwrap();
     // The wrong label ends the command after the checks before it, so that no node starts.
     let refused = |more: &[&str]| {
@@ -185,7 +185,7 @@ fn what_is_not_protected_is_refused_unless_it_is_told_twice() {
     let err = refused(&[&open[..], &tls, &["--auth", "off"]].concat());
     assert!(err.contains("--auth off") && err.contains("--insecure"), "encrypted for whom? {err}");
     // The same settings in a file.
-    let file = folder.path().join("genomdb.yaml");
+    let file = directory.path().join("genomdb.yaml");
     let path = file.to_str().unwrap();
     for (text, words) in [
         ("http: 0.0.0.0:0\n".to_owned(), &["without TLS"][..]),
@@ -202,5 +202,5 @@ fn what_is_not_protected_is_refused_unless_it_is_told_twice() {
     let always = ["serve", "--data", data, "--listen", "127.0.0.1:0"];
     let (code, _, err) = genomdb(&[&always[..], &["--tls-cert", key, "--tls-key", key]].concat());
     assert!(code == 2 && err.contains("node.key.pem` has no certificate"), "{err}");
-    assert!(!folder.path().join("a").try_exists().unwrap(), "what is refused leaves nothing");
+    assert!(!directory.path().join("a").try_exists().unwrap(), "what is refused leaves nothing");
 }

@@ -59,8 +59,8 @@ fn rows_returned(address: &str) -> u64 {
 
 #[test]
 fn a_slow_reader_costs_no_memory_and_loses_no_row() {
-    let folder = tempfile::tempdir().unwrap();
-    let node = Node::start(&folder.path().join("node"), &["--replicas", "1"]);
+    let directory = tempfile::tempdir().unwrap();
+    let node = Node::start(&directory.path().join("node"), &["--replicas", "1"]);
     let http = node.http.clone().unwrap();
     answer(ask(&http, "SELECT 1"));
     let before = node.resident_bytes();
@@ -102,8 +102,8 @@ fn a_slow_reader_costs_no_memory_and_loses_no_row() {
 
 #[test]
 fn a_reader_who_is_gone_frees_the_query() {
-    let folder = tempfile::tempdir().unwrap();
-    let node = Node::start(&folder.path().join("node"), &["--replicas", "1"]);
+    let directory = tempfile::tempdir().unwrap();
+    let node = Node::start(&directory.path().join("node"), &["--replicas", "1"]);
     let http = node.http.clone().unwrap();
     let mut stream = ask(&http, &numbers(9));
     stream.read_exact(&mut vec![0; 1 << 20]).unwrap();

@@ -16,8 +16,8 @@ fn check_refused(arguments: &[&str], words: &[&str]) {
 
 #[test]
 fn an_address_that_others_can_reach_is_told_twice() {
-    let folder = tempfile::tempdir().unwrap();
-    let data = folder.path().join("a");
+    let directory = tempfile::tempdir().unwrap();
+    let data = directory.path().join("a");
     let data = data.to_str().unwrap();
     check_refused(
         &["--data", data, "--listen", "0.0.0.0:0"],
@@ -25,16 +25,16 @@ fn an_address_that_others_can_reach_is_told_twice() {
     );
     check_refused(&["--data", data, "--listen", "0.0.0.0:0", "--insecure"], &["--advertise"]);
     check_refused(&["--data", data, "--listen", "nowhere"], &["cannot listen at `nowhere`"]);
-    assert!(!folder.path().join("a").try_exists().unwrap(), "what is refused leaves nothing");
+    assert!(!directory.path().join("a").try_exists().unwrap(), "what is refused leaves nothing");
     let more = ["--listen", "0.0.0.0:0", "--insecure", "--advertise", "127.0.0.1:1"];
-    assert_eq!(Node::start(&folder.path().join("a"), &more).stop(), 0);
+    assert_eq!(Node::start(&directory.path().join("a"), &more).stop(), 0);
 }
 
 #[test]
 fn flags_win_over_the_environment_and_that_over_the_file() {
-    let folder = tempfile::tempdir().unwrap();
-    let file = folder.path().join("genomdb.yaml");
-    let (in_file, in_flag) = (folder.path().join("in-file"), folder.path().join("in-flag"));
+    let directory = tempfile::tempdir().unwrap();
+    let file = directory.path().join("genomdb.yaml");
+    let (in_file, in_flag) = (directory.path().join("in-file"), directory.path().join("in-flag"));
     let text = format!("data: {}\nnode_id: 3\nlabels: {{zone: a}}\nlisten: 127.0.0.1:0\n", in_file.display());
     fs::write(&file, text).unwrap();
     let config = ["--config", file.to_str().unwrap()];
@@ -50,7 +50,7 @@ fn flags_win_over_the_environment_and_that_over_the_file() {
     assert!(refused(&[], &[("GENOMDB_LISTEN", "env")]).contains("`env`"));
     assert!(refused(&["--listen", "flag"], &[("GENOMDB_LISTEN", "env")]).contains("`flag`"));
     assert!(refused(&[], &[("GENOMDB_LISTEN", "")]).contains("label `none`"), "empty is as good as none");
-    // The node's number comes from the file, and the folder from the flag.
+    // The node's number comes from the file, and the directory from the flag.
     let more = ["--config", file.to_str().unwrap()];
     let node = Node::start(&in_flag, &more);
     assert!(node.first_line.starts_with("node 3 of cluster "), "{}", node.first_line);
@@ -60,8 +60,8 @@ fn flags_win_over_the_environment_and_that_over_the_file() {
 
 #[test]
 fn what_a_file_cannot_say_is_named_with_its_line() {
-    let folder = tempfile::tempdir().unwrap();
-    let file = folder.path().join("genomdb.yaml");
+    let directory = tempfile::tempdir().unwrap();
+    let file = directory.path().join("genomdb.yaml");
     let path = file.to_str().unwrap();
     for (text, words) in [
         ("listen: 127.0.0.1:0\nlisten_at: x\n", &["unknown field `listen_at`", "line 2"][..]),
@@ -72,7 +72,7 @@ fn what_a_file_cannot_say_is_named_with_its_line() {
         ("storage: {cache_bytes: 1}\n", &["cache_bytes", "1 MiB"]),
     ] {
         fs::write(&file, text).unwrap();
-        let data = folder.path().join("data");
+        let data = directory.path().join("data");
         let words = words.iter().chain(text.contains("unknown").then_some(&path));
         check_refused(
             &["--data", data.to_str().unwrap(), "--config", path],
@@ -80,6 +80,6 @@ fn what_a_file_cannot_say_is_named_with_its_line() {
         );
     }
     fs::write(&file, "# nothing is set\n").unwrap();
-    assert_eq!(Node::start(&folder.path().join("data"), &["--config", path]).stop(), 0);
+    assert_eq!(Node::start(&directory.path().join("data"), &["--config", path]).stop(), 0);
     check_refused(&["--config", "/no/such/file"], &["cannot read `/no/such/file`"]);
 }

@@ -7,37 +7,38 @@ use genomdb_test_support::has_program;
 
 use super::{genomdb, gql, loaded};
 
-/// Runs a tool on files of a folder; returns its lines.
-fn tool(name: &str, folder: &Path, arguments: &[&str]) -> Vec<String> {
-    let output = Command::new(name).args(arguments).current_dir(folder).output().unwrap();
+/// Runs a tool on files of a directory; returns its lines.
+fn tool(name: &str, directory: &Path, arguments: &[&str]) -> Vec<String> {
+    let output = Command::new(name).args(arguments).current_dir(directory).output().unwrap();
     assert!(output.status.success(), "{name} {arguments:?}: {}", String::from_utf8_lossy(&output.stderr));
     String::from_utf8(output.stdout).unwrap().lines().map(str::to_owned).collect()
 }
 
 #[test]
 fn alignments_come_out_with_their_index() {
-    let folder = loaded();
-    let path = |name: &str| folder.path().join(name).display().to_string();
+    let directory = loaded();
+    let path = |name: &str| directory.path().join(name).display().to_string();
     assert_eq!(
-        genomdb(folder.path(), &["export", "reads", &path("all.bam")]),
+        genomdb(directory.path(), &["export", "reads", &path("all.bam")]),
         (0, String::new(), "COPY 3278\n".into())
     );
     let query = "SELECT * FROM reads WHERE interval INTERSECTS '20:6,028,000-6,030,000'";
-    let (code, _, err) = genomdb(folder.path(), &["query", "--output", &path("some.bam"), query]);
+    let (code, _, err) = genomdb(directory.path(), &["query", "--output", &path("some.bam"), query]);
     assert_eq!(code, 0, "{err}");
-    let (code, _, err) = gql(folder.path(), &["-c", &format!("\\copy reads to '{}'", path("copy.bam"))], "");
+    let (code, _, err) =
+        gql(directory.path(), &["-c", &format!("\\copy reads to '{}'", path("copy.bam"))], "");
     assert_eq!(code, 0, "{err}");
     assert_eq!(std::fs::read(path("all.bam")).unwrap(), std::fs::read(path("copy.bam")).unwrap());
     let two = format!("{query}; {query}");
-    let (code, _, err) = genomdb(folder.path(), &["query", "--output", &path("two.bam"), &two]);
+    let (code, _, err) = genomdb(directory.path(), &["query", "--output", &path("two.bam"), &two]);
     assert!(code == 2 && err.contains("the rows of one query"), "{err}");
     if !has_program("samtools") {
         return;
     }
     std::fs::copy(path("all.bam"), path("other.bam")).unwrap();
-    tool("samtools", folder.path(), &["index", "other.bam"]);
+    tool("samtools", directory.path(), &["index", "other.bam"]);
     for region in ["11", "20:6028000-6030000", "20:6028500-6028500", "20:1-1000", "*"] {
-        let of = |file: &str| tool("samtools", folder.path(), &["view", file, region]);
+        let of = |file: &str| tool("samtools", directory.path(), &["view", file, region]);
         assert_eq!(of("all.bam"), of("other.bam"), "{region}");
         if region.starts_with("20:6") {
             assert!(!of("some.bam").is_empty());
@@ -45,15 +46,15 @@ fn alignments_come_out_with_their_index() {
         }
     }
     assert_eq!(
-        tool("samtools", folder.path(), &["idxstats", "all.bam"]),
-        tool("samtools", folder.path(), &["idxstats", "other.bam"])
+        tool("samtools", directory.path(), &["idxstats", "all.bam"]),
+        tool("samtools", directory.path(), &["idxstats", "other.bam"])
     );
 }
 
 #[test]
 fn variants_and_features_come_out_with_their_index() {
-    let folder = tempfile::tempdir().unwrap();
-    let path = |name: &str| folder.path().join(name).display().to_string();
+    let directory = tempfile::tempdir().unwrap();
+    let path = |name: &str| directory.path().join(name).display().to_string();
     let mut vcf = "##fileformat=VCFv4.2\n##contig=<ID=1>\n##contig=<ID=2>\n\
         ##INFO=<ID=AC,Number=A,Type=Integer,Description=\"c\">\n##INFO=<ID=AN,Number=1,Type=Integer,Description=\"n\">\n\
         ##FORMAT=<ID=GT,Number=1,Type=String,Description=\"g\">\n\
@@ -70,7 +71,7 @@ fn variants_and_features_come_out_with_their_index() {
     std::fs::write(path("in.vcf"), vcf).unwrap();
     std::fs::write(path("in.bed"), bed).unwrap();
     let run = |arguments: &[&str]| {
-        let (code, _, err) = genomdb(folder.path(), arguments);
+        let (code, _, err) = genomdb(directory.path(), arguments);
         assert_eq!(code, 0, "{err}");
     };
     run(&["load", "--quiet", &path("in.vcf"), &path("in.bed")]);
@@ -86,25 +87,25 @@ fn variants_and_features_come_out_with_their_index() {
     }
     for name in ["all.vcf.gz", "some.vcf.gz", "all.bed.gz"] {
         std::fs::copy(path(name), path(&format!("other.{name}"))).unwrap();
-        tool("tabix", folder.path(), &[&format!("other.{name}")]);
+        tool("tabix", directory.path(), &[&format!("other.{name}")]);
         for region in ["1", "2", "1:1-1", "1:5000000-5000100", "2:1000000-3000000", "2:4900000-"] {
-            let ours = tool("tabix", folder.path(), &[name, region]);
+            let ours = tool("tabix", directory.path(), &[name, region]);
             assert_eq!(
                 ours,
-                tool("tabix", folder.path(), &[&format!("other.{name}"), region]),
+                tool("tabix", directory.path(), &[&format!("other.{name}"), region]),
                 "{name} {region}"
             );
         }
     }
     let chosen = |file: &str, more: &[&str]| {
         let arguments = [&["view", "-H", "-s", "c,a", file, "1:1-2000000"], more].concat();
-        tool("bcftools", folder.path(), &arguments)
+        tool("bcftools", directory.path(), &arguments)
     };
     assert_eq!(chosen("two.vcf.gz", &["--no-update"]), chosen("all.vcf.gz", &[]));
 }
 
 /// Writes two files of reads with two samples each, and two of variants that define a field in two ways; loads them.
-fn two_of_each(folder: &Path) {
+fn two_of_each(directory: &Path) {
     let mut reads = [String::new(), String::new()];
     for number in 0..400 {
         let (contig, place, file) = (1 + number / 200, 1 + number % 200 * 31, number % 2);
@@ -119,7 +120,7 @@ fn two_of_each(folder: &Path) {
     for (file, reads) in reads.iter().enumerate() {
         let header = "@HD\tVN:1.6\tSO:coordinate\n@SQ\tSN:chr1\tLN:9000\n@SQ\tSN:chr2\tLN:9000\n";
         let groups = format!("@RG\tID:{file}0\tSM:s{file}0\n@RG\tID:{file}1\tSM:s{file}1\n");
-        std::fs::write(folder.join(format!("{file}.sam")), format!("{header}{groups}{reads}")).unwrap();
+        std::fs::write(directory.join(format!("{file}.sam")), format!("{header}{groups}{reads}")).unwrap();
         let (number, kind) = [("1", "Integer"), ("A", "Float")][file];
         let variants = format!(
             "##fileformat=VCFv4.2\n##contig=<ID=chr1,length=9000>\n\
@@ -130,17 +131,17 @@ fn two_of_each(folder: &Path) {
             10 + file,
             90 - file
         );
-        std::fs::write(folder.join(format!("{file}.vcf")), variants).unwrap();
+        std::fs::write(directory.join(format!("{file}.vcf")), variants).unwrap();
     }
-    let files = ["0.sam", "1.sam", "0.vcf", "1.vcf"].map(|file| folder.join(file).display().to_string());
+    let files = ["0.sam", "1.sam", "0.vcf", "1.vcf"].map(|file| directory.join(file).display().to_string());
     let (code, _, err) =
-        genomdb(folder, &[&["load", "--quiet"], &files.each_ref().map(String::as_str)[..]].concat());
+        genomdb(directory, &[&["load", "--quiet"], &files.each_ref().map(String::as_str)[..]].concat());
     assert_eq!(code, 0, "{err}");
 }
 
 /// Runs `genomdb` and returns what it says.
-fn said(folder: &Path, arguments: &[&str]) -> String {
-    let (code, _, err) = genomdb(folder, arguments);
+fn said(directory: &Path, arguments: &[&str]) -> String {
+    let (code, _, err) = genomdb(directory, arguments);
     assert_eq!(code, 0, "{err}");
     err
 }
@@ -153,10 +154,10 @@ fn lines(path: &str, start: &str) -> Vec<String> {
 
 #[test]
 fn several_files_become_one_or_one_for_each_value() {
-    let folder = tempfile::tempdir().unwrap();
-    let path = |name: &str| folder.path().join(name).display().to_string();
-    two_of_each(folder.path());
-    assert_eq!(said(folder.path(), &["export", "reads", &path("all.sam")]), "COPY 400\n");
+    let directory = tempfile::tempdir().unwrap();
+    let path = |name: &str| directory.path().join(name).display().to_string();
+    two_of_each(directory.path());
+    assert_eq!(said(directory.path(), &["export", "reads", &path("all.sam")]), "COPY 400\n");
     let places = lines(&path("all.sam"), "r");
     let place = |line: &String| {
         let fields: Vec<_> = line.split('\t').collect();
@@ -167,45 +168,48 @@ fn several_files_become_one_or_one_for_each_value() {
     assert!(lines(&path("all.sam"), "@HD")[0].ends_with("SO:coordinate"));
     let by_sample =
         ["export", "reads", &path("by.sam"), "--partition-by", "sample", "--tags", "RG", "--no-program"];
-    assert_eq!(said(folder.path(), &by_sample), "COPY 400\n");
+    assert_eq!(said(directory.path(), &by_sample), "COPY 400\n");
     assert_eq!(lines(&path("by.s10.sam"), "@RG"), ["@RG\tID:10\tSM:s10"]);
     assert_eq!(lines(&path("by.s10.sam"), "@PG"), [""; 0]);
     let reads = lines(&path("by.s10.sam"), "r");
     assert!(reads.len() == 100 && reads.iter().all(|read| read.ends_with("IIII\tRG:Z:10")), "{}", reads[0]);
 
-    assert_eq!(said(folder.path(), &["export", "variants", &path("all.vcf")]), "COPY 4\n");
+    assert_eq!(said(directory.path(), &["export", "variants", &path("all.vcf")]), "COPY 4\n");
     let places = lines(&path("all.vcf"), "chr1");
     let places: Vec<_> = places.iter().map(|line| line.split('\t').nth(1).unwrap()).collect();
     assert_eq!(places, ["10", "11", "89", "90"]);
     assert_eq!(lines(&path("all.vcf"), "##INFO"), ["##INFO=<ID=X,Number=.,Type=Float,Description=\"x\">"]);
     let by_sample =
         format!("COPY (SELECT * FROM variants WHERE pos < 50) TO '{}' PARTITION BY sample", path("by.vcf"));
-    assert_eq!(said(folder.path(), &["query", &by_sample]), "COPY 4\n");
+    assert_eq!(said(directory.path(), &["query", &by_sample]), "COPY 4\n");
     assert_eq!(lines(&path("by.b.vcf"), "chr1")[1], "chr1\t11\t.\tA\tC\t5\tlow\tX=1\tGT\t0|0");
-    said(folder.path(), &["export", "variants", &path("of.vcf"), "--partition-by", "source", "--no-program"]);
+    said(
+        directory.path(),
+        &["export", "variants", &path("of.vcf"), "--partition-by", "source", "--no-program"],
+    );
     assert_eq!(std::fs::read(path("of.1.vcf")).unwrap(), std::fs::read(path("1.vcf")).unwrap());
 }
 
 #[test]
 fn sequences_come_out_with_their_index() {
-    let folder = tempfile::tempdir().unwrap();
-    let path = |name: &str| folder.path().join(name).display().to_string();
+    let directory = tempfile::tempdir().unwrap();
+    let path = |name: &str| directory.path().join(name).display().to_string();
     std::fs::write(path("a.fa"), ">one first\nACGTACGT\nACG\n>two\nAC\n").unwrap();
-    said(folder.path(), &["load", "--quiet", &path("a.fa")]);
-    said(folder.path(), &["query", &format!("COPY a TO '{}' (INDEX)", path("b.fa"))]);
+    said(directory.path(), &["load", "--quiet", &path("a.fa")]);
+    said(directory.path(), &["query", &format!("COPY a TO '{}' (INDEX)", path("b.fa"))]);
     assert_eq!(std::fs::read_to_string(path("b.fa.fai")).unwrap(), "one\t11\t11\t8\t9\ntwo\t2\t29\t2\t3\n");
-    said(folder.path(), &["query", &format!("COPY (SELECT * FROM a) TO '{}' (INDEX)", path("c.fa.gz"))]);
+    said(directory.path(), &["query", &format!("COPY (SELECT * FROM a) TO '{}' (INDEX)", path("c.fa.gz"))]);
     for file in ["a.fa", "b.fa", "c.fa.gz"] {
         let query = format!("SELECT sequence('{0}', 'one:7-9'), sequence('{0}', 'two', 0, 9)", path(file));
-        let (code, out, err) = genomdb(folder.path(), &["query", &query]);
+        let (code, out, err) = genomdb(directory.path(), &["query", &query]);
         assert!(code == 0 && out.ends_with("\nGTA\tAC\n"), "{file}: {out}{err}");
     }
     let unknown = format!("SELECT sequence('{}', 'three')", path("a.fa"));
-    let (_, _, err) = genomdb(folder.path(), &["query", &unknown]);
+    let (_, _, err) = genomdb(directory.path(), &["query", &unknown]);
     assert!(err.contains("three"), "{err}");
     if has_program("samtools") {
         assert_eq!(
-            tool("samtools", folder.path(), &["faidx", "c.fa.gz", "one:7-9", "two"]),
+            tool("samtools", directory.path(), &["faidx", "c.fa.gz", "one:7-9", "two"]),
             [">one:7-9", "GTA", ">two", "AC"]
         );
     }
@@ -214,12 +218,12 @@ fn sequences_come_out_with_their_index() {
 
 #[test]
 fn reads_come_out_as_cram() {
-    let folder = loaded();
-    let path = |name: &str| folder.path().join(name).display().to_string();
+    let directory = loaded();
+    let path = |name: &str| directory.path().join(name).display().to_string();
     let region = "20:6,028,000-6,030,000";
-    said(folder.path(), &["export", "reads", &path("all.cram")]);
+    said(directory.path(), &["export", "reads", &path("all.cram")]);
     said(
-        folder.path(),
+        directory.path(),
         &[
             "query",
             "-o",
@@ -229,20 +233,20 @@ fn reads_come_out_as_cram() {
     );
     let count = |file: &str| {
         let query = format!("SELECT count(*) FROM '{}' WHERE interval INTERSECTS '{region}'", path(file));
-        genomdb(folder.path(), &["query", &query]).1
+        genomdb(directory.path(), &["query", &query]).1
     };
     assert_eq!(count("all.cram"), count("some.cram"));
     let explained =
         format!("EXPLAIN SELECT count(*) FROM '{}' WHERE interval INTERSECTS '{region}'", path("all.cram"));
-    assert!(genomdb(folder.path(), &["query", &explained]).1.contains("index all.cram.crai"));
+    assert!(genomdb(directory.path(), &["query", &explained]).1.contains("index all.cram.crai"));
     if !has_program("samtools") {
         return;
     }
-    said(folder.path(), &["export", "reads", &path("all.bam")]);
+    said(directory.path(), &["export", "reads", &path("all.bam")]);
     for region in ["11", "20:6028000-6030000", "*"] {
         // A CRAM has no CIGAR of reads that are not mapped.
         let of = |file: &str| -> Vec<String> {
-            let reads = tool("samtools", folder.path(), &["view", file, region]);
+            let reads = tool("samtools", directory.path(), &["view", file, region]);
             let other = |(place, field): (usize, &str)| (place != 5).then(|| field.to_owned());
             reads.iter().flat_map(|read| read.split('\t').enumerate().filter_map(other)).collect()
         };
@@ -252,10 +256,10 @@ fn reads_come_out_as_cram() {
 
 #[test]
 fn records_of_files_that_were_not_loaded_keep_their_header() {
-    let folder = tempfile::tempdir().unwrap();
-    let path = |name: &str| folder.path().join(name).display().to_string();
-    two_of_each(folder.path());
-    let copy = |name: &str, query: &str| said(folder.path(), &["query", "--output", &path(name), query]);
+    let directory = tempfile::tempdir().unwrap();
+    let path = |name: &str| directory.path().join(name).display().to_string();
+    two_of_each(directory.path());
+    let copy = |name: &str, query: &str| said(directory.path(), &["query", "--output", &path(name), query]);
     copy("some.vcf.gz", &format!("SELECT * FROM '{}' WHERE pos > 10", path("?.vcf")));
     assert!(std::fs::exists(path("some.vcf.gz.tbi")).unwrap());
     copy("again.vcf", &format!("SELECT * FROM '{}' WHERE qual = 5", path("some.vcf.gz")));
@@ -281,9 +285,9 @@ fn records_of_files_that_were_not_loaded_keep_their_header() {
 #[test]
 fn every_way_to_a_file_gives_its_format_or_an_error() {
     const BED: &str = "track name=x\nc\t0\t50\tn\t5\t+\t0\t45\t0\t2\t5,10,\t0,40,\n";
-    let folder = tempfile::tempdir().unwrap();
-    let path = |name: &str| folder.path().join(name).display().to_string();
-    let query = |text: &str| genomdb(folder.path(), &["query", text]);
+    let directory = tempfile::tempdir().unwrap();
+    let path = |name: &str| directory.path().join(name).display().to_string();
+    let query = |text: &str| genomdb(directory.path(), &["query", text]);
     for (table, name, text) in [
         ("b", "in.bed", BED),
         ("g", "in.gtf", "c\tx\texon\t5\t9\t.\t-\t.\tgene_id \"g\";\n"),
@@ -294,7 +298,7 @@ fn every_way_to_a_file_gives_its_format_or_an_error() {
         ("s", "more.fa", ">b\nGT\n"),
     ] {
         std::fs::write(path(name), text).unwrap();
-        assert_eq!(genomdb(folder.path(), &["load", &path(name), "--into", table]).0, 0);
+        assert_eq!(genomdb(directory.path(), &["load", &path(name), "--into", table]).0, 0);
     }
     query(&format!("CREATE REFERENCE r FROM '{}'", path("more.fa")));
     for (subject, format, more, expected) in [
@@ -344,9 +348,9 @@ fn every_way_to_a_file_gives_its_format_or_an_error() {
             assert!(is_right, "{subject} as {format}: {text}{said}");
         }
     }
-    genomdb(folder.path(), &["query", "--output", &path("1.bed"), "FROM b"]);
-    gql(folder.path(), &["--output", &path("2.bed"), "-c", "FROM b"], "");
-    gql(folder.path(), &["-c", &format!("\\copy b to '{}'", path("3.bed"))], "");
+    genomdb(directory.path(), &["query", "--output", &path("1.bed"), "FROM b"]);
+    gql(directory.path(), &["--output", &path("2.bed"), "-c", "FROM b"], "");
+    gql(directory.path(), &["-c", &format!("\\copy b to '{}'", path("3.bed"))], "");
     for name in ["1.bed", "2.bed", "3.bed"] {
         assert_eq!(std::fs::read_to_string(path(name)).unwrap(), BED, "{name}");
     }
@@ -357,8 +361,8 @@ fn changed_records_are_those_of_bcftools_and_bedtools() {
     if !["bcftools", "bedtools", "samtools"].into_iter().all(has_program) {
         return;
     }
-    let folder = tempfile::tempdir().unwrap();
-    let path = |name: &str| folder.path().join(name).display().to_string();
+    let directory = tempfile::tempdir().unwrap();
+    let path = |name: &str| directory.path().join(name).display().to_string();
     let header = "##fileformat=VCFv4.2\n##contig=<ID=c,length=20>\n\
         ##INFO=<ID=AF,Number=A,Type=Float,Description=\"f\">\n##INFO=<ID=DP,Number=1,Type=Integer,Description=\"d\">\n\
         ##INFO=<ID=SIG,Number=1,Type=String,Description=\"s\">\n##FORMAT=<ID=GT,Number=1,Type=String,Description=\"g\">\n\
@@ -377,9 +381,12 @@ fn changed_records_are_those_of_bcftools_and_bedtools() {
         std::fs::write(path(name), format!("{header}{}", text.replace(' ', "\t"))).unwrap();
     }
     let run =
-        |name: &str, arguments: &str| tool(name, folder.path(), &arguments.split(' ').collect::<Vec<_>>());
+        |name: &str, arguments: &str| tool(name, directory.path(), &arguments.split(' ').collect::<Vec<_>>());
     let write = |name: &str, query: &str| {
-        said(folder.path(), &["query", "-o", &path(name), &query.replace("'@", &format!("'{}", path("")))]);
+        said(
+            directory.path(),
+            &["query", "-o", &path(name), &query.replace("'@", &format!("'{}", path("")))],
+        );
     };
     write("norm.bcf", "FROM normalize(split_multiallelic('@a.vcf'), reference => '@ref.fa')");
     run("bcftools", "norm -m- -f ref.fa -o theirs.vcf a.vcf");

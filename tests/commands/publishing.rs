@@ -1,6 +1,6 @@
 //! `genomdb publish` with ATTACH, and `genomdb pack` with `genomdb adopt`.
 
-#[path = "../in_place/mock_server.rs"]
+#[path = "../direct/mock_server.rs"]
 #[expect(dead_code, reason = "other tests use the rest")]
 mod mock_server;
 

@@ -1,4 +1,4 @@
-//! The output for a server equals that for a data folder, byte for byte, errors too.
+//! The output for a server equals that for a data directory, byte for byte, errors too.
 
 #![expect(clippy::unwrap_used, reason = "a test may panic")]
 
@@ -31,16 +31,16 @@ fn gql(arguments: &[&str]) -> (i32, String, String) {
 }
 
 fn loaded() -> TempDir {
-    let folder = tempfile::tempdir().unwrap();
-    let data = folder.path().to_str().unwrap();
+    let directory = tempfile::tempdir().unwrap();
+    let data = directory.path().to_str().unwrap();
     let (code, out, err) = run(env!("CARGO_BIN_EXE_genomdb"), &["load", "--quiet", "--data", data, BAM]);
     assert_eq!(code, 0, "{out}{err}");
-    folder
+    directory
 }
 
-/// Serves a folder on a port that the system chooses.
-fn serve(folder: &Path) -> (Server, String) {
-    let node = Arc::new(Node::open(folder, &Config::default()).unwrap());
+/// Serves a directory on a port that the system chooses.
+fn serve(directory: &Path) -> (Server, String) {
+    let node = Arc::new(Node::open(directory, &Config::default()).unwrap());
     let server = Server::start(node, TcpListener::bind("127.0.0.1:0").unwrap()).unwrap();
     let address = format!("http://{}", server.address());
     (server, address)
@@ -48,8 +48,8 @@ fn serve(folder: &Path) -> (Server, String) {
 
 #[test]
 fn a_server_answers_as_a_folder_does() {
-    let folder = loaded();
-    let data = folder.path().to_str().unwrap();
+    let directory = loaded();
+    let data = directory.path().to_str().unwrap();
     let cases: &[&[&str]] = &[
         &["-c", "SELECT chrom, count(*) AS n FROM reads GROUP BY chrom ORDER BY n"],
         &["-c", "SELECT * FROM reads ORDER BY qname, flag LIMIT 50", "--format", "json"],
@@ -75,7 +75,7 @@ fn a_server_answers_as_a_folder_does() {
     ];
     let embedded: Vec<_> = cases.iter().map(|case| gql(&[&["--data", data], *case].concat())).collect();
     assert!(embedded.last().is_some_and(|(code, _, err)| *code == 0 && err.contains("xor_operator")));
-    let (server, address) = serve(folder.path());
+    let (server, address) = serve(directory.path());
     for (case, embedded) in cases.iter().zip(embedded) {
         let remote = gql(&[&["--host", &address], *case].concat());
         assert_eq!(remote, embedded, "{case:?}");
@@ -85,8 +85,8 @@ fn a_server_answers_as_a_folder_does() {
 
 #[test]
 fn whoever_cannot_be_reached_is_another_error_than_a_wrong_statement() {
-    let folder = loaded();
-    let (server, address) = serve(folder.path());
+    let directory = loaded();
+    let (server, address) = serve(directory.path());
     assert_eq!(gql(&["--host", &address, "-c", "SELECT nothing"]).0, 1);
     let (code, out, _) = run(env!("CARGO_BIN_EXE_genomdb"), &["query", "--host", &address, "SELECT 1 AS a"]);
     assert_eq!((code, out.as_str()), (0, "a\n1\n"));
@@ -103,8 +103,8 @@ fn whoever_cannot_be_reached_is_another_error_than_a_wrong_statement() {
 
 #[test]
 fn a_file_from_a_server_is_that_of_a_folder() {
-    let (folder, files) = (loaded(), tempfile::tempdir().unwrap());
-    let data = folder.path().to_str().unwrap();
+    let (directory, files) = (loaded(), tempfile::tempdir().unwrap());
+    let data = directory.path().to_str().unwrap();
     let path = |place: &str, name: &str| files.path().join(format!("{place}.{name}")).display().to_string();
     let region = "SELECT * FROM reads WHERE interval INTERSECTS '20:6,028,000-6,030,000'";
     let write = |place: &str, reach: [&str; 2]| {
@@ -125,7 +125,7 @@ fn a_file_from_a_server_is_that_of_a_folder() {
         }
     };
     write("here", ["--data", data]);
-    let (server, address) = serve(folder.path());
+    let (server, address) = serve(directory.path());
     write("there", ["--host", &address]);
     for name in ["some.bam", "some.csv", "all.cram", "all.sam.gz"] {
         let bytes = |place| std::fs::read(path(place, name)).unwrap();

@@ -25,7 +25,7 @@ impl Case {
     }
 }
 
-/// Returns the folder of the corpus, and says so if there is none.
+/// Returns the directory of the corpus, and says so if there is none.
 pub(crate) fn root() -> Option<PathBuf> {
     corpus_root()
 }

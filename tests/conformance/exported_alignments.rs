@@ -17,11 +17,11 @@ use crate::conformance::{
     exports::{export, printed},
 };
 
-/// Files whose regions are asked for, and regions of each.
+/// Files whose regions are requested, and regions of each.
 const FILES: usize = 60;
 const REGIONS: usize = 4;
 
-/// The exported files, for the questions that samtools answers for many files at once.
+/// The exported files, for the queries that samtools answers for many files at once.
 pub(crate) struct ExportedBams {
     folder: PathBuf,
     files: Vec<Exported>,
@@ -32,7 +32,7 @@ struct Exported {
     source: String,
     path: PathBuf,
     index: Option<PathBuf>,
-    /// The places of reads: the name of the contig, and the 1-based position.
+    /// The positions of reads: the name of the contig, and the 1-based position.
     places: Vec<(String, i64)>,
 }
 
@@ -63,7 +63,7 @@ impl Bam {
         Self { text, contigs, records }
     }
 
-    /// Returns the places of the reads that have one.
+    /// Returns the positions of the reads that have one.
     fn places(&self) -> Vec<(String, i64)> {
         let places = self.records.iter().filter_map(|record| {
             let mut rest = record.as_slice();
@@ -81,7 +81,7 @@ fn number(bytes: &mut &[u8]) -> i32 {
     i32::from_le_bytes(*number)
 }
 
-/// Takes bytes behind their length.
+/// Takes bytes after their length.
 fn part<'a>(bytes: &mut &'a [u8]) -> &'a [u8] {
     let length = number(bytes) as usize;
     let (part, rest) = bytes.split_at(length);

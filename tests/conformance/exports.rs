@@ -1,4 +1,4 @@
-//! Sources written as compressed files with their index, as `COPY … TO` writes them, and the questions that both the
+//! Sources written as compressed files with their index, as `COPY … TO` writes them, and the queries that both the
 //! field's tools and these files answer.
 
 use std::{

@@ -5,14 +5,14 @@ use std::path::Path;
 use crate::conformance::{
     alignments::same_text,
     corpus::{Case, exceptions, root, unpacked},
-    questions::Asked,
+    variant_queries::Database,
     variants::load_file,
 };
 
 /// Checks that files are loaded with the right number of records and come back byte for byte, but for the exceptions.
 pub(crate) fn come_back(cases: fn(&Path) -> Vec<Case>) {
     let Some(root) = root() else { return };
-    let database = Asked::new();
+    let database = Database::new();
     let (refused, counted) = (exceptions("refused"), exceptions("counted otherwise"));
     let (otherwise, ends_otherwise) = (exceptions("printed otherwise"), exceptions("ends otherwise"));
     let (cases, mut wrong) = (cases(&root), Vec::new());

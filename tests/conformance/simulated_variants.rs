@@ -1,4 +1,4 @@
-//! Questions about variants made by chance, in GQL and to `bcftools`: conditions on samples, splitting, normalisation;
+//! Queries about variants made at random, in GQL and to `bcftools`: conditions on samples, splitting, normalisation;
 //! and pairs of equal changes, whose oracle is the changed sequence itself.
 
 use std::{collections::BTreeSet, fmt::Write as _, fs, path::Path};
@@ -8,7 +8,7 @@ use rand::{Rng as _, SeedableRng as _, rngs::StdRng, seq::IndexedRandom as _};
 
 use crate::conformance::{
     corpus::root,
-    questions::{Asked, MANY_SAMPLES, bcftools, compare},
+    variant_queries::{Database, MANY_SAMPLES, bcftools, compare},
 };
 
 const SAMPLES: usize = 9;
@@ -105,7 +105,7 @@ fn vcf(records: &[Record], length: usize, chance: &mut StdRng) -> String {
     text
 }
 
-/// Files by chance: a reference, and records on it.
+/// Files at random: a reference, and records on it.
 struct Simulated {
     folder: tempfile::TempDir,
     sequence: String,
@@ -125,8 +125,8 @@ impl Simulated {
         self.folder.path().join(name).display().to_string()
     }
 
-    /// Loads records by chance into a table.
-    fn load(&mut self, asked: &Asked, table: &str) -> Vec<Record> {
+    /// Loads records at random into a table.
+    fn load(&mut self, asked: &Database, table: &str) -> Vec<Record> {
         let records = records(&self.sequence, &mut self.chance);
         let path = self.path(&format!("{table}.vcf"));
         fs::write(&path, vcf(&records, self.sequence.len(), &mut self.chance)).unwrap();
@@ -156,7 +156,7 @@ fn records_are_split_and_normalised_as_by_bcftools() {
         return;
     }
     let mut simulated = Simulated::new();
-    let asked = Asked::new();
+    let asked = Database::new();
     simulated.load(&asked, "v");
     let (vcf, reference) = (simulated.path("v.vcf"), simulated.path("r.fa"));
     let normalised = |table: &str| format!("normalize({table}, reference => '{reference}')");
@@ -202,7 +202,7 @@ fn conditions_on_samples_are_those_of_bcftools() {
         return;
     }
     let mut simulated = Simulated::new();
-    let asked = Asked::new();
+    let asked = Database::new();
     simulated.load(&asked, "v");
     let vcf = simulated.path("v.vcf");
     for _ in 0..40 {
@@ -237,7 +237,7 @@ fn many_samples_are_asked_in_parts() {
         return;
     }
     let expected = bcftools(&arguments, &path);
-    let asked = Asked::new();
+    let asked = Database::new();
     assert!(asked.load(&path, "v"));
     let region = "interval INTERSECTS '22:16050000-16200000'";
     let found = asked.rows(&format!("SELECT pos, count_samples(is_het(GT)) FROM v WHERE {region}"));
@@ -258,7 +258,7 @@ fn changed(sequence: &str, Record { start, alleles }: &Record, allele: &str) -> 
 #[test]
 fn variants_match_if_they_change_the_sequence_alike() {
     let mut simulated = Simulated::new();
-    let asked = Asked::new();
+    let asked = Database::new();
     let (a, b) = (simulated.load(&asked, "a"), simulated.load(&asked, "b"));
     let (sequence, reference) = (simulated.sequence.clone(), simulated.path("r.fa"));
     let alleles = |records: &[Record]| -> Vec<(String, String)> {

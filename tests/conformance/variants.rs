@@ -12,7 +12,7 @@ use crate::conformance::{
     corpus::{exceptions, root, variants},
     exported_variants::ExportedVariants,
     exports::printed,
-    questions::Asked,
+    variant_queries::Database,
 };
 
 pub(crate) fn load_file(
@@ -41,13 +41,13 @@ fn expected(path: &Path, has_bcftools: bool) -> Option<Vec<u8>> {
 #[test]
 fn what_htslib_accepts_is_loaded_and_comes_back() {
     let Some(root) = root() else { return };
-    let folder = tempfile::tempdir().unwrap();
-    let database = Asked::new();
+    let directory = tempfile::tempdir().unwrap();
+    let database = Database::new();
     let (refused, otherwise) = (exceptions("refused"), exceptions("printed otherwise"));
     let (mut wrong, mut compared) = (Vec::new(), 0);
     let (cases, has_bcftools) = (variants(&root), has_program("bcftools"));
     let (mut exported, unexported) =
-        (ExportedVariants::new(folder.path()), exceptions("not exported as BCF"));
+        (ExportedVariants::new(directory.path()), exceptions("not exported as BCF"));
     let accepted: Vec<_> = cases.iter().filter(|case| case.records.is_some()).collect();
     for (number, case) in accepted.iter().enumerate() {
         let (path, table) = (root.join(&case.path), format!("t{number}"));
@@ -85,8 +85,8 @@ fn what_htslib_accepts_is_loaded_and_comes_back() {
 #[test]
 fn a_strict_load_refuses_what_is_wrong() {
     let Some(root) = root() else { return };
-    let folder = tempfile::tempdir().unwrap();
-    let storage = Storage::open(folder.path().join("data"), genomdb_storage::Config::default()).unwrap();
+    let directory = tempfile::tempdir().unwrap();
+    let storage = Storage::open(directory.path().join("data"), genomdb_storage::Config::default()).unwrap();
     let (loaded, refused) = (exceptions("loaded"), exceptions("refused strictly"));
     let mut wrong = Vec::new();
     let cases = variants(&root);

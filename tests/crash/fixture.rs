@@ -1,4 +1,4 @@
-//! Generates a file, loads it into a data folder, and reads the folder's contents.
+//! Generates a file, loads it into a data directory, and reads the directory's contents.
 
 use std::{fmt::Write, io, path::Path};
 
@@ -27,15 +27,15 @@ pub(crate) fn sam(count: usize, sorted: bool, seed: u64) -> String {
     text
 }
 
-/// Opens a data folder whose files stay small.
-pub(crate) fn open(folder: &Path) -> Storage {
+/// Opens a data directory whose files stay small.
+pub(crate) fn open(directory: &Path) -> Storage {
     let config = genomdb_storage::Config {
         segment_bytes: 1 << 20,
         checkpoint_bytes: 1 << 20,
         disk_reserve_bytes: 1 << 20,
         ..genomdb_storage::Config::default()
     };
-    Storage::open(folder.join("data"), config).unwrap()
+    Storage::open(directory.join("data"), config).unwrap()
 }
 
 /// Tells whether a load has begun to write, and is not finished.
@@ -44,10 +44,10 @@ pub(crate) fn has_journal(storage: &Storage) -> bool {
     !storage.scan_keys_blocking(&journals, ScanLimit::default()).unwrap().entries.is_empty()
 }
 
-/// Loads text as the file `name`; a spill goes into `folder`.
+/// Loads text as the file `name`; a spill goes into `directory`.
 pub(crate) fn load_from(
     storage: &Storage,
-    folder: &Path,
+    directory: &Path,
     reader: impl io::Read + Send + 'static,
     name: &str,
     on_progress: &(dyn Fn(Progress) + Sync),
@@ -57,7 +57,7 @@ pub(crate) fn load_from(
         memory_bytes: 500_000,
         batch_bytes: 20_000,
         write_bytes: 20_000,
-        spill_folder: folder.join("spill"),
+        spill_folder: directory.join("spill"),
         ..Config::default()
     };
     config.block.records_max = 100;
@@ -66,9 +66,9 @@ pub(crate) fn load_from(
 }
 
 /// Loads a text that cannot fail.
-pub(crate) fn load_text(storage: &Storage, folder: &Path, text: &str, name: &str) -> LoadReport {
+pub(crate) fn load_text(storage: &Storage, directory: &Path, text: &str, name: &str) -> LoadReport {
     let reader = io::Cursor::new(text.as_bytes().to_vec());
-    load_from(storage, folder, reader, name, &|_| {}).unwrap()
+    load_from(storage, directory, reader, name, &|_| {}).unwrap()
 }
 
 /// Returns a source as SAM text.

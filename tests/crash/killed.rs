@@ -14,7 +14,7 @@ use rand::{Rng, SeedableRng, rngs::StdRng};
 
 use crate::crash::fixture::{dump, has_journal, key_count, load_from, load_text, open, sam, sources};
 
-/// The variable of a process that shall load and be killed: its folder.
+/// The variable of a process that shall load and be killed: its directory.
 const CHILD: &str = "GENOMDB_CRASH_TEST_CHILD";
 
 /// The answer after which the child goes on only when its load has written something.
@@ -45,18 +45,18 @@ impl Read for InSteps {
 #[test]
 #[ignore = "child process"]
 fn child() {
-    let Some(folder) = env::var_os(CHILD).map(PathBuf::from) else { return };
-    let storage = open(&folder);
-    let text = fs::read(folder.join("late.sam")).unwrap();
-    load_from(&storage, &folder, InSteps(Cursor::new(text), storage.clone()), "late", &|_| step(&storage))
+    let Some(directory) = env::var_os(CHILD).map(PathBuf::from) else { return };
+    let storage = open(&directory);
+    let text = fs::read(directory.join("late.sam")).unwrap();
+    load_from(&storage, &directory, InSteps(Cursor::new(text), storage.clone()), "late", &|_| step(&storage))
         .unwrap();
     println!("loaded");
 }
 
-/// Starts the test `child` of a module as a process of its own, on a folder.
-pub(crate) fn start_child(module: &str, variable: &str, folder: &Path) -> Child {
+/// Starts the test `child` of a module as a process of its own, on a directory.
+pub(crate) fn start_child(module: &str, variable: &str, directory: &Path) -> Child {
     let mut command = Command::new(env::current_exe().unwrap());
-    command.args(only_test(module, "child")).env(variable, folder);
+    command.args(only_test(module, "child")).env(variable, directory);
     command.stdin(Stdio::piped()).stdout(Stdio::piped()).stderr(Stdio::null()).spawn().unwrap()
 }
 
@@ -88,13 +88,13 @@ pub(crate) fn kill_after(mut child: Child, steps: usize, awaits_write: bool) -> 
 fn check(sorted: bool, seed: u64) {
     eprintln!("seed {seed}");
     let mut random = StdRng::seed_from_u64(seed);
-    let folder = tempfile::tempdir().unwrap();
-    let folder = folder.path();
+    let directory = tempfile::tempdir().unwrap();
+    let directory = directory.path();
     let (earlier, late) = (sam(300, true, seed), sam(3_000, sorted, seed + 1));
-    fs::write(folder.join("late.sam"), &late).unwrap();
+    fs::write(directory.join("late.sam"), &late).unwrap();
     let keys = {
-        let storage = open(folder);
-        load_text(&storage, folder, &earlier, "earlier");
+        let storage = open(directory);
+        load_text(&storage, directory, &earlier, "earlier");
         key_count(&storage)
     };
     let mut leftovers = 0;
@@ -102,8 +102,8 @@ fn check(sorted: bool, seed: u64) {
         // The text has some 100 pieces; other phases of the load have steps, too.
         let awaits_write = sorted && round == 0;
         let steps = if awaits_write { 80 } else { random.random_range(1..100) };
-        let (loaded, seen) = kill_after(start_child(module_path!(), CHILD, folder), steps, awaits_write);
-        let storage = open(folder);
+        let (loaded, seen) = kill_after(start_child(module_path!(), CHILD, directory), steps, awaits_write);
+        let storage = open(directory);
         let context = format!("seed {seed}, round {round}, killed at step {seen}");
         if sources(&storage) == ["earlier", "late"] {
             assert!(dump(&storage, "late") == late, "a partial load; {context}");
@@ -115,13 +115,13 @@ fn check(sorted: bool, seed: u64) {
         leftovers += collect_leftovers(&storage).unwrap();
         assert_eq!(key_count(&storage), keys, "leftovers; {context}");
         assert!(dump(&storage, "earlier") == earlier, "the earlier source has changed; {context}");
-        let spilled = fs::read_dir(folder.join("spill")).map_or(0, Iterator::count);
+        let spilled = fs::read_dir(directory.join("spill")).map_or(0, Iterator::count);
         assert_eq!(spilled, 0, "spill files are left; {context}");
     }
     // A sort writes nothing before it has read everything; then there are few steps to be killed at.
     assert!(!sorted || 0 < leftovers, "no kill came between two writes; seed {seed}");
-    let storage = open(folder);
-    load_text(&storage, folder, &late, "late");
+    let storage = open(directory);
+    load_text(&storage, directory, &late, "late");
     assert!(dump(&storage, "late") == late, "the next load; seed {seed}");
 }
 

@@ -14,7 +14,7 @@ use crate::crash::{
     killed::{kill_after, start_child, step},
 };
 
-/// The variable of a process that shall ingest and be killed: its folder.
+/// The variable of a process that shall ingest and be killed: its directory.
 const CHILD: &str = "GENOMDB_CRASH_TEST_INGEST";
 /// Batches of an ingest.
 const BATCHES: u64 = 60;
@@ -47,8 +47,8 @@ fn ingest_all(storage: &Storage, mode: IngestMode, before_each: impl Fn()) -> Re
 #[test]
 #[ignore = "child process"]
 fn child() {
-    let Some(folder) = env::var_os(CHILD).map(PathBuf::from) else { return };
-    let storage = open(&folder);
+    let Some(directory) = env::var_os(CHILD).map(PathBuf::from) else { return };
+    let storage = open(&directory);
     ingest_all(&storage, IngestMode::Append, || step(&storage)).unwrap();
     println!("loaded");
 }
@@ -63,22 +63,22 @@ fn sources(storage: &Storage) -> Vec<u64> {
 #[test]
 fn a_killed_ingest_leaves_nothing() {
     let mut random = StdRng::seed_from_u64(5);
-    let folder = tempfile::tempdir().unwrap();
-    let folder = folder.path();
+    let directory = tempfile::tempdir().unwrap();
+    let directory = directory.path();
     {
-        let storage = open(folder);
+        let storage = open(directory);
         ingest_all(&storage, IngestMode::Create, || {}).unwrap();
     }
     let mut leftovers = 0;
     for round in 0..6 {
         let before = {
-            let storage = open(folder);
+            let storage = open(directory);
             (sources(&storage), key_count(&storage))
         };
-        let child = start_child(module_path!(), CHILD, folder);
+        let child = start_child(module_path!(), CHILD, directory);
         let steps = if round == 0 { BATCHES as usize } else { random.random_range(1..=BATCHES as usize + 1) };
         let (loaded, seen) = kill_after(child, steps, round == 0);
-        let storage = open(folder);
+        let storage = open(directory);
         let context = format!("round {round}, killed at step {seen}");
         leftovers += collect_leftovers(&storage).unwrap();
         let after = sources(&storage);
@@ -90,6 +90,6 @@ fn a_killed_ingest_leaves_nothing() {
         }
     }
     assert!(0 < leftovers, "no kill came between two writes");
-    let storage = open(folder);
+    let storage = open(directory);
     assert_eq!(ingest_all(&storage, IngestMode::Append, || {}).unwrap(), BATCHES * ROWS);
 }

@@ -35,9 +35,9 @@ fn changed_sam() {
 #[test]
 fn changed_cram() {
     // Version 2.1 has no checksums, so that changes get past the containers.
-    let folder = Path::new(env!("CARGO_MANIFEST_DIR")).join("../formats/tests/cram/fixtures");
+    let directory = Path::new(env!("CARGO_MANIFEST_DIR")).join("../formats/tests/cram/fixtures");
     let files = ["v2.1.cram", "v3.0-no-reference.cram"];
-    let crams = files.map(|name| fs::read(folder.join(name)).unwrap().split_off(4));
+    let crams = files.map(|name| fs::read(directory.join(name)).unwrap().split_off(4));
     crams.iter().for_each(|cram| targets::read_cram(cram));
     check(200, targets::read_cram, |random| mutated(&crams, random));
 }

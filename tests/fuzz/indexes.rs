@@ -32,7 +32,7 @@ fn changed_indexes() {
     check(500, targets::read_index, |random| mutated(&files, random));
 }
 
-/// Behind the tabix header, the auxiliary data holds counts of 44 GB.
+/// After the tabix header, the auxiliary data holds counts of 44 GB.
 #[test]
 fn auxiliary_data_is_not_read_as_bins() {
     let numbers = [14, 5, 36, 2, 1, 2, 0, 35, 0, 0, 1, 0x2e00_0000, 0];

@@ -1,7 +1,7 @@
 //! The fuzz targets on seeded mutations of real inputs, so that the gate runs them too.
 //!
 //! Whatever the bytes: no panic, an error or an answer that keeps the decoder's law, and no more memory than
-//! its bound. `GENOMDB_FUZZ_SEED` and `GENOMDB_FUZZ_CASES` ask for other cases and more of them. Flipped bits
+//! its bound. `GENOMDB_FUZZ_SEED` and `GENOMDB_FUZZ_CASES` request other cases and more of them. Flipped bits
 //! in pages, in index pages, in the catalog and in alignment files are tested in the crates, and not here.
 
 #![expect(clippy::unwrap_used, clippy::indexing_slicing, reason = "a test may panic")]
@@ -12,8 +12,8 @@ mod indexes;
 mod mutation;
 mod queries;
 mod sequences;
-mod sheets;
 mod stored;
+mod tabular;
 mod targets;
 mod variants;
 

@@ -249,7 +249,7 @@ fn arrays() -> Vec<Vec<u8>> {
         catalog.add_table("main", "t", TableKind::Rows).schema = batch.schema();
         let catalog = parts(&catalog);
         let page = values(&encode_rows(&batch, 0).unwrap());
-        // Behind the frame of a page of few rows.
+        // After the frame of a page of few rows.
         let array = blob(&page[6..]);
         [&(catalog.len() as u32).to_le_bytes()[..], &catalog, &[6], &array].concat()
     };

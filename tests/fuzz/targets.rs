@@ -1,7 +1,7 @@
 //! The bodies of the fuzz targets: each passes bytes to one decoder, and checks the law that holds for any
 //! bytes.
 //!
-//! The targets in the folder `fuzz` include this file, and so do the tests beside it. A body panics where a
+//! The targets in the directory `fuzz` include this file, and so do the tests beside it. A body panics where a
 //! law is broken; an error is a right answer. Stored structures lie under a checksum, which no random change
 //! would get past, so their bodies take the payload and seal it themselves.
 
@@ -289,12 +289,12 @@ pub(crate) fn read_sam(bytes: &[u8]) {
     read_alignments(bytes.to_vec());
 }
 
-/// Reads bytes as a BAM inside its compression, from behind the magic number.
+/// Reads bytes as a BAM inside its compression, from after the magic number.
 pub(crate) fn read_bam(bytes: &[u8]) {
     read_alignments([b"BAM\x01", bytes].concat());
 }
 
-/// Reads bytes as a CRAM, from behind the magic number.
+/// Reads bytes as a CRAM, from after the magic number.
 pub(crate) fn read_cram(bytes: &[u8]) {
     read_alignments([b"CRAM", bytes].concat());
 }
@@ -371,8 +371,8 @@ pub(crate) fn read_variants(bytes: &[u8]) {
     }
 }
 
-/// Checks that a sheet that can be read has the rows of its lines, in the columns that were found.
-pub(crate) fn read_sheet(bytes: &[u8]) {
+/// Checks that a tabular file that can be read has the rows of its lines, in the columns that were found.
+pub(crate) fn read_tabular(bytes: &[u8]) {
     let source = || Source::Reader { name: "fuzz".to_owned(), reader: Box::new(Cursor::new(bytes.to_vec())) };
     let options = OpenOptions { reference: None, threads: 1 };
     for header in [None, Some(true), Some(false)] {
@@ -402,7 +402,7 @@ pub(crate) fn read_sequences(bytes: &[u8]) {
     assert_eq!(read(&text).as_ref(), Some(&batches), "{}", text.escape_ascii());
 }
 
-/// Reads bytes as a BAI, TBI, CSI or CRAI, and asks for regions. noodles expects TBI and CSI in BGZF.
+/// Reads bytes as a BAI, TBI, CSI or CRAI, and requests regions. noodles expects TBI and CSI in BGZF.
 pub(crate) fn read_index(bytes: &[u8]) {
     let mut compressed = BgzfWriter::new(Vec::new());
     compressed.write_all(bytes).expect("it is in memory");

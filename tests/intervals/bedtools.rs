@@ -1,11 +1,11 @@
-//! The same questions to bedtools.
+//! The same queries to bedtools.
 
 use std::fs;
 
 use rand::{Rng as _, SeedableRng as _, rngs::StdRng};
 
 use crate::intervals::{
-    asked::Asked,
+    database::Database,
     lines,
     made::{CONTIGS, intervals, write},
 };
@@ -79,7 +79,7 @@ const QUESTIONS: &[(&str, &str)] = &[
 #[test]
 pub(crate) fn the_answers_are_those_of_bedtools() {
     let seed = genomdb_test_support::seed();
-    let (mut chance, asked) = (StdRng::seed_from_u64(seed), Asked::new());
+    let (mut chance, asked) = (StdRng::seed_from_u64(seed), Database::new());
     let folder = asked.folder.path();
     // bedtools wants the contigs in the order of the files.
     let mut genome = CONTIGS.map(|(contig, length)| format!("{contig}\t{length}\n"));

@@ -5,7 +5,7 @@ use std::{collections::BTreeSet, fs};
 use rand::{Rng as _, SeedableRng as _, rngs::StdRng};
 
 use crate::intervals::{
-    asked::Asked,
+    database::Database,
     made::{CONTIGS, Made, intervals, write},
 };
 
@@ -146,7 +146,7 @@ fn depths(made: &[Made], contig: &str) -> Vec<i64> {
     (0..length).map(over).collect()
 }
 
-/// Returns the longest stretches whose neighbouring values are the same: start, end and first value.
+/// Returns the longest intervals whose neighbouring values are the same: start, end and first value.
 fn stretches(values: &[i64], same: fn(&i64, &i64) -> bool) -> Vec<(i64, i64, i64)> {
     let mut start = 0;
     let parts = values.chunk_by(same).map(|part| {
@@ -157,7 +157,7 @@ fn stretches(values: &[i64], same: fn(&i64, &i64) -> bool) -> Vec<(i64, i64, i64
     parts.collect()
 }
 
-/// Returns the rows of each stretch over which two to four intervals lie.
+/// Returns the rows of each interval over which two to four intervals lie.
 fn covered(tables: &Tables, rows: impl Fn(&str, (i64, i64), &[i64]) -> Rows) -> Rows {
     let of_contig = |contig: &str| {
         let depths = depths(&tables.a, contig);
@@ -187,7 +187,7 @@ fn groups(made: &[Made], distance: i64) -> Vec<Vec<usize>> {
 #[test]
 pub(crate) fn the_answers_follow_their_definitions() {
     let seed = genomdb_test_support::seed();
-    let (mut chance, asked) = (StdRng::seed_from_u64(seed), Asked::new());
+    let (mut chance, asked) = (StdRng::seed_from_u64(seed), Database::new());
     let folder = asked.folder.path();
     let header = CONTIGS.map(|(contig, length)| format!("@SQ\tSN:{contig}\tLN:{length}\n")).concat();
     fs::write(folder.join("g.sam"), header).unwrap();

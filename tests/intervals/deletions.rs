@@ -1,16 +1,16 @@
-//! Deletions are found where pairs of reads lie too far apart: the question of the first GQL (Kozanitis and others, 2014).
+//! Deletions are found where pairs of reads are too far apart: the query of the first GQL (Kozanitis and others, 2014).
 
 use std::{fmt::Write as _, fs};
 
 use rand::{Rng as _, SeedableRng as _, rngs::StdRng};
 
-use crate::intervals::asked::Asked;
+use crate::intervals::database::Database;
 
 const READ: i64 = 100;
 const SPACE: i64 = 40_000;
 const DELETIONS: i64 = 25;
 
-/// The stretches between mates that lie too far apart, joined where they overlap.
+/// The intervals between mates that are too far apart, joined where they overlap.
 const QUESTION: &str = "WITH far AS (SELECT chrom, end AS start, mate_start AS end FROM reads WHERE mate_chrom = chrom AND mate_start - end > 600)
     SELECT start, end FROM merge(far) WHERE count > 4 ORDER BY start";
 
@@ -48,7 +48,7 @@ pub(crate) fn every_planted_deletion_is_found() {
         number += 1;
         position += chance.random_range(1..14);
     }
-    let asked = Asked::new();
+    let asked = Database::new();
     let path = asked.folder.path().join("reads.sam");
     fs::write(&path, sam).unwrap();
     asked.load(&path, "reads");

@@ -4,7 +4,7 @@ use std::path::{Path, PathBuf};
 
 use genomdb_test_support::corpus_path;
 
-use crate::intervals::{asked::Asked, lines};
+use crate::intervals::{database::Database, lines};
 
 /// Alignments of this repository, and of the corpus where it is present.
 pub(crate) fn files() -> Vec<PathBuf> {
@@ -27,7 +27,7 @@ const OPTIONS: &[(&str, &str)] = &[
 #[test]
 pub(crate) fn the_depths_are_those_of_samtools() {
     for (number, path) in files().iter().enumerate() {
-        let (asked, table) = (Asked::new(), format!("reads{number}"));
+        let (asked, table) = (Database::new(), format!("reads{number}"));
         asked.load(path, &table);
         for (arguments, options) in OPTIONS {
             let query = format!(
@@ -44,7 +44,7 @@ pub(crate) fn the_depths_are_those_of_samtools() {
 
 #[test]
 fn reads_are_not_sorted_again() {
-    let asked = Asked::new();
+    let asked = Database::new();
     asked.load(&files()[0], "reads");
     for query in ["SELECT * FROM depth(reads)", "SELECT * FROM merge(reads)"] {
         let plan = asked.rows(&format!("EXPLAIN {query}")).concat().join("\n");
@@ -55,7 +55,7 @@ fn reads_are_not_sorted_again() {
 #[test]
 pub(crate) fn the_flags_are_those_of_samtools() {
     for (number, path) in files().iter().enumerate() {
-        let (asked, table) = (Asked::new(), format!("reads{number}"));
+        let (asked, table) = (Database::new(), format!("reads{number}"));
         asked.load(path, &table);
         let command =
             format!("samtools flagstat -O tsv {} | grep -v % | sed 's/total .*/total/'", path.display());
@@ -67,7 +67,7 @@ pub(crate) fn the_flags_are_those_of_samtools() {
 
 #[test]
 pub(crate) fn a_key_gives_the_result_of_each_of_its_values() {
-    let asked = Asked::new();
+    let asked = Database::new();
     asked.load(&files()[0], "reads");
     let key = "nullif(pos % 3, 0)";
     for call in [
@@ -93,7 +93,7 @@ pub(crate) fn a_key_gives_the_result_of_each_of_its_values() {
 
 #[test]
 fn a_pileup_has_the_bases_of_each_read() {
-    let asked = Asked::new();
+    let asked = Database::new();
     asked.load(&files()[0], "reads");
     let counts = ["A", "C", "G", "T"]
         .map(|base| format!("count(*) FILTER (WHERE upper(base_at(r, p.start + 1)) = '{base}')"));
@@ -111,8 +111,8 @@ fn a_pileup_has_the_bases_of_each_read() {
 /// The counts are those of `samtools mpileup -A -B -x -Q20`.
 #[test]
 fn deletions_and_insertions_have_the_quality_of_a_neighbouring_base() {
-    let folder = tempfile::tempdir().unwrap();
-    let path = folder.path().join("gaps.sam");
+    let directory = tempfile::tempdir().unwrap();
+    let path = directory.path().join("gaps.sam");
     let reads = [
         ("2M1D2M", "II#I"),
         ("2M1D2M", "I#II"),
@@ -122,21 +122,21 @@ fn deletions_and_insertions_have_the_quality_of_a_neighbouring_base() {
     ];
     let lines = reads.map(|(cigar, qual)| format!("r\t0\tc\t1\t60\t{cigar}\t*\t0\t0\tACGT\t{qual}\n"));
     std::fs::write(&path, format!("@SQ\tSN:c\tLN:99\n{}", lines.concat())).unwrap();
-    let asked = Asked::new();
+    let asked = Database::new();
     asked.load(&path, "gaps");
     let query =
         "SELECT end, depth, deletions, insertions FROM pileup(gaps, min_baseq => 20) WHERE end IN (2, 3)";
     assert_eq!(asked.sorted(query), [["2", "3", "0", "1"], ["3", "2", "1", "0"]]);
 }
 
-/// Counts the letters of a pileup, where insertions, deletions, and the starts and ends of reads stand between them.
+/// Counts the bases of a pileup, where insertions, deletions, and the starts and ends of reads are between them.
 const LETTERS: &str = r#"perl -F'\t' -lane '$b = $F[4]; $b =~ s/\^.//g; $b =~ s/[+-](\d+)(??{"[a-zA-Z*#]{$^N}"})//g; $f = () = $b =~ /[ACGTN]/g; for $l (qw(a c g t)) { $n = () = $b =~ /$l/gi; $s{$F[0]}{$l} += $n; $s{$F[0]}{w} += $n * ($F[1] % 1009) if $l eq "a" } $s{$F[0]}{f} += $f; END { for $k (keys %s) { print join "\t", $k, map { $s{$k}{$_} } qw(a c g t w f) } }'"#;
 
 #[test]
 fn the_bases_are_those_of_mpileup() {
     // The third file has ten million bases.
     for (number, path) in files().iter().take(2).enumerate() {
-        let (asked, table) = (Asked::new(), format!("reads{number}"));
+        let (asked, table) = (Database::new(), format!("reads{number}"));
         asked.load(path, &table);
         for (arguments, options) in [("", "-Q 0"), (", min_baseq => 20", "-Q 20")] {
             let query = format!(

@@ -2,7 +2,7 @@
 
 use std::rc::Rc;
 
-use super::{asked::CLUSTER, bedtools, brute_force, deletions, depth, mosdepth};
+use super::{bedtools, brute_force, database::CLUSTER, deletions, depth, mosdepth};
 use crate::five_nodes::FiveNodes;
 
 #[test]

@@ -3,7 +3,7 @@
 
 use std::fmt::Write as _;
 
-use crate::intervals::{asked::Asked, depth::files, lines};
+use crate::intervals::{database::Database, depth::files, lines};
 
 /// The arguments of mosdepth for a BAM and its index, what prints its answer, and the same question.
 const QUESTIONS: &[(&str, &str, &str)] = &[
@@ -23,7 +23,7 @@ const QUESTIONS: &[(&str, &str, &str)] = &[
 #[test]
 pub(crate) fn the_depths_are_those_of_mosdepth() {
     for path in files().iter().take(2) {
-        let asked = Asked::new();
+        let asked = Database::new();
         let folder = asked.folder.path();
         let pairs = format!(
             "cd {} && samtools view -b -e '(flag & 3) != 1' -o x.bam {}",

@@ -12,20 +12,20 @@ use std::{
 
 use genomdb_test_support::{Missing, has_program, skip};
 
-use super::{folder::Folder, page::Block, repository, shown::shows};
+use super::{directory::PageDirectory, page::Block, repository, shown::shows};
 
-/// The line behind the output of each block; the exit code of its last command follows.
+/// The line after the output of each block; the exit code of its last command follows.
 const DONE: &str = "--- done:";
 
 /// The commands of a page.
 pub(crate) struct Commands<'f> {
-    folder: &'f Folder,
+    folder: &'f PageDirectory,
     /// Started by the first block; `Some(None)` if the commands are skipped.
     shell: Option<Option<Shell>>,
 }
 
 impl<'f> Commands<'f> {
-    pub(crate) const fn new(folder: &'f Folder) -> Self {
+    pub(crate) const fn new(folder: &'f PageDirectory) -> Self {
         Self { folder, shell: None }
     }
 

@@ -16,14 +16,14 @@ pub(crate) struct Block {
     pub(crate) text: String,
     /// The number of its first line on the page.
     pub(crate) line: usize,
-    /// The result that the page shows behind the block.
+    /// The result that the page shows after the block.
     pub(crate) shown: Option<String>,
 }
 
 /// Returns the blocks of a page that are run, in their order.
 pub(crate) fn blocks(page: &str) -> Vec<Block> {
     let mut blocks: Vec<Block> = Vec::new();
-    // Whether only blank lines stand between the last block and this line.
+    // Whether only blank lines are between the last block and this line.
     let (mut follows, mut is_run) = (false, true);
     let mut lines = page.lines().zip(1..);
     while let Some((line, number)) = lines.next() {

@@ -4,29 +4,29 @@ use std::sync::Arc;
 
 use futures::TryStreamExt as _;
 use genomdb_engine::{
-    Answer, Config, LoadRequest, Node, Observer, Principal, QueryError, Session, Silent, Statement,
+    Config, LoadRequest, Node, Observer, Principal, QueryError, Session, Silent, Statement, StatementResult,
     output::{Format, writer},
 };
 use tokio::runtime::Runtime;
 
-use super::{folder::Folder, page::Block, shown::shows};
+use super::{directory::PageDirectory, page::Block, shown::shows};
 
-/// The mark before the rows of a statement, in a comment behind it.
+/// The mark before the rows of a statement, in a comment after it.
 const MARK: &str = "→";
 
 /// The statements of a page: they share a session, as those of a shell do.
 pub(crate) struct Statements<'f> {
-    folder: &'f Folder,
+    folder: &'f PageDirectory,
     runtime: Runtime,
     open: Option<(Node, Session)>,
 }
 
 impl<'f> Statements<'f> {
-    pub(crate) fn new(folder: &'f Folder) -> Self {
+    pub(crate) fn new(folder: &'f PageDirectory) -> Self {
         Self { folder, runtime: Runtime::new().unwrap(), open: None }
     }
 
-    /// Closes the data folder, so that another process can open it.
+    /// Closes the data directory, so that another process can open it.
     pub(crate) fn close(&mut self) {
         if let Some((node, session)) = self.open.take() {
             drop(session);
@@ -73,8 +73,8 @@ impl<'f> Statements<'f> {
     }
 }
 
-/// Opens the data folder of a page, and loads the example into `reads` unless the table exists.
-fn open(folder: &Folder, runtime: &Runtime) -> (Node, Session) {
+/// Opens the data directory of a page, and loads the example into `reads` unless the table exists.
+fn open(folder: &PageDirectory, runtime: &Runtime) -> (Node, Session) {
     let node = Node::open(&folder.data(), &Config::default()).unwrap();
     let session = node.session(Principal::local());
     // No query of the manual has a warning, unless its page shows that.
@@ -98,8 +98,8 @@ async fn answer(node: &Node, session: &Session, statement: &Statement) -> Result
     // The message comes without the line of the text, which holds the expected result.
     let said = |error: QueryError| format!("{error}; {}", error.hint().unwrap_or_default());
     match node.query(session, statement, &observer()).await.map_err(said)? {
-        Answer::Done(message) => Ok(message),
-        Answer::Rows(stream) => {
+        StatementResult::Done(message) => Ok(message),
+        StatementResult::Rows(stream) => {
             let mut printed = Vec::new();
             let mut table = writer(Format::Table, stream.schema(), &mut printed).unwrap();
             let batches: Vec<_> = stream.try_collect().await.map_err(|error| error.to_string())?;

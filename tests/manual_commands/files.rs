@@ -18,13 +18,13 @@ chr1\t10010\t.\tA\tG\t50\tPASS\tAF=0.25\tGT\t0|1
 ";
 const READ: &str = "GATTACAGATTACAGATTACAGATTACAGATTACAGATTACAGATTACA";
 
-/// Writes the files into a folder, those of GRCh38 into its folder `grch38`.
-pub(crate) fn write(folder: &Path) {
+/// Writes the files into a directory, those of GRCh38 into its directory `grch38`.
+pub(crate) fn write(directory: &Path) {
     let bam = repository().join("examples/data/NA12878.chr11_chr20.bam");
-    fs::copy(bam, folder.join("NA12878.bam")).unwrap();
-    fs::write(folder.join("value.bin"), "a value\n").unwrap();
-    std::os::unix::fs::symlink(repository().join("examples"), folder.join("examples")).unwrap();
-    let grch38 = folder.join("grch38");
+    fs::copy(bam, directory.join("NA12878.bam")).unwrap();
+    fs::write(directory.join("value.bin"), "a value\n").unwrap();
+    std::os::unix::fs::symlink(repository().join("examples"), directory.join("examples")).unwrap();
+    let grch38 = directory.join("grch38");
     fs::create_dir(&grch38).unwrap();
     let mut reference = String::new();
     for (name, length) in CONTIGS {
@@ -55,7 +55,7 @@ pub(crate) fn write(folder: &Path) {
     }
 }
 
-/// Returns a SAM text with pairs of reads that lie one behind the other.
+/// Returns a SAM text with pairs of reads that lie one after the other.
 fn sam(sample: &str) -> String {
     let mut text = "@HD\tVN:1.6\tSO:coordinate\n".to_owned();
     for (name, length) in CONTIGS {

@@ -15,7 +15,7 @@ pub(crate) struct Page {
 
 /// A block of code.
 pub(crate) struct Block {
-    /// The word behind the opening fence.
+    /// The word after the opening fence.
     pub(crate) language: String,
     pub(crate) text: String,
     is_run: bool,
@@ -68,7 +68,7 @@ impl Page {
     }
 }
 
-/// Returns whether bash would run a command, instead of asking for another line.
+/// Returns whether bash would run a command, instead of requesting another line.
 fn is_whole(command: &str) -> bool {
     if command.trim_end().ends_with('\\') {
         return false;

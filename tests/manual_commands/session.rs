@@ -12,7 +12,7 @@ use tempfile::TempDir;
 
 use super::{files, ports::Ports};
 
-/// The name of a session's folder in results.
+/// The name of a session's directory in results.
 const FOLDER: &str = "/home/me";
 
 /// A script in the place of cargo: the programs are built already.

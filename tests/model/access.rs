@@ -16,7 +16,7 @@ use crate::model::{
 };
 
 const NAMES: [&str; 3] = ["ana", "ben", "eva"];
-/// The holder of the group's grants; users have their own numbers.
+/// The grantee of the group's grants; users have their own numbers.
 const GROUP: usize = 0;
 
 #[derive(Clone, Debug, Default)]
@@ -48,7 +48,7 @@ impl Access {
         self.users.values_mut().for_each(|user| user.tokens.retain(|name, _| !other.revoked.contains(name)));
     }
 
-    /// Returns each holder of grants, with its name in GQL.
+    /// Returns each grantee of grants, with its name in GQL.
     fn holders(&self) -> impl Iterator<Item = (usize, &str)> {
         let users = self.users.iter().map(|(name, user)| (user.number, name.as_str()));
         users.chain(self.has_group.then_some((GROUP, "GROUP lab")))

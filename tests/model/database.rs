@@ -12,8 +12,8 @@ use arrow::{array::AsArray as _, compute::cast, datatypes::DataType, util::displ
 use bytes::Bytes;
 use futures::TryStreamExt as _;
 use genomdb_engine::{
-    Answer, CancelToken, Config, Context, Identity, Keyring, Node, Principal, REVOKED_WITHIN, Session,
-    Statement, backup::Watch,
+    CancelToken, Config, Context, Identity, Keyring, Node, Principal, REVOKED_WITHIN, Session, Statement,
+    StatementResult, backup::Watch,
 };
 use genomdb_layout::{access::AuditEntry, key::client_key};
 use genomdb_storage::{ClusterNode, KeyRange, NodeConfig, NodeId, ScanLimit};
@@ -63,8 +63,10 @@ fn reply(node: &Node, session: &Session, text: &str) -> Result<Reply, String> {
         let query = Arc::clone(registration.query());
         let (batches, mut warnings) =
             match Context::new(node, session, &statement, registration).answer().await? {
-                Answer::Rows(batches) => (batches.try_collect().await?, Vec::new()),
-                Answer::Done(message) => (Vec::new(), message.lines().skip(1).map(str::to_owned).collect()),
+                StatementResult::Rows(batches) => (batches.try_collect().await?, Vec::new()),
+                StatementResult::Done(message) => {
+                    (Vec::new(), message.lines().skip(1).map(str::to_owned).collect())
+                }
             };
         for batch in batches {
             if text.contains("TO STDOUT") {

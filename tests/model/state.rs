@@ -46,7 +46,7 @@ pub(crate) struct Table {
     pub(crate) has_extra: bool,
     /// Whether a query has created it.
     pub(crate) is_copy: bool,
-    /// The holders of grants, each with the number of its grant.
+    /// The grantees of grants, each with the number of its grant.
     pub(crate) grants: BTreeMap<usize, usize>,
 }
 
@@ -68,7 +68,7 @@ pub(crate) struct State {
     pub(crate) has_publication: bool,
 }
 
-/// Returns a name that is no part of another, and does not occur by chance.
+/// Returns a name that is no part of another, and does not occur at random.
 pub(crate) fn sample_name(number: usize) -> String {
     format!("Person{number}x")
 }

@@ -43,8 +43,8 @@ async fn bases_and_blocks_are_those_of_other_tools() {
     let mut random = StdRng::seed_from_u64(SEED);
     let mut compared = 0;
     for file in files() {
-        let folder = tempfile::tempdir().unwrap();
-        let (bam, node) = loaded(&file, folder.path()).await;
+        let directory = tempfile::tempdir().unwrap();
+        let (bam, node) = loaded(&file, directory.path()).await;
         let spans = spans(&bam);
         for _ in 0..POSITIONS_PER_FILE {
             let (contig, first, last) = &spans[random.random_range(0..spans.len())];
@@ -63,7 +63,7 @@ async fn bases_and_blocks_are_those_of_other_tools() {
             assert_eq!(rows(&node, &text).await, expected, "{}: {region}", file.display());
             compared += bases.values().sum::<usize>();
 
-            let bed = folder.path().join("region.bed");
+            let bed = directory.path().join("region.bed");
             std::fs::write(&bed, format!("{contig}\t{}\t{}\n", position - 1, position + 9)).unwrap();
             let arguments = ["intersect", "-split", "-c", "-a", bed.to_str().unwrap(), "-b", &bam];
             let output = Command::new("bedtools").args(arguments).output().unwrap();

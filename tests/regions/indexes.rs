@@ -9,7 +9,7 @@ use crate::regions::{load, rows};
 
 const READS: usize = 40_000;
 
-/// Writes reads whose mates lie far apart; each cell has 400 neighbouring reads, and some reads have no cell.
+/// Writes reads whose mates are far apart; each cell has 400 neighbouring reads, and some reads have no cell.
 fn write_reads(path: &Path, sample: &str) {
     let mut text = format!("@SQ\tSN:a\tLN:9999999\n@SQ\tSN:b\tLN:9999999\n@RG\tID:{sample}\tSM:{sample}\n");
     for read in 0..READS {
@@ -39,11 +39,11 @@ async fn index_keys(node: &Node) -> Vec<bytes::Bytes> {
     node.storage().scan_keys(KeyRange::prefix(vec![20]), ScanLimit::default()).await.unwrap().entries
 }
 
-async fn with_reads(folder: &Path, before: &str) -> Node {
-    let node = Node::open(&folder.join("data"), &Config::default()).unwrap();
+async fn with_reads(directory: &Path, before: &str) -> Node {
+    let node = Node::open(&directory.join("data"), &Config::default()).unwrap();
     run(&node, before).await;
     for sample in ["x", "y"] {
-        let file = folder.join(format!("{sample}.sam"));
+        let file = directory.join(format!("{sample}.sam"));
         write_reads(&file, sample);
         load(&node, &file, "reads").await;
     }
@@ -67,9 +67,9 @@ const CONDITIONS: [(&str, usize, usize); 11] = [
 
 #[tokio::test(flavor = "multi_thread")]
 async fn an_index_reads_few_blocks_for_the_same_rows() {
-    let folder = tempfile::tempdir().unwrap();
+    let directory = tempfile::tempdir().unwrap();
     let node =
-        with_reads(folder.path(), "CREATE TABLE reads TYPE READS; CREATE INDEX ON reads (tags.CB)").await;
+        with_reads(directory.path(), "CREATE TABLE reads TYPE READS; CREATE INDEX ON reads (tags.CB)").await;
     run(&node, "CREATE INDEX names ON reads (qname); CREATE VIEW named AS SELECT qname AS n, pos FROM reads")
         .await;
     let all = plan(&node, "mapq >= 0").await.0;
@@ -110,9 +110,10 @@ async fn an_index_reads_few_blocks_for_the_same_rows() {
 
 #[tokio::test(flavor = "multi_thread")]
 async fn a_source_without_its_index_is_scanned_and_dropped_data_leaves_no_index() {
-    let folder = tempfile::tempdir().unwrap();
+    let directory = tempfile::tempdir().unwrap();
     let node =
-        with_reads(folder.path(), "CREATE TABLE reads TYPE READS; CREATE INDEX names ON reads (qname)").await;
+        with_reads(directory.path(), "CREATE TABLE reads TYPE READS; CREATE INDEX names ON reads (qname)")
+            .await;
     let (keys, both) = (index_keys(&node).await, "SELECT count(*) FROM reads WHERE qname IN ('x5', 'y5')");
     let shown = |built: usize| [format!("main\treads\tnames\tqname\t2\t{built}")];
     // As after a crash before the root of the first source, and while the second one's buckets are deleted.

@@ -31,9 +31,9 @@ async fn joins_are_those_of_bedtools() {
     for seed in 0..4 {
         println!("seed {seed}");
         let mut random = StdRng::seed_from_u64(seed);
-        let folder = tempfile::tempdir().unwrap();
-        let node = Node::open(&folder.path().join("data"), &Config::default()).unwrap();
-        let files = ["a", "b"].map(|name| folder.path().join(format!("{name}.bed")));
+        let directory = tempfile::tempdir().unwrap();
+        let node = Node::open(&directory.path().join("data"), &Config::default()).unwrap();
+        let files = ["a", "b"].map(|name| directory.path().join(format!("{name}.bed")));
         for (file, table) in files.iter().zip(["a", "b"]) {
             write(&mut random, file, 300);
             let observer: Arc<dyn Observer> = Arc::new(Silent);

@@ -19,8 +19,8 @@ const KEYS: [&str; 8] = [
 #[tokio::test(flavor = "multi_thread")]
 async fn the_first_rows_are_those_of_the_whole_sort() {
     for file in files().iter().take(2) {
-        let folder = tempfile::tempdir().unwrap();
-        let node = Node::open(folder.path(), &Config::default()).unwrap();
+        let directory = tempfile::tempdir().unwrap();
+        let node = Node::open(directory.path(), &Config::default()).unwrap();
         load(&node, file, "reads").await;
         for (keys, filter) in KEYS.into_iter().zip(["true", "flag & 16 = 0"].into_iter().cycle()) {
             let values = keys.replace(" DESC", "").replace(" NULLS FIRST", "").replace(" NULLS LAST", "");

@@ -6,7 +6,7 @@ use genomdb_engine::{Config, Node};
 
 use crate::regions::{load, rows};
 
-/// Rows of each contig, which is one block; the numbers of contig `n` lie around `n`.
+/// Rows of each contig, which is one block; the numbers of contig `n` are around `n`.
 const ROWS: usize = 300;
 const CONTIGS: usize = 4;
 
@@ -44,8 +44,8 @@ const CONDITIONS: [(&str, &str, usize); 22] = [
 
 #[tokio::test(flavor = "multi_thread")]
 async fn zones_skip_blocks_and_no_row() {
-    let folder = tempfile::tempdir().unwrap();
-    let node = Node::open(&folder.path().join("data"), &Config::default()).unwrap();
+    let directory = tempfile::tempdir().unwrap();
+    let node = Node::open(&directory.path().join("data"), &Config::default()).unwrap();
     let header: String = (0..CONTIGS).map(|contig| format!("@SQ\tSN:c{contig}\tLN:9999\n")).collect();
     let read = |contig: usize, pos: usize| {
         let (tlen, mate) = (
@@ -57,7 +57,7 @@ async fn zones_skip_blocks_and_no_row() {
         let error = if (contig, pos) == (0, 9) { "nan".to_owned() } else { format!("{contig}.1") };
         format!("r\t1\tc{contig}\t{pos}\t60\t1M\t{mate}\t{}\t{tlen}\tA\t*\tde:f:{error}{edits}", 7 * pos)
     };
-    load_lines(&node, &folder.path().join("a.sam"), &header, read).await;
+    load_lines(&node, &directory.path().join("a.sam"), &header, read).await;
     let header = "##fileformat=VCFv4.2\n##INFO=<ID=DP,Number=1,Type=Integer,Description=\"\">\n\
         ##INFO=<ID=AF,Number=A,Type=Float,Description=\"\">\n#CHROM\tPOS\tID\tREF\tALT\tQUAL\tFILTER\tINFO\tFORMAT\ts\n";
     let variant = |contig: usize, pos: usize| {
@@ -65,8 +65,8 @@ async fn zones_skip_blocks_and_no_row() {
         let depth = [7, 16_777_217, 30_000_000, 40_000_000][contig];
         format!("c{contig}\t{pos}\t.\tA\tC,G\t{qual}\t.\tDP={depth};AF=.,1e-0{contig}\tGT\t0/1")
     };
-    load_lines(&node, &folder.path().join("a.vcf"), header, variant).await;
-    load_lines(&node, &folder.path().join("a.bed"), "", |contig, pos| {
+    load_lines(&node, &directory.path().join("a.vcf"), header, variant).await;
+    load_lines(&node, &directory.path().join("a.bed"), "", |contig, pos| {
         format!("c{contig}\t{pos}\t999\tx\t{}", 10 * contig)
     })
     .await;

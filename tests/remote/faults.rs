@@ -86,7 +86,7 @@ fn store_with_example() -> ObjectStore {
     store
 }
 
-/// Returns the names in a folder, in order.
+/// Returns the names in a directory, in order.
 fn names(folder: &Path) -> Vec<String> {
     let entries = fs::read_dir(folder).unwrap();
     let mut names: Vec<_> = entries.map(|entry| entry.unwrap().file_name().into_string().unwrap()).collect();
@@ -186,7 +186,7 @@ fn a_fault_that_stays_is_an_error_that_names_the_file() {
 fn an_export_that_is_stopped_leaves_no_parts() {
     let store = ObjectStore::start();
     let copy = format!("COPY ({ROWS}) TO 's3://bucket/stall/x.csv'");
-    // Without the stop, the store would have a minute and more to answer.
+    // Without the stop, the store would have a minute and more to respond.
     let mut child = start(&store, &[copy], "1min", &[]);
     store.stalls.lock().unwrap().recv_timeout(PATIENCE).unwrap();
     child.stdin.as_mut().unwrap().write_all(b"stop\n").unwrap();
@@ -195,7 +195,7 @@ fn an_export_that_is_stopped_leaves_no_parts() {
     assert_eq!((contents.files.len(), contents.uploads.len()), (0, 0));
 }
 
-/// Returns a folder with an older file and its index.
+/// Returns a directory with an older file and its index.
 fn folder_with_older_files() -> tempfile::TempDir {
     let folder = tempfile::tempdir().unwrap();
     for name in OLDER {

@@ -1,7 +1,7 @@
 //! Files of an S3 server answer as the tables that were loaded from the same records.
 //!
 //! The server is moto, where `GENOMDB_PYTHON` names an interpreter that has it; elsewhere the test says that it was
-//! skipped. Addresses and credentials come from the environment, so the questions are asked by a second process.
+//! skipped. Addresses and credentials come from the environment, so the queries are asked by a second process.
 
 use std::{
     env,
@@ -19,7 +19,7 @@ use rand::{Rng as _, SeedableRng as _, rngs::StdRng};
 
 /// The variable that tells the second process where the server listens.
 const STORE: &str = "GENOMDB_TEST_STORE";
-/// The questions about each file: an answer of the server takes milliseconds.
+/// The queries about each file: an answer of the server takes milliseconds.
 const QUESTIONS: usize = 12;
 /// The line with which the server says where it listens.
 const LISTENS: &str = "Running on http://";
@@ -115,7 +115,7 @@ async fn stored(
     format!("s3://{bucket}/runs/{name}")
 }
 
-/// Asks random questions of a table and of files with the same rows.
+/// Runs random queries of a table and of files with the same rows.
 async fn compare(lab: &Lab, table: &str, files: &[String], about: &About<'_>) {
     let seed = genomdb_test_support::seed();
     let mut random = StdRng::seed_from_u64(seed);

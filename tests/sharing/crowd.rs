@@ -1,4 +1,4 @@
-//! Ten shells, two loads and a reader without rights at one folder, while one after the other is killed.
+//! Ten shells, two loads and a reader without rights at one directory, while one after the other is killed.
 
 use std::{
     io::Write as _,
@@ -9,18 +9,18 @@ use std::{
 use genomdb_test_support::{Missing, skip};
 
 use crate::sharing::{
-    folder::{Folder, RECORDS, sam_text},
+    directory::{RECORDS, SharedDirectory, sam_text},
     onlookers::{as_a_reader, is_root},
 };
 
 const SHELLS: usize = 10;
 const COPIES: usize = 8;
-/// The number of times that the process with the open folder is killed.
+/// The number of times that the process with the open directory is killed.
 const KILLS: usize = 4;
 
 /// A load that is started again if it was killed.
 struct Load<'f> {
-    folder: &'f Folder,
+    folder: &'f SharedDirectory,
     table: &'static str,
     is_piped: bool,
     child: Child,
@@ -28,7 +28,7 @@ struct Load<'f> {
 }
 
 impl<'f> Load<'f> {
-    fn begin(folder: &'f Folder, table: &'static str, is_piped: bool) -> Self {
+    fn begin(folder: &'f SharedDirectory, table: &'static str, is_piped: bool) -> Self {
         let file = if is_piped { "-" } else { "many.sam" };
         let mut command = folder.command(&["load", "--quiet", file, "--into", table]);
         let mut child = command.stdin(Stdio::piped()).spawn().unwrap();
@@ -55,7 +55,7 @@ impl<'f> Load<'f> {
 
 #[test]
 fn all_are_answered_and_nothing_is_lost() {
-    let folder = Folder::loaded();
+    let folder = SharedDirectory::loaded();
     std::fs::write(folder.beside().join("many.sam"), sam_text(COPIES)).unwrap();
     folder.succeed(&["query", "CREATE TABLE notes AS SELECT -1 AS shell, -1 AS round"]);
     let mut shells: Vec<_> = (0..SHELLS).map(|number| (number, folder.shell())).collect();
@@ -67,9 +67,9 @@ fn all_are_answered_and_nothing_is_lost() {
         }
         if round > 0 {
             // By this time, some of the shells have written, and some have not.
-            let holder = folder.kill_holder();
-            killed.push(holder);
-            shells.retain(|(_, shell)| shell.id() != holder);
+            let owner = folder.kill_owner();
+            killed.push(owner);
+            shells.retain(|(_, shell)| shell.id() != owner);
         }
         for (_, shell) in &shells {
             let screen = shell.wait_for_prompt_after(&format!(", {round});"));

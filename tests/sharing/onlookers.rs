@@ -1,4 +1,4 @@
-//! Users who may read a folder and not write to it.
+//! Users who may read a directory and not write to it.
 
 use std::{
     fs::{self, Permissions},
@@ -12,12 +12,12 @@ use std::{
 
 use genomdb_test_support::{Missing, skip};
 
-use crate::sharing::folder::{BAM, Folder, PROGRAM, RECORDS, Said, said};
+use crate::sharing::directory::{BAM, Outcome, PROGRAM, RECORDS, SharedDirectory, said};
 
 /// A user who owns nothing.
 const NOBODY: u32 = 65_534;
 
-/// Applies `change` to all files and folders below a path, and lists them with their lengths.
+/// Applies `change` to all files and directories below a path, and lists them with their lengths.
 fn with_all(path: &Path, change: &dyn Fn(&Path, bool)) -> Vec<(PathBuf, u64)> {
     let metadata = fs::symlink_metadata(path).unwrap();
     let mut all = vec![(path.to_owned(), metadata.len())];
@@ -37,7 +37,7 @@ fn contents(path: &Path) -> Vec<(PathBuf, u64)> {
 
 /// Runs a command as a user who owns nothing; without root, as this user, who took the right to write from
 /// itself.
-pub(crate) fn as_a_reader(folder: &Folder, arguments: &[&str]) -> Said {
+pub(crate) fn as_a_reader(folder: &SharedDirectory, arguments: &[&str]) -> Outcome {
     said(reader(folder, arguments).output().unwrap())
 }
 
@@ -45,8 +45,8 @@ pub(crate) fn is_root() -> bool {
     rustix::process::geteuid().is_root()
 }
 
-fn reader(folder: &Folder, arguments: &[&str]) -> Command {
-    // All users may enter the parent folder, as in the home of a colleague.
+fn reader(folder: &SharedDirectory, arguments: &[&str]) -> Command {
+    // All users may enter the parent directory, as in the home of a colleague.
     fs::set_permissions(folder.beside(), Permissions::from_mode(0o755)).unwrap();
     if !is_root() {
         return folder.command(arguments);
@@ -56,9 +56,9 @@ fn reader(folder: &Folder, arguments: &[&str]) -> Command {
     command
 }
 
-/// Returns a copy of the file that all users can reach: the checkout and the build may lie in this user's
+/// Returns a copy of the file that all users can reach: the checkout and the build may are in this user's
 /// home.
-fn for_everybody(folder: &Folder, file: &str) -> PathBuf {
+fn for_everybody(folder: &SharedDirectory, file: &str) -> PathBuf {
     let place = folder.beside().join(Path::new(file).file_name().unwrap());
     if !place.try_exists().unwrap() && fs::hard_link(file, &place).is_err() {
         fs::copy(file, &place).unwrap();
@@ -68,7 +68,7 @@ fn for_everybody(folder: &Folder, file: &str) -> PathBuf {
 
 #[test]
 fn a_folder_of_somebody_else_is_read_and_left_as_it_is() {
-    let folder = Folder::loaded();
+    let folder = SharedDirectory::loaded();
     folder.succeed(&["kv", "put", "key", "value"]);
     folder.succeed(&["kv", "push", "deque", "element"]);
     with_all(&folder.data(), &|path, is_folder| {
@@ -104,20 +104,20 @@ fn a_folder_of_somebody_else_is_read_and_left_as_it_is() {
     assert_eq!(folder.count("reads"), RECORDS);
 }
 
-/// After a crash, acknowledged changes may lie in the log alone.
+/// After a crash, acknowledged changes may are in the log alone.
 #[test]
 fn a_reader_sees_what_a_crash_left_in_the_log() {
     if !is_root() {
-        // Without root, the folder would belong to this user, who may write.
+        // Without root, the directory would belong to this user, who may write.
         skip(Missing::Resource, "switching users needs root");
         return;
     }
-    let folder = Folder::loaded();
+    let folder = SharedDirectory::loaded();
     for number in 0..5 {
         let shell = folder.shell();
         shell.enter(&format!("CREATE TABLE t{number} AS SELECT {number} AS n;"));
         shell.wait_for_prompt_after("CREATE TABLE");
-        folder.kill_holder();
+        folder.kill_owner();
         drop(shell);
         let question = format!("SELECT n FROM t{number}");
         let answer = as_a_reader(&folder, &["query", "-F", "tsv", &question]);
@@ -125,14 +125,14 @@ fn a_reader_sees_what_a_crash_left_in_the_log() {
     }
 }
 
-/// Files that the superuser made would be closed to the owner of the folder.
+/// Files that the superuser made would be closed to the owner of the directory.
 #[test]
 fn a_question_of_the_superuser_leaves_nothing_behind() {
     if !is_root() {
         skip(Missing::Resource, "switching users needs root");
         return;
     }
-    let folder = Folder::absent();
+    let folder = SharedDirectory::absent();
     chown(folder.beside(), Some(NOBODY), Some(NOBODY)).unwrap();
     let bam = for_everybody(&folder, BAM);
     let (code, _, err) = as_a_reader(&folder, &["load", "--quiet", bam.to_str().unwrap()]);

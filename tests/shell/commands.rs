@@ -1,7 +1,7 @@
 //! The commands that begin with `\`, each of them.
 
 use crate::shell::{
-    place::{BAM, Place, text_of},
+    home::{BAM, Home, text_of},
     terminal::{Terminal, ctrl},
 };
 
@@ -18,7 +18,7 @@ fn check(shell: &Terminal, line: &str, expected: &str) {
 
 #[test]
 fn lists_and_help() {
-    for place in Place::both() {
+    for place in Home::both() {
         let shell = place.tall_shell(&["--quiet"]);
         check(&shell, "\\d", "│ reads │");
         check(&shell, "\\d reads", "│ mapq ");
@@ -41,7 +41,7 @@ fn lists_and_help() {
 
 #[test]
 fn how_results_are_written() {
-    for place in Place::both() {
+    for place in Home::both() {
         let shell = place.tall_shell(&["--quiet"]);
         check(&shell, "SELECT 1 AS a, 'x' AS b;", "│ 1 │ x │");
         check(&shell, "\\x", "expanded  on");
@@ -66,7 +66,7 @@ fn how_results_are_written() {
 
 #[test]
 fn files_and_variables() {
-    for place in Place::both() {
+    for place in Home::both() {
         let shell = place.tall_shell(&["--quiet"]);
         place.write("script.gql", "SELECT 'from a file' AS word;\n\\echo behind it\n");
         check(&shell, "\\i script.gql", "behind it");
@@ -91,7 +91,7 @@ fn files_and_variables() {
 
 #[test]
 fn copies() {
-    for place in Place::both() {
+    for place in Home::both() {
         let shell = place.tall_shell(&[]);
         check(&shell, "\\copy (SELECT pos FROM reads WHERE pos IS NOT NULL) to pos.csv", "COPY 3");
         let text = text_of(&place.file("pos.csv"));
@@ -111,7 +111,7 @@ fn copies() {
 
 #[test]
 fn again_and_again() {
-    for place in Place::both() {
+    for place in Home::both() {
         let shell = place.tall_shell(&["--quiet"]);
         shell.enter("SELECT 3 AS three \\watch 0");
         shell.wait_for("it twice", |screen| screen.matches("│     3 │").count() >= 2);
@@ -124,7 +124,7 @@ fn again_and_again() {
 
 #[test]
 fn drawings() {
-    for place in Place::both() {
+    for place in Home::both() {
         let shell = place.tall_shell(&["--quiet"]);
         check(&shell, "\\plot histogram", "no result to draw");
         check(&shell, "SELECT mapq FROM reads LIMIT 100 \\plot histogram mapq", "mapq: 100 rows");
@@ -143,7 +143,7 @@ fn drawings() {
 
 #[test]
 fn a_statement_that_is_not_finished_waits_for_a_command() {
-    let place = Place::folder();
+    let place = Home::folder();
     let shell = place.tall_shell(&["--quiet"]);
     shell.enter("SELECT 1 AS one");
     shell.wait_for_text("  ->");
@@ -159,7 +159,7 @@ fn a_statement_that_is_not_finished_waits_for_a_command() {
 
 #[test]
 fn leaving_in_plain_words() {
-    let place = Place::folder();
+    let place = Home::folder();
     for word in ["exit", "quit", "exit;", "\\q"] {
         let shell = place.tall_shell(&["--quiet"]);
         shell.enter(word);

@@ -1,13 +1,13 @@
 //! Typing: lines, history, completion.
 
 use crate::shell::{
-    place::{Place, text_of},
+    home::{Home, text_of},
     terminal::{BACKSPACE, CTRL_END, ENTER, ESCAPE, TAB, UP, ctrl},
 };
 
 #[test]
 fn a_statement_may_have_many_lines_and_is_remembered() {
-    let place = Place::folder();
+    let place = Home::folder();
     let shell = place.shell(&[]);
     shell.enter("SELECT 1 AS a,");
     shell.wait_for_text("  ->");
@@ -34,7 +34,7 @@ fn a_statement_may_have_many_lines_and_is_remembered() {
 
 #[test]
 fn history_is_searched_and_hinted_from() {
-    let place = Place::folder();
+    let place = Home::folder();
     let shell = place.shell(&[]);
     shell.enter("SELECT 42 AS answer;");
     shell.wait_for_prompt_after("│     42 │");
@@ -61,7 +61,7 @@ fn history_is_searched_and_hinted_from() {
 
 #[test]
 fn tab_completes_what_can_stand_there() {
-    for place in Place::both() {
+    for place in Home::both() {
         let shell = place.shell(&[]);
         place.write("a_script.gql", "SELECT 1;");
         let completes = |typed: &str, expected: &str| {
@@ -96,7 +96,7 @@ fn tab_completes_what_can_stand_there() {
 
 #[test]
 fn an_editor_of_ones_own() {
-    let place = Place::folder();
+    let place = Home::folder();
     let script = "#!/bin/sh\nsed -i 's/one/two/' \"$1\"\n\
                   [ -z \"$(find \"$(dirname \"$1\")\" -maxdepth 0 -perm 0700)\" ] || sed -i s/two/private/ \"$1\"\n";
     let editor = place.write("editor.sh", script);
@@ -113,7 +113,7 @@ fn an_editor_of_ones_own() {
     shell.type_text(";");
     shell.press(ENTER);
     shell.wait_for_prompt_after("│ half │");
-    // The file of Ctrl-O lies in a folder of the user's own.
+    // The file of Ctrl-O lies in a directory of the user's own.
     shell.type_text("SELECT 'one' AS line;");
     shell.press(&ctrl('o'));
     shell.wait_for_typed("gql> SELECT 'private' AS line;");
@@ -121,7 +121,7 @@ fn an_editor_of_ones_own() {
 
 #[test]
 fn vi_mode_and_no_colours_by_the_file_of_settings() {
-    let place = Place::folder();
+    let place = Home::folder();
     place.write(
         ".config/genomdb/gql.toml",
         "edit_mode = 'vi'\nformat = 'csv'\ntiming = false\ncolor = false\n",

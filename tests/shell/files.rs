@@ -6,12 +6,12 @@ use std::{
 };
 
 use crate::shell::{
-    place::{Place, text_of},
+    home::{Home, text_of},
     terminal::ctrl,
 };
 
-/// Runs a program in the home of a place, on its data folder: code, standard output, standard error.
-fn run(place: &Place, program: &str, arguments: &[&str]) -> (i32, String, String) {
+/// Runs a program in the home of a place, on its data directory: code, standard output, standard error.
+fn run(place: &Home, program: &str, arguments: &[&str]) -> (i32, String, String) {
     let mut command = Command::new(program);
     for (name, _) in std::env::vars().filter(|(name, _)| name.starts_with("GENOMDB_")) {
         command.env_remove(name);
@@ -28,16 +28,16 @@ fn run(place: &Place, program: &str, arguments: &[&str]) -> (i32, String, String
     (output.status.code().unwrap(), text(output.stdout), text(output.stderr))
 }
 
-fn query(place: &Place, arguments: &[&str]) -> (i32, String, String) {
+fn query(place: &Home, arguments: &[&str]) -> (i32, String, String) {
     run(place, env!("CARGO_BIN_EXE_genomdb"), &[&["query"], arguments].concat())
 }
 
-fn gql(place: &Place, arguments: &[&str]) -> (i32, String, String) {
+fn gql(place: &Home, arguments: &[&str]) -> (i32, String, String) {
     run(place, env!("CARGO_BIN_EXE_gql"), arguments)
 }
 
 /// Returns the names of the files in the home of the shell.
-fn names(place: &Place) -> Vec<String> {
+fn names(place: &Home) -> Vec<String> {
     let entries = std::fs::read_dir(place.folder.path().join("home")).unwrap();
     let mut names: Vec<_> = entries.map(|entry| entry.unwrap().file_name().into_string().unwrap()).collect();
     names.sort();
@@ -46,7 +46,7 @@ fn names(place: &Place) -> Vec<String> {
 
 #[test]
 fn an_ending_decides_the_format() {
-    let place = Place::folder();
+    let place = Home::folder();
     for (file, expected) in [
         ("a.csv", "n,t\n1,x\n"),
         ("a.tsv", "n\tt\n1\tx\n"),
@@ -76,7 +76,7 @@ fn an_ending_decides_the_format() {
 
 #[test]
 fn what_cannot_be_written_is_refused_unless_a_format_is_said() {
-    let place = Place::folder();
+    let place = Home::folder();
     for file in ["x.parquet.gz", "x.xls", "x.csv.zst"] {
         let (code, out, err) = query(&place, &["-o", file, "SELECT * FROM reads"]);
         assert!(code == 2 && out.is_empty() && err.contains(file), "{code}: {err}");
@@ -105,7 +105,7 @@ fn what_cannot_be_written_is_refused_unless_a_format_is_said() {
 
 #[test]
 fn a_file_is_whole_or_as_it_was() {
-    let place = Place::folder();
+    let place = Home::folder();
     // The first rows come, and the last cannot be computed.
     let broken =
         "SELECT 1 / (ordinal - 3277) AS n FROM (SELECT row_number() OVER () - 1 AS ordinal FROM reads)";
@@ -133,14 +133,14 @@ fn a_file_is_whole_or_as_it_was() {
 
 #[test]
 fn a_result_ends_with_its_line() {
-    let place = Place::folder();
+    let place = Home::folder();
     let (code, out, err) = gql(&place, &["-F", "json", "-c", "SELECT 1 AS a; SELECT nothing"]);
     assert_eq!((code, out.as_str()), (1, "[{\"a\":1}]\n"), "{err}");
 }
 
 #[test]
 fn a_query_that_is_stopped_leaves_nothing_at_the_prompt() {
-    let place = Place::folder();
+    let place = Home::folder();
     let shell = place.shell(&[]);
     shell.enter("\\o out.csv");
     shell.enter("SELECT 1 AS n;");

@@ -3,7 +3,7 @@
 use genomdb_test_support::Wait;
 
 use crate::shell::{
-    place::{Place, text_of},
+    home::{Home, text_of},
     terminal::ctrl,
 };
 
@@ -12,7 +12,7 @@ const ENDLESS: &str = "SELECT count(*) FROM reads a, reads b, reads c WHERE a.po
 
 #[test]
 fn an_error_points_and_the_prompt_stays() {
-    for place in Place::both() {
+    for place in Home::both() {
         let shell = place.shell(&[]);
         shell.enter("SELECT mapp FROM reads;");
         let screen = shell.wait_for_prompt_after("did you mean `mapq`?");
@@ -29,7 +29,7 @@ fn an_error_points_and_the_prompt_stays() {
 
 #[test]
 fn ctrl_c_ends_the_query_and_keeps_the_shell() {
-    for place in Place::both() {
+    for place in Home::both() {
         let shell = place.shell(&[]);
         shell.enter(ENDLESS);
         let screen = shell.wait_for_text("Ctrl-C cancels");
@@ -57,7 +57,7 @@ fn ctrl_c_ends_the_query_and_keeps_the_shell() {
 
 #[test]
 fn what_is_taller_than_the_screen_goes_through_the_pager() {
-    let place = Place::folder();
+    let place = Home::folder();
     let paged = place.file("paged");
     let pager = format!("cat > {}; echo a pager was here", paged.display());
     let shell = place.shell_with(&[("PAGER", &pager)], &[]);
@@ -87,7 +87,7 @@ fn what_is_taller_than_the_screen_goes_through_the_pager() {
 
 #[test]
 fn wide_rows_fit_the_screen() {
-    let place = Place::folder();
+    let place = Home::folder();
     let shell = place.shell(&["--quiet"]);
     shell.enter("SELECT * FROM reads ORDER BY qname, flag LIMIT 1;");
     let screen = shell.wait_for_prompt_after("(1 row)");
@@ -100,14 +100,14 @@ fn wide_rows_fit_the_screen() {
 
 #[test]
 fn nobody_to_ask() {
-    let place = Place::nowhere();
+    let place = Home::nowhere();
     let (code, screen) = place.shell_of((24, 100), &[], &[]).end();
     assert!(code == 3 && screen.contains("cannot reach http://127.0.0.1"), "{code}: {screen}");
 }
 
 #[test]
 fn no_line_is_lost_that_arrives_while_a_statement_runs() {
-    let place = Place::folder();
+    let place = Home::folder();
     let shell = place.shell(&[]);
     // While no prompt reads, the terminal turns Enter into a line feed.
     shell.press("\\o out.csv\nSELECT 1 AS n;\nSELECT\t2 AS n\nWHERE false\n;\nSELECT 3");

@@ -1,6 +1,6 @@
 //! Replays the session of docs/guides/shell.md line by line.
 
-use crate::shell::place::Place;
+use crate::shell::home::Home;
 
 /// Returns the lines of the session in the document.
 fn recorded() -> Vec<String> {
@@ -14,7 +14,7 @@ fn recorded() -> Vec<String> {
 #[test]
 fn the_recorded_session_happens_so() {
     let session = recorded();
-    for place in Place::both() {
+    for place in Home::both() {
         // The terminal is taller than the session, so that all of it is on the screen in the end.
         let rows = u16::try_from(session.len() + 5).unwrap();
         let shell = place.shell_of((rows, 100), &[], &["--quiet", "--no-color"]);

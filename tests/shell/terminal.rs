@@ -49,7 +49,7 @@ struct State {
     is_closed: bool,
 }
 
-/// The terminal's replies to programs that ask for the position of the cursor.
+/// The terminal's replies to programs that request the position of the cursor.
 #[derive(Default)]
 struct Replies(Vec<String>);
 
@@ -108,7 +108,7 @@ impl Terminal {
         self.wait(&format!("`{end}` before the cursor"), |screen| before_cursor(screen).ends_with(&end));
     }
 
-    /// Waits until a text stands before the cursor, whatever hints stand behind it.
+    /// Waits until a text stands before the cursor, whatever hints stand after it.
     #[track_caller]
     pub(crate) fn wait_for_typed(&self, text: &str) {
         self.wait(&format!("`{text}` before the cursor"), |screen| before_cursor(screen).ends_with(text));
@@ -121,7 +121,7 @@ impl Terminal {
         self.press(ENTER);
     }
 
-    /// Waits for a prompt with nothing behind it, below `text`.
+    /// Waits for a prompt with nothing after it, below `text`.
     #[track_caller]
     pub(crate) fn wait_for_prompt_after(&self, text: &str) -> String {
         self.wait_for(&format!("`{text}` and a prompt"), |screen| {

@@ -242,7 +242,9 @@ async fn cluster_plan(connection: &Connection, text: &str) -> String {
     use futures::TryStreamExt as _;
     let statement = genomdb_engine::Statement::parse(&format!("EXPLAIN {text}")).unwrap();
     let answer = connection.node.query(&connection.session, &statement, &crate::sql::observer()).await;
-    let Ok(genomdb_engine::Answer::Rows(rows)) = answer else { return format!("{:?}", answer.err()) };
+    let Ok(genomdb_engine::StatementResult::Rows(rows)) = answer else {
+        return format!("{:?}", answer.err());
+    };
     let batches: Vec<_> = rows.try_collect().await.unwrap();
     batches.last().unwrap().column(1).as_string::<i32>().value(0).to_owned()
 }

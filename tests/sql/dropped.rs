@@ -18,8 +18,8 @@ async fn a_query_that_is_dropped_at_any_moment_leaves_nothing() {
     // Other seeds take other files.
     let step = genomdb_test_support::sized(3, 1);
     for file in files().into_iter().skip(seed as usize % step).step_by(step) {
-        let folder = tempfile::tempdir().unwrap();
-        let node = open(folder.path()).await;
+        let directory = tempfile::tempdir().unwrap();
+        let node = open(directory.path()).await;
         let connection = Connection { session: node.session(Principal::local()), node };
         for statement in [MEMORY, "SELECT count(*) FROM reads"] {
             connection.output(statement).await.unwrap();
@@ -42,7 +42,7 @@ async fn a_query_that_is_dropped_at_any_moment_leaves_nothing() {
             let _ = tokio::time::timeout(moment, connection.output(&text)).await;
             let left = || {
                 let running = connection.node.queries().list().len();
-                (tasks().saturating_sub(before), running, open_files(folder.path()))
+                (tasks().saturating_sub(before), running, open_files(directory.path()))
             };
             let wait = genomdb_test_support::Wait::new();
             while left() != (0, 0, 0) {
@@ -51,7 +51,7 @@ async fn a_query_that_is_dropped_at_any_moment_leaves_nothing() {
                 tokio::time::sleep(wait.next_pause(state)).await;
             }
         }
-        // No query keeps the folder from others, or holds rows that are dropped.
+        // No query keeps the directory from others, or holds rows that are dropped.
         connection.output("DROP TABLE reads CASCADE").await.unwrap();
         connection.node.close().await.unwrap();
     }
@@ -61,9 +61,9 @@ fn tasks() -> usize {
     tokio::runtime::Handle::current().metrics().num_alive_tasks()
 }
 
-/// Counts the open files of a folder that have no name any more, as those of queries that spill.
-fn open_files(folder: &Path) -> usize {
+/// Counts the open files of a directory that have no name any more, as those of queries that spill.
+fn open_files(directory: &Path) -> usize {
     let open = std::fs::read_dir("/proc/self/fd").into_iter().flatten();
     let paths = open.filter_map(|entry| std::fs::read_link(entry.ok()?.path()).ok());
-    paths.filter(|path| path.starts_with(folder) && path.to_string_lossy().ends_with(" (deleted)")).count()
+    paths.filter(|path| path.starts_with(directory) && path.to_string_lossy().ends_with(" (deleted)")).count()
 }

@@ -1,1 +1,1 @@
-//! Tests that cross crates: each folder beside this one is a test of its own, and this library is empty.
+//! Tests that cross crates: each directory beside this one is a test of its own, and this library is empty.

@@ -12,7 +12,7 @@ pub(crate) fn cited(tree: &Tree) -> Vec<String> {
     let prefixes: BTreeSet<&str> = listed.iter().filter_map(|id| Some(id.split_once('-')?.0)).collect();
     let mut in_code: BTreeMap<String, &str> = BTreeMap::new();
     let mut in_tests: BTreeMap<String, &str> = BTreeMap::new();
-    for (path, text) in tree.ending_in(".rs").filter(|(path, _)| !path.starts_with("tests/tidy/")) {
+    for (path, text) in tree.with_extension(".rs").filter(|(path, _)| !path.starts_with("tests/tidy/")) {
         let (code, tests) = split_tests(path, text);
         in_code.extend(citations(code, &prefixes).map(|id| (id, path)));
         in_tests.extend(citations(tests, &prefixes).map(|id| (id, path)));
@@ -48,7 +48,7 @@ fn is_id(text: &str) -> bool {
     })
 }
 
-/// Splits a file into code and tests: all under a folder or file of tests, or after `#[cfg(test)]`.
+/// Splits a file into code and tests: all under a directory or file of tests, or after `#[cfg(test)]`.
 fn split_tests<'a>(path: &str, text: &'a str) -> (&'a str, &'a str) {
     let is_test = path.starts_with("tests/")
         || path.contains("/tests/")

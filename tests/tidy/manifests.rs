@@ -4,7 +4,7 @@ use toml::Table;
 
 use super::tree::Tree;
 
-/// A crate: its folder, its layer, and the crates that it may use.
+/// A crate: its directory, its layer, and the crates that it may use.
 struct Rule {
     name: &'static str,
     layer: u8,
@@ -79,12 +79,12 @@ const OWNED: &[(&str, &[&str])] = &[
     ("object_store", &["engine"]),
 ];
 
-/// Returns the folder and the parsed text of every member's manifest.
+/// Returns the directory and the parsed text of every member's manifest.
 fn members(tree: &Tree) -> Vec<(&str, Table)> {
-    let manifests = tree.ending_in("/Cargo.toml").filter_map(|(path, text)| {
+    let manifests = tree.with_extension("/Cargo.toml").filter_map(|(path, text)| {
         let path = path.strip_prefix("support/").unwrap_or(path);
-        let folder = path.strip_suffix("/Cargo.toml").filter(|folder| !folder.contains('/'))?;
-        Some((folder, text.parse::<Table>().unwrap()))
+        let directory = path.strip_suffix("/Cargo.toml").filter(|directory| !directory.contains('/'))?;
+        Some((directory, text.parse::<Table>().unwrap()))
     });
     manifests.collect()
 }
@@ -97,27 +97,27 @@ fn section<'a>(manifest: &'a Table, name: &str) -> impl Iterator<Item = (&'a Str
 /// Finds dependencies that the table forbids; tests may use any crate of a lower layer.
 pub(crate) fn edges(tree: &Tree) -> Vec<String> {
     let mut violations = Vec::new();
-    for (folder, manifest) in members(tree) {
-        let Some(rule) = CRATES.iter().find(|rule| rule.name == folder) else {
-            violations.push(format!("{folder}: not in the dependency table"));
+    for (directory, manifest) in members(tree) {
+        let Some(rule) = CRATES.iter().find(|rule| rule.name == directory) else {
+            violations.push(format!("{directory}: not in the dependency table"));
             continue;
         };
         let name = manifest.get("package").and_then(|package| package.get("name")?.as_str());
-        if name != Some(folder) && name != Some(&format!("genomdb-{folder}")) {
-            violations.push(format!("{folder}: its package is named {}", name.unwrap_or("nothing")));
+        if name != Some(directory) && name != Some(&format!("genomdb-{directory}")) {
+            violations.push(format!("{directory}: its package is named {}", name.unwrap_or("nothing")));
         }
         let ours = |name: &String| name.strip_prefix("genomdb-").map(str::to_owned);
         for section_name in ["dependencies", "build-dependencies"] {
             for used in section(&manifest, section_name).filter_map(|(name, _)| ours(name)) {
                 if !rule.may_use.contains(&used.as_str()) {
-                    violations.push(format!("{folder}: may not use {used}"));
+                    violations.push(format!("{directory}: may not use {used}"));
                 }
             }
         }
         for used in section(&manifest, "dev-dependencies").filter_map(|(name, _)| ours(name)) {
             let below = CRATES.iter().any(|other| other.name == used && other.layer < rule.layer);
-            if !below && used != folder {
-                violations.push(format!("{folder}: its tests may not use {used}, which is not below"));
+            if !below && used != directory {
+                violations.push(format!("{directory}: its tests may not use {used}, which is not below"));
             }
         }
     }
@@ -127,8 +127,8 @@ pub(crate) fn edges(tree: &Tree) -> Vec<String> {
 /// Finds dependencies that belong to one crate and are used by another.
 pub(crate) fn owned_dependencies(tree: &Tree) -> Vec<String> {
     let mut violations = Vec::new();
-    for (folder, manifest) in members(tree) {
-        if ["tests", "examples", "fuzz", "workspace-hack"].contains(&folder) {
+    for (directory, manifest) in members(tree) {
+        if ["tests", "examples", "fuzz", "workspace-hack"].contains(&directory) {
             continue;
         }
         for section_name in ["dependencies", "build-dependencies", "dev-dependencies"] {
@@ -136,8 +136,8 @@ pub(crate) fn owned_dependencies(tree: &Tree) -> Vec<String> {
                 for (owned, owners) in OWNED {
                     let matches = name == owned
                         || name.strip_prefix(owned).is_some_and(|rest| rest.starts_with(['-', '_']));
-                    if matches && !owners.contains(&folder) {
-                        violations.push(format!("{folder}: {name} belongs to {}", owners.join(", ")));
+                    if matches && !owners.contains(&directory) {
+                        violations.push(format!("{directory}: {name} belongs to {}", owners.join(", ")));
                     }
                 }
             }
@@ -149,13 +149,14 @@ pub(crate) fn owned_dependencies(tree: &Tree) -> Vec<String> {
 /// Finds versions outside of the workspace's manifest.
 pub(crate) fn versions(tree: &Tree) -> Vec<String> {
     let mut violations = Vec::new();
-    for (folder, manifest) in members(tree) {
+    for (directory, manifest) in members(tree) {
         for section_name in ["dependencies", "build-dependencies", "dev-dependencies"] {
             for (name, value) in section(&manifest, section_name) {
                 let inherited = value.get("workspace").and_then(toml::Value::as_bool) == Some(true);
-                let is_itself = *name == format!("genomdb-{folder}");
+                let is_itself = *name == format!("genomdb-{directory}");
                 if !inherited && !is_itself {
-                    violations.push(format!("{folder}: {name} does not take its version from the workspace"));
+                    violations
+                        .push(format!("{directory}: {name} does not take its version from the workspace"));
                 }
             }
         }
@@ -169,8 +170,10 @@ pub(crate) fn lints(tree: &Tree) -> Vec<String> {
         manifest.get("lints").and_then(|lints| lints.get("workspace")?.as_bool()) == Some(true)
     };
     let members = members(tree).into_iter();
-    let disobeying = members.filter(|(folder, manifest)| *folder != "kernels" && !obeys(manifest));
-    disobeying.map(|(folder, _)| format!("{folder}: does not take the lints of the workspace")).collect()
+    let disobeying = members.filter(|(directory, manifest)| *directory != "kernels" && !obeys(manifest));
+    disobeying
+        .map(|(directory, _)| format!("{directory}: does not take the lints of the workspace"))
+        .collect()
 }
 
 mod broken {

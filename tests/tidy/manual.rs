@@ -6,7 +6,7 @@ const CONTENTS: &str = "docs/SUMMARY.md";
 const SETTINGS: &str = "docs/reference/settings.md";
 
 fn pages(tree: &Tree) -> impl Iterator<Item = (&str, &str)> {
-    tree.ending_in(".md").filter(|(path, _)| path.starts_with("docs/") && *path != CONTENTS)
+    tree.with_extension(".md").filter(|(path, _)| path.starts_with("docs/") && *path != CONTENTS)
 }
 
 /// Finds pages that mdBook would leave out.
@@ -35,7 +35,7 @@ pub(crate) fn variables(tree: &Tree) -> Vec<String> {
     let is_product =
         |path: &str| ["cli/src/", "engine/src/", "server/src/"].iter().any(|own| path.starts_with(own));
     let mut violations = Vec::new();
-    for (path, text) in tree.ending_in(".rs").filter(|(path, _)| is_product(path)) {
+    for (path, text) in tree.with_extension(".rs").filter(|(path, _)| is_product(path)) {
         for name in text.split("\"GENOMDB_").skip(1).filter_map(|rest| Some(rest.split_once('"')?.0)) {
             // `GENOMDB_BUILD` is a variable of the compiler.
             if name != "BUILD" && !name.contains([' ', '=']) && !page.contains(&format!("`GENOMDB_{name}`")) {

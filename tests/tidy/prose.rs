@@ -48,12 +48,12 @@ fn lines_with(tree: &Tree, forbidden: &[&str], exempt: fn(&str) -> bool) -> Vec<
 /// Finds links in documents that lead to no file or heading, and paths in backticks without a file.
 pub(crate) fn links(tree: &Tree) -> Vec<String> {
     let mut violations = Vec::new();
-    for (path, text) in tree.ending_in(".md") {
-        let folder = path.rsplit_once('/').map_or("", |(folder, _)| folder);
+    for (path, text) in tree.with_extension(".md") {
+        let directory = path.rsplit_once('/').map_or("", |(directory, _)| directory);
         for target in targets(text).filter(|target| !target.contains("://") && !target.starts_with("mailto:"))
         {
             let (file, heading) = target.split_once('#').unwrap_or((target, ""));
-            let file = if file.is_empty() { path.to_owned() } else { joined(folder, file) };
+            let file = if file.is_empty() { path.to_owned() } else { joined(directory, file) };
             if !tree.holds(&file) {
                 violations.push(format!("{path}: the link `{target}` leads nowhere"));
             } else if !heading.is_empty() && !tree.text(&file).is_some_and(|text| has_heading(text, heading))
@@ -62,7 +62,7 @@ pub(crate) fn links(tree: &Tree) -> Vec<String> {
             }
         }
         for named in text.split('`').skip(1).step_by(2).filter(|named| is_source_path(named)) {
-            if !tree.holds(named) && !tree.holds(&joined(folder, named)) {
+            if !tree.holds(named) && !tree.holds(&joined(directory, named)) {
                 violations.push(format!("{path}: there is no `{named}`"));
             }
         }
@@ -80,12 +80,12 @@ fn is_source_path(named: &str) -> bool {
     let plain = named.bytes().all(|byte| byte.is_ascii_alphanumeric() || b"/_-.".contains(&byte));
     plain
         && named.contains('/')
-        && [".rs", ".md", ".pest", ".gql"].iter().any(|ending| named.ends_with(ending))
+        && [".rs", ".md", ".pest", ".gql"].iter().any(|extension| named.ends_with(extension))
 }
 
-/// Joins `folder` and a relative path to one path from the root.
-fn joined(folder: &str, relative: &str) -> String {
-    let mut parts: Vec<&str> = folder.split('/').filter(|part| !part.is_empty()).collect();
+/// Joins `directory` and a relative path to one path from the root.
+fn joined(directory: &str, relative: &str) -> String {
+    let mut parts: Vec<&str> = directory.split('/').filter(|part| !part.is_empty()).collect();
     for part in relative.split('/') {
         match part {
             "" | "." => {}
@@ -111,7 +111,7 @@ fn has_heading(text: &str, anchor: &str) -> bool {
 pub(crate) fn decisions(tree: &Tree) -> Vec<String> {
     let mut by_number: BTreeMap<&str, &str> = BTreeMap::new();
     let mut violations = Vec::new();
-    for (path, _) in tree.ending_in(".md") {
+    for (path, _) in tree.with_extension(".md") {
         let Some(name) = path.strip_prefix("docs/internals/decisions/") else { continue };
         let Some((number, _)) = name.split_once('-').filter(|(number, _)| number.parse::<u16>().is_ok())
         else {

@@ -9,7 +9,9 @@ const EMPTY_NAMES: &[&str] = &["mod", "utils", "util", "common", "helpers", "hel
 
 /// Finds source files that are too long to read.
 pub(crate) fn length(tree: &Tree) -> Vec<String> {
-    let sources = [".rs", ".ts", ".tsx", ".css", ".py"].into_iter().flat_map(|ending| tree.ending_in(ending));
+    let sources = [".rs", ".ts", ".tsx", ".css", ".py"]
+        .into_iter()
+        .flat_map(|extension| tree.with_extension(extension));
     let written = sources.filter(|(path, _)| !path.contains(".generated."));
     let lengths = written.map(|(path, text)| (path, text.lines().count()));
     let long = lengths.filter(|(_, lines)| *lines > LINES_MAX);
@@ -18,7 +20,7 @@ pub(crate) fn length(tree: &Tree) -> Vec<String> {
 
 /// Finds source files that do not open with a description of themselves.
 pub(crate) fn opening(tree: &Tree) -> Vec<String> {
-    let silent = tree.ending_in(".rs").filter(|(path, text)| {
+    let silent = tree.with_extension(".rs").filter(|(path, text)| {
         let first = text.lines().next().unwrap_or_default();
         !path.ends_with("build.rs") && !first.starts_with("//! ")
     });
@@ -29,7 +31,7 @@ pub(crate) fn opening(tree: &Tree) -> Vec<String> {
 pub(crate) fn names(tree: &Tree) -> Vec<String> {
     let stem =
         |path: &str| path.rsplit('/').next().and_then(|name| name.strip_suffix(".rs")).map(str::to_owned);
-    let named = tree.ending_in(".rs").filter_map(|(path, _)| Some((path, stem(path)?)));
+    let named = tree.with_extension(".rs").filter_map(|(path, _)| Some((path, stem(path)?)));
     let empty = named.filter(|(_, stem)| EMPTY_NAMES.contains(&stem.as_str()));
     empty.map(|(path, stem)| format!("{path}: `{stem}` says nothing about what is in it")).collect()
 }

@@ -8,17 +8,17 @@ pub(crate) struct Tree {
     files: BTreeMap<String, String>,
 }
 
-/// Folders without sources: those that git ignores, and git's own.
+/// Directories without sources: those that git ignores, and git's own.
 const SKIPPED: &[&str] =
     &["target", ".git", "genomdb-data", "node_modules", "dist", "test-results", "__pycache__", ".venv"];
-/// A file without one of these endings is data, and no rule reads it.
-const ENDINGS: &[&str] = &[
+/// A file without one of these extensions is data, and no rule reads it.
+const EXTENSIONS: &[&str] = &[
     ".rs", ".toml", ".md", ".pest", ".gql", ".slt", ".sh", ".py", ".ts", ".tsx", ".js", ".css", ".json",
     ".tsv", ".ci/run",
 ];
 
 impl Tree {
-    /// Returns the tree of all files below the folder that holds the workspace.
+    /// Returns the tree of all files below the directory that holds the workspace.
     pub(crate) fn of_this_repository() -> Self {
         let mut tree = Self { files: BTreeMap::new() };
         let root = Path::new(env!("CARGO_MANIFEST_DIR")).parent().unwrap();
@@ -33,8 +33,8 @@ impl Tree {
         Self { files: files.iter().map(owned).collect() }
     }
 
-    fn add(&mut self, folder: &Path, prefix: &str) {
-        for entry in fs::read_dir(folder).unwrap() {
+    fn add(&mut self, directory: &Path, prefix: &str) {
+        for entry in fs::read_dir(directory).unwrap() {
             let entry = entry.unwrap();
             let name = entry.file_name().into_string().unwrap();
             let path = format!("{prefix}{name}");
@@ -42,7 +42,7 @@ impl Tree {
             if kind.is_dir() && !SKIPPED.contains(&name.as_str()) {
                 self.add(&entry.path(), &format!("{path}/"));
             } else if kind.is_file() {
-                let is_text = ENDINGS.iter().any(|ending| path.ends_with(ending));
+                let is_text = EXTENSIONS.iter().any(|extension| path.ends_with(extension));
                 let text = if is_text { fs::read_to_string(entry.path()).unwrap() } else { String::new() };
                 self.files.insert(path, text);
             }
@@ -54,16 +54,16 @@ impl Tree {
         self.files.get(path).map(String::as_str)
     }
 
-    /// Returns whether there is such a file, or a folder with files in it.
+    /// Returns whether there is such a file, or a directory with files in it.
     pub(crate) fn holds(&self, path: &str) -> bool {
-        let folder = format!("{}/", path.trim_end_matches('/'));
-        self.files.contains_key(path) || self.files.keys().any(|file| file.starts_with(&folder))
+        let directory = format!("{}/", path.trim_end_matches('/'));
+        self.files.contains_key(path) || self.files.keys().any(|file| file.starts_with(&directory))
     }
 
     /// Returns every file with this ending, by path.
-    pub(crate) fn ending_in(&self, ending: &str) -> impl Iterator<Item = (&str, &str)> {
+    pub(crate) fn with_extension(&self, extension: &str) -> impl Iterator<Item = (&str, &str)> {
         let files = self.files.iter().map(|(path, text)| (path.as_str(), text.as_str()));
-        files.filter(move |(path, _)| path.ends_with(ending))
+        files.filter(move |(path, _)| path.ends_with(extension))
     }
 
     /// Returns every file that is text.

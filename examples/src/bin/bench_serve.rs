@@ -1,7 +1,7 @@
 //! Measures a server as its clients see it: the time of a region query over HTTP and Flight SQL, and the
 //! speed of a large result. `cargo xtask bench-serve` builds and runs it.
 //!
-//! `bench_serve GENOMDB FOLDER SECONDS`: the binary of the server, a data folder with a table `reads`, and
+//! `bench_serve GENOMDB FOLDER SECONDS`: the binary of the server, a data directory with a table `reads`, and
 //! the time of each measurement.
 
 use std::{
@@ -27,7 +27,7 @@ type Result<T> = std::result::Result<T, Box<dyn Error + Send + Sync>>;
 
 /// The width of a region.
 const REGION: u64 = 10_000;
-/// The number of regions that are asked for in turn.
+/// The number of regions that are requested in turn.
 const REGIONS: usize = 1_000;
 const CLIENTS: [usize; 3] = [1, 8, 64];
 /// The query of a large result.
@@ -35,11 +35,11 @@ const LARGE: &str = "SELECT qname, flag, chrom, pos, mapq, cigar, seq, qual FROM
 
 fn main() -> Result<()> {
     let arguments: Vec<String> = std::env::args().skip(1).collect();
-    let [program, folder, seconds] = arguments.as_slice() else {
+    let [program, directory, seconds] = arguments.as_slice() else {
         return Err("bench_serve GENOMDB FOLDER SECONDS".into());
     };
     let time = Duration::from_secs(seconds.parse()?);
-    let server = Server::start(program, folder)?;
+    let server = Server::start(program, directory)?;
     eprintln!("ready after {:.0} ms", server.ready.as_secs_f64() * 1_000.0);
     let queries = Arc::new(queries(&server.http)?);
     for format in ["arrow", "json"] {
@@ -56,7 +56,7 @@ fn main() -> Result<()> {
     }
     large(&server)?;
     drop(server);
-    paired(folder, time * 4, &queries)
+    paired(directory, time * 4, &queries)
 }
 
 /// A client that asks one query after another.
@@ -65,7 +65,7 @@ trait Client {
     fn ask(&mut self, query: &str) -> Result<()>;
 }
 
-/// Lets `clients` clients ask for a while, and returns the time of each answer.
+/// Lets `clients` clients request a while, and returns the time of each answer.
 fn many<C: Client>(
     clients: usize,
     time: Duration,
@@ -124,10 +124,10 @@ struct Server {
 }
 
 impl Server {
-    fn start(program: &str, folder: &str) -> Result<Self> {
+    fn start(program: &str, directory: &str) -> Result<Self> {
         let began = Instant::now();
         let mut process = Command::new(program)
-            .args(["serve", "--data", folder, "--listen", "127.0.0.1:0", "--replicas", "1"])
+            .args(["serve", "--data", directory, "--listen", "127.0.0.1:0", "--replicas", "1"])
             .env("GENOMDB_LOG", "warn")
             .stdin(Stdio::null())
             .stdout(Stdio::piped())
@@ -332,10 +332,10 @@ fn large(server: &Server) -> Result<()> {
 
 /// Runs the same queries in turn without a server and by each protocol, on one node: this tells the cost of a
 /// server apart from the speed of the machine.
-fn paired(folder: &str, time: Duration, queries: &[String]) -> Result<()> {
+fn paired(directory: &str, time: Duration, queries: &[String]) -> Result<()> {
     const WAYS: [&str; 4] = ["in this process", "HTTP arrow", "HTTP json", "Flight SQL"];
     let runtime = tokio::runtime::Runtime::new()?;
-    let node = Arc::new(Node::open(folder.as_ref(), &Config::default())?);
+    let node = Arc::new(Node::open(directory.as_ref(), &Config::default())?);
     let listener = TcpListener::bind("127.0.0.1:0")?;
     let server = http::Server::start_with(Arc::clone(&node), listener, http::Options::default())?;
     let address = server.address().to_string();

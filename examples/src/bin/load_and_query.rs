@@ -1,4 +1,4 @@
-//! GenomDB inside a program of yours: open a folder, load a BAM, ask for a region, read Arrow batches.
+//! GenomDB inside a program of yours: open a directory, load a BAM, request a region, read Arrow batches.
 //!
 //! Run it from the root of the repository: `cargo run -p genomdb-examples --bin load_and_query`.
 
@@ -12,8 +12,8 @@ use genomdb_engine::{
 
 #[tokio::main]
 async fn main() -> Result<(), Box<dyn Error>> {
-    let folder = std::env::temp_dir().join(format!("genomdb-example-{}", std::process::id()));
-    let node = Node::open(&folder, &Config::default())?;
+    let directory = std::env::temp_dir().join(format!("genomdb-example-{}", std::process::id()));
+    let node = Node::open(&directory, &Config::default())?;
 
     // A load is all or nothing. An observer would hear of its progress, and a token can stop it.
     let observer: Arc<dyn Observer> = Arc::new(Silent);
@@ -39,6 +39,6 @@ async fn main() -> Result<(), Box<dyn Error>> {
         eprintln!("{}", pretty_format_batches(&batches)?);
     }
     node.close().await?;
-    std::fs::remove_dir_all(&folder)?;
+    std::fs::remove_dir_all(&directory)?;
     Ok(())
 }

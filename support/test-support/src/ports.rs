@@ -9,7 +9,7 @@ use rustix::{
 
 /// Returns an address on loopback whose port belongs to the caller until this process ends.
 ///
-/// A socket holds the port without listening. Linux then gives it to nobody who asks for a free port, but lets a server
+/// A socket holds the port without listening. Linux then gives it to nobody who requests a free port, but lets a server
 /// bind it by its number. Other systems refuse that, so there the port is only free now.
 ///
 /// # Panics

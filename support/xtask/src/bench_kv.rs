@@ -25,7 +25,7 @@ pub(crate) struct BenchKvArgs {
     /// Measure loads of this file instead, embedded and through three nodes in turn.
     #[arg(long, conflicts_with = "idle_ranges")]
     load: Option<PathBuf>,
-    /// Folder for the data, on the disk to measure.
+    /// Directory for the data, on the disk to measure.
     #[arg(long)]
     folder: Option<PathBuf>,
 }

@@ -13,7 +13,7 @@ use crate::{
 /// The arguments of `cargo xtask bench-serve`.
 #[derive(Debug, Args)]
 pub(crate) struct BenchServeArgs {
-    /// Data folder with a sorted table `reads`.
+    /// Data directory with a sorted table `reads`.
     #[arg(long)]
     data: PathBuf,
     /// Duration of each measurement, in seconds.

@@ -32,7 +32,7 @@ pub(crate) struct ClusterArgs {
     /// Number of nodes.
     #[arg(default_value_t = 3, value_parser = clap::value_parser!(u64).range(1..=32))]
     nodes: u64,
-    /// Folder for the data of the nodes, which go on with existing data; by default a temporary folder.
+    /// Directory for the data of the nodes, which go on with existing data; by default a temporary directory.
     #[arg(long, value_name = "DIR")]
     dir: Option<PathBuf>,
     /// Build with optimizations.

@@ -19,7 +19,7 @@ use crate::{TaskError, say, verify::workspace_root};
 /// The arguments of `cargo xtask package`.
 #[derive(Debug, Args)]
 pub(crate) struct PackageArgs {
-    /// Folder for the packages.
+    /// Directory for the packages.
     #[arg(long, value_name = "DIR", default_value = "target/packages")]
     out: PathBuf,
     /// Package this program instead of building one.
@@ -128,10 +128,10 @@ mod tests {
 
     #[test]
     fn packages_hold_one_program_with_two_names() {
-        let folder = tempfile::tempdir().unwrap();
-        let binary = folder.path().join("program");
+        let directory = tempfile::tempdir().unwrap();
+        let binary = directory.path().join("program");
         fs::write(&binary, b"\x7fELF GLIBC_2.17\0GLIBC_2.34\0GLIBC_2.9\0").unwrap();
-        let [tarball, debian] = write(&workspace_root().unwrap(), &binary, folder.path()).unwrap();
+        let [tarball, debian] = write(&workspace_root().unwrap(), &binary, directory.path()).unwrap();
 
         let files = unpacked(&fs::read(tarball).unwrap());
         let top = format!("genomdb-{VERSION}");
@@ -163,9 +163,9 @@ mod tests {
         assert!(files.contains_key("usr/share/doc/genomdb/copyright"));
         assert!(files.contains_key("usr/lib/systemd/system/genomdb.service"));
         assert!(files.contains_key("etc/genomdb/genomdb.yaml"));
-        // dpkg refuses a file whose folder has no entry before it in the archive.
-        for folder in ["usr", "usr/bin", "usr/share/doc/genomdb/examples/data"] {
-            assert_eq!(files[folder].0, 0o755, "{folder}");
+        // dpkg refuses a file whose directory has no entry before it in the archive.
+        for directory in ["usr", "usr/bin", "usr/share/doc/genomdb/examples/data"] {
+            assert_eq!(files[directory].0, 0o755, "{directory}");
         }
     }
 }

@@ -132,7 +132,7 @@ fn parse(seeds: &str) -> Result<(u64, u64), TaskError> {
 const SHORT_RUN_SECONDS: u64 = 300;
 const SHORT_RUN_SEEDS: u64 = 50;
 
-/// Returns a target folder for the simulation alone: no other build can use what is compiled for it.
+/// Returns a target directory for the simulation alone: no other build can use what is compiled for it.
 fn target_folder(root: &Path) -> PathBuf {
     target_directory(root).join("simulation")
 }

@@ -45,7 +45,7 @@ pub(crate) fn run(args: &VerifyArgs) -> Result<(), TaskError> {
     if args.without_tests { Ok(()) } else { cargo(&root, &["test", "--workspace"]) }
 }
 
-/// Returns the folder that holds the workspace.
+/// Returns the directory that holds the workspace.
 pub(crate) fn workspace_root() -> Result<PathBuf, TaskError> {
     let own = Path::new(env!("CARGO_MANIFEST_DIR"));
     let root = own.ancestors().nth(2).map(Path::to_owned);
@@ -89,10 +89,10 @@ fn examples(root: &Path) -> Result<(), TaskError> {
     let program = |name| Command::new(target_directory(root).join("debug").join(name));
     step("load_and_query", program("load_and_query").current_dir(root))?;
     say("-- examples/quickstart.gql")?;
-    let folder = tempfile::tempdir().map_err(TaskError::file("a temporary folder"))?;
+    let directory = tempfile::tempdir().map_err(TaskError::file("a temporary folder"))?;
     let output = program("gql")
         .args(["--format", "table", "--data"])
-        .arg(folder.path().join("data"))
+        .arg(directory.path().join("data"))
         .args(["--file", "examples/quickstart.gql"])
         .current_dir(root)
         .stdin(Stdio::null())

@@ -72,7 +72,7 @@ impl Node {
         let listen = known_address(folder, id).unwrap_or_else(|| "127.0.0.1:0".to_owned());
         command.args(["serve", "--node-id", &id.to_string(), "--listen", &listen, "--data"]).arg(&data);
         command.arg("--config").arg(folder.join("cluster.yaml"));
-        // Without notes about old nodes, a folder that was removed may begin anew.
+        // Without notes about old nodes, a directory that was removed may begin anew.
         command.env("XDG_STATE_HOME", "/dev/null");
         for address in join.iter().filter(|address| **address != listen) {
             command.args(["--join", address]);
@@ -124,7 +124,7 @@ impl Node {
         const TICKS_PER_SECOND: f64 = 100.0;
         let path = format!("/proc/{}/stat", self.process.id());
         let text = fs::read_to_string(&path).map_err(TaskError::file(&path))?;
-        // User and system time are the 12th and 13th field behind the name.
+        // User and system time are the 12th and 13th field after the name.
         let fields = text.rsplit(')').next().unwrap_or_default().split_whitespace().skip(11).take(2);
         Ok(fields.filter_map(|ticks| ticks.parse::<f64>().ok()).sum::<f64>() / TICKS_PER_SECOND)
     }

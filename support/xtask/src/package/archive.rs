@@ -19,14 +19,14 @@ pub(super) type Files = Vec<(PathBuf, Vec<u8>)>;
 /// An archive that is being written.
 pub(super) struct Content {
     top: PathBuf,
-    /// The folders that have an entry: dpkg makes none by itself.
+    /// The directories that have an entry: dpkg makes none by itself.
     folders: BTreeSet<PathBuf>,
     seconds: u64,
     builder: Builder<GzEncoder<Vec<u8>>>,
 }
 
 impl Content {
-    /// Begins an archive whose paths all lie in the folder `top`, or in none if its name is empty.
+    /// Begins an archive whose paths all are in the directory `top`, or in none if its name is empty.
     pub(super) fn new(top: &str) -> Self {
         let now = SystemTime::now().duration_since(UNIX_EPOCH);
         let encoder = GzEncoder::new(Vec::new(), Compression::default());
@@ -58,15 +58,16 @@ impl Content {
         self.builder.append_data(&mut header, path, bytes).map_err(packing)
     }
 
-    /// Returns the path in the archive, with entries for the folders above it.
+    /// Returns the path in the archive, with entries for the directories above it.
     fn place(&mut self, path: &str) -> Result<PathBuf, TaskError> {
         let path = self.top.join(path);
-        let above: Vec<&Path> = path.ancestors().skip(1).filter(|folder| *folder != Path::new("")).collect();
-        for folder in above.into_iter().rev() {
-            if self.folders.insert(folder.to_owned()) {
+        let above: Vec<&Path> =
+            path.ancestors().skip(1).filter(|directory| *directory != Path::new("")).collect();
+        for directory in above.into_iter().rev() {
+            if self.folders.insert(directory.to_owned()) {
                 let mut header = self.header(0o755, 0);
                 header.set_entry_type(EntryType::Directory);
-                self.builder.append_data(&mut header, folder, [].as_slice()).map_err(packing)?;
+                self.builder.append_data(&mut header, directory, [].as_slice()).map_err(packing)?;
             }
         }
         Ok(path)
@@ -95,7 +96,7 @@ pub(super) fn packing(source: std::io::Error) -> TaskError {
     TaskError::file("the package")(source)
 }
 
-/// Reads a file, or all files below a folder, in order of their names.
+/// Reads a file, or all files below a directory, in order of their names.
 pub(super) fn gather(from: &Path, path: &Path, files: &mut Files) -> Result<(), TaskError> {
     if !from.is_dir() {
         files.push((path.to_owned(), fs::read(from).map_err(TaskError::file(from))?));

@@ -3,7 +3,7 @@
 use super::archive::{Content, Files, packing};
 use crate::TaskError;
 
-/// The folder of documents, as Debian's policy has it (§ 12.3).
+/// The directory of documents, as Debian's policy has it (§ 12.3).
 const DOCUMENTS: &str = "usr/share/doc/genomdb";
 /// The settings of the service; dpkg keeps the changes of an administrator.
 const SETTINGS: &str = "etc/genomdb/genomdb.yaml";
@@ -72,7 +72,7 @@ Description: genomic database
     )
 }
 
-/// Returns the newest version of the C library whose symbols a program asks for.
+/// Returns the newest version of the C library whose symbols a program requests.
 fn newest_glibc(program: &[u8]) -> (u32, u32) {
     const MARK: &[u8] = b"GLIBC_";
     let versions = program.windows(MARK.len()).enumerate().filter(|(_, bytes)| *bytes == MARK);

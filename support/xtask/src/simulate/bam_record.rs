@@ -95,7 +95,7 @@ fn base_code(base: u8) -> u8 {
     }
 }
 
-/// Returns the smallest bin that holds the interval (SAM § 5.3); a record without a place has that of -1.
+/// Returns the smallest bin that holds the interval (SAM § 5.3); a record without a position has that of -1.
 fn bin(start: i32, end: i32) -> u16 {
     let last = end.max(start + 1) - 1;
     for (shift, offset) in [(14, 4681), (17, 585), (20, 73), (23, 9), (26, 1)] {

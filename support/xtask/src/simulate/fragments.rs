@@ -1,8 +1,8 @@
-//! The places of the library's fragments: any of them by its number, without drawing those before it.
+//! The positions of the library's fragments: any of them by its number, without drawing those before it.
 //!
 //! Random access lets one simulation come out sorted, streamed in bounded memory, or shuffled, with the same
-//! records. Fragments fall into *strata*: stretches of the genome that hold 64 each. Within its stratum a
-//! fragment lies anywhere, so that depth varies as in a real library over a read's length.
+//! records. Fragments fall into *strata*: segments of the genome that hold 64 each. Within its stratum a
+//! fragment is anywhere, so that depth varies as in a real library over a read's length.
 
 use super::{
     genome::{Genome, stream},
@@ -15,7 +15,7 @@ pub(crate) const STRATUM_FRAGMENTS: u64 = 64;
 /// The bases that must follow a fragment's start: its length and what deletions may add.
 const ROOM_BASES: usize = 1_000;
 
-/// The fate of a fragment, with the place of its other end where that lies elsewhere.
+/// The fate of a fragment, with the position of its other end where that is elsewhere.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(crate) enum Fate {
     /// Both ends map as they should.
@@ -26,26 +26,26 @@ pub(crate) enum Fate {
     MateUnmapped,
     /// Neither end maps.
     Unplaced,
-    /// The second end maps to another place of the genome.
-    Discordant(Place),
-    /// The first read runs from here to another place: a supplementary alignment.
-    Split(Place),
-    /// The first read has a second, equally good place.
-    Secondary(Place),
+    /// The second end maps to another position of the genome.
+    Discordant(Site),
+    /// The first read runs from here to another position: a supplementary alignment.
+    Split(Site),
+    /// The first read has a second, equally good position.
+    Secondary(Site),
 }
 
 /// A base of the reference: the contig's number and a 0-based position.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
-pub(crate) struct Place {
+pub(crate) struct Site {
     pub(crate) contig: usize,
     pub(crate) position: usize,
 }
 
-/// A fragment: its place, its length and its fate.
+/// A fragment: its position, its length and its fate.
 #[derive(Debug, Clone, Copy)]
 pub(crate) struct Fragment {
     pub(crate) fate: Fate,
-    pub(crate) place: Place,
+    pub(crate) site: Site,
     /// Bases from the fragment's first to its last.
     pub(crate) length: usize,
     pub(crate) haplotype: u8,
@@ -58,35 +58,35 @@ pub(crate) struct Fragment {
 pub(crate) struct Fragments {
     seed: u64,
     count: u64,
-    stretches: Vec<Stretch>,
+    segments: Vec<Segment>,
     startable: u64,
 }
 
-/// A stretch without N: `startable` bases from `place` on where a fragment may start.
+/// A segment without N: `startable` bases from `site` on where a fragment may start.
 #[derive(Debug)]
-struct Stretch {
+struct Segment {
     before: u64,
-    place: Place,
+    site: Site,
     startable: u64,
 }
 
 impl Fragments {
-    /// Spreads `count` fragments over the stretches of the genome that are long enough and without N.
+    /// Spreads `count` fragments over the segments of the genome that are long enough and without N.
     pub(crate) fn spread(genome: &Genome, count: u64, seed: u64) -> Option<Self> {
-        let mut stretches = Vec::new();
+        let mut segments = Vec::new();
         let mut startable = 0;
         for (contig, sequence) in genome.contigs.iter().enumerate() {
             let mut position = 0;
             for bases in sequence.bases.split(|base| !b"ACGT".contains(base)) {
                 if let Some(room) = bases.len().checked_sub(ROOM_BASES).filter(|room| *room > 0) {
-                    let place = Place { contig, position };
-                    stretches.push(Stretch { before: startable, place, startable: room as u64 });
+                    let site = Site { contig, position };
+                    segments.push(Segment { before: startable, site, startable: room as u64 });
                     startable += room as u64;
                 }
                 position += bases.len() + 1;
             }
         }
-        (startable > 0).then_some(Self { seed, count, stretches, startable })
+        (startable > 0).then_some(Self { seed, count, segments, startable })
     }
 
     /// Returns the number of fragments.
@@ -94,9 +94,9 @@ impl Fragments {
         self.count
     }
 
-    /// Returns the first place at which a fragment of this stratum or a later one may lie.
-    pub(crate) fn stratum_start(&self, stratum: u64) -> Place {
-        self.place(self.coordinate(stratum as f64))
+    /// Returns the first position at which a fragment of this stratum or a later one may lie.
+    pub(crate) fn stratum_start(&self, stratum: u64) -> Site {
+        self.site(self.coordinate(stratum as f64))
     }
 
     /// Returns the fragment of this number.
@@ -118,12 +118,12 @@ impl Fragments {
     fn draw(&self, number: u64) -> Fragment {
         let mut random = Random::new(self.seed, stream::GEOMETRY, number);
         let within = (number / STRATUM_FRAGMENTS) as f64 + random.unit();
-        let place = self.place(self.coordinate(within));
+        let site = self.site(self.coordinate(within));
         let length = random.normal(420.0, 95.0).clamp(160.0, 900.0) as usize;
         let haplotype = random.below(HAPLOTYPES) as u8;
         let first_is_right = random.bits() & 1 == 1;
         let draw = random.below(1_000_000);
-        let other = self.place(random.below(self.startable));
+        let other = self.site(random.below(self.startable));
         let fate = match draw {
             0..60_000 => Fate::Duplicate,
             60_000..65_000 => Fate::MateUnmapped,
@@ -133,22 +133,22 @@ impl Fragments {
             83_000..85_000 => Fate::Secondary(other),
             _ => Fate::Proper,
         };
-        Fragment { fate, place, length, haplotype, first_is_right }
+        Fragment { fate, site, length, haplotype, first_is_right }
     }
 
-    /// Converts a count of strata to one of startable bases, through all stretches.
+    /// Converts a count of strata to one of startable bases, through all segments.
     fn coordinate(&self, stratum: f64) -> u64 {
         let strata = self.count.div_ceil(STRATUM_FRAGMENTS).max(1) as f64;
         ((stratum / strata * self.startable as f64) as u64).min(self.startable - 1)
     }
 
-    fn place(&self, coordinate: u64) -> Place {
-        let next = self.stretches.partition_point(|stretch| stretch.before <= coordinate);
-        let stretch = next.checked_sub(1).and_then(|at| self.stretches.get(at));
-        stretch.map_or(Place { contig: 0, position: 0 }, |stretch| {
-            debug_assert!(coordinate - stretch.before < stretch.startable);
-            let position = stretch.place.position + (coordinate - stretch.before) as usize;
-            Place { contig: stretch.place.contig, position }
+    fn site(&self, coordinate: u64) -> Site {
+        let next = self.segments.partition_point(|segment| segment.before <= coordinate);
+        let segment = next.checked_sub(1).and_then(|at| self.segments.get(at));
+        segment.map_or(Site { contig: 0, position: 0 }, |segment| {
+            debug_assert!(coordinate - segment.before < segment.startable);
+            let position = segment.site.position + (coordinate - segment.before) as usize;
+            Site { contig: segment.site.contig, position }
         })
     }
 }
@@ -167,11 +167,11 @@ mod tests {
         let fragments = Fragments::spread(&genome, 1_000, 5).unwrap();
         for number in 0..1_000 {
             let fragment = fragments.get(number);
-            let Place { contig, position } = fragment.place;
+            let Site { contig, position } = fragment.site;
             assert_eq!(contig, 1);
             assert!((0..1_000).contains(&position) || (2_500..4_000).contains(&position), "{position}");
-            assert!(fragments.stratum_start(number / STRATUM_FRAGMENTS) <= fragment.place);
-            assert!(fragment.place <= fragments.stratum_start(number / STRATUM_FRAGMENTS + 1));
+            assert!(fragments.stratum_start(number / STRATUM_FRAGMENTS) <= fragment.site);
+            assert!(fragment.site <= fragments.stratum_start(number / STRATUM_FRAGMENTS + 1));
         }
     }
 }

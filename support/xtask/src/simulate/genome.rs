@@ -1,6 +1,6 @@
 //! The reference genome that reads are drawn from: read from a FASTA, or made up with repeats and a GC landscape.
 //!
-//! Held in memory whole, one byte a base. Reads are drawn only from stretches without N.
+//! Held in memory whole, one byte a base. Reads are drawn only from segments without N.
 
 use std::{
     fs::File,
@@ -129,18 +129,18 @@ fn unique_bases(random: &mut Random, length: usize) -> Vec<u8> {
             (false, 0) => b'A',
             (false, _) => b'T',
         };
-        let depleted = base == b'G' && bases.last() == Some(&b'C') && !random.chance(250_000);
+        let depleted = base == b'G' && bases.last() == Some(&b'C') && !random.bernoulli(250_000);
         bases.push(if depleted { b'A' } else { base });
     }
     bases
 }
 
-/// Makes up a contig of unique stretches, diverged copies of repeat families and short tandem repeats.
+/// Makes up a contig of unique segments, diverged copies of repeat families and short tandem repeats.
 fn with_repeats(random: &mut Random, length: usize, families: &[Vec<u8>]) -> Vec<u8> {
     let mut bases = Vec::with_capacity(length + 4_000);
     while bases.len() < length {
-        let stretch = random.between(1_000, 6_000) as usize;
-        bases.append(&mut unique_bases(random, stretch));
+        let segment = random.between(1_000, 6_000) as usize;
+        bases.append(&mut unique_bases(random, segment));
         match (random.below(10), families.get(random.below(families.len() as u64) as usize)) {
             (0, _) => {
                 let unit = unique_bases(random, 2 + random.clone().below(4) as usize);
@@ -151,7 +151,7 @@ fn with_repeats(random: &mut Random, length: usize, families: &[Vec<u8>]) -> Vec
                 let diverged_per_million = random.between(60_000, 200_000);
                 let copy = family
                     .iter()
-                    .map(|base| if random.chance(diverged_per_million) { random.base() } else { *base });
+                    .map(|base| if random.bernoulli(diverged_per_million) { random.base() } else { *base });
                 bases.extend(copy);
             }
             _ => {}

@@ -1,6 +1,6 @@
 //! Writes records to a BAM file: sorted by coordinate in a stream, or in the order of a sequencer's clusters.
 //!
-//! Memory holds the genome, the records of about a kilobase, and the few that lie far from their fragment.
+//! Memory holds the genome, the records of about a kilobase, and the few that are far from their fragment.
 
 use std::{
     cmp::Reverse,

@@ -9,7 +9,7 @@ use super::random::Random;
 pub(crate) const READ_BASES: usize = 150;
 /// The four levels, best first.
 pub(crate) const LEVELS: [u8; 4] = [37, 25, 11, 2];
-/// Chance of a wrong base by level, of 65,536: 0.0002, 0.003, 0.05; a level of 2 is no call.
+/// Probability of a wrong base by level, of 65,536: 0.0002, 0.003, 0.05; a level of 2 is no call.
 const ERRORS: [u64; 4] = [13, 200, 3_300, 0];
 
 /// The quality of a cluster's reading.
@@ -46,9 +46,9 @@ impl ReadClass {
             _ => Self::Bad,
         };
         match mate {
-            Some(mate) if random.chance(550_000) => mate,
+            Some(mate) if random.bernoulli(550_000) => mate,
             // Second reads are the worse ones: the cluster has been through 150 cycles and a turn-around.
-            Some(_) if fresh == Self::Good && random.chance(90_000) => Self::Worn,
+            Some(_) if fresh == Self::Good && random.bernoulli(90_000) => Self::Worn,
             _ => fresh,
         }
     }

@@ -55,7 +55,7 @@ impl Random {
     }
 
     /// Returns true in `per_million` of a million calls.
-    pub(crate) fn chance(&mut self, per_million: u64) -> bool {
+    pub(crate) fn bernoulli(&mut self, per_million: u64) -> bool {
         self.below(1_000_000) < per_million
     }
 

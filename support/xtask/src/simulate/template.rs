@@ -2,7 +2,7 @@
 
 use super::{
     bam_record::{BamRecord, Tags},
-    fragments::{Fate, Fragment, Fragments, Place},
+    fragments::{Fate, Fragment, Fragments, Site},
     genome::{Genome, stream},
     qualities::{READ_BASES, ReadClass},
     random::{Random, mix},
@@ -20,12 +20,12 @@ pub(crate) struct PlacedRecord {
     pub(crate) bytes: Vec<u8>,
 }
 
-/// The sort key of records without a place.
+/// The sort key of records without a position.
 pub(crate) const UNPLACED: u64 = u64::MAX;
 
 /// Returns the sort key that gives samtools' order: contig, position, forward before reverse.
-pub(crate) fn sort_key(place: Place, reverse: bool) -> u64 {
-    (place.contig as u64) << 40 | (place.position as u64) << 1 | u64::from(reverse)
+pub(crate) fn sort_key(site: Site, reverse: bool) -> u64 {
+    (site.contig as u64) << 40 | (site.position as u64) << 1 | u64::from(reverse)
 }
 
 /// The library: all that the records of a fragment depend on.
@@ -103,9 +103,9 @@ impl Library {
         let sample = usize::from(fragment.haplotype / 2);
         let (read_group, _) = READ_GROUPS.get(sample).copied().unwrap_or_default();
         let name = name(self.seed, number, sample + 1);
-        let left = fragment.place;
-        let right = Place { position: left.position + fragment.length - READ_BASES, ..left };
-        let (places, reverse) = if fragment.first_is_right {
+        let left = fragment.site;
+        let right = Site { position: left.position + fragment.length - READ_BASES, ..left };
+        let (sites, reverse) = if fragment.first_is_right {
             ([right, left], [true, false])
         } else {
             ([left, right], [false, true])
@@ -113,9 +113,9 @@ impl Library {
         let mut ends = [End::default(), End::default()];
         for ((index, end), class) in ends.iter_mut().enumerate().zip(classes) {
             let reverse = reverse.get(index).copied().unwrap_or_default();
-            let place = match fragment.fate {
+            let site = match fragment.fate {
                 Fate::Discordant(other) if index == 1 => other,
-                _ => places.get(index).copied().unwrap_or(left),
+                _ => sites.get(index).copied().unwrap_or(left),
             };
             let mapped = match fragment.fate {
                 Fate::Unplaced => false,
@@ -123,7 +123,7 @@ impl Library {
                 _ => true,
             };
             *end = if mapped {
-                self.mapped(random, place, fragment.haplotype, reverse, class)
+                self.mapped(random, site, fragment.haplotype, reverse, class)
             } else {
                 unmapped(random, class)
             };
@@ -134,57 +134,49 @@ impl Library {
             Fate::Duplicate => flag::PROPER_PAIR | flag::DUPLICATE,
             _ => 0,
         };
-        if classes == [ReadClass::Bad; 2] && random.chance(60_000) {
+        if classes == [ReadClass::Bad; 2] && random.bernoulli(60_000) {
             shared |= flag::QC_FAIL;
         }
         Template { library: self, name, read_group, ends, shared }
     }
 
-    fn mapped(
-        &self,
-        random: &mut Random,
-        place: Place,
-        haplotype: u8,
-        reverse: bool,
-        class: ReadClass,
-    ) -> End {
+    fn mapped(&self, random: &mut Random, site: Site, haplotype: u8, reverse: bool, class: ReadClass) -> End {
         let clip = match random.below(1_000) {
             0..14 => Clip::Left(random.between(4, 60) as usize),
             14..28 => Clip::Right(random.between(4, 60) as usize),
             _ => Clip::None,
         };
         let cycles = class.cycles(random);
-        let Some(locus) = self.locus(place, haplotype) else { return unmapped(random, class) };
+        let Some(locus) = self.locus(site, haplotype) else { return unmapped(random, class) };
         let (read, mut alignment) = read::draw(random, &locus, &cycles, reverse, clip);
-        alignment.contig = place.contig;
-        alignment.mapping_quality = self.mapping_quality(random, place, class);
+        alignment.contig = site.contig;
+        alignment.mapping_quality = self.mapping_quality(random, site, class);
         End { read, alignment: Some(alignment) }
     }
 
-    /// Splits the first read at a break point: its left part lies at the fragment, its right part at `other`.
+    /// Splits the first read at a break point: its left part is at the fragment, its right part at `other`.
     fn split(
         &self,
         random: &mut Random,
         mut template: Template<'_>,
-        other: Place,
+        other: Site,
         out: &mut Vec<PlacedRecord>,
     ) {
         let kept = random.between(80, 121) as usize;
         let [first, _] = &mut template.ends;
-        let Some(place) =
-            first.alignment.as_ref().map(|of| Place { contig: of.contig, position: of.position })
+        let Some(site) = first.alignment.as_ref().map(|of| Site { contig: of.contig, position: of.position })
         else {
             return;
         };
-        let (Some(near), Some(far)) = (self.locus(place, 0), self.locus(other, 0)) else { return };
+        let (Some(near), Some(far)) = (self.locus(site, 0), self.locus(other, 0)) else { return };
         let cycles = ReadClass::Good.cycles(random);
         let (mut bases, mut cigar) = read::walk(&near, kept);
         let (tail, tail_cigar) = read::walk(&far, READ_BASES - kept);
         bases.extend(tail);
         first.read.qualities = read::sequence(random, &mut bases, &cycles, first.read.reverse);
         cigar.push(Operation::new(READ_BASES - kept, b'S'));
-        let mut primary = read::describe(near.contig, place.position, cigar, &bases);
-        primary.contig = place.contig;
+        let mut primary = read::describe(near.contig, site.position, cigar, &bases);
+        primary.contig = site.contig;
         primary.mapping_quality = 60;
         let tail_bases = bases.get(kept..).unwrap_or_default();
         let mut supplementary = read::describe(far.contig, other.position, tail_cigar, tail_bases);
@@ -197,20 +189,20 @@ impl Library {
         template.emit(1, out);
     }
 
-    fn locus(&self, place: Place, haplotype: u8) -> Option<Locus<'_>> {
-        let contig = self.genome.contigs.get(place.contig)?;
-        let variants = self.variants.get(place.contig)?;
-        Some(Locus { contig, variants, haplotype, start: place.position })
+    fn locus(&self, site: Site, haplotype: u8) -> Option<Locus<'_>> {
+        let contig = self.genome.contigs.get(site.contig)?;
+        let variants = self.variants.get(site.contig)?;
+        Some(Locus { contig, variants, haplotype, start: site.position })
     }
 
     /// Draws a mapping quality. Most of a genome is unique; reads of the other windows cannot be placed for
     /// sure.
-    fn mapping_quality(&self, random: &mut Random, place: Place, class: ReadClass) -> u8 {
-        let window = (place.contig as u64) << 40 | (place.position / 700) as u64;
+    fn mapping_quality(&self, random: &mut Random, site: Site, class: ReadClass) -> u8 {
+        let window = (site.contig as u64) << 40 | (site.position / 700) as u64;
         match mix(self.seed ^ mix(stream::MAPPABILITY) ^ window) % 1_000 {
             0..35 => 0,
             35..75 => random.between(1, 60) as u8,
-            _ if class != ReadClass::Good && random.chance(60_000) => random.between(20, 60) as u8,
+            _ if class != ReadClass::Good && random.bernoulli(60_000) => random.between(20, 60) as u8,
             _ => 60,
         }
     }
@@ -219,7 +211,7 @@ impl Library {
 /// Draws a read that is not in the reference; now and then it ends in the Gs of a cluster that went dark.
 fn unmapped(random: &mut Random, class: ReadClass) -> End {
     let dark_from =
-        if random.chance(150_000) { random.below(READ_BASES as u64) as usize } else { READ_BASES };
+        if random.bernoulli(150_000) { random.below(READ_BASES as u64) as usize } else { READ_BASES };
     let cycles = class.cycles(random);
     let mut bases: Vec<u8> =
         (0..READ_BASES).map(|cycle| if cycle >= dark_from { b'G' } else { random.base() }).collect();
@@ -286,7 +278,7 @@ impl Template<'_> {
         }
         let score = own.map_or(0, |own| own.score.unsigned_abs());
         tags.integer(b"AS", score);
-        // The score of the next best place equals that of the best where the mapper could not tell, and is
+        // The score of the next best position equals that of the best where the mapper could not tell, and is
         // near 0 elsewhere.
         let next_best = own.map_or(0, |own| match own.mapping_quality {
             0 => score,
@@ -341,10 +333,10 @@ impl Template<'_> {
 
     /// Writes a secondary record as `bwa mem -a` and others do: without bases, and so without a count of
     /// edits.
-    fn emit_secondary(&self, place: Place, out: &mut Vec<PlacedRecord>) {
+    fn emit_secondary(&self, site: Site, out: &mut Vec<PlacedRecord>) {
         let alignment = Alignment {
-            contig: place.contig,
-            position: place.position,
+            contig: site.contig,
+            position: site.position,
             cigar: vec![Operation::new(READ_BASES, b'M')],
             ..Alignment::default()
         };
@@ -363,11 +355,11 @@ impl Template<'_> {
     ) {
         let (end, mate) = self.pair(index);
         // A read that maps nowhere is placed at its mate.
-        let place = |alignment: Option<&Alignment>| {
-            alignment.map(|alignment| Place { contig: alignment.contig, position: alignment.position })
+        let site = |alignment: Option<&Alignment>| {
+            alignment.map(|alignment| Site { contig: alignment.contig, position: alignment.position })
         };
-        let own = place(alignment).or(place(mate.alignment.as_ref()));
-        let of_mate = place(mate.alignment.as_ref()).or(own);
+        let own = site(alignment).or(site(mate.alignment.as_ref()));
+        let of_mate = site(mate.alignment.as_ref()).or(own);
         let number = |value: Option<usize>| value.map_or(-1, |value| value as i32);
         let position = number(own.map(|own| own.position));
         let record = BamRecord {

@@ -10,9 +10,9 @@ use super::{
 pub(crate) enum Change {
     /// Another base in place of this one.
     Substitution(u8),
-    /// Bases inserted behind this one.
+    /// Bases inserted after this one.
     Insertion(Vec<u8>),
-    /// The number of bases missing behind this one.
+    /// The number of bases missing after this one.
     Deletion(usize),
 }
 
@@ -73,7 +73,7 @@ impl Variants {
 /// Draws the length of an insertion or deletion: half of them one base, seldom more than ten.
 fn short_length(random: &mut Random) -> usize {
     let mut length = 1;
-    while length < 20 && random.chance(480_000) {
+    while length < 20 && random.bernoulli(480_000) {
         length += 1;
     }
     length

@@ -1,4 +1,4 @@
-//! Questions about variants in GQL and to `bcftools`: fields, samples, regions and filters by chance, and counts of
+//! Queries about variants in GQL and to `bcftools`: fields, samples, regions and filters at random, and counts of
 //! alleles.
 
 use std::{path::Path, process::Command, sync::Arc};
@@ -6,7 +6,7 @@ use std::{path::Path, process::Command, sync::Arc};
 use arrow::util::display::{ArrayFormatter, FormatOptions};
 use futures::TryStreamExt as _;
 use genomdb_engine::{
-    Answer, CancelToken, Config, LoadRequest, Node, Observer, Principal, Session, Silent, Statement,
+    CancelToken, Config, LoadRequest, Node, Observer, Principal, Session, Silent, Statement, StatementResult,
 };
 use genomdb_formats::FileType;
 use genomdb_storage::Storage;
@@ -34,15 +34,15 @@ const FIELDS: [(&str, bool); 7] = [
     ("EAS_AF", true),
 ];
 
-/// A data folder that is asked.
-pub(crate) struct Asked {
+/// A data directory that is asked.
+pub(crate) struct Database {
     runtime: Runtime,
     node: Node,
     session: Session,
     folder: tempfile::TempDir,
 }
 
-impl Asked {
+impl Database {
     pub(crate) fn new() -> Self {
         let folder = tempfile::tempdir().unwrap();
         let node = Node::open(&folder.path().join("data"), &Config::default()).unwrap();
@@ -73,12 +73,12 @@ impl Asked {
         std::fs::read(path).unwrap()
     }
 
-    /// Returns the rows of a query as texts, `.` for NULL.
+    /// Returns the rows of a query as strings, `.` for NULL.
     pub(crate) fn rows(&self, query: &str) -> Vec<Vec<String>> {
         let observer: Arc<dyn Observer> = Arc::new(Silent);
         let statement = Statement::parse(query).unwrap();
         let answer = self.runtime.block_on(self.node.query(&self.session, &statement, &observer));
-        let Answer::Rows(rows) = answer.unwrap_or_else(|error| panic!("{query}: {error}")) else {
+        let StatementResult::Rows(rows) = answer.unwrap_or_else(|error| panic!("{query}: {error}")) else {
             panic!("{query} has no rows")
         };
         let batches: Vec<_> = self.runtime.block_on(rows.try_collect()).unwrap();
@@ -137,7 +137,7 @@ fn the_answers_are_those_of_bcftools() {
         return;
     }
     let samples = bcftools(&["query", "-l"], &path);
-    let asked = Asked::new();
+    let asked = Database::new();
     assert!(asked.load(&path, "v"));
     let seed = genomdb_test_support::seed();
     let mut chance = StdRng::seed_from_u64(seed);
@@ -205,7 +205,7 @@ fn alleles_are_counted_as_they_are_called() {
         return;
     }
     let Some(root) = root() else { return };
-    let asked = Asked::new();
+    let asked = Database::new();
     let seed = genomdb_test_support::seed();
     let (mut compared, mut cases) = (0, variants(&root));
     cases.retain(|case| case.records.is_some());

@@ -1,29 +1,29 @@
-//! A data folder that is asked.
+//! A data directory that is asked.
 
 use std::{cell::RefCell, path::Path, rc::Rc, sync::Arc};
 
 use arrow::util::display::{ArrayFormatter, FormatOptions};
 use futures::TryStreamExt as _;
 use genomdb_engine::{
-    Answer, CancelToken, Config, LoadRequest, Node, Observer, Principal, Session, Silent, Statement,
+    CancelToken, Config, LoadRequest, Node, Observer, Principal, Session, Silent, Statement, StatementResult,
 };
 use tokio::runtime::Runtime;
 
 use crate::five_nodes::FiveNodes;
 
 thread_local! {
-    /// The cluster that the tests of this thread ask instead of a data folder.
+    /// The cluster that the tests of this thread ask instead of a data directory.
     pub(crate) static CLUSTER: RefCell<Option<Rc<FiveNodes>>> = const { RefCell::new(None) };
 }
 
-pub(crate) struct Asked {
+pub(crate) struct Database {
     runtime: Runtime,
     node: Arc<Node>,
     session: Session,
     pub(crate) folder: tempfile::TempDir,
 }
 
-impl Asked {
+impl Database {
     pub(crate) fn new() -> Self {
         let folder = tempfile::tempdir().unwrap();
         let runtime = Runtime::new().unwrap();
@@ -45,12 +45,12 @@ impl Asked {
         self.runtime.block_on(self.node.load(&request, &observer, &CancelToken::new())).unwrap();
     }
 
-    /// Returns the rows of a query as texts, `.` for NULL, or its error.
+    /// Returns the rows of a query as strings, `.` for NULL, or its error.
     pub(crate) fn ask(&self, query: &str) -> Result<Vec<Vec<String>>, String> {
         let observer: Arc<dyn Observer> = Arc::new(Silent);
         let statement = Statement::parse(query).map_err(|error| error.to_string())?;
         let answer = self.runtime.block_on(self.node.query(&self.session, &statement, &observer));
-        let Answer::Rows(rows) = answer.map_err(|error| error.to_string())? else {
+        let StatementResult::Rows(rows) = answer.map_err(|error| error.to_string())? else {
             return Err(format!("{query} has no rows"));
         };
         let batches: Vec<_> = self.runtime.block_on(rows.try_collect()).map_err(|error| error.to_string())?;

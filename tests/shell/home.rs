@@ -16,8 +16,8 @@ use crate::shell::terminal::Terminal;
 
 pub(crate) const BAM: &str = concat!(env!("CARGO_MANIFEST_DIR"), "/../examples/data/NA12878.chr11_chr20.bam");
 
-/// A folder with the table `reads`, and perhaps a server on it.
-pub(crate) struct Place {
+/// A directory with the table `reads`, and perhaps a server on it.
+pub(crate) struct Home {
     pub(crate) folder: TempDir,
     server: Option<Served>,
 }
@@ -28,8 +28,8 @@ struct Served {
     address: String,
 }
 
-impl Place {
-    /// Creates a folder with the table.
+impl Home {
+    /// Creates a directory with the table.
     pub(crate) fn folder() -> Self {
         let folder = tempfile::tempdir().unwrap();
         let data = folder.path().join("data");
@@ -136,7 +136,7 @@ impl Place {
     }
 }
 
-impl Drop for Place {
+impl Drop for Home {
     fn drop(&mut self) {
         if let Some(server) = self.server.as_mut().and_then(|served| served.server.take()) {
             server.stop();

@@ -36,7 +36,7 @@ impl Response {
         Self { status, headers: Vec::new(), body: body.into(), has_length: true }
     }
 
-    /// Returns the range of a file that a request asks for.
+    /// Returns the range of a file that a request requests.
     pub(crate) fn range(request: &Request, file: &[u8]) -> Self {
         let range =
             request.headers.get("range").and_then(|range| range.strip_prefix("bytes=")?.split_once('-'));

@@ -1,4 +1,4 @@
-//! Fuzzes sheets: the types that are found fit every value.
+//! Fuzzes tabular files: the types that are found fit every value.
 
 use crate::{check, mutation::mutated, targets};
 
@@ -12,8 +12,8 @@ fn changed_sheets() {
         b"#gene\tS1\tS2\nBRCA1\t5\t6\n1-Mar\t-Inf\t9223372036854775807\n",
     ];
     let files = files.map(<[u8]>::to_vec);
-    files.iter().for_each(|file| targets::read_sheet(file));
-    check(300, targets::read_sheet, |random| mutated(&files, random));
+    files.iter().for_each(|file| targets::read_tabular(file));
+    check(300, targets::read_tabular, |random| mutated(&files, random));
 }
 
 #[test]

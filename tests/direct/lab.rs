@@ -8,14 +8,14 @@ use std::{
 use arrow::util::display::{ArrayFormatter, FormatOptions};
 use futures::TryStreamExt;
 use genomdb_engine::{
-    Answer, CancelToken, Config, LoadRequest, Node, Observer, Principal, QueryError, Session, Silent,
-    Statement,
+    CancelToken, Config, LoadRequest, Node, Observer, Principal, QueryError, Session, Silent, Statement,
+    StatementResult,
 };
 use rand::{Rng, SeedableRng, rngs::StdRng, seq::IndexedRandom};
 
 pub(super) const SEED: u64 = 20_261_222;
 
-/// A data folder, and beside it the files that were loaded.
+/// A data directory, and beside it the files that were loaded.
 pub(super) struct Lab {
     pub(super) folder: tempfile::TempDir,
     pub(super) node: Node,
@@ -50,7 +50,7 @@ impl Lab {
     pub(super) async fn try_ask(&self, text: &str) -> Result<Vec<String>, QueryError> {
         let observer: Arc<dyn Observer> = Arc::new(Silent);
         let statement = Statement::parse(text).unwrap();
-        let Answer::Rows(rows) = self.node.query(&self.session, &statement, &observer).await? else {
+        let StatementResult::Rows(rows) = self.node.query(&self.session, &statement, &observer).await? else {
             return Ok(Vec::new());
         };
         let batches: Vec<_> = rows.try_collect().await?;
@@ -80,7 +80,7 @@ impl Lab {
         path
     }
 
-    /// Asks random questions of a table and of files with the same rows. Those that are `sorted` give them in the same
+    /// Runs random queries of a table and of files with the same rows. Those that are `sorted` give them in the same
     /// order.
     pub(super) async fn compare(&self, table: &str, files: &[(String, bool)], about: &About<'_>) {
         let mut random = StdRng::seed_from_u64(genomdb_test_support::seed());
@@ -125,7 +125,7 @@ pub(super) fn example() -> PathBuf {
     Path::new(env!("CARGO_MANIFEST_DIR")).join("../examples/data/NA12878.chr11_chr20.bam")
 }
 
-/// The questions that can be asked of a kind of records.
+/// The queries that can be asked of a kind of records.
 pub(super) struct About<'a> {
     pub(super) columns: &'a [&'a str],
     pub(super) filters: &'a [&'a str],

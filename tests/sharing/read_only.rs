@@ -1,10 +1,10 @@
-//! Queries create no folder, and no file in one.
+//! Queries create no directory, and no file in one.
 
 use std::path::Path;
 
-use crate::sharing::folder::{BAM, Folder, RECORDS};
+use crate::sharing::directory::{BAM, RECORDS, SharedDirectory};
 
-/// Returns the names in a folder.
+/// Returns the names in a directory.
 fn names(folder: &Path) -> Vec<String> {
     let entries = std::fs::read_dir(folder).unwrap();
     let mut names: Vec<_> = entries.map(|entry| entry.unwrap().file_name().into_string().unwrap()).collect();
@@ -14,7 +14,7 @@ fn names(folder: &Path) -> Vec<String> {
 
 #[test]
 fn where_there_is_no_folder_questions_say_so_and_make_none() {
-    let folder = Folder::absent();
+    let folder = SharedDirectory::absent();
     for question in ["SHOW TABLES", "SELECT count(*) FROM reads", "DESCRIBE reads", "DROP TABLE reads"] {
         let (code, out, err) = folder.run(&["query", question]);
         assert_eq!((code, out.as_str()), (3, ""), "{question}: {err}");
@@ -42,7 +42,7 @@ fn where_there_is_no_folder_questions_say_so_and_make_none() {
 
 #[test]
 fn an_empty_folder_stays_empty() {
-    let folder = Folder::absent();
+    let folder = SharedDirectory::absent();
     std::fs::create_dir(folder.data()).unwrap();
     folder.succeed(&["query", "SHOW TABLES"]);
     assert_eq!(folder.run(&["kv", "get", "a"]).0, 1);

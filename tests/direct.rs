@@ -1,4 +1,4 @@
-//! Files that are read where they lie answer as the tables that a load makes of them: random columns, filters and
+//! Files that are read directly answer as the tables that a load makes of them: random columns, filters and
 //! regions, with an index, without one, and in other formats.
 
 #![expect(clippy::unwrap_used, clippy::indexing_slicing, reason = "a test may panic")]
@@ -77,7 +77,7 @@ async fn alignments() {
     let question = "SELECT * EXCLUDE (source, tags), tags.MD, tags.BQ FROM t WHERE interval INTERSECTS '20:6,028,000-6,029,000'";
     let expected = lab.ask(&question.replace("FROM t", "FROM reads")).await;
     assert_eq!(lab.ask(&question.replace("FROM t", &format!("FROM '{part}'"))).await, expected);
-    // All tags, and the reads without a place.
+    // All tags, and the reads without a position.
     let whole = lab.ask("SELECT * EXCLUDE (source) FROM reads").await;
     assert_eq!(lab.ask(&format!("SELECT * EXCLUDE (source) FROM '{indexed}'")).await, whole);
     let plan =

@@ -1,4 +1,4 @@
-//! A data folder, and the processes that use it.
+//! A data directory, and the processes that use it.
 
 use std::{
     io::Write as _,
@@ -19,43 +19,43 @@ pub(crate) const BAM: &str = concat!(env!("CARGO_MANIFEST_DIR"), "/../examples/d
 pub(crate) const RECORDS: usize = 3_278;
 
 /// The end of a process: its exit code, standard output and standard error.
-pub(crate) type Said = (i32, String, String);
+pub(crate) type Outcome = (i32, String, String);
 
-/// A temporary folder for a data folder and the files beside it.
-pub(crate) struct Folder {
+/// A temporary directory for a data directory and the files beside it.
+pub(crate) struct SharedDirectory {
     temporary: TempDir,
     name: String,
 }
 
-impl Folder {
-    /// Prepares a place without a data folder.
+impl SharedDirectory {
+    /// Prepares a place without a data directory.
     pub(crate) fn absent() -> Self {
         Self::named("data")
     }
 
-    /// Prepares a place for a data folder of another name.
+    /// Prepares a place for a data directory of another name.
     pub(crate) fn named(name: &str) -> Self {
         Self { temporary: tempfile::tempdir().unwrap(), name: name.to_owned() }
     }
 
-    /// Creates a data folder with the table `reads`.
+    /// Creates a data directory with the table `reads`.
     pub(crate) fn loaded() -> Self {
-        let folder = Self::absent();
-        folder.succeed(&["load", "--quiet", BAM]);
-        folder
+        let directory = Self::absent();
+        directory.succeed(&["load", "--quiet", BAM]);
+        directory
     }
 
-    /// Returns the path of the data folder.
+    /// Returns the path of the data directory.
     pub(crate) fn data(&self) -> PathBuf {
         self.temporary.path().join(&self.name)
     }
 
-    /// Returns the folder that processes begin in.
+    /// Returns the directory that processes begin in.
     pub(crate) fn beside(&self) -> &Path {
         self.temporary.path()
     }
 
-    /// Returns a command of `genomdb` on the data folder, without the variables of the test's environment.
+    /// Returns a command of `genomdb` on the data directory, without the variables of the test's environment.
     pub(crate) fn command(&self, arguments: &[&str]) -> Command {
         self.command_of(PROGRAM.as_ref(), arguments)
     }
@@ -75,7 +75,7 @@ impl Folder {
         command
     }
 
-    pub(crate) fn run(&self, arguments: &[&str]) -> Said {
+    pub(crate) fn run(&self, arguments: &[&str]) -> Outcome {
         said(self.command(arguments).output().unwrap())
     }
 
@@ -94,7 +94,7 @@ impl Folder {
         out.trim_start_matches("n\n").trim().parse().unwrap()
     }
 
-    /// Starts a shell on the data folder, without a question to it yet.
+    /// Starts a shell on the data directory, without a query to it yet.
     pub(crate) fn shell(&self) -> Terminal {
         let mut command = pty_process::blocking::Command::new(env!("CARGO_BIN_EXE_gql"))
             .args(["--no-color", "--config", "none", "--data"])
@@ -111,27 +111,27 @@ impl Folder {
         terminal
     }
 
-    /// Returns the process that has the data folder open, or had it last.
-    pub(crate) fn holder(&self) -> u32 {
+    /// Returns the process that has the data directory open, or had it last.
+    pub(crate) fn owner(&self) -> u32 {
         let lock = std::fs::read_to_string(self.data().join("LOCK")).unwrap_or_default();
         lock.lines().next().and_then(|pid| pid.parse().ok()).unwrap_or(0)
     }
 
-    /// Kills the process that has the data folder open, as a crash does.
-    pub(crate) fn kill_holder(&self) -> u32 {
-        self.signal_holder(Signal::KILL)
+    /// Kills the process that has the data directory open, as a crash does.
+    pub(crate) fn kill_owner(&self) -> u32 {
+        self.signal_owner(Signal::KILL)
     }
 
-    /// Sends a signal to the process that has the data folder open. The process is one of this test: no other
-    /// knows the folder.
-    pub(crate) fn signal_holder(&self, signal: Signal) -> u32 {
-        let holder = self.holder();
-        kill_process(Pid::from_raw(i32::try_from(holder).unwrap()).unwrap(), signal).unwrap();
-        holder
+    /// Sends a signal to the process that has the data directory open. The process is one of this test: no other
+    /// knows the directory.
+    pub(crate) fn signal_owner(&self, signal: Signal) -> u32 {
+        let owner = self.owner();
+        kill_process(Pid::from_raw(i32::try_from(owner).unwrap()).unwrap(), signal).unwrap();
+        owner
     }
 }
 
-pub(crate) fn said(output: Output) -> Said {
+pub(crate) fn said(output: Output) -> Outcome {
     let text = |bytes| String::from_utf8(bytes).unwrap();
     (output.status.code().unwrap_or(-1), text(output.stdout), text(output.stderr))
 }

@@ -1,11 +1,11 @@
-//! The folder in which a page is run, with the files that pages name.
+//! The directory in which a page is run, with the files that pages name.
 //!
 //! | file | what it is |
 //! |---|---|
-//! | `examples` | the folder of the repository |
+//! | `examples` | the directory of the repository |
 //! | `NA12878.bam` | the 3,278 reads of the example |
 //!
-//! Where samtools is installed, [`Folder::prepare`] adds more files for commands: see `prepare.sh`.
+//! Where samtools is installed, [`PageDirectory::prepare`] adds more files for commands: see `prepare.sh`.
 
 use std::{
     os::unix::fs::symlink,
@@ -17,24 +17,24 @@ use tempfile::TempDir;
 
 use super::repository;
 
-/// The folder of a page.
-pub(crate) struct Folder(TempDir);
+/// The directory of a page.
+pub(crate) struct PageDirectory(TempDir);
 
-impl Folder {
-    /// Makes a folder.
+impl PageDirectory {
+    /// Makes a directory.
     pub(crate) fn new() -> Self {
-        let folder = tempfile::tempdir().unwrap();
-        symlink(repository().join("examples"), folder.path().join("examples")).unwrap();
+        let directory = tempfile::tempdir().unwrap();
+        symlink(repository().join("examples"), directory.path().join("examples")).unwrap();
         let reads = repository().join("examples/data/NA12878.chr11_chr20.bam");
-        std::fs::copy(reads, folder.path().join("NA12878.bam")).unwrap();
-        Self(folder)
+        std::fs::copy(reads, directory.path().join("NA12878.bam")).unwrap();
+        Self(directory)
     }
 
     pub(crate) fn path(&self) -> &Path {
         self.0.path()
     }
 
-    /// Returns the data folder that commands use where they name none.
+    /// Returns the data directory that commands use where they name none.
     pub(crate) fn data(&self) -> PathBuf {
         self.path().join("genomdb-data")
     }

@@ -1,8 +1,8 @@
-//! A process that asks the holder of the folder answers as it does alone.
+//! A process that asks the owner of the directory answers as it does alone.
 
 use std::{io::Write as _, process::Stdio};
 
-use crate::sharing::folder::{BAM, Folder, RECORDS, said, sam_text};
+use crate::sharing::directory::{BAM, RECORDS, SharedDirectory, said, sam_text};
 
 /// Commands in turn; each finds the changes of those before it.
 const COMMANDS: &[&[&str]] = &[
@@ -41,18 +41,18 @@ const COMMANDS: &[&[&str]] = &[
 
 #[test]
 fn a_second_process_gets_the_answers_of_the_first() {
-    let (alone, shared) = (Folder::loaded(), Folder::loaded());
+    let (alone, shared) = (SharedDirectory::loaded(), SharedDirectory::loaded());
     let text = sam_text(1);
     for folder in [&alone, &shared] {
         std::fs::write(folder.beside().join("beside.sam"), &text).unwrap();
     }
     let shell = shared.shell();
-    let holder = shared.holder();
+    let owner = shared.owner();
     for command in COMMANDS {
         let expected = alone.run(command);
         assert_eq!(shared.run(command), expected, "{command:?}");
     }
-    assert_eq!(shared.holder(), holder, "the prompt still has the folder");
+    assert_eq!(shared.owner(), owner, "the prompt still has the folder");
     // The shell sees the changes of the other processes.
     shell.enter("SELECT count(*) AS n FROM more;");
     shell.wait_for_prompt_after(&(2 * RECORDS).to_string());
@@ -60,7 +60,7 @@ fn a_second_process_gets_the_answers_of_the_first() {
 
 #[test]
 fn a_pipe_goes_into_a_folder_that_is_in_use() {
-    let folder = Folder::loaded();
+    let folder = SharedDirectory::loaded();
     let _shell = folder.shell();
     let mut load = folder.command(&["load", "-", "--name", "piped", "--into", "piped"]);
     let mut load = load.stdin(Stdio::piped()).stdout(Stdio::piped()).stderr(Stdio::piped()).spawn().unwrap();
@@ -73,7 +73,7 @@ fn a_pipe_goes_into_a_folder_that_is_in_use() {
 
 #[test]
 fn a_folder_with_a_long_name_is_shared_too() {
-    let folder = Folder::named(&"long".repeat(40));
+    let folder = SharedDirectory::named(&"long".repeat(40));
     folder.succeed(&["load", "--quiet", BAM]);
     let _shell = folder.shell();
     assert_eq!(folder.count("reads"), RECORDS);
