@@ -14,7 +14,8 @@ LENGTH, READ = 30_000, 50
 
 def public(name):
     if "GENOMDB_CORPUS" not in os.environ:
-        pytest.skip("GENOMDB_CORPUS does not name the public files")
+        end = pytest.fail if "GENOMDB_SOAK" in os.environ else pytest.skip
+        end("GENOMDB_CORPUS does not name the public files")
     return Path(os.environ["GENOMDB_CORPUS"]) / name
 
 

@@ -123,12 +123,18 @@ pub fn run_in_child(module: &str, name: &str, prepare: impl FnOnce(&mut Command)
 }
 
 /// Returns a file or directory of the public corpus in `$GENOMDB_CORPUS`, and calls [`skip`] if it does not exist.
+///
+/// # Panics
+///
+/// If it does not exist, and `GENOMDB_SOAK` is set.
 #[must_use]
 pub fn corpus_path(relative: &str) -> Option<PathBuf> {
     let path = env::var_os("GENOMDB_CORPUS").map(|root| Path::new(&root).join(relative));
     let path = path.filter(|path| path.try_exists().unwrap_or(false));
     if path.is_none() {
-        skip(Missing::Resource, &format!("GENOMDB_CORPUS does not name a directory with {relative}"));
+        let reason = format!("GENOMDB_CORPUS does not name a directory with {relative}");
+        assert!(sized(true, false), "{reason}");
+        skip(Missing::Resource, &reason);
     }
     path
 }

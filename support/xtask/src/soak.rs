@@ -28,6 +28,7 @@ pub(crate) struct SoakArgs {
 /// Runs every step, also after one has failed.
 pub(crate) fn run(args: &SoakArgs) -> Result<(), TaskError> {
     let root = workspace_root()?;
+    expect_corpus(env::var_os("GENOMDB_CORPUS").as_deref().map(Path::new))?;
     let seed = u64::from(args.seed.unwrap_or_else(|| RandomState::new().hash_one(()) as u32));
     let seeds = format!("{seed}..{}", seed + u64::from(args.runs));
     say(&format!("cargo xtask soak --seed {seed} --runs {}", args.runs))?;
@@ -61,6 +62,16 @@ pub(crate) fn run(args: &SoakArgs) -> Result<(), TaskError> {
         cargo("doc --workspace --no-deps --document-private-items", &[("RUSTDOCFLAGS", "-D warnings")]),
     ];
     all_passed(results).map_err(|error| TaskError::Input(format!("seed {seed}: {error}")))
+}
+
+/// Refuses to begin without the corpus. With `GENOMDB_SOAK`, a test fails if one of its files is missing.
+fn expect_corpus(corpus: Option<&Path>) -> Result<(), TaskError> {
+    match corpus {
+        Some(corpus) if corpus.is_absolute() && corpus.join("ORACLE.tsv").is_file() => Ok(()),
+        _ => Err(TaskError::Input(
+            "the soak needs the corpus: set GENOMDB_CORPUS to its absolute path, as CONTRIBUTING.md describes".to_owned(),
+        )),
+    }
 }
 
 /// Runs an example as a package of its own, for which cargo resolves all dependencies anew.
