@@ -47,11 +47,11 @@ fn main() {
                 seconds: number(rest, 0).unwrap_or(4),
                 rounds: number(rest, 1).unwrap_or(3),
                 clients,
-                folder: folder(rest, 3),
+                directory: directory(rest, 3),
             });
         }
         Some("idle") => {
-            idle::run(number(rest, 0).unwrap_or(300), number(rest, 1).unwrap_or(10), &folder(rest, 2));
+            idle::run(number(rest, 0).unwrap_or(300), number(rest, 1).unwrap_or(10), &directory(rest, 2));
         }
         _ => usage(),
     }
@@ -97,7 +97,7 @@ fn number<T: FromStr>(arguments: &[String], at: usize) -> Option<T> {
 }
 
 /// Where the clusters keep their data: a real disk, as both are to wait for it.
-fn folder(arguments: &[String], at: usize) -> PathBuf {
+fn directory(arguments: &[String], at: usize) -> PathBuf {
     word(arguments, at).map_or_else(std::env::temp_dir, PathBuf::from)
 }
 

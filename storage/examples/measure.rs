@@ -1,7 +1,7 @@
 //! Measures the store: bulk load, opening, single writes, reads.
 //!
-//! `measure FOLDER [MEGABYTES] [BATCH_MIB] [IN_FLIGHT] [compact]` fills a new folder and prints a line for each
-//! figure. `measure FOLDER open` only opens a folder and reads one key, as a fresh process would.
+//! `measure DIRECTORY [MEGABYTES] [BATCH_MIB] [IN_FLIGHT] [compact]` fills a new folder and prints a line for each
+//! figure. `measure DIRECTORY open` only opens a folder and reads one key, as a fresh process would.
 
 #![allow(clippy::unwrap_used, clippy::print_stdout, reason = "a tool for measuring")]
 
@@ -16,13 +16,13 @@ const VALUE_BYTES: usize = 65_500;
 #[tokio::main(flavor = "current_thread")]
 async fn main() {
     let arguments: Vec<String> = std::env::args().skip(1).collect();
-    let folder = arguments.first().map_or("measure-data", String::as_str).to_owned();
+    let directory = arguments.first().map_or("measure-data", String::as_str).to_owned();
     if arguments.get(1).is_some_and(|word| word == "open") {
-        return open_only(&folder);
+        return open_only(&directory);
     }
     let number = |at: usize, default: usize| arguments.get(at).map_or(default, |text| text.parse().unwrap());
     let (megabytes, batch_mib, in_flight) = (number(1, 350), number(2, 8), number(3, 4));
-    let storage = Storage::open(&folder, Config::default()).unwrap();
+    let storage = Storage::open(&directory, Config::default()).unwrap();
     bulk_load(&storage, megabytes, batch_mib, in_flight).await;
     single_writes(&storage).await;
     println!("stats          {:?}", storage.stats().await.unwrap());
@@ -34,8 +34,8 @@ async fn main() {
     let start = Instant::now();
     storage.close().await.unwrap();
     println!("close          {:.1} ms", start.elapsed().as_secs_f64() * 1e3);
-    open_only(&folder);
-    read_all(&folder);
+    open_only(&directory);
+    read_all(&directory);
 }
 
 async fn bulk_load(storage: &Storage, megabytes: usize, batch_mib: usize, in_flight: usize) {
@@ -89,9 +89,9 @@ async fn single_writes(storage: &Storage) {
     }
 }
 
-fn open_only(folder: &str) {
+fn open_only(directory: &str) {
     let start = Instant::now();
-    let storage = Storage::open(folder, Config::default()).unwrap();
+    let storage = Storage::open(directory, Config::default()).unwrap();
     let opened = start.elapsed();
     let found = storage.batch_get_blocking(&[key(17), key(18)]).unwrap();
     assert!(found.iter().all(Option::is_some));
@@ -105,8 +105,8 @@ fn open_only(folder: &str) {
     );
 }
 
-fn read_all(folder: &str) {
-    let storage = Storage::open(folder, Config::default()).unwrap();
+fn read_all(directory: &str) {
+    let storage = Storage::open(directory, Config::default()).unwrap();
     for round in 0..2 {
         let (start, cpu) = (Instant::now(), cpu_seconds());
         let (mut next, mut bytes) = (Some(KeyRange::prefix("block/")), 0);

@@ -1,6 +1,6 @@
 //! A node of a cluster as a process of its own, for measuring: runs until its standard input ends.
 //!
-//! `node FOLDER LISTEN [JOIN]`, each "host:port"; without JOIN it founds a cluster of three replicas a range.
+//! `node DIRECTORY LISTEN [JOIN]`, each "host:port"; without JOIN it founds a cluster of three replicas a range.
 
 #![allow(clippy::unwrap_used, clippy::print_stdout, reason = "a tool for measuring")]
 
@@ -10,11 +10,11 @@ use genomdb_storage::{ClusterNode, NodeConfig};
 
 fn main() {
     let arguments: Vec<String> = std::env::args().skip(1).collect();
-    let (Some(folder), Some(listen)) = (arguments.first(), arguments.get(1)) else {
+    let (Some(directory), Some(listen)) = (arguments.first(), arguments.get(1)) else {
         eprintln!("node FOLDER LISTEN [JOIN]");
         std::process::exit(2)
     };
-    let mut config = NodeConfig::new(folder);
+    let mut config = NodeConfig::new(directory);
     config.listen.clone_from(listen);
     // What else is on the disk is no reason to measure fewer replicas.
     config.placement.disk_used_percent_max = 99;

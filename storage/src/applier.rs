@@ -170,16 +170,16 @@ impl Applier {
                 return writer.apply_directly(&entries, bytes, &self.work);
             }
         }
-        self.ask(|reply| Work::Apply { entries, bytes, reply }).await
+        self.submit(|reply| Work::Apply { entries, bytes, reply }).await
     }
 
     /// Makes everything applied durable; returns the groups as of then.
     pub(crate) async fn checkpoint(&self) -> Result<BTreeMap<RangeId, Group>, StorageError> {
-        self.ask(Work::Checkpoint).await
+        self.submit(Work::Checkpoint).await
     }
 
     pub(crate) async fn compact(&self) -> Result<(), StorageError> {
-        self.ask(Work::Compact).await
+        self.submit(Work::Compact).await
     }
 
     /// Runs a function that writes to the state, alone.
@@ -187,7 +187,7 @@ impl Applier {
         &self,
         run: impl FnOnce(&Store) -> Result<T, StorageError> + Send + 'static,
     ) -> Result<T, StorageError> {
-        self.ask(|reply: Reply<T>| {
+        self.submit(|reply: Reply<T>| {
             Work::Run(Box::new(move |store| {
                 let _gone = reply.send(run(store));
             }))
@@ -239,16 +239,16 @@ impl Applier {
         }
     }
 
-    async fn ask<T>(&self, work: impl FnOnce(Reply<T>) -> Work) -> Result<T, StorageError> {
+    async fn submit<T>(&self, work: impl FnOnce(Reply<T>) -> Work) -> Result<T, StorageError> {
         self.check_in_use()?;
-        let (reply, answer) = oneshot::channel();
+        let (reply, result) = oneshot::channel();
         self.work.send(work(reply)).map_err(|_| StorageError::Closed)?;
         // A request that is sent while the worker ends can stay in its channel, where nothing drops it.
-        let answer = match select(answer, std::pin::pin!(self.work.closed())).await {
-            Either::Left((answer, _)) => answer.ok(),
-            Either::Right(((), mut answer)) => answer.try_recv().ok(),
+        let result = match select(result, std::pin::pin!(self.work.closed())).await {
+            Either::Left((result, _)) => result.ok(),
+            Either::Right(((), mut result)) => result.try_recv().ok(),
         };
-        answer.unwrap_or(Err(StorageError::Closed))
+        result.unwrap_or(Err(StorageError::Closed))
     }
 }
 
@@ -313,7 +313,7 @@ impl Worker {
             }
             // On a full disk, the next checkpoint comes by the clock alone.
             if !writer.takes_more() && !writer.health.is_full() {
-                let _told = writer.checkpoint();
+                let _ignored = writer.checkpoint();
             }
         }
         drop(self);

@@ -91,20 +91,20 @@ impl Sessions {
 
 impl Lease<'_> {
     /// Gives the session back for the next request, as the answer came.
-    fn answered(self) {
+    fn release(self) {
         self.sessions.0.lock().push(self.session);
     }
 }
 
 /// The deadline of a request, and the pause between its attempts.
-struct Patience {
+struct RetryPolicy {
     deadline: Instant,
     pause: Duration,
     /// The failure of the last attempt.
     reason: String,
 }
 
-impl Patience {
+impl RetryPolicy {
     fn new(timeout: Duration) -> Self {
         Self { deadline: Instant::now() + timeout, pause: Duration::from_millis(2), reason: String::new() }
     }
@@ -145,7 +145,7 @@ impl Client {
         seeds.retain(|seed| seen.insert(seed.clone()));
         let clock = match &local {
             Some(node) => Arc::clone(&node.clock),
-            None => Arc::new(ClusterClock::of_stranger(Arc::clone(&config.clock))),
+            None => Arc::new(ClusterClock::for_client(Arc::clone(&config.clock))),
         };
         config.clock = Arc::clone(&clock) as Arc<dyn Clock>;
         Self {
@@ -169,8 +169,8 @@ impl Client {
         })
     }
 
-    fn patience(&self) -> Patience {
-        Patience::new(self.config.request_timeout)
+    fn retry(&self) -> RetryPolicy {
+        RetryPolicy::new(self.config.request_timeout)
     }
 
     fn new_transaction_id() -> TransactionId {

@@ -73,9 +73,9 @@ pub struct NodeConfig {
 
 impl NodeConfig {
     /// Returns the settings of a node at a free port of the loopback, which founds a cluster.
-    pub fn new(folder: impl Into<PathBuf>) -> Self {
+    pub fn new(directory: impl Into<PathBuf>) -> Self {
         Self {
-            folder: folder.into(),
+            folder: directory.into(),
             node: None,
             listen: "127.0.0.1:0".to_owned(),
             advertise: None,
@@ -121,20 +121,20 @@ pub struct ClusterNode {
 
 /// A way to a cluster.
 #[derive(Clone)]
-pub(crate) enum Door {
+pub(crate) enum ClusterConnection {
     /// A client of this process alone.
     Own { client: Arc<Client>, threads: Arc<Threads>, network: Arc<NetworkOptions> },
     /// The client of a node of this process, also after the node has started again.
     Node(Arc<Current>),
 }
 
-impl std::fmt::Debug for Door {
+impl std::fmt::Debug for ClusterConnection {
     fn fmt(&self, formatter: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
-        formatter.debug_struct("Door").finish_non_exhaustive()
+        formatter.debug_struct("ClusterConnection").finish_non_exhaustive()
     }
 }
 
-impl Door {
+impl ClusterConnection {
     pub(crate) fn client(&self) -> Result<(Arc<Client>, Timers), StorageError> {
         match self {
             Self::Own { client, threads, .. } => Ok((Arc::clone(client), threads.timers())),
@@ -183,17 +183,21 @@ impl Door {
 }
 
 /// Returns a door to the cluster that has a node at one of these addresses.
-fn door(addresses: &[String], config: &Config, tls: Option<ClusterTls>) -> Result<Door, StorageError> {
+fn connect(
+    addresses: &[String],
+    config: &Config,
+    tls: Option<ClusterTls>,
+) -> Result<ClusterConnection, StorageError> {
     config.validate()?;
     let threads = Arc::new(Threads::start("storage")?);
     let identity = network::Identity::new(NodeId(0), 0);
-    let (book, options) = (AddressBook::new(), NetworkOptions { tls, ..NetworkOptions::of(config) });
+    let (book, options) = (AddressBook::new(), NetworkOptions { tls, ..NetworkOptions::from_config(config) });
     let network = Arc::new(options.clone());
     let transport = Arc::new(TcpTransport::new(book, identity, options, threads.handle()));
     let client = Arc::new(Client::new(None, transport, addresses.to_vec(), config.clone()));
     let acquainted = Client::stay_acquainted(Arc::downgrade(&client));
     drop(threads.handle().spawn(acquainted));
-    Ok(Door::Own { client, threads, network })
+    Ok(ClusterConnection::Own { client, threads, network })
 }
 
 impl Storage {
@@ -210,8 +214,8 @@ impl Storage {
         config: Config,
         tls: Option<ClusterTls>,
     ) -> Result<Self, StorageError> {
-        let door = door(addresses, &config, tls)?;
-        Ok(Self::of_cluster(config, door))
+        let connection = connect(addresses, &config, tls)?;
+        Ok(Self::from_connection(config, connection))
     }
 }
 
@@ -263,7 +267,7 @@ impl ClusterNode {
 
     /// Returns the store of the cluster; requests to ranges that this node leads stay in this process.
     pub fn storage(&self) -> Storage {
-        Storage::of_cluster(self.config.clone(), Door::Node(Arc::clone(&self.current)))
+        Storage::from_connection(self.config.clone(), ClusterConnection::Node(Arc::clone(&self.current)))
     }
 
     /// Has `extension` answer the other gRPC methods at the node's address, until the node stops.

@@ -168,7 +168,7 @@ pub(crate) mod tests {
         }
 
         #[test]
-        fn a_step_takes_no_more_than_is_said(transaction in transaction()) {
+        fn a_step_takes_no_more_than_its_limit(transaction in transaction()) {
             let Transaction { conditions, batch } = &transaction;
             let bytes = conditions.iter().map(Condition::bytes).sum::<u64>() + batch.bytes();
             let steps = (conditions.len() + batch.operations().len()) as u64;
@@ -177,7 +177,7 @@ pub(crate) mod tests {
         }
 
         #[test]
-        fn any_bytes_decode_or_say_why(bytes in prop::collection::vec(any::<u8>(), 0..100)) {
+        fn any_bytes_decode_or_give_a_reason(bytes in prop::collection::vec(any::<u8>(), 0..100)) {
             let _ = decode(bytes.into());
         }
 

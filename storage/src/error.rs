@@ -246,7 +246,7 @@ pub enum StorageError {
 }
 
 /// The operation that [`StorageError::Io`] names for a data folder that cannot be made.
-pub(crate) const CREATE_FOLDER: &str = "create directory";
+pub(crate) const CREATE_DIRECTORY: &str = "create directory";
 
 /// The offset that stands for a whole directory which is an old copy.
 const OLD_COPY: u64 = u64::MAX;
@@ -257,8 +257,8 @@ fn corruption(offset: u64) -> String {
 
 impl StorageError {
     /// Returns the error for a directory that lacks acknowledged votes or entries; it counts as damage.
-    pub(crate) fn old_copy(folder: &std::path::Path, reason: String) -> Self {
-        Self::corrupt(folder, OLD_COPY, reason)
+    pub(crate) fn old_copy(directory: &std::path::Path, reason: String) -> Self {
+        Self::corrupt(directory, OLD_COPY, reason)
     }
 
     pub(crate) const fn is_old_copy(&self) -> bool {
@@ -278,14 +278,14 @@ impl StorageError {
 
     /// Whether the data folder is out of reach: it is not there and cannot be made, it may not be written to, or
     /// another process has it and does not answer.
-    pub fn is_out_of_reach(&self) -> bool {
+    pub fn is_unreachable(&self) -> bool {
         match self {
             Self::NoFolder { .. }
             | Self::ReadOnly { .. }
             | Self::NoAnswer { .. }
             | Self::InUse { .. }
             | Self::Member { .. } => true,
-            Self::Io { operation, .. } => *operation == CREATE_FOLDER,
+            Self::Io { operation, .. } => *operation == CREATE_DIRECTORY,
             _ => false,
         }
     }
@@ -296,7 +296,7 @@ impl StorageError {
     }
 
     /// Returns the error for an answer that does not fit its request.
-    pub(crate) fn other_answer() -> Self {
+    pub(crate) fn unexpected_reply() -> Self {
         Self::Refused { reason: "an unexpected response".into() }
     }
 

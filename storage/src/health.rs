@@ -31,7 +31,7 @@ pub(crate) struct Health {
     pub(crate) is_removed: AtomicBool,
     /// Whether the placement driver has taken a report since the start.
     pub(crate) has_reported: AtomicBool,
-    folder: PathBuf,
+    directory: PathBuf,
     disk: Arc<dyn Disk>,
     reserve_bytes: u64,
     /// Bytes in the log that no checkpoint of the state has, when that was last asked.
@@ -49,12 +49,12 @@ pub(crate) struct Health {
 }
 
 impl Health {
-    pub(crate) fn new(folder: PathBuf, disk: Arc<dyn Disk>, reserve_bytes: u64) -> Self {
+    pub(crate) fn new(directory: PathBuf, disk: Arc<dyn Disk>, reserve_bytes: u64) -> Self {
         Self {
             fence: Arc::default(),
             has_reported: AtomicBool::new(false),
             is_removed: AtomicBool::new(false),
-            folder,
+            directory,
             disk,
             reserve_bytes,
             unflushed_bytes: AtomicU64::new(0),
@@ -91,8 +91,8 @@ impl Health {
     }
 
     /// The data folder.
-    pub(crate) fn folder(&self) -> &std::path::Path {
-        &self.folder
+    pub(crate) fn directory(&self) -> &std::path::Path {
+        &self.directory
     }
 
     /// The error that every write gets, if the node or its log stopped.
@@ -120,8 +120,8 @@ impl Health {
         }
         let free = self
             .disk
-            .free_bytes(&self.folder)
-            .map_err(|error| StorageError::io("measure the disk of", &self.folder, error))?;
+            .free_bytes(&self.directory)
+            .map_err(|error| StorageError::io("measure the disk of", &self.directory, error))?;
         let available = free.saturating_add(self.reusable_bytes.load(Ordering::Relaxed));
         let log_missing = log.full();
         self.unflushed_bytes.store(log.unflushed_bytes(), Ordering::Relaxed);
@@ -135,7 +135,7 @@ impl Health {
         if is_taken {
             return Ok(());
         }
-        Err(StorageError::DiskFull { path: self.folder.clone(), available, needed })
+        Err(StorageError::DiskFull { path: self.directory.clone(), available, needed })
     }
 
     /// Refuses a new write for which the log or the state may not have space.
@@ -167,7 +167,7 @@ impl Health {
 
     /// Bytes that the disk has free; of one that does not say, none.
     pub(crate) fn free_bytes(&self) -> u64 {
-        self.disk.free_bytes(&self.folder).unwrap_or(0)
+        self.disk.free_bytes(&self.directory).unwrap_or(0)
     }
 
     /// Notes how much of the state file can be used again.
@@ -178,8 +178,12 @@ impl Health {
     /// The error for a write of so many bytes that a full disk refused.
     pub(crate) fn disk_full(&self, bytes: u64) -> StorageError {
         self.full.store(true, Ordering::Relaxed);
-        let available = self.disk.free_bytes(&self.folder).unwrap_or(0);
-        StorageError::DiskFull { path: self.folder.clone(), available, needed: self.needed_bytes(bytes, 0) }
+        let available = self.disk.free_bytes(&self.directory).unwrap_or(0);
+        StorageError::DiskFull {
+            path: self.directory.clone(),
+            available,
+            needed: self.needed_bytes(bytes, 0),
+        }
     }
 
     /// Notes that the state takes writes again.

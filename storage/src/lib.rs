@@ -22,8 +22,10 @@ mod clock;
 mod cluster;
 mod command;
 mod companions;
+#[deprecated(note = "only programs of earlier releases use this")]
+mod compat;
 mod config;
-mod data_folder;
+mod data_directory;
 mod disk;
 mod durability;
 mod error;
@@ -36,12 +38,12 @@ mod log_id;
 mod network;
 mod node;
 pub mod placement;
+mod quarantine;
 mod raft;
 mod range;
 mod recovery;
 mod rpc;
 mod runtime;
-mod set_aside;
 // With one attribute for both, clippy does not treat the module as a test.
 #[cfg(test)]
 #[cfg(simulation)]
@@ -52,12 +54,14 @@ mod storage;
 pub mod testing;
 mod value_store;
 
+#[expect(deprecated)]
+pub use crate::compat::Figures;
 pub use action::{OperationResult, Session, TransactionId};
 pub use client::{Position, WatchEvent, WatchPage, WatchStamp};
 pub use clock::{Clock, SystemClock};
 pub use cluster::{Admin, ClusterNode, NodeConfig, NodeOptions, ReplicaChecksum};
 pub use config::{Config, RaftConfig, Sabotage};
-pub use data_folder::{host::host_name, keys::keys_of_directory, own_files::is_cache_file};
+pub use data_directory::{host::host_name, keys::keys_of_directory, own_files::is_cache_file};
 pub use disk::{Disk, DiskFile, LocalDisk, MemoryDisk};
 pub use durability::RelaxedDurability;
 pub use error::StorageError;
@@ -68,7 +72,7 @@ pub use kv::{
 };
 pub use log_id::LogId;
 pub use network::{ClusterTls, Extension, open_files_max};
-pub use node::{Figures, encrypt};
+pub use node::{NodeMetrics, encrypt};
 pub use range::{NodeId, RangeDescriptor, RangeId, Space};
 pub use recovery::{RecoveredRange, recover};
 pub use rpc::NodeVacuum;

@@ -95,7 +95,7 @@ impl std::fmt::Display for LogEnd {
 #[derive(Clone, Debug)]
 pub(crate) struct LogOptions {
     /// Folder of the segments; it exists.
-    pub(crate) folder: PathBuf,
+    pub(crate) directory: PathBuf,
     /// The disk that has the folder.
     pub(crate) disk: Arc<dyn Disk>,
     /// Size at which a segment is full.
@@ -107,7 +107,7 @@ pub(crate) struct LogOptions {
     /// Bytes of the newest entries kept in memory. Those not yet durable are always kept.
     pub(crate) cache_bytes_max: u64,
     /// Number of the newest segments that groups may keep without being named by [`Log::pinned`].
-    pub(crate) segments_kept: u64,
+    pub(crate) retained_segments: u64,
     /// Free space below which no new segment is begun.
     pub(crate) reserve_bytes: u64,
     /// A random number, so that old records in a file that is used again are not taken for new ones.

@@ -17,10 +17,10 @@ mod extension;
 mod frame;
 mod greeting;
 mod link;
+#[cfg(all(test, not(simulation)))]
+mod mock;
 mod options;
 mod outgoing;
-#[cfg(all(test, not(simulation)))]
-mod played;
 mod server;
 #[cfg(test)]
 mod tests;
@@ -38,9 +38,9 @@ pub use extension::Extension;
 pub(crate) use extension::{ExtensionSlot, channel};
 #[cfg(all(test, simulation))]
 pub(crate) use greeting::Greeting;
-pub(crate) use options::{Identity, NetworkOptions};
 #[cfg(all(test, not(simulation)))]
-pub(crate) use played::Played;
+pub(crate) use mock::MockTransport;
+pub(crate) use options::{Identity, NetworkOptions};
 pub(crate) use server::Server;
 pub use server::open_files_max;
 pub use tls::ClusterTls;

@@ -8,18 +8,18 @@
 //! stop    groups, state (last checkpoint), log
 //! ```
 
-mod births;
-mod figures;
 mod finish;
-mod hand_over;
 mod heartbeats;
 mod identity;
+mod leader_transfer;
+mod metrics;
 mod open;
 mod read;
 mod replicas;
 mod run;
 mod service;
 mod sleep;
+mod split;
 #[cfg(test)]
 mod tests;
 mod upkeep;
@@ -38,8 +38,8 @@ use openraft::AsyncRuntime as _;
 use parking_lot::{Mutex, RwLock};
 use tokio::sync::mpsc;
 
-pub use figures::Figures;
 pub(crate) use identity::NodeIdentity;
+pub use metrics::NodeMetrics;
 pub use open::encrypt;
 pub(crate) use open::{Opened, has_all_alone, sole_group};
 pub(crate) use replicas::Listed;
@@ -50,7 +50,7 @@ use self::replicas::Replicas;
 
 use crate::{
     clock::ClusterClock,
-    data_folder::{DataFolder, socket::Entrance},
+    data_directory::{DataDirectory, socket::OwnerSocket},
     error::StorageError,
     fence::LastEntries,
     network::Transport,
@@ -83,7 +83,7 @@ pub(crate) struct Node {
     pub(crate) may_sleep: AtomicBool,
     /// Set once the node stops: then no group is started any more.
     stopping: AtomicBool,
-    folder: Mutex<Option<DataFolder>>,
+    directory: Mutex<Option<DataDirectory>>,
     workers: Mutex<Vec<run::WorkerHandle>>,
     events: Mutex<Option<mpsc::UnboundedReceiver<Event>>>,
     /// The leader of each range at the last check, and the number of changes so far.
@@ -108,10 +108,10 @@ pub(crate) struct Node {
 /// The placement driver's part of a node.
 pub(crate) trait PlacementService: Send + Sync {
     /// Answers a request that is about the cluster and not about a range.
-    fn answer(
+    fn respond(
         self: Arc<Self>,
         request: crate::rpc::Request,
-    ) -> futures_util::future::BoxFuture<'static, Result<crate::rpc::Answer, Failure>>;
+    ) -> futures_util::future::BoxFuture<'static, Result<crate::rpc::Reply, Failure>>;
 
     /// Returns the other members of the cluster.
     fn other_nodes(&self) -> Vec<NodeId>;
@@ -143,8 +143,8 @@ impl Node {
     }
 
     /// Returns the entrance of the folder for other processes, until the node has stopped.
-    pub(crate) fn entrance(&self) -> Option<Arc<Entrance>> {
-        self.folder.lock().as_mut().map(DataFolder::entrance)
+    pub(crate) fn owner_socket(&self) -> Option<Arc<OwnerSocket>> {
+        self.directory.lock().as_mut().map(DataDirectory::owner_socket)
     }
 
     pub(crate) fn store(&self) -> &Arc<Store> {
@@ -178,8 +178,8 @@ impl Node {
     /// this process began: then no order from before its making can still be on its way.
     pub(crate) fn made_under(&self, range: RangeId) -> Result<u64, Failure> {
         let ordered = self.made_under.lock().get(&range).copied();
-        let kept = self.store().group(range).map_err(|error| self.failure(error))?;
-        Ok(ordered.unwrap_or(0).max(kept.map_or(0, |group| group.made_under())))
+        let stored = self.store().group(range).map_err(|error| self.failure(error))?;
+        Ok(ordered.unwrap_or(0).max(stored.map_or(0, |group| group.made_under())))
     }
 
     /// Notes that the replica of a range is, or will be, made under this membership.

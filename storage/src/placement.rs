@@ -45,7 +45,7 @@ pub use record::{ClusterId, NodeRecord, NodeState, RangeRecord};
 pub use registry::Change;
 pub(crate) use report::Update;
 pub use report::{Follower, NodeReport, RangeReport, ReplicaPhase, ReplicaReport};
-pub(crate) use schedule::voters_wanted;
+pub(crate) use schedule::target_voters;
 pub use settings::Settings;
 pub use status::{Lag, NodeStatus, OperatorStatus, RangeStatus, Reason, Status};
 pub(crate) use supervision::Supervision;
@@ -318,8 +318,8 @@ impl Driver {
                 continue;
             };
             let (report, Some(replica)) = (&range.report, memory.report.replicas.get(id)) else { continue };
-            let wanted = self.operators.get(id).is_some_and(|operator| operator.wants(node));
-            if !wanted
+            let is_needed = self.operators.get(id).is_some_and(|operator| operator.targets(node));
+            if !is_needed
                 && !report.changing
                 && (replica.configuration <= report.configuration || replica.term < report.settled_term())
             {

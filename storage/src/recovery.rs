@@ -17,20 +17,20 @@ use std::{
 
 use crate::{
     config::Config,
-    data_folder::DataFolder,
+    data_directory::DataDirectory,
     disk::Disk,
     error::StorageError,
     kv::{Key, KeyRange},
     node::{NodeIdentity, Opened, sole_group},
     placement::quorum,
+    quarantine::Quarantine,
     raft::membership::decode_membership,
     range::{NodeId, RangeDescriptor, RangeId, Space},
     runtime,
-    set_aside::SetAside,
     state::{Group, Phase, Rewrite, Store},
 };
 
-const FOLDER: &str = "recovered";
+const DIRECTORY: &str = "recovered";
 
 /// The keys of one range of the new cluster, and where their values came from.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -57,16 +57,16 @@ struct Survivor {
 ///
 /// If a directory is in use, damaged, or of another cluster, or the first one has no room for a copy of the data;
 /// nothing is changed then.
-pub fn recover(folders: &[PathBuf], config: &Config) -> Result<Vec<RecoveredRange>, StorageError> {
+pub fn recover(directories: &[PathBuf], config: &Config) -> Result<Vec<RecoveredRange>, StorageError> {
     let disk = config.disk.as_ref();
     let refused = |reason: String| StorageError::Refused { reason: reason.into() };
-    let first = folders.first().ok_or_else(|| refused("no directory is given".to_owned()))?;
+    let first = directories.first().ok_or_else(|| refused("no directory is given".to_owned()))?;
     let (mut locks, mut survivors) = (Vec::new(), Vec::<Survivor>::new());
-    for path in folders {
+    for path in directories {
         let identity = NodeIdentity::read(path, disk)?;
         let identity = identity.ok_or_else(|| StorageError::NoFolder { path: path.clone() })?;
-        let folder = DataFolder::open(path, disk)?;
-        let store = Opened::survivor(&folder, config)?;
+        let directory = DataDirectory::open(path, disk)?;
+        let store = Opened::survivor(&directory, config)?;
         let mut groups = store.groups()?;
         groups.retain(|group| {
             group.phase == Phase::Live && !group.is_empty() && group.descriptor.space == Space::User
@@ -79,10 +79,10 @@ pub fn recover(folders: &[PathBuf], config: &Config) -> Result<Vec<RecoveredRang
             )));
         }
         survivors.push(Survivor { identity, store, groups });
-        locks.push(folder);
+        locks.push(directory);
     }
     let node = survivors.first().map_or(NodeId(1), |survivor| survivor.identity.node);
-    let target = first.join(FOLDER);
+    let target = first.join(DIRECTORY);
     disk.create_dir(&target).map_err(|error| StorageError::io("create", &target, error))?;
     let mut rewrite = Rewrite::begin(&target, Arc::clone(&config.disk))?;
     rewrite.adopt(sole_group(node, RangeId::PLACEMENT, Space::Placement, KeyRange::all()), None)?;
@@ -99,7 +99,7 @@ pub fn recover(folders: &[PathBuf], config: &Config) -> Result<Vec<RecoveredRang
     let now = config.clock.wall();
     NodeIdentity { node, cluster: runtime::random(), incarnation: now.0 }.write(&target, disk)?;
     finish(first, disk)?;
-    for path in folders.iter().skip(1) {
+    for path in directories.iter().skip(1) {
         leave_cluster(path, now.0, disk)?;
         remove_if_present(&path.join("NODE"), disk)?;
     }
@@ -150,17 +150,17 @@ fn is_complete(group: &Group, survivors: &[Survivor]) -> bool {
 }
 
 /// Puts a recovered state in place, if the directory has a complete one. Can be repeated after a crash.
-pub(crate) fn finish(folder: &Path, disk: &dyn Disk) -> Result<(), StorageError> {
-    let recovered = folder.join(FOLDER);
+pub(crate) fn finish(directory: &Path, disk: &dyn Disk) -> Result<(), StorageError> {
+    let recovered = directory.join(DIRECTORY);
     let Some(identity) = NodeIdentity::read(&recovered, disk)? else { return Ok(()) };
-    let failed = |error| StorageError::io("finish the recovery of", folder, error);
+    let failed = |error| StorageError::io("finish the recovery of", directory, error);
     let names = disk.read_dir(&recovered).map_err(failed)?;
     let is_left = |name: &str| names.iter().any(|known| known == name);
     if is_left("0.sums") {
-        leave_cluster(folder, identity.incarnation, disk)?;
+        leave_cluster(directory, identity.incarnation, disk)?;
     }
     for (name, target) in
-        [("0.sums", folder.join("state")), ("0.redb", folder.join("state")), ("NODE", folder.into())]
+        [("0.sums", directory.join("state")), ("0.redb", directory.join("state")), ("NODE", directory.into())]
     {
         if is_left(name) {
             disk.rename(&recovered.join(name), &target.join(name)).map_err(failed)?;
@@ -171,9 +171,9 @@ pub(crate) fn finish(folder: &Path, disk: &dyn Disk) -> Result<(), StorageError>
 }
 
 /// Quarantines the log and the state, and forgets the other nodes.
-fn leave_cluster(folder: &Path, now_ms: u64, disk: &dyn Disk) -> Result<(), StorageError> {
-    SetAside::at(now_ms).move_files(folder, disk)?;
-    ["PEERS", "ASIDE"].into_iter().try_for_each(|name| remove_if_present(&folder.join(name), disk))
+fn leave_cluster(directory: &Path, now_ms: u64, disk: &dyn Disk) -> Result<(), StorageError> {
+    Quarantine::at(now_ms).move_files(directory, disk)?;
+    ["PEERS", "ASIDE"].into_iter().try_for_each(|name| remove_if_present(&directory.join(name), disk))
 }
 
 fn remove_if_present(path: &Path, disk: &dyn Disk) -> Result<(), StorageError> {

@@ -1,11 +1,11 @@
 //! Requests and answers of nodes and clients, and their bytes; Raft's own messages are in `raft::message`.
 
-mod answer;
 mod events;
 mod failure;
 mod hello;
 mod inventory;
 mod placement;
+mod reply;
 mod request;
 mod update;
 mod vacuum;
@@ -13,7 +13,6 @@ mod version;
 
 pub(crate) use version::Version;
 
-pub(crate) use answer::{Answer, Identity, Peer};
 pub(crate) use events::{decode_events, encode_events};
 pub(crate) use failure::Failure;
 pub(crate) use hello::{Hello, LastHeard, Welcome};
@@ -22,6 +21,7 @@ pub(crate) use placement::{
     Joined, Orders, decode_join, decode_joined, decode_lags, decode_orders, decode_report, decode_status,
     encode_join, encode_joined, encode_lags, encode_orders, encode_report, encode_status,
 };
+pub(crate) use reply::{Identity, Peer, Reply};
 pub(crate) use request::{Admin, Query, ReadMode, Request, is_unknown_request};
 pub(crate) use update::{decode_reply, decode_update, encode_reply, encode_update};
 pub use vacuum::NodeVacuum;
@@ -101,12 +101,12 @@ pub(crate) fn read_key_range(reader: &mut Reader) -> Result<KeyRange, Reason> {
 }
 
 /// Encodes the answer to a request.
-pub(crate) fn encode_result(result: &Result<Answer, Failure>) -> Bytes {
+pub(crate) fn encode_result(result: &Result<Reply, Failure>) -> Bytes {
     match result {
-        Ok(answer) => {
-            let mut writer = Writer::with_capacity(answer.size_hint());
+        Ok(reply) => {
+            let mut writer = Writer::with_capacity(reply.size_hint());
             writer.u8(0);
-            answer.write(&mut writer);
+            reply.write(&mut writer);
             writer.finish()
         }
         Err(failure) => {
@@ -119,10 +119,10 @@ pub(crate) fn encode_result(result: &Result<Answer, Failure>) -> Bytes {
 }
 
 /// Decodes the answer to a request.
-pub(crate) fn decode_result(bytes: Bytes) -> Result<Result<Answer, Failure>, Reason> {
+pub(crate) fn decode_result(bytes: Bytes) -> Result<Result<Reply, Failure>, Reason> {
     let mut reader = Reader::new(bytes);
     let result = match reader.u8()? {
-        0 => Ok(Answer::read(&mut reader)?),
+        0 => Ok(Reply::read(&mut reader)?),
         1 => Err(Failure::read(&mut reader)?),
         _ => return Err("neither a response nor a failure"),
     };
@@ -131,11 +131,11 @@ pub(crate) fn decode_result(bytes: Bytes) -> Result<Result<Answer, Failure>, Rea
 
 /// Decodes the bytes of an answer; that of a version without the request is empty.
 pub(crate) fn decode_or_default<T: Default>(
-    answer: Bytes,
+    reply: Bytes,
     decode: fn(Bytes) -> Result<T, Reason>,
 ) -> Option<T> {
-    match decode_result(answer).ok()? {
-        Ok(Answer::Bytes(bytes)) => decode(bytes).ok(),
+    match decode_result(reply).ok()? {
+        Ok(Reply::Bytes(bytes)) => decode(bytes).ok(),
         Err(failure) if failure.is_unknown_request() => Some(T::default()),
         Ok(_) | Err(_) => None,
     }

@@ -46,5 +46,5 @@ pub(crate) use self::{
     rewrite::{NEXT, Rewrite},
     snapshot::SnapshotReader,
     store::Store,
-    view::{LockFound, Read, View},
+    view::{ObservedLock, Read, View},
 };

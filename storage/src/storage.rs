@@ -2,11 +2,11 @@
 
 mod directories;
 mod embedded;
-mod guest;
-mod holder;
+mod local_client;
 mod maintenance;
-mod onlooker;
 mod operations;
+mod owner;
+mod read_only;
 mod reader;
 mod shared;
 
@@ -14,10 +14,10 @@ use std::{any::Any, path::Path, sync::Arc, time::Duration};
 
 use tokio::sync::Semaphore;
 
-use self::{embedded::Embedded, reader::Reader, shared::SharedFolder};
+use self::{embedded::Embedded, reader::Reader, shared::SharedDirectory};
 use crate::{
     client::Client,
-    cluster::{Admin, Door},
+    cluster::{Admin, ClusterConnection},
     companions::Companions,
     config::Config,
     error::StorageError,
@@ -25,7 +25,7 @@ use crate::{
         Key, KeyRange, Outcome, ScanLimit, ScanPage, Timestamp, Transaction, Value, WriteBatch, check_limits,
         check_range,
     },
-    node::Figures,
+    node::NodeMetrics,
     range::Space,
     rpc::ReadMode,
     runtime::Timers,
@@ -67,8 +67,8 @@ impl From<Freshness> for ReadMode {
 /// # fn main() -> Result<(), genomdb_storage::StorageError> {
 /// use genomdb_storage::{Config, KeyRange, ScanLimit, Storage, WriteBatch};
 ///
-/// let folder = tempfile::tempdir().unwrap();
-/// let storage = Storage::open(folder.path(), Config::default())?;
+/// let directory = tempfile::tempdir().unwrap();
+/// let storage = Storage::open(directory.path(), Config::default())?;
 /// let mut batch = WriteBatch::new();
 /// batch.put("chr1", "ACGT").put("chr2", "TTTT").delete("chr3");
 /// storage.write_blocking(batch)?;
@@ -98,9 +98,9 @@ enum Kind {
     /// A folder that this process has alone.
     Embedded(Box<Embedded>),
     /// A folder that other processes use too.
-    Shared(Arc<SharedFolder>),
+    Shared(Arc<SharedDirectory>),
     /// A cluster, of which this process may be a node.
-    Cluster(Door),
+    Cluster(ClusterConnection),
 }
 
 /// The size of the store.
@@ -117,20 +117,20 @@ pub struct Stats {
 }
 
 impl Storage {
-    /// Opens the store in `folder`, creating it if absent, and applies what a crash left in the log.
+    /// Opens the store in `directory`, creating it if absent, and applies what a crash left in the log.
     ///
     /// # Errors
     ///
     /// [`StorageError::InUse`] names the process that has the folder open;
     /// [`StorageError::Corrupt`] the bytes that are damaged;
     /// [`StorageError::Member`] says that the folder belongs to a node of a larger cluster.
-    pub fn open(folder: impl AsRef<Path>, config: Config) -> Result<Self, StorageError> {
+    pub fn open(directory: impl AsRef<Path>, config: Config) -> Result<Self, StorageError> {
         config.validate()?;
-        let embedded = Embedded::open(folder.as_ref(), config.clone())?;
+        let embedded = Embedded::open(directory.as_ref(), config.clone())?;
         Ok(Self::new(config, Kind::Embedded(Box::new(embedded))))
     }
 
-    /// Opens the store in `folder` together with the other processes of its user on this machine: one of them
+    /// Opens the store in `directory` together with the other processes of its user on this machine: one of them
     /// has the folder open, and the others ask that one. When it is gone, another one takes its place.
     ///
     /// A folder that is absent is made by the first write. A folder that this process may not write to can be
@@ -139,9 +139,9 @@ impl Storage {
     /// # Errors
     ///
     /// As [`Storage::open`]; [`StorageError::InUse`] only of a process that lets nobody else in.
-    pub fn share(folder: impl AsRef<Path>, config: Config) -> Result<Self, StorageError> {
+    pub fn share(directory: impl AsRef<Path>, config: Config) -> Result<Self, StorageError> {
         config.validate()?;
-        let shared = SharedFolder::open(folder.as_ref(), config.clone())?;
+        let shared = SharedDirectory::open(directory.as_ref(), config.clone())?;
         Ok(Self::new(config, Kind::Shared(shared)))
     }
 
@@ -150,9 +150,9 @@ impl Storage {
     /// # Errors
     ///
     /// [`StorageError::NoFolder`] if it is still to be made: then reads find nothing.
-    pub fn expect_folder(&self) -> Result<(), StorageError> {
+    pub fn expect_directory(&self) -> Result<(), StorageError> {
         match &self.inner.store {
-            Kind::Shared(folder) => match folder.missing() {
+            Kind::Shared(directory) => match directory.missing() {
                 Some(path) => Err(StorageError::NoFolder { path: path.to_owned() }),
                 None => Ok(()),
             },
@@ -161,8 +161,8 @@ impl Storage {
     }
 
     /// Whether this process only reads a folder of another user; a write may change that, or be refused.
-    pub fn is_looking_on(&self) -> bool {
-        matches!(&self.inner.store, Kind::Shared(folder) if folder.is_looking_on())
+    pub fn is_read_only(&self) -> bool {
+        matches!(&self.inner.store, Kind::Shared(directory) if directory.is_read_only())
     }
 
     /// Waits until a node of the cluster answers, or the process that has the folder open; at once if that is
@@ -173,19 +173,18 @@ impl Storage {
     /// # Errors
     ///
     /// [`StorageError::Unavailable`] says why none answered, [`StorageError::NoAnswer`] names the process.
-    pub fn reach(&self, within: Duration) -> Result<(), StorageError> {
+    pub fn wait_for_connection(&self, within: Duration) -> Result<(), StorageError> {
         match &self.inner.store {
             Kind::Embedded(_) => Ok(()),
-            Kind::Shared(folder) if !folder.is_guest() => Ok(()),
-            Kind::Shared(_) | Kind::Cluster(_) => {
-                self.block_on(self.with_client(|client| async move { client.reach(within).await }))
-            }
+            Kind::Shared(directory) if !directory.is_client() => Ok(()),
+            Kind::Shared(_) | Kind::Cluster(_) => self
+                .block_on(self.with_client(|client| async move { client.wait_for_connection(within).await })),
         }
     }
 
     /// Returns the store behind a door to a cluster.
-    pub(crate) fn of_cluster(config: Config, door: Door) -> Self {
-        Self::new(config, Kind::Cluster(door))
+    pub(crate) fn from_connection(config: Config, connection: ClusterConnection) -> Self {
+        Self::new(config, Kind::Cluster(connection))
     }
 
     fn new(config: Config, store: Kind) -> Self {
@@ -204,7 +203,9 @@ impl Storage {
     /// Returns the time of day by which values expire: that of most nodes of a cluster, or of this machine.
     pub fn now(&self) -> Timestamp {
         let clock = match &self.inner.store {
-            Kind::Cluster(door) => door.client().ok().map(|(client, _)| Arc::clone(&client.config.clock)),
+            Kind::Cluster(connection) => {
+                connection.client().ok().map(|(client, _)| Arc::clone(&client.config.clock))
+            }
             Kind::Embedded(_) | Kind::Shared(_) => None,
         };
         clock.as_ref().unwrap_or(&self.inner.config.clock).wall()
@@ -241,7 +242,7 @@ impl Storage {
     pub fn admin(&self) -> Option<Admin> {
         match &self.inner.store {
             Kind::Embedded(_) | Kind::Shared(_) => None,
-            Kind::Cluster(door) => Some(Admin::behind(door.clone())),
+            Kind::Cluster(connection) => Some(Admin::new(connection.clone())),
         }
     }
 
@@ -249,8 +250,8 @@ impl Storage {
     async fn client(&self) -> Result<(Arc<Client>, Timers), StorageError> {
         match &self.inner.store {
             Kind::Embedded(embedded) => embedded.client().await,
-            Kind::Shared(folder) => folder.client().await,
-            Kind::Cluster(door) => door.client(),
+            Kind::Shared(directory) => directory.client().await,
+            Kind::Cluster(connection) => connection.client(),
         }
     }
 
@@ -258,7 +259,7 @@ impl Storage {
     async fn reader(&self) -> Result<Option<Reader>, StorageError> {
         match &self.inner.store {
             Kind::Embedded(embedded) => Ok(Some(embedded.reader())),
-            Kind::Shared(folder) => folder.reader().await,
+            Kind::Shared(directory) => directory.reader().await,
             Kind::Cluster(_) => Ok(None),
         }
     }
@@ -290,15 +291,15 @@ impl Storage {
         let (client, timers) = self.client().await?;
         let done = timers.run(run(client)).await.flatten();
         match &self.inner.store {
-            Kind::Shared(folder) => done.map_err(|error| folder.explain(error)),
+            Kind::Shared(directory) => done.map_err(|error| directory.explain(error)),
             Kind::Embedded(_) | Kind::Cluster(_) => done,
         }
     }
 
     /// Reads values; those of one range are of one moment. They come in the order of `keys`.
     pub async fn batch_get(&self, keys: Vec<Key>) -> Result<Vec<Option<Value>>, StorageError> {
-        let wanted = keys.clone();
-        if let Some(values) = self.read(move |reader| reader.batch_get(&wanted)).await? {
+        let requested = keys.clone();
+        if let Some(values) = self.read(move |reader| reader.batch_get(&requested)).await? {
             return Ok(values);
         }
         let mode = self.freshness.into();
@@ -326,8 +327,8 @@ impl Storage {
         limit: ScanLimit,
     ) -> Result<ScanPage<(Key, Value)>, StorageError> {
         check_range(&range, self.config())?;
-        let wanted = range.clone();
-        if let Some(page) = self.read(move |reader| reader.scan(&wanted, limit)).await? {
+        let requested = range.clone();
+        if let Some(page) = self.read(move |reader| reader.scan(&requested, limit)).await? {
             return Ok(page);
         }
         let mode = self.freshness.into();
@@ -353,8 +354,8 @@ impl Storage {
     /// Reads keys of a range in order, without their values.
     pub async fn scan_keys(&self, range: KeyRange, limit: ScanLimit) -> Result<ScanPage<Key>, StorageError> {
         check_range(&range, self.config())?;
-        let wanted = range.clone();
-        if let Some(page) = self.read(move |reader| reader.scan_keys(&wanted, limit)).await? {
+        let requested = range.clone();
+        if let Some(page) = self.read(move |reader| reader.scan_keys(&requested, limit)).await? {
             return Ok(page);
         }
         let mode = self.freshness.into();
@@ -437,8 +438,8 @@ impl Storage {
     /// # Errors
     ///
     /// If this process has no node, or the node stops.
-    pub async fn figures(&self) -> Result<Figures, StorageError> {
-        self.with_client(|client| async move { Ok(client.node()?.figures()) }).await
+    pub async fn metrics(&self) -> Result<NodeMetrics, StorageError> {
+        self.with_client(|client| async move { Ok(client.node()?.metrics()) }).await
     }
 
     /// Measures the store of this process.
@@ -451,8 +452,8 @@ impl Storage {
     pub fn stats_blocking(&self) -> Result<Stats, StorageError> {
         match &self.inner.store {
             Kind::Embedded(embedded) => embedded.stats(),
-            Kind::Shared(folder) => folder.held()?.embedded().stats(),
-            Kind::Cluster(door) => door.stats(),
+            Kind::Shared(directory) => directory.held()?.embedded().stats(),
+            Kind::Cluster(connection) => connection.stats(),
         }
     }
 
@@ -470,8 +471,8 @@ impl Storage {
         self.inner.writes_in_flight.close();
         match &self.inner.store {
             Kind::Embedded(embedded) => embedded.close(),
-            Kind::Shared(folder) => folder.close(),
-            Kind::Cluster(door) => door.close(),
+            Kind::Shared(directory) => directory.close(),
+            Kind::Cluster(connection) => connection.close(),
         }
     }
 }
@@ -480,7 +481,7 @@ impl Drop for Inner {
     fn drop(&mut self) {
         let closed = match &self.store {
             Kind::Embedded(embedded) => embedded.close(),
-            Kind::Shared(folder) => folder.close(),
+            Kind::Shared(directory) => directory.close(),
             Kind::Cluster(_) => Ok(()),
         };
         if let Err(error) = closed {

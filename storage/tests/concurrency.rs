@@ -135,11 +135,11 @@ async fn limits_are_named() {
 }
 
 #[test]
-fn a_folder_of_another_format_is_refused() {
-    let folder = tempfile::tempdir().unwrap();
+fn a_directory_of_another_format_is_refused() {
+    let directory = tempfile::tempdir().unwrap();
     for (text, found) in [("genomdb data folder, format 99\n", "99"), ("hello", "hello")] {
-        std::fs::write(folder.path().join("FORMAT"), text).unwrap();
-        let error = Storage::open(folder.path(), Config::default()).map(drop).unwrap_err().to_string();
+        std::fs::write(directory.path().join("FORMAT"), text).unwrap();
+        let error = Storage::open(directory.path(), Config::default()).map(drop).unwrap_err().to_string();
         assert!(error.contains(&format!("says format version {found};")), "{error}");
     }
 }

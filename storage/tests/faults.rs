@@ -15,7 +15,7 @@ use genomdb_storage::{
 };
 use genomdb_test_support::{Wait, eventually, sized};
 
-const FOLDER: &str = "/data";
+const DIRECTORY: &str = "/data";
 const MIB: u64 = 1 << 20;
 
 fn config(disk: &SimulatedDisk) -> Config {
@@ -30,7 +30,7 @@ fn config(disk: &SimulatedDisk) -> Config {
 }
 
 fn open(disk: &SimulatedDisk) -> Storage {
-    Storage::open(FOLDER, config(disk)).unwrap()
+    Storage::open(DIRECTORY, config(disk)).unwrap()
 }
 
 fn key(number: u32) -> Key {
@@ -188,7 +188,7 @@ fn the_log_stays_short() {
     let disk = SimulatedDisk::new();
     let mut config = config(&disk);
     config.raft.log_bytes_max = MIB;
-    let storage = Storage::open(FOLDER, config).unwrap();
+    let storage = Storage::open(DIRECTORY, config).unwrap();
     (0..500).for_each(|number| put(&storage, number).unwrap());
     // The node looks twice a second whether its log is too long.
     eventually("the log is short", || storage.stats_blocking().unwrap().log_bytes < 3 * MIB);
@@ -206,7 +206,7 @@ fn a_full_disk_takes_deletes() {
     storage_checkpoint(&storage);
     // The state file is sparse, and by chance redb takes pages that were never written before it takes freed ones.
     disk.set_capacity(u64::MAX, true);
-    let state = disk.open(&Path::new(FOLDER).join("state/0.redb"), false).unwrap();
+    let state = disk.open(&Path::new(DIRECTORY).join("state/0.redb"), false).unwrap();
     state.allocate(state.len().unwrap()).unwrap();
     // Part of the reserve is left.
     let used = disk.used_bytes();
@@ -267,7 +267,7 @@ fn storage_checkpoint(storage: &Storage) {
 
 /// The first write begins a new segment of the log, and there is no space for that.
 #[test]
-fn a_first_write_that_finds_no_space_is_refused_and_the_folder_stays_locked() {
+fn a_first_write_that_finds_no_space_is_refused_and_the_directory_stays_locked() {
     let disk = SimulatedDisk::new();
     let storage = open(&disk);
     put(&storage, 0).unwrap();
@@ -278,7 +278,7 @@ fn a_first_write_that_finds_no_space_is_refused_and_the_folder_stays_locked() {
         let storage = open(&disk);
         let error = put(&storage, 1).unwrap_err();
         assert!(matches!(error, StorageError::DiskFull { .. }), "{error}");
-        let error = Storage::open(FOLDER, config(&disk)).map(drop).unwrap_err();
+        let error = Storage::open(DIRECTORY, config(&disk)).map(drop).unwrap_err();
         assert!(matches!(error, StorageError::InUse { .. }), "{error}");
         expect_exactly(&storage, [0]);
         storage
@@ -308,7 +308,7 @@ fn crashed_disk() -> (SimulatedDisk, BTreeMap<Bytes, Bytes>) {
 fn check_damage(path: &Path, offset: u64, disk: &SimulatedDisk, model: &BTreeMap<Bytes, Bytes>) -> bool {
     let disk = disk.after_kill();
     assert!(disk.flip(path, offset, 0x10));
-    let found = Storage::open(FOLDER, config(&disk)).and_then(|storage| {
+    let found = Storage::open(DIRECTORY, config(&disk)).and_then(|storage| {
         let keys: Vec<Key> = model.keys().cloned().collect();
         storage.batch_get_blocking(&keys)
     });
@@ -331,9 +331,9 @@ fn check_damage(path: &Path, offset: u64, disk: &SimulatedDisk, model: &BTreeMap
     }
 }
 
-fn files(disk: &SimulatedDisk, ending: &str) -> Vec<(PathBuf, u64)> {
+fn files(disk: &SimulatedDisk, extension: &str) -> Vec<(PathBuf, u64)> {
     let mut files = disk.files();
-    files.retain(|(path, length)| path.to_string_lossy().ends_with(ending) && *length > 0);
+    files.retain(|(path, length)| path.to_string_lossy().ends_with(extension) && *length > 0);
     assert!(!files.is_empty());
     files
 }
@@ -371,7 +371,7 @@ fn a_missing_segment_is_named() {
     for (path, _) in &segments {
         let disk = disk.after_kill();
         genomdb_storage::Disk::remove(&disk, path).unwrap();
-        let error = Storage::open(FOLDER, config(&disk)).map(drop).unwrap_err();
+        let error = Storage::open(DIRECTORY, config(&disk)).map(drop).unwrap_err();
         assert!(matches!(error, StorageError::Corrupt { .. }), "{error}");
     }
 }

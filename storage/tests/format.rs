@@ -36,12 +36,12 @@ fn expect_all(storage: &Storage) {
 }
 
 #[test]
-fn a_folder_of_format_1_becomes_one_of_format_2() {
-    let folder = tempfile::tempdir().unwrap();
-    copy(Path::new(FORMAT_1), folder.path());
-    let format = || fs::read_to_string(folder.path().join("FORMAT")).unwrap();
+fn a_directory_of_format_1_becomes_one_of_format_2() {
+    let directory = tempfile::tempdir().unwrap();
+    copy(Path::new(FORMAT_1), directory.path());
+    let format = || fs::read_to_string(directory.path().join("FORMAT")).unwrap();
     assert_eq!(format(), "genomdb data folder, format 1\n");
-    let storage = Storage::open(folder.path(), Config::default()).unwrap();
+    let storage = Storage::open(directory.path(), Config::default()).unwrap();
     assert_eq!(format(), "genomdb data folder, format 2\n");
     expect_all(&storage);
     let mut batch = WriteBatch::new();
@@ -49,30 +49,30 @@ fn a_folder_of_format_1_becomes_one_of_format_2() {
     storage.write_blocking(batch).unwrap();
     storage.close_blocking().unwrap();
     drop(storage);
-    let storage = Storage::open(folder.path(), Config::default()).unwrap();
+    let storage = Storage::open(directory.path(), Config::default()).unwrap();
     let page = storage.scan_blocking(&KeyRange::all(), ScanLimit::default()).unwrap();
     assert_eq!(page.entries.len(), 20);
 }
 
 #[test]
-fn a_folder_of_format_3_finishes_its_merge() {
+fn a_directory_of_format_3_finishes_its_merge() {
     check_merge(FORMAT_3, Config::default());
 }
 
 #[test]
-fn a_folder_of_format_5_is_decrypted() {
+fn a_directory_of_format_5_is_decrypted() {
     check_merge(FORMAT_5, Config::default().with_encryption(Keyring::parse(&"a".repeat(64)).unwrap()));
 }
 
 fn check_merge(fixture: &str, config: Config) {
-    let folder = tempfile::tempdir().unwrap();
-    copy(Path::new(fixture), folder.path());
-    let storage = Storage::open(folder.path(), config.clone()).unwrap();
+    let directory = tempfile::tempdir().unwrap();
+    copy(Path::new(fixture), directory.path());
+    let storage = Storage::open(directory.path(), config.clone()).unwrap();
     expect_all(&storage);
     let mut batch = WriteBatch::new();
     batch.put("key07", "in the frozen range").delete("key07");
     storage.write_blocking(batch).unwrap();
     storage.close_blocking().unwrap();
     drop(storage);
-    expect_all(&Storage::open(folder.path(), config).unwrap());
+    expect_all(&Storage::open(directory.path(), config).unwrap());
 }

@@ -36,8 +36,8 @@ fn batch(number: u32) -> WriteBatch {
 #[test]
 #[ignore = "child process"]
 fn child() {
-    let Ok(folder) = std::env::var(CHILD) else { return };
-    let storage = Storage::open(folder, config()).unwrap();
+    let Ok(directory) = std::env::var(CHILD) else { return };
+    let storage = Storage::open(directory, config()).unwrap();
     let first = storage.stats_blocking().unwrap().keys.saturating_sub(u64::from(KEYS_PER_BATCH));
     for number in first as u32.. {
         storage.write_blocking(batch(number)).unwrap();
@@ -45,10 +45,10 @@ fn child() {
     }
 }
 
-fn start(folder: &Path) -> (Child, impl Iterator<Item = u32>) {
+fn start(directory: &Path) -> (Child, impl Iterator<Item = u32>) {
     let mut child = Command::new(std::env::current_exe().unwrap())
         .args(only_test(module_path!(), "child"))
-        .env(CHILD, folder)
+        .env(CHILD, directory)
         .stdout(Stdio::piped())
         .spawn()
         .unwrap();
@@ -62,17 +62,17 @@ fn start(folder: &Path) -> (Child, impl Iterator<Item = u32>) {
 
 #[test]
 fn acknowledged_batches_survive_kill_9() {
-    let folder = tempfile::tempdir().unwrap();
+    let directory = tempfile::tempdir().unwrap();
     let mut written = 0;
     for life in 0..6_u32 {
-        let (mut child, mut numbers) = start(folder.path());
+        let (mut child, mut numbers) = start(directory.path());
         let enough = 5 + life * 23;
         let mut last = numbers.by_ref().nth(enough as usize).unwrap();
         child.kill().unwrap();
         // Batches that the child acknowledged just before it died count too.
         last = numbers.last().unwrap_or(last);
         child.wait().unwrap();
-        let storage = Storage::open(folder.path(), config()).unwrap();
+        let storage = Storage::open(directory.path(), config()).unwrap();
         let page = storage.scan_blocking(&KeyRange::prefix("key"), ScanLimit::default()).unwrap();
         let found: Vec<u32> =
             page.entries.iter().map(|(_, value)| u32::from_le_bytes(*value.first_chunk().unwrap())).collect();
@@ -88,11 +88,11 @@ fn acknowledged_batches_survive_kill_9() {
 }
 
 #[test]
-fn a_second_process_is_told_who_has_the_folder() {
-    let folder = tempfile::tempdir().unwrap();
-    let (mut child, mut numbers) = start(folder.path());
+fn a_second_process_learns_who_has_the_directory() {
+    let directory = tempfile::tempdir().unwrap();
+    let (mut child, mut numbers) = start(directory.path());
     numbers.next().unwrap();
-    let error = Storage::open(folder.path(), config()).map(drop).unwrap_err();
+    let error = Storage::open(directory.path(), config()).map(drop).unwrap_err();
     let pid = child.id();
     child.kill().unwrap();
     child.wait().unwrap();
@@ -105,5 +105,5 @@ fn a_second_process_is_told_who_has_the_folder() {
         other => panic!("{other}"),
     }
     // A dead process holds no lock.
-    Storage::open(folder.path(), config()).unwrap();
+    Storage::open(directory.path(), config()).unwrap();
 }

@@ -37,7 +37,7 @@ fn fill(storage: &Storage, bytes: usize) {
     storage.write_blocking(batch).unwrap();
 }
 
-fn check_kept(storage: &Storage) {
+fn check_retained(storage: &Storage) {
     let (all, limit) = (KeyRange::all, ScanLimit::default());
     assert_eq!(storage.block_on(storage.get("kept")).unwrap(), Some("value".into()));
     assert_eq!(storage.block_on(storage.get("secret/1")).unwrap(), None);
@@ -48,13 +48,13 @@ fn check_kept(storage: &Storage) {
     assert_eq!(storage.block_on(storage.scan_deques(all(), limit)).unwrap().entries, [("queue".into(), 1)]);
 }
 
-fn files_with_secret(folder: &Path) -> Vec<PathBuf> {
+fn files_with_secret(directory: &Path) -> Vec<PathBuf> {
     let of_entry = |path: PathBuf| match fs::read(&path) {
         Ok(bytes) => Vec::from_iter(bytes.windows(SECRET.len()).any(|part| part == SECRET).then_some(path)),
         Err(_) if path.is_dir() => files_with_secret(&path),
         Err(_) => Vec::new(),
     };
-    fs::read_dir(folder).unwrap().flat_map(|entry| of_entry(entry.unwrap().path())).collect()
+    fs::read_dir(directory).unwrap().flat_map(|entry| of_entry(entry.unwrap().path())).collect()
 }
 
 fn small() -> Config {
@@ -72,13 +72,13 @@ fn vacuum(storage: &Storage) -> Result<(u64, u64), String> {
 
 #[test]
 fn a_vacuum_erases_deleted_values_and_keeps_concurrent_writes() {
-    let folder = tempfile::tempdir().unwrap();
-    let storage = Storage::open(folder.path(), small()).unwrap();
+    let directory = tempfile::tempdir().unwrap();
+    let storage = Storage::open(directory.path(), small()).unwrap();
     fill(&storage, 8 << 20);
-    fs::create_dir_all(folder.path().join("damaged-1/wal")).unwrap();
-    fs::write(folder.path().join("damaged-1/wal/1.log"), SECRET).unwrap();
+    fs::create_dir_all(directory.path().join("damaged-1/wal")).unwrap();
+    fs::write(directory.path().join("damaged-1/wal/1.log"), SECRET).unwrap();
     storage.block_on(storage.checkpoint()).unwrap();
-    assert!(files_with_secret(folder.path()).len() > 1);
+    assert!(files_with_secret(directory.path()).len() > 1);
     let is_done = AtomicBool::new(false);
     let (added, (before, after)) = thread::scope(|scope| {
         let writer = scope.spawn(|| {
@@ -90,11 +90,11 @@ fn a_vacuum_erases_deleted_values_and_keeps_concurrent_writes() {
         is_done.store(true, Ordering::Relaxed);
         (writer.join().unwrap(), bytes.unwrap())
     });
-    assert_eq!(files_with_secret(folder.path()), [] as [PathBuf; 0]);
+    assert_eq!(files_with_secret(directory.path()), [] as [PathBuf; 0]);
     assert!(after * 4 < before, "{before} bytes became {after}");
     drop(storage);
-    let storage = Storage::open(folder.path(), small()).unwrap();
-    check_kept(&storage);
+    let storage = Storage::open(directory.path(), small()).unwrap();
+    check_retained(&storage);
     assert_eq!(storage.block_on(storage.get("counter")).unwrap(), Some(added.to_string().into()));
 }
 
@@ -115,7 +115,7 @@ fn a_power_cut_at_any_step_of_a_vacuum_loses_nothing() {
         let is_done = vacuum(&storage).is_ok();
         let disk = disk.after_power_cut(step);
         let storage = on(&disk);
-        check_kept(&storage);
+        check_retained(&storage);
         assert!(storage.block_on(storage.get("last")).unwrap().is_some(), "step {step}");
         assert_eq!(
             disk.files().iter().filter(|(path, _)| path.starts_with("/data/state")).count(),
@@ -141,22 +141,22 @@ fn a_vacuum_without_room_fails_and_can_be_repeated() {
     disk.set_capacity(disk.used_bytes() + (1 << 20), true);
     let error = vacuum(&storage).unwrap_err();
     assert!(error.contains("full"), "{error}");
-    check_kept(&storage);
+    check_retained(&storage);
     disk.set_capacity(1 << 30, true);
     vacuum(&storage).unwrap();
-    check_kept(&storage);
+    check_retained(&storage);
 }
 
 #[test]
 fn checkpoints_of_a_long_state_file_do_not_follow_the_log() {
-    let folder = tempfile::tempdir().unwrap();
+    let directory = tempfile::tempdir().unwrap();
     let mut config =
         Config { checkpoint_bytes: 64 << 10, checkpoint_interval: Duration::from_secs(600), ..small() };
     config.raft.log_bytes_max = 64 << 10;
-    fill(&Storage::open(folder.path(), config.clone()).unwrap(), 1000);
-    let state = folder.path().join("state/0.redb");
+    fill(&Storage::open(directory.path(), config.clone()).unwrap(), 1000);
+    let state = directory.path().join("state/0.redb");
     fs::File::options().write(true).open(&state).unwrap().set_len(64 << 30).unwrap();
-    let storage = Storage::open(folder.path(), config.clone()).unwrap();
+    let storage = Storage::open(directory.path(), config.clone()).unwrap();
     let mut batch = WriteBatch::new();
     batch.pop("queue", End::Back);
     storage.write_blocking(batch).unwrap();
@@ -166,14 +166,14 @@ fn checkpoints_of_a_long_state_file_do_not_follow_the_log() {
     vacuum(&storage).unwrap();
     assert!(storage.stats_blocking().unwrap().log_bytes < 1 << 20);
     drop(storage);
-    check_kept(&Storage::open(folder.path(), config).unwrap());
+    check_retained(&Storage::open(directory.path(), config).unwrap());
 }
 
-fn node(folder: &Path, join: Option<&ClusterNode>) -> ClusterNode {
+fn node(directory: &Path, join: Option<&ClusterNode>) -> ClusterNode {
     let storage = Config { attempt_timeout: Duration::from_secs(3), ..small() };
     let join = join.iter().map(|node| node.address().to_string()).collect();
     let config =
-        NodeConfig { join, storage, report_every: Duration::from_millis(100), ..NodeConfig::new(folder) };
+        NodeConfig { join, storage, report_every: Duration::from_millis(100), ..NodeConfig::new(directory) };
     ClusterNode::start(config).unwrap()
 }
 
@@ -191,22 +191,22 @@ fn settle(admin: &Admin, ranges: usize, voters: usize) {
 }
 
 fn three_nodes(root: &Path) -> (Vec<ClusterNode>, Vec<PathBuf>) {
-    let folders: Vec<_> = ["a", "b", "c"].map(|name| root.join(name)).into();
-    let mut nodes = vec![node(&folders[0], None)];
-    for folder in &folders[1..] {
-        nodes.push(node(folder, nodes.first()));
+    let directories: Vec<_> = ["a", "b", "c"].map(|name| root.join(name)).into();
+    let mut nodes = vec![node(&directories[0], None)];
+    for directory in &directories[1..] {
+        nodes.push(node(directory, nodes.first()));
     }
     let admin = nodes[0].storage().admin().unwrap();
     settle(&admin, 2, 3);
     eventually("the range splits", || admin.split(RangeId::FIRST_USER, Some("r".into())).is_ok());
     settle(&admin, 3, 3);
-    (nodes, folders)
+    (nodes, directories)
 }
 
 #[test]
-fn a_vacuum_reaches_all_live_nodes_and_names_the_others() {
+fn a_vacuum_covers_all_live_nodes_and_names_the_others() {
     let root = tempfile::tempdir().unwrap();
-    let (mut nodes, folders) = three_nodes(root.path());
+    let (mut nodes, directories) = three_nodes(root.path());
     let storage = nodes[0].storage();
     fill(&storage, 1 << 20);
     nodes[2].hand_over();
@@ -214,14 +214,14 @@ fn a_vacuum_reaches_all_live_nodes_and_names_the_others() {
     let results = storage.block_on(storage.vacuum()).unwrap();
     assert!(results[0].bytes.is_ok() && results[1].bytes.is_ok(), "{results:?}");
     assert!(results[2].bytes.as_ref().is_err_and(|reason| reason.contains("unreachable")), "{results:?}");
-    assert!(folders[..2].iter().all(|folder| files_with_secret(folder).is_empty()));
-    nodes.push(node(&folders[2], None));
+    assert!(directories[..2].iter().all(|directory| files_with_secret(directory).is_empty()));
+    nodes.push(node(&directories[2], None));
     let client = Storage::connect(&[nodes[1].address().to_string()], small()).unwrap();
     eventually("the other nodes know the new address", || {
         client.block_on(client.vacuum()).unwrap().iter().all(|result| result.bytes.is_ok())
     });
     assert_eq!(files_with_secret(root.path()), [] as [PathBuf; 0]);
-    check_kept(&client);
+    check_retained(&client);
 
     let admin = client.admin().unwrap();
     let mut settings = admin.settings().unwrap();
@@ -236,45 +236,45 @@ fn a_vacuum_reaches_all_live_nodes_and_names_the_others() {
 #[test]
 fn one_survivor_becomes_a_cluster_that_old_members_cannot_join() {
     let root = tempfile::tempdir().unwrap();
-    let (nodes, folders) = three_nodes(root.path());
+    let (nodes, directories) = three_nodes(root.path());
     let (storage, old_cluster) = (nodes[1].storage(), nodes[1].cluster());
     fill(&storage, 1000);
     // The survivor has applied everything.
-    check_kept(&storage.with_freshness(genomdb_storage::Freshness::LinearizableNearby));
-    assert!(recover(&folders[1..2], &small()).is_err(), "the directory is in use");
+    check_retained(&storage.with_freshness(genomdb_storage::Freshness::LinearizableNearby));
+    assert!(recover(&directories[1..2], &small()).is_err(), "the directory is in use");
     drop((storage, nodes));
-    let ranges = recover(&folders[1..2], &small()).unwrap();
+    let ranges = recover(&directories[1..2], &small()).unwrap();
     assert_eq!(ranges.len(), 2);
     assert!(
         ranges
             .iter()
             .all(|range| range.origin.is_some_and(|(_, node)| node == NodeId(2)) && !range.is_complete)
     );
-    check_kept(&Storage::open(&folders[1], small()).unwrap());
+    check_retained(&Storage::open(&directories[1], small()).unwrap());
 
-    let survivor = node(&folders[1], None);
+    let survivor = node(&directories[1], None);
     assert_ne!(survivor.cluster(), old_cluster);
-    let _old = node(&folders[0], Some(&survivor));
+    let _old = node(&directories[0], Some(&survivor));
     let _new = ["d", "e"].map(|name| node(&root.path().join(name), Some(&survivor)));
     let admin = survivor.storage().admin().unwrap();
     settle(&admin, 3, 3);
     assert_eq!(admin.status().unwrap().nodes.len(), 3);
-    check_kept(&survivor.storage());
+    check_retained(&survivor.storage());
 }
 
 #[test]
 fn two_survivors_of_three_have_all_acknowledged_writes() {
     let root = tempfile::tempdir().unwrap();
-    let (mut nodes, mut folders) = three_nodes(root.path());
+    let (mut nodes, mut directories) = three_nodes(root.path());
     nodes[2].hand_over();
     drop(nodes.pop());
     fill(&nodes[0].storage(), 1000);
     drop(nodes);
     // The first directory missed the writes.
-    folders.swap(0, 2);
-    let ranges = recover(&folders[..2], &small()).unwrap();
+    directories.swap(0, 2);
+    let ranges = recover(&directories[..2], &small()).unwrap();
     assert!(ranges.iter().all(|range| range.is_complete), "{ranges:?}");
-    check_kept(&Storage::open(&folders[0], small()).unwrap());
-    let emptied = Storage::open(&folders[1], small()).unwrap();
+    check_retained(&Storage::open(&directories[0], small()).unwrap());
+    let emptied = Storage::open(&directories[1], small()).unwrap();
     assert_eq!(emptied.stats_blocking().unwrap().keys, 0);
 }

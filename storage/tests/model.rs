@@ -118,14 +118,14 @@ proptest! {
     #![proptest_config(ProptestConfig { cases: 16, ..ProptestConfig::default() })]
     #[test]
     fn behaves_like_a_map(steps in prop::collection::vec(step(), 1..25)) {
-        let folder = tempfile::tempdir().unwrap();
+        let directory = tempfile::tempdir().unwrap();
         let config = || Config {
             cache_bytes: 1 << 20,
             segment_bytes: 128 << 10,
             checkpoint_bytes: 200 << 10,
             ..Config::default()
         };
-        let mut storage = Storage::open(folder.path(), config()).unwrap();
+        let mut storage = Storage::open(directory.path(), config()).unwrap();
         let mut model = Model::new();
         for step in steps {
             match step {
@@ -144,7 +144,7 @@ proptest! {
                 Step::Compact => block_on(storage.compact()).unwrap(),
                 Step::Reopen => {
                     storage.close_blocking().unwrap();
-                    storage = Storage::open(folder.path(), config()).unwrap();
+                    storage = Storage::open(directory.path(), config()).unwrap();
                 }
             }
         }

@@ -16,7 +16,7 @@ use rand::{Rng as _, SeedableRng as _, rngs::StdRng};
 
 type Model = BTreeMap<Bytes, Bytes>;
 
-const FOLDER: &str = "/data";
+const DIRECTORY: &str = "/data";
 
 fn config(disk: &SimulatedDisk, sabotage: Sabotage) -> Config {
     Config {
@@ -146,7 +146,7 @@ fn check(seed: u64, mutation: Option<Fault>, sabotage: Sabotage) -> Result<(), S
     for life in 0..3 {
         mutation.into_iter().for_each(|fault| disk.inject(fault));
         disk.inject(Fault::Crash(random.random_range(0..120)));
-        if let Ok(storage) = Storage::open(FOLDER, config(&disk, sabotage)) {
+        if let Ok(storage) = Storage::open(DIRECTORY, config(&disk, sabotage)) {
             let found = content(&storage);
             if !history.allows(&found) {
                 return Err(format!("life {life}: acknowledged data lost, or half of a batch there"));
@@ -159,7 +159,7 @@ fn check(seed: u64, mutation: Option<Fault>, sabotage: Sabotage) -> Result<(), S
         }
         disk = disk.after_power_cut(random.random());
     }
-    let storage = Storage::open(Path::new(FOLDER), config(&disk, sabotage))
+    let storage = Storage::open(Path::new(DIRECTORY), config(&disk, sabotage))
         .map_err(|error| format!("not opened at the end: {error}"))?;
     let found = content(&storage);
     if history.allows(&found) { Ok(()) } else { Err("at the end: acknowledged data lost".to_owned()) }

@@ -14,8 +14,8 @@ use genomdb_test_support::only_test;
 /// Name of the environment variable with the folder, set for the process that shares it.
 const CHILD: &str = "GENOMDB_STORAGE_SHARED_FOLDER";
 
-fn share(folder: &Path) -> Storage {
-    Storage::share(folder, Config::default()).unwrap()
+fn share(directory: &Path) -> Storage {
+    Storage::share(directory, Config::default()).unwrap()
 }
 
 fn put(storage: &Storage, key: &str, value: &str) {
@@ -31,10 +31,10 @@ fn get(storage: &Storage, key: &str) -> Option<String> {
 
 #[test]
 fn whoever_is_left_goes_on() {
-    let folder = tempfile::tempdir().unwrap();
-    let data = folder.path().join("data");
+    let directory = tempfile::tempdir().unwrap();
+    let data = directory.path().join("data");
     let mut openings: Vec<Storage> = (0..4).map(|_| share(&data)).collect();
-    assert!(matches!(openings[0].expect_folder(), Err(StorageError::NoFolder { .. })));
+    assert!(matches!(openings[0].expect_directory(), Err(StorageError::NoFolder { .. })));
     assert_eq!(get(&openings[0], "a"), None);
     assert!(!data.try_exists().unwrap(), "a question makes nothing");
     put(&openings[1], "made", "1");
@@ -54,8 +54,8 @@ fn whoever_is_left_goes_on() {
 #[test]
 #[ignore = "child process"]
 fn child() {
-    let Ok(folder) = std::env::var(CHILD) else { return };
-    let storage = share(Path::new(&folder));
+    let Ok(directory) = std::env::var(CHILD) else { return };
+    let storage = share(Path::new(&directory));
     put(&storage, "child", &std::process::id().to_string());
     println!("begun");
     loop {
@@ -63,10 +63,10 @@ fn child() {
     }
 }
 
-fn start(folder: &Path) -> Child {
+fn start(directory: &Path) -> Child {
     let mut child = Command::new(std::env::current_exe().unwrap())
         .args(only_test(module_path!(), "child"))
-        .env(CHILD, folder)
+        .env(CHILD, directory)
         .stdout(Stdio::piped())
         .spawn()
         .unwrap();
@@ -77,30 +77,30 @@ fn start(folder: &Path) -> Child {
 
 /// Each write is done once, also those that were on their way when the holder died.
 #[test]
-fn writes_count_once_while_holders_are_killed() {
+fn writes_count_once_while_owners_are_killed() {
     const WRITES: u32 = 300;
-    let folder = tempfile::tempdir().unwrap();
-    let data = folder.path();
+    let directory = tempfile::tempdir().unwrap();
+    let data = directory.path();
     for _ in 0..3 {
-        let mut holder = start(data);
-        let guest = share(data);
-        let before = get(&guest, "counter").map_or(0, |text| text.parse().unwrap());
+        let mut owner = start(data);
+        let client = share(data);
+        let before = get(&client, "counter").map_or(0, |text| text.parse().unwrap());
         std::thread::scope(|scope| {
             let writing = scope.spawn(|| {
                 for _ in 0..WRITES {
                     let mut batch = WriteBatch::new();
                     batch.add("counter", 1);
-                    guest.write_blocking(batch).unwrap();
+                    client.write_blocking(batch).unwrap();
                 }
             });
-            while get(&guest, "counter").map_or(0, |text| text.parse::<u32>().unwrap()) < before + WRITES / 3
+            while get(&client, "counter").map_or(0, |text| text.parse::<u32>().unwrap()) < before + WRITES / 3
             {
             }
-            holder.kill().unwrap();
-            holder.wait().unwrap();
+            owner.kill().unwrap();
+            owner.wait().unwrap();
             writing.join().unwrap();
         });
-        assert_eq!(get(&guest, "counter"), Some((before + WRITES).to_string()));
-        guest.close_blocking().unwrap();
+        assert_eq!(get(&client, "counter"), Some((before + WRITES).to_string()));
+        client.close_blocking().unwrap();
     }
 }

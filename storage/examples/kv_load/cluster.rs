@@ -18,7 +18,7 @@ const LOOK_EVERY: Duration = Duration::from_millis(100);
 pub(crate) struct Cluster {
     pub(crate) endpoints: Vec<String>,
     processes: Vec<Child>,
-    folder: PathBuf,
+    directory: PathBuf,
 }
 
 impl Drop for Cluster {
@@ -27,14 +27,14 @@ impl Drop for Cluster {
             let _ended = process.kill();
             let _ended = process.wait();
         }
-        let _left = std::fs::remove_dir_all(&self.folder);
+        let _left = std::fs::remove_dir_all(&self.directory);
     }
 }
 
-fn fresh(folder: &Path, name: &str) -> PathBuf {
-    let folder = folder.join(format!("kv-load-{name}-{}", std::process::id()));
-    std::fs::create_dir_all(&folder).unwrap();
-    folder
+fn fresh(directory: &Path, name: &str) -> PathBuf {
+    let directory = directory.join(format!("kv-load-{name}-{}", std::process::id()));
+    std::fs::create_dir_all(&directory).unwrap();
+    directory
 }
 
 /// Free ports, held until all are found so that they differ.
@@ -45,8 +45,8 @@ fn ports(count: usize) -> Vec<u16> {
 
 impl Cluster {
     /// Three members of etcd, with fsync as it comes.
-    pub(crate) fn etcd(folder: &Path) -> Self {
-        let folder = fresh(folder, "etcd");
+    pub(crate) fn etcd(directory: &Path) -> Self {
+        let directory = fresh(directory, "etcd");
         let ports = ports(6);
         let peers: Vec<String> =
             (0..3).map(|at| format!("m{at}=http://127.0.0.1:{}", ports[at + 3])).collect();
@@ -58,7 +58,7 @@ impl Cluster {
             let process = Command::new("etcd")
                 .args(["--name", &format!("m{at}"), "--initial-cluster", &peers, "--log-level", "error"])
                 .args(["--initial-cluster-state", "new", "--data-dir"])
-                .arg(folder.join(format!("m{at}")))
+                .arg(directory.join(format!("m{at}")))
                 .args(["--listen-client-urls", &client, "--advertise-client-urls", &client])
                 .args(["--listen-peer-urls", &peer, "--initial-advertise-peer-urls", &peer])
                 .args(["--quota-backend-bytes", "8589934592"])
@@ -71,7 +71,7 @@ impl Cluster {
         }
         let endpoints = ports[..3].iter().map(|port| format!("127.0.0.1:{port}")).collect();
         // A member listens to clients once there is a leader.
-        let cluster = Self { endpoints, processes, folder };
+        let cluster = Self { endpoints, processes, directory };
         let begin = Instant::now();
         for endpoint in &cluster.endpoints {
             while std::net::TcpStream::connect(endpoint).is_err() {
@@ -84,13 +84,13 @@ impl Cluster {
     }
 
     /// Three nodes of this store; every range has three voters when it returns.
-    pub(crate) fn genomdb(folder: &Path) -> Self {
-        let folder = fresh(folder, "genomdb");
+    pub(crate) fn genomdb(directory: &Path) -> Self {
+        let directory = fresh(directory, "genomdb");
         let node = std::env::current_exe().unwrap().with_file_name("node");
         let (mut processes, mut endpoints) = (Vec::new(), Vec::new());
         for number in 1..=3 {
             let mut process = Command::new(&node)
-                .arg(folder.join(number.to_string()))
+                .arg(directory.join(number.to_string()))
                 .arg("127.0.0.1:0")
                 .args(endpoints.first())
                 .stdin(Stdio::piped())
@@ -102,7 +102,7 @@ impl Cluster {
             processes.push(process);
             endpoints.push(line.trim_end().rsplit_once(' ').unwrap().1.to_owned());
         }
-        let cluster = Self { endpoints, processes, folder };
+        let cluster = Self { endpoints, processes, directory };
         cluster.settle();
         cluster
     }
@@ -113,14 +113,14 @@ impl Cluster {
         let begin = Instant::now();
         let mut quiet = 0;
         while quiet < 10 {
-            let asked = Instant::now();
+            let sent_at = Instant::now();
             let status = admin.status();
             let summary = status.as_ref().map(|status| (status.under_replicated, &status.operators));
             assert!(begin.elapsed() < SETTLE_TIMEOUT, "the cluster does not settle: {summary:?}");
             let settled = status.is_ok_and(|status| is_settled(&status));
             quiet = if settled { quiet + 1 } else { 0 };
             // The status of many ranges is work for the nodes.
-            thread::sleep(LOOK_EVERY + asked.elapsed() * 10);
+            thread::sleep(LOOK_EVERY + sent_at.elapsed() * 10);
         }
     }
 

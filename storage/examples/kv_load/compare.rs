@@ -18,12 +18,12 @@ pub(crate) struct Options {
     /// Numbers of clients.
     pub(crate) clients: Vec<u64>,
     /// Where the data lies.
-    pub(crate) folder: PathBuf,
+    pub(crate) directory: PathBuf,
 }
 
 /// A middle run of each.
 #[derive(Clone, Copy)]
-struct Middle {
+struct Median {
     operations: f64,
     p50_us: f64,
     p99_us: f64,
@@ -32,7 +32,7 @@ struct Middle {
 /// Compares, and prints.
 pub(crate) fn run(options: &Options) {
     let runtime = tokio::runtime::Runtime::new().unwrap();
-    let (etcd, genomdb) = (Cluster::etcd(&options.folder), Cluster::genomdb(&options.folder));
+    let (etcd, genomdb) = (Cluster::etcd(&options.directory), Cluster::genomdb(&options.directory));
     let load = |mode, clients, seconds, fill| Load {
         mode,
         clients,
@@ -79,7 +79,7 @@ pub(crate) fn run(options: &Options) {
     lines.iter().for_each(|line| println!("{line}"));
 }
 
-fn times(middle: Middle) -> String {
+fn times(middle: Median) -> String {
     format!("{:.2} / {:.2} ms", middle.p50_us / 1e3, middle.p99_us / 1e3)
 }
 
@@ -88,12 +88,12 @@ fn median(mut values: Vec<f64>) -> f64 {
     values[values.len() / 2]
 }
 
-fn middle(outcomes: &[Outcome]) -> Middle {
+fn middle(outcomes: &[Outcome]) -> Median {
     for outcome in outcomes {
         outcome.assert_no_errors();
     }
     let of = |measure: fn(&Outcome) -> f64| median(outcomes.iter().map(measure).collect());
-    Middle {
+    Median {
         operations: of(Outcome::operations_per_second),
         p50_us: of(|outcome| outcome.quantile_us(0.5)),
         p99_us: of(|outcome| outcome.quantile_us(0.99)),

@@ -23,8 +23,8 @@ struct Usage {
 }
 
 /// Makes so many ranges of three replicas each, leaves them alone, and prints what the nodes do.
-pub(crate) fn run(ranges: usize, seconds: u64, folder: &Path) {
-    let cluster = Cluster::genomdb(folder);
+pub(crate) fn run(ranges: usize, seconds: u64, directory: &Path) {
+    let cluster = Cluster::genomdb(directory);
     let storage = Storage::connect(&cluster.endpoints, Config::default()).unwrap();
     let admin = Admin::connect(&cluster.endpoints).unwrap();
     let mut batch = WriteBatch::new();

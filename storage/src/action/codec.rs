@@ -54,8 +54,8 @@ impl Proposal {
     pub(crate) fn stamp(bytes: Bytes, now: Timestamp) -> Bytes {
         let at = time_offset(&bytes);
         let mut bytes = bytes.try_into_mut().unwrap_or_else(|bytes| BytesMut::from(bytes.as_ref()));
-        if let Some(place) = bytes.get_mut(at..at + size_of::<u64>()) {
-            place.copy_from_slice(&now.0.to_le_bytes());
+        if let Some(target) = bytes.get_mut(at..at + size_of::<u64>()) {
+            target.copy_from_slice(&now.0.to_le_bytes());
         }
         bytes.freeze()
     }
@@ -438,7 +438,7 @@ mod tests {
         }
 
         #[test]
-        fn any_bytes_decode_or_say_why(bytes in prop::collection::vec(0..12_u8, 0..100)) {
+        fn any_bytes_decode_or_give_a_reason(bytes in prop::collection::vec(0..12_u8, 0..100)) {
             let _ = Proposal::decode(bytes.clone().into());
             let _ = Response::decode(bytes.into());
         }

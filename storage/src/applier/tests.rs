@@ -39,13 +39,13 @@ fn new(interval: Duration, checkpoint_bytes: u64) -> (SimulatedDisk, Applier, Wo
     let wal = Path::new("/data/wal");
     disk.create_dir(wal).unwrap();
     let options = LogOptions {
-        folder: wal.into(),
+        directory: wal.into(),
         disk: Arc::new(disk.clone()),
         segment_bytes: 1 << 20,
         spare_segments_max: 0,
         batch_bytes_max: 1 << 20,
         cache_bytes_max: 1 << 20,
-        segments_kept: 2,
+        retained_segments: 2,
         reserve_bytes: 0,
         salt: 1,
         clock: Arc::new(crate::clock::SystemClock::new()),
@@ -109,7 +109,7 @@ async fn a_checkpoint_follows_what_was_applied_directly() {
         worker.await.unwrap();
         let store = Store::open(PATH.into(), Arc::new(disk.clone()), 1 << 20).unwrap().unwrap();
         let read = store.view().unwrap().batch_get(Space::User, &[Key::from("k")], Timestamp(1)).unwrap();
-        assert!(read.found.first().unwrap().is_some());
+        assert!(read.result.first().unwrap().is_some());
     }
 }
 

@@ -8,7 +8,7 @@ use super::{Client, call::decode};
 use crate::{
     network::Lane,
     placement::quorum,
-    rpc::{Answer, Request},
+    rpc::{Reply, Request},
 };
 
 impl Client {
@@ -17,15 +17,15 @@ impl Client {
         if self.seeds.len() < 2 || self.transport.identity().is_none_or(|identity| identity.cluster() != 0) {
             return Ok(());
         }
-        let mut answers = FuturesUnordered::new();
+        let mut replies = FuturesUnordered::new();
         for seed in &self.seeds {
-            let answer = self.transport.call_address(seed, Lane::Client, Request::Identify.encode(), timeout);
-            answers.push(answer.map(move |answer| (seed.as_str(), answer)));
+            let reply = self.transport.call_address(seed, Lane::Client, Request::Identify.encode(), timeout);
+            replies.push(reply.map(move |reply| (seed.as_str(), reply)));
         }
         let (mut clusters, mut reason) = (BTreeMap::<u64, Vec<&str>>::new(), String::new());
-        while let Some((seed, answer)) = answers.next().await {
-            match answer.map(decode) {
-                Ok(Ok(Answer::Identity(identity))) => {
+        while let Some((seed, reply)) = replies.next().await {
+            match reply.map(decode) {
+                Ok(Ok(Reply::Identity(identity))) => {
                     let seeds = clusters.entry(identity.cluster).or_default();
                     seeds.push(seed);
                     if seeds.len() >= quorum(self.seeds.len()) {

@@ -6,12 +6,12 @@ use bytes::Bytes;
 use futures_util::future::BoxFuture;
 use openraft::{AsyncRuntime as _, Instant as _};
 
-use super::{Client, Instant, Patience};
+use super::{Client, Instant, RetryPolicy};
 use crate::{
     error::StorageError,
     network::{CallError, Lane},
     range::{NodeId, RangeId, Space},
-    rpc::{Answer, Failure, ReadMode, Request, Route, decode_result},
+    rpc::{Failure, ReadMode, Reply, Request, Route, decode_result},
     runtime::Runtime,
 };
 
@@ -20,7 +20,7 @@ const AVOID_LOCAL: Duration = Duration::from_secs(1);
 
 /// The outcome of an attempt.
 pub(super) enum Attempt {
-    Answered(Answer),
+    Replied(Reply),
     /// The range has another version, and neither did nor will do anything: the ranges must be located anew.
     Split(String),
     /// The range is not on the node that was asked; nothing was done.
@@ -38,7 +38,7 @@ impl Client {
         &self,
         space: Space,
         key: &[u8],
-        patience: &mut Patience,
+        retry: &mut RetryPolicy,
     ) -> Result<Route, StorageError> {
         loop {
             let found = self.routes.read().find(space, key).cloned();
@@ -47,14 +47,14 @@ impl Client {
                     return Ok(route);
                 }
                 // The known route is kept if no newer one is found.
-                self.refresh(space, patience.left()).await;
+                self.refresh(space, retry.left()).await;
                 continue;
             }
-            if let Err(reason) = self.discover(space, key, patience.left()).await {
+            if let Err(reason) = self.discover(space, key, retry.left()).await {
                 if let (Space::User, Some(node)) = (space, self.fallback.get()) {
                     self.suppose_all_at(*node);
                 }
-                patience.wait(reason).await?;
+                retry.wait(reason).await?;
             }
         }
     }
@@ -62,25 +62,25 @@ impl Client {
     /// Sends a request to a node and decodes its answer.
     ///
     /// Boxed, so that the futures of other crates do not contain those of the node and of Raft.
-    pub(super) fn ask(
+    pub(super) fn send(
         &self,
         node: NodeId,
         request: Request,
         timeout: Duration,
-    ) -> BoxFuture<'_, Result<Result<Answer, Failure>, CallError>> {
+    ) -> BoxFuture<'_, Result<Result<Reply, Failure>, CallError>> {
         Box::pin(async move {
             if let Some(local) = self.local.as_ref().filter(|local| local.id() == node) {
-                let answer = local.answer(request);
+                let reply = local.respond(request);
                 if local.is_single() {
                     // A node without others waits for itself, however long that takes.
-                    return Ok(answer.await);
+                    return Ok(reply.await);
                 }
-                let answered = Runtime::timeout(timeout, answer).await;
+                let replied = Runtime::timeout(timeout, reply).await;
                 let address = "this node".to_owned();
-                return answered.map_err(|_| CallError::TimedOut { address, timeout, maybe_sent: true });
+                return replied.map_err(|_| CallError::TimedOut { address, timeout, maybe_sent: true });
             }
-            let answer = self.transport.call(node, Lane::Client, request.encode(), timeout).await?;
-            Ok(decode(answer))
+            let reply = self.transport.call(node, Lane::Client, request.encode(), timeout).await?;
+            Ok(decode(reply))
         })
     }
 
@@ -93,13 +93,13 @@ impl Client {
         };
         let timeout = left.min(self.config.attempt_timeout);
         let writes = matches!(request, Request::Propose { .. } | Request::ProposeToDelete { .. });
-        let anyone = any_replica_answers(&request);
-        let answer = self.ask(node, request, timeout).await;
-        if anyone && self.is_local(node) && !matches!(answer, Ok(Ok(_) | Err(Failure::Version { .. }))) {
+        let anyone = any_replica_serves(&request);
+        let reply = self.send(node, request, timeout).await;
+        if anyone && self.is_local(node) && !matches!(reply, Ok(Ok(_) | Err(Failure::Version { .. }))) {
             *self.turned_away.lock() = Some(Instant::now());
         }
-        let answer = match answer {
-            Ok(answer) => answer,
+        let reply = match reply {
+            Ok(reply) => reply,
             // The message would be as large the next time.
             Err(error @ CallError::TooLarge { maybe_sent, .. }) => {
                 let reason = format!("range {range}: {error}").into();
@@ -121,12 +121,12 @@ impl Client {
                 return if error.maybe_sent() { Attempt::Unknown(reason) } else { Attempt::Again(reason) };
             }
         };
-        match answer {
-            Ok(answer) => {
-                if !matches!(answer, Answer::Index(_)) && route.leader.is_none() {
+        match reply {
+            Ok(reply) => {
+                if !matches!(reply, Reply::Index(_)) && route.leader.is_none() {
                     self.routes.write().leader(range, Some(node));
                 }
-                Attempt::Answered(answer)
+                Attempt::Replied(reply)
             }
             Err(failure) => self.learn_from(node, range, failure),
         }
@@ -135,7 +135,7 @@ impl Client {
     /// Returns the node to ask: the leader, or, for reads that any replica can answer, that of this process,
     /// unless it lately failed one.
     fn choose(&self, route: &Route, request: &Request) -> Option<NodeId> {
-        if any_replica_answers(request)
+        if any_replica_serves(request)
             && self.turned_away.lock().is_none_or(|then| then.elapsed() > AVOID_LOCAL)
             && let Some(local) = &self.local
             // A route stays as it is while its leader answers, and so lacks replicas that came later.
@@ -182,7 +182,7 @@ impl Client {
             Failure::Broken(reason) => self.broken(node, reason),
             Failure::DiskFull { node, available, needed } => Attempt::Failed(match &self.local {
                 Some(local) if local.id() == node && local.is_single() => {
-                    let path = local.shared.health.folder().to_owned();
+                    let path = local.shared.health.directory().to_owned();
                     StorageError::DiskFull { path, available, needed }
                 }
                 _ => StorageError::NodeFull { node, available, needed },
@@ -213,12 +213,12 @@ impl Client {
     }
 }
 
-fn any_replica_answers(request: &Request) -> bool {
+fn any_replica_serves(request: &Request) -> bool {
     matches!(request, Request::Read { mode: ReadMode::Follower | ReadMode::Stale(_), .. })
 }
 
 /// Decodes an answer; malformed bytes are a failure of the node that sent them.
-pub(super) fn decode(answer: Bytes) -> Result<Answer, Failure> {
-    decode_result(answer)
+pub(super) fn decode(reply: Bytes) -> Result<Reply, Failure> {
+    decode_result(reply)
         .unwrap_or_else(|reason| Err(Failure::Broken(format!("a malformed response: {reason}"))))
 }

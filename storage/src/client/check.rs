@@ -4,7 +4,7 @@ use std::{collections::BTreeSet, time::Duration};
 
 use futures_util::future::join_all;
 
-use super::{Client, Patience};
+use super::{Client, RetryPolicy};
 use crate::{
     action::{Action, Response},
     cluster::ReplicaChecksum,
@@ -12,7 +12,7 @@ use crate::{
     network::CallError,
     placement::{Status, quorum},
     range::{NodeId, RangeId, Space},
-    rpc::{Admin, Answer, Failure, Request, decode_status},
+    rpc::{Admin, Failure, Reply, Request, decode_status},
 };
 
 /// The most times that replicas are asked for a checksum, as long as one does not answer.
@@ -20,9 +20,9 @@ const CHECKS_MAX: usize = 4;
 
 impl Client {
     pub(crate) async fn status(&self, timeout: Duration) -> Result<Status, StorageError> {
-        match self.ask_placement(Request::Admin(Admin::Status), timeout).await? {
-            Answer::Bytes(bytes) => decode_status(bytes).map_err(|_| StorageError::other_answer()),
-            _ => Err(StorageError::other_answer()),
+        match self.call_placement(Request::Admin(Admin::Status), timeout).await? {
+            Reply::Bytes(bytes) => decode_status(bytes).map_err(|_| StorageError::unexpected_reply()),
+            _ => Err(StorageError::unexpected_reply()),
         }
     }
 
@@ -40,7 +40,7 @@ impl Client {
         }
         for node in differing(&checked, &voters) {
             let request = Request::Admin(Admin::Differs { range, node });
-            if let Err(error) = self.ask_placement(request, self.config.request_timeout).await {
+            if let Err(error) = self.call_placement(request, self.config.request_timeout).await {
                 tracing::error!(%range, %node, %error, "a replica differs, and the cluster has not noted it");
             }
         }
@@ -52,28 +52,28 @@ impl Client {
         &self,
         range: RangeId,
     ) -> Result<(Vec<ReplicaChecksum>, BTreeSet<NodeId>), StorageError> {
-        let mut patience = self.patience();
+        let mut retry = self.retry();
         // The placement driver knows the present members: nodes that left the range answer nothing, and the
         // registry is written a moment later.
-        let Status { nodes, ranges, .. } = self.status(patience.left()).await?;
+        let Status { nodes, ranges, .. } = self.status(retry.left()).await?;
         let members = ranges.into_iter().find(|known| known.descriptor.id == range);
         let members = members.ok_or(StorageError::RangeAbsent { range })?;
         let route = loop {
-            self.refresh(Space::User, patience.left()).await;
+            self.refresh(Space::User, retry.left()).await;
             let known = self.routes.read().by_id(range);
             match known {
                 Some(route) => break route,
-                None => patience.wait(format!("range {range} is not known")).await?,
+                None => retry.wait(format!("range {range} is not known")).await?,
             }
         };
-        let index = match self.propose_at(&route, Action::Verify, &mut patience).await? {
+        let index = match self.propose_at(&route, Action::Verify, &mut retry).await? {
             (index, Response::Verified) => index,
             (_, other) => return Err(super::write::unexpected(&other)),
         };
-        let mut asked = members.voters.clone();
+        let mut targets = members.voters.clone();
         let readers = nodes.iter().filter(|node| node.live && node.is_read_replica());
-        asked.extend(readers.map(|node| node.id).filter(|node| members.learners.contains(node)));
-        let checked = join_all(asked.into_iter().map(|node| async move {
+        targets.extend(readers.map(|node| node.id).filter(|node| members.learners.contains(node)));
+        let checked = join_all(targets.into_iter().map(|node| async move {
             ReplicaChecksum {
                 node,
                 checksum: self.checksum(node, Request::Checksum { range, index }, members.bytes).await,
@@ -85,12 +85,12 @@ impl Client {
     /// Asks for a checksum for as long as a slow disk may take to read the range.
     async fn checksum(&self, node: NodeId, request: Request, bytes: u64) -> Option<u64> {
         const BYTES_PER_SECOND_MIN: u64 = 32 << 20;
-        let mut patience = Patience::new(Duration::from_secs(bytes / BYTES_PER_SECOND_MIN));
+        let mut retry = RetryPolicy::new(Duration::from_secs(bytes / BYTES_PER_SECOND_MIN));
         loop {
-            match self.ask(node, request.clone(), self.config.attempt_timeout).await {
-                Ok(Ok(Answer::Index(checksum))) => return Some(checksum),
+            match self.send(node, request.clone(), self.config.attempt_timeout).await {
+                Ok(Ok(Reply::Index(checksum))) => return Some(checksum),
                 Ok(Err(Failure::Busy(_))) | Err(CallError::TimedOut { .. }) => {
-                    patience.wait("the range is being read").await.ok()?;
+                    retry.wait("the range is being read").await.ok()?;
                 }
                 _ => return None,
             }
@@ -100,13 +100,13 @@ impl Client {
 
 /// Returns the nodes whose checksum is neither that of all that answered, nor that of a majority of the voters.
 fn differing(checked: &[ReplicaChecksum], voters: &BTreeSet<NodeId>) -> Vec<NodeId> {
-    let answers = || checked.iter().filter(|replica| replica.checksum.is_some());
+    let replies = || checked.iter().filter(|replica| replica.checksum.is_some());
     let differs = |replica: &&ReplicaChecksum| {
         let agrees = |other: &ReplicaChecksum| other.checksum == replica.checksum;
-        let votes = answers().filter(|other| agrees(other) && voters.contains(&other.node)).count();
-        votes < quorum(voters.len()) && !answers().all(agrees)
+        let votes = replies().filter(|other| agrees(other) && voters.contains(&other.node)).count();
+        votes < quorum(voters.len()) && !replies().all(agrees)
     };
-    answers().filter(differs).map(|replica| replica.node).collect()
+    replies().filter(differs).map(|replica| replica.node).collect()
 }
 
 #[cfg(test)]

@@ -5,7 +5,7 @@ use std::{collections::BTreeSet, sync::Weak, time::Duration};
 use openraft::AsyncRuntime as _;
 
 use super::{
-    Client, Patience,
+    Client, RetryPolicy,
     call::{Attempt, decode},
     routes::Routes,
 };
@@ -16,7 +16,7 @@ use crate::{
     network::Lane,
     placement,
     range::{NodeId, RangeDescriptor, RangeId, Space},
-    rpc::{Answer, Hello, Identity, Peer, Query, ReadMode, Request, Route, Welcome},
+    rpc::{Hello, Identity, Peer, Query, ReadMode, Reply, Request, Route, Welcome},
     runtime::Runtime,
 };
 
@@ -37,16 +37,16 @@ impl Client {
     }
 
     /// Asks the placement driver until it answers.
-    pub(crate) async fn ask_placement(
+    pub(crate) async fn call_placement(
         &self,
         request: Request,
         timeout: Duration,
-    ) -> Result<Answer, StorageError> {
-        let mut patience = Patience::new(timeout);
+    ) -> Result<Reply, StorageError> {
+        let mut retry = RetryPolicy::new(timeout);
         loop {
-            let route = self.locate(Space::Placement, b"", &mut patience).await?;
-            let reason = match self.attempt(&route, request.clone(), patience.left()).await {
-                Attempt::Answered(answer) => return Ok(answer),
+            let route = self.locate(Space::Placement, b"", &mut retry).await?;
+            let reason = match self.attempt(&route, request.clone(), retry.left()).await {
+                Attempt::Replied(reply) => return Ok(reply),
                 Attempt::Failed(error) => return Err(error),
                 Attempt::Again(reason) => {
                     self.doubt_placement();
@@ -57,7 +57,7 @@ impl Client {
                     reason
                 }
             };
-            patience.wait(reason).await?;
+            retry.wait(reason).await?;
         }
     }
 
@@ -160,17 +160,17 @@ impl Client {
     }
 
     /// Waits until a node answers at all.
-    pub(crate) async fn reach(&self, within: Duration) -> Result<(), StorageError> {
-        let mut patience = Patience::new(within);
+    pub(crate) async fn wait_for_connection(&self, within: Duration) -> Result<(), StorageError> {
+        let mut retry = RetryPolicy::new(within);
         loop {
             let mut reason = "there is no address to ask".to_owned();
-            for answer in self.identities(patience.left()).await {
-                match answer {
+            for reply in self.identities(retry.left()).await {
+                match reply {
                     Ok(_) => return Ok(()),
                     Err(refused) => reason = refused,
                 }
             }
-            patience.wait(reason).await?;
+            retry.wait(reason).await?;
         }
     }
 
@@ -180,7 +180,7 @@ impl Client {
         if let Err(reason) = self.choose_cluster(timeout).await {
             return vec![Err(reason)];
         }
-        let mut answers = Vec::new();
+        let mut replies = Vec::new();
         let peers = self.transport.peers();
         let turn = usize::try_from(self.next_turn()).unwrap_or(0);
         let known = peers.len() + self.seeds.len();
@@ -193,19 +193,19 @@ impl Client {
                 }
             };
             let identity = match call(Request::Identify).await.map(decode) {
-                Ok(Ok(Answer::Identity(identity))) if let Err(reason) = self.bind(identity.cluster) => {
+                Ok(Ok(Reply::Identity(identity))) if let Err(reason) = self.bind(identity.cluster) => {
                     Err(reason)
                 }
-                Ok(Ok(Answer::Identity(identity))) => {
+                Ok(Ok(Reply::Identity(identity))) => {
                     self.learn_addresses(&peers, &identity);
                     if self.local.is_none() {
-                        let asked = self.clock.now();
+                        let sent_at = self.clock.now();
                         let time = call(Request::Hello(Hello::default())).await;
                         // A node of an older version does not tell the time.
-                        if let Ok(Ok(Answer::Bytes(bytes))) = time.map(decode)
+                        if let Ok(Ok(Reply::Bytes(bytes))) = time.map(decode)
                             && let Ok(welcome) = Welcome::decode(bytes)
                         {
-                            self.clock.learn(identity.node, welcome.time, &welcome.times, asked);
+                            self.clock.learn(identity.node, welcome.time, &welcome.times, sent_at);
                         }
                     }
                     Ok(identity)
@@ -214,12 +214,12 @@ impl Client {
                 Err(error) => Err(error.to_string()),
             };
             let found = identity.as_ref().is_ok_and(|identity| !identity.placement_nodes.is_empty());
-            answers.push(identity);
+            replies.push(identity);
             if found {
                 break;
             }
         }
-        answers
+        replies
     }
 
     /// Learns the addresses of nodes from one of them.
@@ -252,9 +252,9 @@ impl Client {
                 mode: ReadMode::Linearizable,
                 query: Query::Scan(keys, ScanLimit::default()),
             };
-            let answer = self.attempt(&route, request, left).await;
-            let page = match answer {
-                Attempt::Answered(Answer::Page { page, .. }) => page,
+            let reply = self.attempt(&route, request, left).await;
+            let page = match reply {
+                Attempt::Replied(Reply::Page { page, .. }) => page,
                 Attempt::Again(reason) => {
                     self.doubt_placement();
                     return Err(reason);
@@ -264,7 +264,7 @@ impl Client {
                     return Err(reason);
                 }
                 Attempt::Failed(error) => return Err(error.to_string()),
-                Attempt::Answered(_) => return Err("an unexpected response".into()),
+                Attempt::Replied(_) => return Err("an unexpected response".into()),
             };
             let mut known = self.routes.write();
             for (key, value) in page.entries {

@@ -4,7 +4,7 @@ use std::{sync::Arc, time::Duration};
 
 use futures_util::future::try_join_all;
 
-use super::{Client, Patience, write::Said};
+use super::{Client, RetryPolicy, write::ProposalResponse};
 use crate::{
     action::{Action, Proposal, Response},
     error::StorageError,
@@ -26,10 +26,10 @@ fn stored(node: &Node, range: RangeId) -> Result<Group, StorageError> {
 impl Client {
     /// Merges a range that the node of this process leads.
     pub(crate) async fn merge(&self, range: RangeId) -> Result<(), StorageError> {
-        let (node, mut patience) = (self.node()?, self.patience());
+        let (node, mut retry) = (self.node()?, self.retry());
         let failed = |failure| refused(format_args!("{failure:?}"));
         let group = node.use_group(range).await.map_err(failed)?;
-        let Some(left) = self.left_of(&stored(node, range)?.descriptor, &mut patience).await? else {
+        let Some(left) = self.left_of(&stored(node, range)?.descriptor, &mut retry).await? else {
             return Ok(());
         };
         // RANGE-3: if the range is not frozen after `left` was read, that version of `left` is from before the merge.
@@ -39,9 +39,9 @@ impl Client {
             let members = group.members();
             let nodes = members.voters.iter().chain(&members.outgoing).chain(&members.learners);
             // The merge removes replicas as they are. One that is behind may still owe its node the child of a split.
-            try_join_all(nodes.map(|node| self.persist_on(*node, &descriptor, patience.left()))).await?;
+            try_join_all(nodes.map(|node| self.persist_on(*node, &descriptor, retry.left()))).await?;
             let expect = Action::Expect { at: descriptor.keys.start.clone(), right: range };
-            let (_, expected) = self.propose_at(&left, expect, &mut patience).await?;
+            let (_, expected) = self.propose_at(&left, expect, &mut retry).await?;
             if !matches!(expected, Response::Done(_)) {
                 return Err(refused(format_args!(
                     "range {} does not end where range {range} begins",
@@ -62,23 +62,23 @@ impl Client {
         timeout: Duration,
     ) -> Result<(), StorageError> {
         let request = Request::Persist { range: range.id, version: range.version };
-        let answer =
-            self.ask(node, request, timeout.min(self.config.attempt_timeout)).await.map_err(refused)?;
-        answer.map(drop).map_err(|failure| refused(format_args!("{failure:?}")))
+        let reply =
+            self.send(node, request, timeout.min(self.config.attempt_timeout)).await.map_err(refused)?;
+        reply.map(drop).map_err(|failure| refused(format_args!("{failure:?}")))
     }
 
     /// Sends the rows of a range to the one on its left, if it is frozen.
     pub(super) async fn finish_merge(&self, range: RangeId) -> Result<(), StorageError> {
-        let (store, mut patience) = (Arc::clone(self.node()?.store()), self.patience());
+        let (store, mut retry) = (Arc::clone(self.node()?.store()), self.retry());
         if store.group(range)?.is_none_or(|group| !group.merging.is_frozen) {
             return Ok(());
         }
         let Some(frozen) = runtime::blocking(move || store.frozen(range)).await? else { return Ok(()) };
-        while let Some(left) = self.left_of(&frozen.descriptor, &mut patience).await? {
-            match self.propose(&left, Action::Merge(frozen.clone()), &mut patience).await? {
+        while let Some(left) = self.left_of(&frozen.descriptor, &mut retry).await? {
+            match self.propose(&left, Action::Merge(frozen.clone()), &mut retry).await? {
                 // A refusal says that an earlier attempt has succeeded.
-                Said::Response(_) => break,
-                Said::Moved => patience.wait("the range on the left has changed").await?,
+                ProposalResponse::Response(_) => break,
+                ProposalResponse::Moved => retry.wait("the range on the left has changed").await?,
             }
         }
         Ok(())
@@ -88,7 +88,7 @@ impl Client {
     async fn left_of(
         &self,
         right: &RangeDescriptor,
-        patience: &mut Patience,
+        retry: &mut RetryPolicy,
     ) -> Result<Option<Route>, StorageError> {
         let mut is_refreshed = false;
         loop {
@@ -100,12 +100,12 @@ impl Client {
                 _ => {}
             }
             if std::mem::replace(&mut is_refreshed, true) {
-                patience.wait(format!("the range before range {} is not known", right.id)).await?;
+                retry.wait(format!("the range before range {} is not known", right.id)).await?;
             }
             if let Err(reason) = self.learn_local() {
-                patience.wait(reason).await?;
+                retry.wait(reason).await?;
             }
-            self.refresh(right.space, patience.left()).await;
+            self.refresh(right.space, retry.left()).await;
         }
     }
 }

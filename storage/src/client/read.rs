@@ -2,25 +2,25 @@
 
 use futures_util::future::join_all;
 
-use super::{Client, Patience, call::Attempt};
+use super::{Client, RetryPolicy, call::Attempt};
 use crate::{
     error::StorageError,
     kv::{Key, KeyRange, ScanLimit, ScanPage, Timestamp, Value},
     range::Space,
-    rpc::{Answer, Lock, Query, ReadMode, Request, Route},
+    rpc::{Lock, Query, ReadMode, Reply, Request, Route},
     state::Listing,
 };
 
 /// The answer of one range to a query; `None` if the ranges have changed.
-pub(super) type Asked = Result<Option<Answer>, StorageError>;
+pub(super) type RangeReply = Result<Option<Reply>, StorageError>;
 
-fn locks(answer: &Answer) -> &[Lock] {
-    match answer {
-        Answer::Values { locks, .. }
-        | Answer::Page { locks, .. }
-        | Answer::Keys { locks, .. }
-        | Answer::Deque { locks, .. }
-        | Answer::Expiry { locks, .. } => locks,
+fn locks(reply: &Reply) -> &[Lock] {
+    match reply {
+        Reply::Values { locks, .. }
+        | Reply::Page { locks, .. }
+        | Reply::Keys { locks, .. }
+        | Reply::Deque { locks, .. }
+        | Reply::Expiry { locks, .. } => locks,
         _ => &[],
     }
 }
@@ -32,11 +32,11 @@ impl Client {
         route: &Route,
         mode: ReadMode,
         query: Query,
-        patience: &mut Patience,
-    ) -> Asked {
+        retry: &mut RetryPolicy,
+    ) -> RangeReply {
         let mut route = route.clone();
         // The last answer, if none of its locks was decided: it is right if these locks are still there.
-        let mut before: Option<Answer> = None;
+        let mut before: Option<Reply> = None;
         loop {
             let request = Request::Read {
                 range: route.descriptor.id,
@@ -44,35 +44,35 @@ impl Client {
                 mode,
                 query: query.clone(),
             };
-            let reason = match self.attempt(&route, request, patience.left()).await {
-                Attempt::Answered(answer) => {
+            let reason = match self.attempt(&route, request, retry.left()).await {
+                Attempt::Replied(reply) => {
                     // Locks count in stale reads too: a transaction may have been decided for longer than
                     // they may lag.
-                    if locks(&answer).is_empty() {
-                        return Ok(Some(answer));
+                    if locks(&reply).is_empty() {
+                        return Ok(Some(reply));
                     }
                     // At the primary, a transaction that is not decided looks like one that is forgotten; but
                     // it is forgotten only after all of its locks are gone.
                     if let Some(before) = before.take()
-                        && locks(&before).iter().all(|lock| locks(&answer).contains(lock))
+                        && locks(&before).iter().all(|lock| locks(&reply).contains(lock))
                     {
                         return Ok(Some(before));
                     }
-                    if !self.settle_all(&route, locks(&answer), patience).await? {
-                        before = Some(answer);
+                    if !self.settle_all(&route, locks(&reply), retry).await? {
+                        before = Some(reply);
                     }
                     continue;
                 }
                 Attempt::Split(_) => return Ok(None),
                 Attempt::Moved(reason) => {
-                    patience.wait(reason).await?;
+                    retry.wait(reason).await?;
                     return Ok(None);
                 }
                 Attempt::Again(reason) | Attempt::Unknown(reason) => reason,
                 Attempt::Failed(error) => return Err(error),
             };
-            patience.wait(reason).await?;
-            let found = self.locate(route.descriptor.space, &route.descriptor.keys.start, patience).await?;
+            retry.wait(reason).await?;
+            let found = self.locate(route.descriptor.space, &route.descriptor.keys.start, retry).await?;
             if found.descriptor != route.descriptor {
                 return Ok(None);
             }
@@ -86,13 +86,13 @@ impl Client {
         &self,
         route: &Route,
         locks: &[Lock],
-        patience: &mut Patience,
+        retry: &mut RetryPolicy,
     ) -> Result<bool, StorageError> {
         let space = route.descriptor.space;
         let mut settled = false;
         for lock in locks {
-            if self.decision(space, lock, patience).await?.is_some() {
-                settled |= self.settle(space, lock, patience).await?;
+            if self.decision(space, lock, retry).await?.is_some() {
+                settled |= self.settle(space, lock, retry).await?;
             }
         }
         Ok(settled)
@@ -105,38 +105,38 @@ impl Client {
         mode: ReadMode,
         keys: Vec<Key>,
     ) -> Result<Vec<Option<Value>>, StorageError> {
-        let mut patience = self.patience();
+        let mut retry = self.retry();
         let mut values: Vec<Option<Value>> = vec![None; keys.len()];
         let mut open: Vec<usize> = (0..keys.len()).collect();
         while !open.is_empty() {
-            let mut wanted: Vec<(Route, Vec<usize>)> = Vec::new();
+            let mut by_range: Vec<(Route, Vec<usize>)> = Vec::new();
             for number in open.drain(..) {
                 let Some(key) = keys.get(number) else { continue };
-                match wanted.iter_mut().find(|(route, _)| route.descriptor.keys.contains(key)) {
+                match by_range.iter_mut().find(|(route, _)| route.descriptor.keys.contains(key)) {
                     Some((_, numbers)) => numbers.push(number),
-                    None => wanted.push((self.locate(space, key, &mut patience).await?, vec![number])),
+                    None => by_range.push((self.locate(space, key, &mut retry).await?, vec![number])),
                 }
             }
-            let asked = join_all(wanted.iter().map(|(route, numbers)| {
+            let pending = join_all(by_range.iter().map(|(route, numbers)| {
                 let keys = numbers.iter().filter_map(|number| keys.get(*number).cloned()).collect();
-                async move { self.query(route, mode, Query::Values(keys), &mut self.patience()).await }
+                async move { self.query(route, mode, Query::Values(keys), &mut self.retry()).await }
             }))
             .await;
-            for ((_, numbers), asked) in wanted.into_iter().zip(asked) {
-                match asked? {
-                    Some(Answer::Values { values: found, .. }) => {
+            for ((_, numbers), pending) in by_range.into_iter().zip(pending) {
+                match pending? {
+                    Some(Reply::Values { values: found, .. }) => {
                         for (number, value) in numbers.into_iter().zip(found) {
-                            if let Some(place) = values.get_mut(number) {
-                                *place = value;
+                            if let Some(slot) = values.get_mut(number) {
+                                *slot = value;
                             }
                         }
                     }
-                    Some(_) => return Err(StorageError::other_answer()),
+                    Some(_) => return Err(StorageError::unexpected_reply()),
                     None => open.extend(numbers),
                 }
             }
-            if !open.is_empty() && patience.left().is_zero() {
-                return Err(patience.expired());
+            if !open.is_empty() && retry.left().is_zero() {
+                return Err(retry.expired());
             }
         }
         Ok(values)
@@ -151,8 +151,8 @@ impl Client {
         limit: ScanLimit,
     ) -> Result<ScanPage<(Key, Value)>, StorageError> {
         let size = |(key, value): &(Key, Value)| key.len() + value.len();
-        self.scan_as(space, mode, range, limit, Query::Scan, size, |answer| match answer {
-            Answer::Page { page, .. } => Some(page),
+        self.scan_as(space, mode, range, limit, Query::Scan, size, |reply| match reply {
+            Reply::Page { page, .. } => Some(page),
             _ => None,
         })
         .await
@@ -174,8 +174,8 @@ impl Client {
             limit,
             query,
             |(key, _): &(Key, Value)| key.len(),
-            |answer| match answer {
-                Answer::Page { page, .. } => Some(page),
+            |reply| match reply {
+                Reply::Page { page, .. } => Some(page),
                 _ => None,
             },
         )
@@ -190,8 +190,8 @@ impl Client {
         range: KeyRange,
         limit: ScanLimit,
     ) -> Result<ScanPage<Key>, StorageError> {
-        self.scan_as(space, mode, range, limit, Query::ScanKeys, Key::len, |answer| match answer {
-            Answer::Keys { page, .. } => Some(page),
+        self.scan_as(space, mode, range, limit, Query::ScanKeys, Key::len, |reply| match reply {
+            Reply::Keys { page, .. } => Some(page),
             _ => None,
         })
         .await
@@ -206,17 +206,17 @@ impl Client {
         limit: ScanLimit,
         query: impl Fn(KeyRange, ScanLimit) -> Query,
         size: impl Fn(&E) -> usize,
-        page_of: impl Fn(Answer) -> Option<ScanPage<E>>,
+        page_of: impl Fn(Reply) -> Option<ScanPage<E>>,
     ) -> Result<ScanPage<E>, StorageError> {
-        let mut patience = self.patience();
+        let mut retry = self.retry();
         let mut page = ScanPage { entries: Vec::new(), next: Some(range) };
         let mut left = limit;
         while let Some(keys) = page.next.clone().filter(|keys| !keys.is_empty()) {
-            let route = self.locate(space, &keys.start, &mut patience).await?;
+            let route = self.locate(space, &keys.start, &mut retry).await?;
             let (here, rest) = keys.cut(route.descriptor.keys.end.as_ref());
-            let asked = self.query(&route, mode, query(here, left), &mut patience).await?;
-            let Some(answer) = asked else { continue };
-            let found = page_of(answer).ok_or_else(StorageError::other_answer)?;
+            let pending = self.query(&route, mode, query(here, left), &mut retry).await?;
+            let Some(reply) = pending else { continue };
+            let found = page_of(reply).ok_or_else(StorageError::unexpected_reply)?;
             left.entries = left.entries.saturating_sub(found.entries.len());
             left.bytes = left.bytes.saturating_sub(found.entries.iter().map(&size).sum());
             page.entries.extend(found.entries);
@@ -241,25 +241,25 @@ impl Client {
         limit: ScanLimit,
     ) -> Result<(u64, Vec<Value>), StorageError> {
         match self.query_key(mode, key.clone(), Query::Deque { key, from, limit }).await? {
-            Answer::Deque { length, elements, .. } => Ok((length, elements)),
-            _ => Err(StorageError::other_answer()),
+            Reply::Deque { length, elements, .. } => Ok((length, elements)),
+            _ => Err(StorageError::unexpected_reply()),
         }
     }
 
     /// Returns the time at which the value of a key expires, if it does.
     pub(crate) async fn expiry(&self, mode: ReadMode, key: Key) -> Result<Option<Timestamp>, StorageError> {
         match self.query_key(mode, key.clone(), Query::Expiry(key)).await? {
-            Answer::Expiry { expiry, .. } => Ok(expiry),
-            _ => Err(StorageError::other_answer()),
+            Reply::Expiry { expiry, .. } => Ok(expiry),
+            _ => Err(StorageError::unexpected_reply()),
         }
     }
 
-    async fn query_key(&self, mode: ReadMode, key: Key, query: Query) -> Result<Answer, StorageError> {
-        let mut patience = self.patience();
+    async fn query_key(&self, mode: ReadMode, key: Key, query: Query) -> Result<Reply, StorageError> {
+        let mut retry = self.retry();
         loop {
-            let route = self.locate(Space::User, &key, &mut patience).await?;
-            if let Some(answer) = self.query(&route, mode, query.clone(), &mut patience).await? {
-                return Ok(answer);
+            let route = self.locate(Space::User, &key, &mut retry).await?;
+            if let Some(reply) = self.query(&route, mode, query.clone(), &mut retry).await? {
+                return Ok(reply);
             }
         }
     }

@@ -49,12 +49,12 @@ impl Routes {
         // Known ranges do not overlap: only one can begin before this range and reach into it.
         let start = (space, route.descriptor.keys.start.clone());
         let before = self.routes.range(..start.clone()).next_back();
-        let behind = self.routes.range(start..).take_while(|((of, start), _)| {
+        let following = self.routes.range(start..).take_while(|((of, start), _)| {
             *of == space && route.descriptor.keys.end.as_ref().is_none_or(|end| start < end)
         });
         let overlapping: Vec<(Space, Key)> = before
             .into_iter()
-            .chain(behind)
+            .chain(following)
             .filter(|(_, known)| known.descriptor.overlaps(&route.descriptor))
             .map(|(key, _)| key.clone())
             .collect();

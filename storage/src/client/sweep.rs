@@ -15,7 +15,7 @@ use crate::{
     range::{RangeId, Space},
     rpc::Lock,
     runtime::{self, Runtime},
-    state::LockFound,
+    state::ObservedLock,
 };
 
 /// The time between two sweeps.
@@ -60,12 +60,12 @@ impl Client {
         }
         node.wake_leaders_of(anywhere.into_iter().map(|lock| lock.key).collect()).await;
         for group in node.groups().into_iter().filter(|group| group.leads()) {
-            for LockFound { key, id, primary, deadline } in
+            for ObservedLock { key, id, primary, deadline } in
                 self.overdue_locks(node, Some(group.range)).await?
             {
                 let lock = Lock { key, id, primary, deadline };
                 // A lock whose transaction cannot be decided now must not keep the others from being settled.
-                if let Err(error) = self.settle(Space::User, &lock, &mut self.patience()).await {
+                if let Err(error) = self.settle(Space::User, &lock, &mut self.retry()).await {
                     tracing::debug!(%error, range = %group.range, "a lock that was left is not settled");
                 }
             }
@@ -78,7 +78,7 @@ impl Client {
         &self,
         node: &Node,
         range: Option<RangeId>,
-    ) -> Result<Vec<LockFound>, StorageError> {
+    ) -> Result<Vec<ObservedLock>, StorageError> {
         let (store, now) = (Arc::clone(node.store()), self.config.clock.wall());
         runtime::blocking(move || {
             let view = store.view()?;

@@ -11,12 +11,12 @@ use futures_util::future::BoxFuture;
 use super::{call::Attempt, *};
 use crate::{
     action::{Action, Proposal, Refusal, Response},
-    data_folder::DataFolder,
+    data_directory::DataDirectory,
     kv::{Key, KeyRange, Timestamp, Transaction, WriteBatch},
-    network::{CallError, NoTransport, Played},
+    network::{CallError, MockTransport, NoTransport},
     node::{NodeIdentity, Opened},
     range::{RangeDescriptor, RangeId, Space},
-    rpc::{Answer, Failure, Query, ReadMode, Request, Route, encode_events, encode_result},
+    rpc::{Failure, Query, ReadMode, Reply, Request, Route, encode_events, encode_result},
     state::Events,
     testing::SimulatedDisk,
 };
@@ -25,22 +25,18 @@ const FIRST: RangeId = RangeId::FIRST_USER;
 const CHILD: RangeId = RangeId(7);
 const SHORT: Duration = Duration::from_millis(100);
 
-type Answered = Result<Result<Answer, Failure>, CallError>;
+type CallResult = Result<Result<Reply, Failure>, CallError>;
 
 /// A client that knows these ranges, and asks a function, which may know the client.
-fn client<F>(
-    config: Config,
-    ranges: &[RangeDescriptor],
-    answer: impl FnOnce(Weak<Client>) -> F,
-) -> Arc<Client>
+fn client<F>(config: Config, ranges: &[RangeDescriptor], reply: impl FnOnce(Weak<Client>) -> F) -> Arc<Client>
 where
-    F: Fn(Request, Duration) -> BoxFuture<'static, Answered> + Send + Sync + 'static,
+    F: Fn(Request, Duration) -> BoxFuture<'static, CallResult> + Send + Sync + 'static,
 {
     let client = Arc::new_cyclic(|client| {
-        let answer = answer(client.clone());
-        let network = Played(move |_, _, request, timeout| {
-            let answered = answer(Request::decode(request).unwrap(), timeout);
-            Box::pin(async { answered.await.map(|answer| encode_result(&answer)) }) as BoxFuture<'static, _>
+        let reply = reply(client.clone());
+        let network = MockTransport(move |_, _, request, timeout| {
+            let replied = reply(Request::decode(request).unwrap(), timeout);
+            Box::pin(async { replied.await.map(|reply| encode_result(&reply)) }) as BoxFuture<'static, _>
         });
         Client::new(None, Arc::new(network), Vec::new(), config)
     });
@@ -73,10 +69,10 @@ fn batch(key: &'static str, value: impl Into<Bytes>) -> WriteBatch {
 /// A node that is alone.
 async fn node() -> Arc<Node> {
     let disk = SimulatedDisk::new();
-    let folder = DataFolder::open(Path::new("/data"), &disk).unwrap();
+    let directory = DataDirectory::open(Path::new("/data"), &disk).unwrap();
     let config = Config { cache_bytes: 1 << 20, disk: Arc::new(disk), ..Config::default() };
     let who = NodeIdentity { node: NodeId(1), cluster: 9, incarnation: 1 };
-    let opened = Opened::open(folder, config, who, true).unwrap();
+    let opened = Opened::open(directory, config, who, true).unwrap();
     let node = Node::start(opened, Arc::new(NoTransport)).await.unwrap();
     node.lead_alone().await.unwrap();
     node
@@ -129,7 +125,7 @@ async fn a_late_copy_of_a_prepare_does_nothing() {
                 _ => {}
             }
             let node = Arc::clone(&node);
-            Box::pin(async move { Ok(node.answer(request).await) })
+            Box::pin(async move { Ok(node.respond(request).await) })
         }
     });
     let mut transaction = Transaction::default();
@@ -138,7 +134,7 @@ async fn a_late_copy_of_a_prepare_does_nothing() {
     assert!(matches!(done, Transacted::Committed(_)), "{done:?}");
 
     let copy = copy.lock().take().unwrap();
-    node.answer(copy).await.unwrap();
+    node.respond(copy).await.unwrap();
     let read = client.batch_get(Space::User, ReadMode::Linearizable, vec!["z".into()]).await.unwrap();
     assert_eq!(read, [Some("5".into())]);
     node.stop().await.unwrap();
@@ -146,23 +142,23 @@ async fn a_late_copy_of_a_prepare_does_nothing() {
 
 /// A request that may still be on its way is never reported as not done, whatever came later.
 #[tokio::test]
-async fn what_may_still_be_done_is_unknown_behind_a_lock_too() {
+async fn what_may_still_be_done_is_unknown_after_a_lock_too() {
     let config = Config { request_timeout: SHORT, ..Config::default() };
     let client = client(config, &whole(), |_| {
         let first = std::sync::atomic::AtomicBool::new(true);
         move |request, timeout| {
-            let answer = match request {
+            let reply = match request {
                 Request::Propose { .. } if first.swap(false, Ordering::Relaxed) => {
                     Err(CallError::TimedOut { address: String::new(), timeout, maybe_sent: true })
                 }
                 Request::Propose { .. } => {
                     let (id, deadline) = (TransactionId(1), Timestamp(u64::MAX));
                     let refusal = Refusal::Locked { key: "a".into(), id, primary: "a".into(), deadline };
-                    Ok(Ok(Answer::Response { index: 9, response: Response::Refused(refusal).encode() }))
+                    Ok(Ok(Reply::Response { index: 9, response: Response::Refused(refusal).encode() }))
                 }
-                _ => Ok(Ok(Answer::Decision(None))),
+                _ => Ok(Ok(Reply::Decision(None))),
             };
-            Box::pin(std::future::ready(answer))
+            Box::pin(std::future::ready(reply))
         }
     });
     let written = client.write(Space::User, batch("a", "1")).await;
@@ -175,7 +171,7 @@ fn client_of(node: &Arc<Node>, ranges: &[RangeDescriptor]) -> Arc<Client> {
         let node = Arc::clone(node);
         move |request, _| {
             let node = Arc::clone(&node);
-            Box::pin(async move { Ok(node.answer(request).await) })
+            Box::pin(async move { Ok(node.respond(request).await) })
         }
     })
 }
@@ -230,7 +226,7 @@ async fn nothing_happens_for_as_long_as_it_may() {
                     }
                     Runtime::sleep(wait).await;
                     let events = Events { events: Vec::new(), through: after };
-                    Ok(Ok(Answer::Bytes(encode_events(&events))))
+                    Ok(Ok(Reply::Bytes(encode_events(&events))))
                 })
             }
         });
@@ -245,7 +241,7 @@ async fn nothing_happens_for_as_long_as_it_may() {
 }
 
 #[tokio::test]
-async fn what_is_too_large_is_told_at_once() {
+async fn what_is_too_large_is_refused_at_once() {
     let node = node().await;
     let client = client(Config::default(), &whole(), |_| {
         let node = Arc::clone(&node);
@@ -259,16 +255,16 @@ async fn what_is_too_large_is_told_at_once() {
                     Request::Propose { proposal, .. } if proposal.len() < 1000 => {
                         Err(too_large("request", false))
                     }
-                    _ => Ok(node.answer(request).await),
+                    _ => Ok(node.respond(request).await),
                 }
             })
         }
     });
-    let told = "more than the 8 bytes of a message";
+    let message = "more than the 8 bytes of a message";
     let written = client.write(Space::User, batch("a", "1")).await.unwrap_err();
-    assert!(written.to_string().contains(told), "{written}");
+    assert!(written.to_string().contains(message), "{written}");
     let read = client.batch_get(Space::User, ReadMode::Linearizable, vec!["a".into()]).await.unwrap_err();
-    assert!(read.to_string().contains(told), "{read}");
+    assert!(read.to_string().contains(message), "{read}");
     // The write is larger than this node could send to others, which the client does not know.
     let written = client.write(Space::User, batch("a", vec![0; 90 << 20])).await.unwrap_err();
     assert!(written.to_string().contains("node 1 takes"), "{written}");
@@ -279,8 +275,8 @@ async fn what_is_too_large_is_told_at_once() {
 #[tokio::test]
 async fn only_a_read_that_was_turned_away_sends_reads_to_the_others() {
     let node = node().await;
-    let other = Played(|_, _, _, _| {
-        let busy: Result<Answer, Failure> = Err(Failure::Busy("the other".to_owned()));
+    let other = MockTransport(|_, _, _, _| {
+        let busy: Result<Reply, Failure> = Err(Failure::Busy("the other".to_owned()));
         Box::pin(std::future::ready(Ok(encode_result(&busy)))) as BoxFuture<'static, _>
     });
     let client = Client::new(Some(Arc::clone(&node)), Arc::new(other), Vec::new(), Config::default());
@@ -298,7 +294,7 @@ async fn only_a_read_that_was_turned_away_sends_reads_to_the_others() {
     let write = Request::Propose { range: CHILD, proposal: Bytes::new() };
     let led = Route { leader: Some(NodeId(1)), ..here(unknown.clone()) };
     assert!(matches!(client.attempt(&led, write, SHORT).await, Attempt::Moved(_)));
-    assert!(matches!(nearby().await, Attempt::Answered(_)));
+    assert!(matches!(nearby().await, Attempt::Replied(_)));
     assert!(matches!(client.attempt(&here(unknown.clone()), read(&unknown), SHORT).await, Attempt::Moved(_)));
     assert!(matches!(nearby().await, Attempt::Again(reason) if reason == "the other"));
     node.stop().await.unwrap();
@@ -306,14 +302,14 @@ async fn only_a_read_that_was_turned_away_sends_reads_to_the_others() {
 
 /// A node that stops has no replicas any more, and the next process to open its directory has them again.
 #[tokio::test]
-async fn a_guest_finds_its_range_again_after_a_stopping_node_denied_it() {
+async fn a_client_finds_its_range_again_after_a_stopping_node_denied_it() {
     let (stopped, next) = (node().await, node().await);
     stopped.stop().await.unwrap();
     let client = client(Config::default(), &[], |_| {
         let (stopped, next) = (Mutex::new(Some(stopped)), Arc::clone(&next));
         move |request, _| {
             let node = stopped.lock().take().unwrap_or_else(|| Arc::clone(&next));
-            Box::pin(async move { Ok(node.answer(request).await) })
+            Box::pin(async move { Ok(node.respond(request).await) })
         }
     });
     client.suppose_all_at(NodeId(1));

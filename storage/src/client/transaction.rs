@@ -12,16 +12,16 @@
 use futures_util::future::join_all;
 
 use super::{
-    Client, Lease, Patience,
+    Client, Lease, RetryPolicy,
     call::Attempt,
-    write::{Part, Said, Sent, Transacted, unexpected},
+    write::{Part, ProposalResponse, Sent, Transacted, unexpected},
 };
 use crate::{
     action::{Action, Refusal, Response, Session, TransactionId},
     error::StorageError,
     kv::{Key, Operation, Timestamp, Transaction},
     range::Space,
-    rpc::{Answer, Lock, Query, ReadMode, Request},
+    rpc::{Lock, Query, ReadMode, Reply, Request},
 };
 
 /// The outcome of a transaction over several ranges.
@@ -42,25 +42,25 @@ impl Client {
         space: Space,
         transaction: Transaction,
     ) -> Result<Transacted, StorageError> {
-        let mut patience = self.patience();
+        let mut retry = self.retry();
         loop {
-            let mut parts = self.parts(space, &transaction, &mut patience).await?;
+            let mut parts = self.parts(space, &transaction, &mut retry).await?;
             // All transactions take their keys in the same order, so that few wait for each other.
             parts.sort_by(|a, b| a.route.descriptor.keys.start.cmp(&b.route.descriptor.keys.start));
             let outcome = match parts.as_slice() {
                 [] => return Ok(Transacted::Committed(Vec::new())),
-                [part] => match self.transact_part(part, &mut patience).await? {
-                    Said::Response(response) => return transacted(part, response),
-                    Said::Moved => continue,
+                [part] => match self.transact_part(part, &mut retry).await? {
+                    ProposalResponse::Response(response) => return transacted(part, response),
+                    ProposalResponse::Moved => continue,
                 },
-                parts => self.two_phases(space, parts, &mut patience).await?,
+                parts => self.two_phases(space, parts, &mut retry).await?,
             };
             match outcome {
                 Outcome::Committed => return Ok(Transacted::Committed(Vec::new())),
                 Outcome::ConditionFailed { condition, found } => {
                     return Ok(Transacted::ConditionFailed { condition, found });
                 }
-                Outcome::Again(reason) => patience.wait(reason).await?,
+                Outcome::Again(reason) => retry.wait(reason).await?,
             }
         }
     }
@@ -78,9 +78,9 @@ impl Client {
         transaction: Transaction,
     ) -> Result<Transacted, StorageError> {
         let session = Some(Session { client: sender, sequence: 1 });
-        let mut patience = self.patience();
+        let mut retry = self.retry();
         loop {
-            let parts = self.parts(space, &transaction, &mut patience).await?;
+            let parts = self.parts(space, &transaction, &mut retry).await?;
             let part = match parts.as_slice() {
                 [] => return Ok(Transacted::Committed(Vec::new())),
                 [part] => part,
@@ -90,9 +90,9 @@ impl Client {
                 }
             };
             // After a split both halves know the senders of the whole.
-            match self.transact_part_as(session, part, &mut patience).await? {
-                Said::Response(response) => return transacted(part, response),
-                Said::Moved => {}
+            match self.transact_part_as(session, part, &mut retry).await? {
+                ProposalResponse::Response(response) => return transacted(part, response),
+                ProposalResponse::Moved => {}
             }
         }
     }
@@ -101,7 +101,7 @@ impl Client {
         &self,
         space: Space,
         parts: &[Part],
-        patience: &mut Patience,
+        retry: &mut RetryPolicy,
     ) -> Result<Outcome, StorageError> {
         let id = Self::new_transaction_id();
         let Some(primary) = parts.first().and_then(|part| keys(part).into_iter().next()) else {
@@ -110,7 +110,7 @@ impl Client {
         let timeout = u64::try_from(self.config.transaction_timeout.as_millis()).unwrap_or(u64::MAX);
         let deadline = Timestamp(self.config.clock.wall().0.saturating_add(timeout));
         for (number, part) in parts.iter().enumerate() {
-            let prepared = self.prepare(id, &primary, deadline, part, patience).await;
+            let prepared = self.prepare(id, &primary, deadline, part, retry).await;
             let failed = match prepared {
                 Ok(None) => continue,
                 Ok(Some(outcome)) => Ok(outcome),
@@ -118,11 +118,11 @@ impl Client {
             };
             // Nothing is decided yet, so that nobody can have seen the new values.
             let undone = parts.get(..=number).unwrap_or(parts);
-            self.decide(space, id, &primary, false, &mut self.patience()).await?;
+            self.decide(space, id, &primary, false, &mut self.retry()).await?;
             self.resolve(id, &primary, undone, false).await;
             return failed;
         }
-        let committed = self.decide(space, id, &primary, true, &mut self.patience()).await?;
+        let committed = self.decide(space, id, &primary, true, &mut self.retry()).await?;
         self.resolve(id, &primary, parts, committed).await;
         Ok(if committed { Outcome::Committed } else { Outcome::Again("it was aborted".into()) })
     }
@@ -134,7 +134,7 @@ impl Client {
         primary: &Key,
         deadline: Timestamp,
         part: &Part,
-        patience: &mut Patience,
+        retry: &mut RetryPolicy,
     ) -> Result<Option<Outcome>, StorageError> {
         /// Attempts to get a key that another transaction holds, before this one lets go of its own:
         /// two that wait for each other must not wait for ever.
@@ -144,36 +144,44 @@ impl Client {
         // the keys again when all is over.
         let lease = self.lease();
         let mut sent = Sent::new(lease.as_ref().map(|lease| lease.session));
-        let said = loop {
+        let outcome = loop {
             let transaction = part.transaction.clone();
             let action = Action::Prepare { id, primary: primary.clone(), deadline, part: transaction };
-            match self.propose_once(&part.route, action, &mut sent, patience).await? {
-                (_, Said::Response(Response::Refused(Refusal::Locked { key, id, primary, deadline }))) => {
+            match self.propose_once(&part.route, action, &mut sent, retry).await? {
+                (
+                    _,
+                    ProposalResponse::Response(Response::Refused(Refusal::Locked {
+                        key,
+                        id,
+                        primary,
+                        deadline,
+                    })),
+                ) => {
                     let lock = Lock { key, id, primary, deadline };
-                    let free = self.settle(part.route.descriptor.space, &lock, patience).await?;
+                    let free = self.settle(part.route.descriptor.space, &lock, retry).await?;
                     locked += 1;
                     if !free && locked > LOCKED_MAX {
                         return Ok(Some(Outcome::Again("another transaction holds a key".into())));
                     }
                     if !free {
-                        patience.wait("another transaction holds a key").await?;
+                        retry.wait("another transaction holds a key").await?;
                     }
                 }
-                (_, said) => break said,
+                (_, outcome) => break outcome,
             }
         };
-        lease.into_iter().for_each(Lease::answered);
-        match said {
-            Said::Moved => Ok(Some(Outcome::Again("a range was split or merged".into()))),
-            Said::Response(Response::Done(_)) => Ok(None),
-            Said::Response(Response::ConditionFailed { condition, found }) => {
+        lease.into_iter().for_each(Lease::release);
+        match outcome {
+            ProposalResponse::Moved => Ok(Some(Outcome::Again("a range was split or merged".into()))),
+            ProposalResponse::Response(Response::Done(_)) => Ok(None),
+            ProposalResponse::Response(Response::ConditionFailed { condition, found }) => {
                 let condition = part.conditions.get(condition).copied().unwrap_or(condition);
                 Ok(Some(Outcome::ConditionFailed { condition, found }))
             }
-            Said::Response(Response::Refused(Refusal::AlreadyDecided { committed: false })) => {
+            ProposalResponse::Response(Response::Refused(Refusal::AlreadyDecided { committed: false })) => {
                 Ok(Some(Outcome::Again("another client aborted it".into())))
             }
-            Said::Response(other) => Err(unexpected(&other)),
+            ProposalResponse::Response(other) => Err(unexpected(&other)),
         }
     }
 
@@ -184,18 +192,18 @@ impl Client {
         id: TransactionId,
         primary: &Key,
         commit: bool,
-        patience: &mut Patience,
+        retry: &mut RetryPolicy,
     ) -> Result<bool, StorageError> {
         loop {
-            let route = self.locate(space, primary, patience).await?;
+            let route = self.locate(space, primary, retry).await?;
             let action = Action::Decide { id, primary: primary.clone(), commit };
-            match self.propose(&route, action, patience).await {
-                Ok(Said::Response(Response::Decided { committed })) => return Ok(committed),
-                Ok(Said::Response(Response::Refused(Refusal::AlreadyDecided { committed }))) => {
+            match self.propose(&route, action, retry).await {
+                Ok(ProposalResponse::Response(Response::Decided { committed })) => return Ok(committed),
+                Ok(ProposalResponse::Response(Response::Refused(Refusal::AlreadyDecided { committed }))) => {
                     return Ok(committed);
                 }
-                Ok(Said::Response(other)) => return Err(unexpected(&other)),
-                Ok(Said::Moved) => {}
+                Ok(ProposalResponse::Response(other)) => return Err(unexpected(&other)),
+                Ok(ProposalResponse::Moved) => {}
                 Err(error) => return Err(error),
             }
         }
@@ -209,10 +217,10 @@ impl Client {
         let resolved =
             join_all(keys.into_iter().map(|keys| self.resolve_keys(space, id, keys, commit))).await;
         if resolved.into_iter().all(|resolved| resolved.is_ok()) {
-            let mut patience = self.patience();
-            if let Ok(route) = self.locate(space, primary, &mut patience).await {
+            let mut retry = self.retry();
+            if let Ok(route) = self.locate(space, primary, &mut retry).await {
                 let action = Action::Forget { id, primary: primary.clone() };
-                let _kept = self.propose(&route, action, &mut patience).await;
+                let _ignored = self.propose(&route, action, &mut retry).await;
             }
         }
     }
@@ -224,17 +232,17 @@ impl Client {
         keys: Vec<Key>,
         commit: bool,
     ) -> Result<(), StorageError> {
-        let mut patience = self.patience();
+        let mut retry = self.retry();
         let mut rest = keys;
         while let Some(first) = rest.first() {
-            let route = self.locate(space, first, &mut patience).await?;
+            let route = self.locate(space, first, &mut retry).await?;
             let (here, elsewhere): (Vec<Key>, Vec<Key>) =
                 rest.iter().cloned().partition(|key| route.descriptor.keys.contains(key));
             let action = Action::Resolve { id, keys: here, commit };
-            match self.propose(&route, action, &mut patience).await? {
-                Said::Response(Response::Done(_)) => rest = elsewhere,
-                Said::Response(other) => return Err(unexpected(&other)),
-                Said::Moved => {}
+            match self.propose(&route, action, &mut retry).await? {
+                ProposalResponse::Response(Response::Done(_)) => rest = elsewhere,
+                ProposalResponse::Response(other) => return Err(unexpected(&other)),
+                ProposalResponse::Moved => {}
             }
         }
         Ok(())
@@ -246,13 +254,13 @@ impl Client {
         &self,
         space: Space,
         lock: &Lock,
-        patience: &mut Patience,
+        retry: &mut RetryPolicy,
     ) -> Result<bool, StorageError> {
-        let decided = match self.decision(space, lock, patience).await? {
+        let decided = match self.decision(space, lock, retry).await? {
             Some(committed) => committed,
             None if self.may_go_on(lock.deadline) => return Ok(false),
             // The sender is gone, or so slow that it will find the transaction decided.
-            None => self.decide(space, lock.id, &lock.primary, false, patience).await?,
+            None => self.decide(space, lock.id, &lock.primary, false, retry).await?,
         };
         self.resolve_keys(space, lock.id, vec![lock.key.clone()], decided).await?;
         Ok(true)
@@ -271,24 +279,24 @@ impl Client {
         &self,
         space: Space,
         lock: &Lock,
-        patience: &mut Patience,
+        retry: &mut RetryPolicy,
     ) -> Result<Option<bool>, StorageError> {
         loop {
-            let route = self.locate(space, &lock.primary, patience).await?;
+            let route = self.locate(space, &lock.primary, retry).await?;
             let request = Request::Read {
                 range: route.descriptor.id,
                 version: route.descriptor.version,
                 mode: ReadMode::Linearizable,
                 query: Query::Decision { primary: lock.primary.clone(), id: lock.id },
             };
-            match self.attempt(&route, request, patience.left()).await {
-                Attempt::Answered(Answer::Decision(decision)) => return Ok(decision),
-                Attempt::Answered(_) => {
-                    return Err(StorageError::other_answer());
+            match self.attempt(&route, request, retry.left()).await {
+                Attempt::Replied(Reply::Decision(decision)) => return Ok(decision),
+                Attempt::Replied(_) => {
+                    return Err(StorageError::unexpected_reply());
                 }
                 Attempt::Split(_) => {}
                 Attempt::Moved(reason) | Attempt::Again(reason) | Attempt::Unknown(reason) => {
-                    patience.wait(reason).await?;
+                    retry.wait(reason).await?;
                 }
                 Attempt::Failed(error) => return Err(error),
             }

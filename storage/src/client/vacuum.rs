@@ -8,7 +8,7 @@ use super::Client;
 use crate::{
     error::StorageError,
     range::Space,
-    rpc::{Answer, Failure, NodeVacuum, Request, decode_vacuums},
+    rpc::{Failure, NodeVacuum, Reply, Request, decode_vacuums},
     runtime::{self, Runtime},
 };
 
@@ -17,23 +17,23 @@ const POLL_EVERY: Duration = Duration::from_millis(25);
 impl Client {
     pub(crate) async fn vacuum(&self) -> Result<Vec<NodeVacuum>, StorageError> {
         let request = Request::Vacuum { ticket: runtime::random(), everywhere: true };
-        let mut patience = self.patience();
-        let mut asked = self.local.as_ref().map(|local| local.id());
+        let mut retry = self.retry();
+        let mut coordinator = self.local.as_ref().map(|local| local.id());
         loop {
-            let node = match asked {
+            let node = match coordinator {
                 Some(node) => node,
                 None => {
-                    let nodes = self.locate(Space::User, b"", &mut patience).await?.nodes;
+                    let nodes = self.locate(Space::User, b"", &mut retry).await?.nodes;
                     let turn = usize::try_from(self.next_turn()).unwrap_or(0);
-                    nodes.get(turn % nodes.len().max(1)).copied().ok_or_else(|| patience.expired())?
+                    nodes.get(turn % nodes.len().max(1)).copied().ok_or_else(|| retry.expired())?
                 }
             };
-            let reason = match self.ask(node, request.clone(), self.config.attempt_timeout).await {
-                Ok(Ok(Answer::Bytes(bytes))) => {
-                    return decode_vacuums(bytes).map_err(|_| StorageError::other_answer());
+            let reason = match self.send(node, request.clone(), self.config.attempt_timeout).await {
+                Ok(Ok(Reply::Bytes(bytes))) => {
+                    return decode_vacuums(bytes).map_err(|_| StorageError::unexpected_reply());
                 }
                 Ok(Ok(_)) => {
-                    (asked, patience) = (Some(node), self.patience());
+                    (coordinator, retry) = (Some(node), self.retry());
                     Runtime::sleep(POLL_EVERY).await;
                     continue;
                 }
@@ -41,8 +41,8 @@ impl Client {
                 Ok(Err(_)) => format!("node {node} is stopping"),
                 Err(error) => error.to_string(),
             };
-            asked = None;
-            patience.wait(reason).await?;
+            coordinator = None;
+            retry.wait(reason).await?;
         }
     }
 }

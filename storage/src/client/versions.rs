@@ -8,7 +8,7 @@ use super::Client;
 use crate::{
     error::StorageError,
     range::NodeId,
-    rpc::{Answer, Failure, Request, Version},
+    rpc::{Failure, Reply, Request, Version},
 };
 
 const TIMEOUT: Duration = Duration::from_secs(2);
@@ -16,15 +16,15 @@ const TIMEOUT: Duration = Duration::from_secs(2);
 impl Client {
     /// Returns the version of each node, if it responds.
     pub(crate) async fn versions(&self, nodes: &[NodeId]) -> Vec<(NodeId, Option<Version>)> {
-        let ask = async |node: &NodeId| {
-            let version = match self.ask(*node, Request::Version, TIMEOUT).await {
-                Ok(Ok(Answer::Bytes(bytes))) => Version::decode(bytes).ok(),
+        let send = async |node: &NodeId| {
+            let version = match self.send(*node, Request::Version, TIMEOUT).await {
+                Ok(Ok(Reply::Bytes(bytes))) => Version::decode(bytes).ok(),
                 Ok(Err(Failure::Invalid(_))) => Some(Version::unnumbered()),
                 _ => None,
             };
             (*node, version)
         };
-        join_all(nodes.iter().map(ask)).await
+        join_all(nodes.iter().map(send)).await
     }
 
     /// Fails if a node runs a release whose placement driver would let a read replica vote.

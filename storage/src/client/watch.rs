@@ -4,13 +4,13 @@ use std::time::Duration;
 
 use openraft::{AsyncRuntime as _, Instant as _};
 
-use super::{Client, Instant, Patience, call::Attempt};
+use super::{Client, Instant, RetryPolicy, call::Attempt};
 use crate::{
     error::StorageError,
     kv::{End, Key, KeyRange, Timestamp, Value},
     log_id::LogId,
     range::{RangeDescriptor, RangeId, Space},
-    rpc::{Answer, Query, ReadMode, Request, Route, decode_events, is_unknown_request},
+    rpc::{Query, ReadMode, Reply, Request, Route, decode_events, is_unknown_request},
     runtime::Runtime,
     state::{Change, Events},
 };
@@ -108,11 +108,11 @@ impl Client {
         for position in positions {
             let (range, after) = (position.range, position.index);
             // A client knows its cluster once it has found a range.
-            self.locate(Space::User, &position.keys.start, &mut self.patience()).await?;
+            self.locate(Space::User, &position.keys.start, &mut self.retry()).await?;
             if cluster != 0 && ![0, cluster].contains(&self.cluster()) {
                 return Err(StorageError::Compacted { range, oldest: after.saturating_add(1) });
             }
-            match self.ask_at(position, Request::Resume { range, after, issued }, Duration::ZERO).await {
+            match self.send_at(position, Request::Resume { range, after, issued }, Duration::ZERO).await {
                 Err(error) if !is_unknown_request(&error) => return Err(error),
                 _ => {}
             }
@@ -123,16 +123,16 @@ impl Client {
     /// Returns the positions to watch `keys` from: writes acknowledged before the call are not reported,
     /// writes that begin after it are.
     pub(crate) async fn watch_from_now(&self, keys: &KeyRange) -> Result<Vec<Position>, StorageError> {
-        let mut patience = self.patience();
+        let mut retry = self.retry();
         let mut positions = Vec::new();
         let mut rest = Some(keys.clone());
         while let Some(keys) = rest.take().filter(|keys| !keys.is_empty()) {
-            let route = self.locate(Space::User, &keys.start, &mut patience).await?;
-            let (here, behind) = keys.cut(route.descriptor.keys.end.as_ref());
-            rest = match self.last_index(&route, &mut patience).await? {
+            let route = self.locate(Space::User, &keys.start, &mut retry).await?;
+            let (here, following) = keys.cut(route.descriptor.keys.end.as_ref());
+            rest = match self.last_index(&route, &mut retry).await? {
                 Some(index) => {
                     positions.push(Position { range: route.descriptor.id, keys: here, index });
-                    behind
+                    following
                 }
                 None => Some(keys),
             };
@@ -142,24 +142,24 @@ impl Client {
 
     /// Returns the index of an entry behind which the range reports all later changes of the keys of `route`;
     /// `None` if the keys must be located again.
-    async fn last_index(&self, route: &Route, patience: &mut Patience) -> Result<Option<u64>, StorageError> {
+    async fn last_index(&self, route: &Route, retry: &mut RetryPolicy) -> Result<Option<u64>, StorageError> {
         let request = Request::ReadIndex { range: route.descriptor.id };
-        let index = match self.attempt(route, request, patience.left()).await {
-            Attempt::Answered(Answer::Index(index)) => index,
-            Attempt::Answered(_) => return Err(StorageError::other_answer()),
+        let index = match self.attempt(route, request, retry.left()).await {
+            Attempt::Replied(Reply::Index(index)) => index,
+            Attempt::Replied(_) => return Err(StorageError::unexpected_reply()),
             Attempt::Failed(error) => return Err(error),
             Attempt::Split(reason)
             | Attempt::Moved(reason)
             | Attempt::Again(reason)
             | Attempt::Unknown(reason) => {
-                patience.wait(reason).await?;
+                retry.wait(reason).await?;
                 return Ok(None);
             }
         };
         // A split before that entry would never be reported. So the version is checked after the index is
         // known: if the range still has it, there was no split.
         let nothing = Query::Values(Vec::new());
-        let same = self.query(route, ReadMode::Linearizable, nothing, patience).await?;
+        let same = self.query(route, ReadMode::Linearizable, nothing, retry).await?;
         Ok(same.map(|_| index))
     }
 
@@ -207,37 +207,34 @@ impl Client {
     async fn events_at(&self, position: &Position, wait: Duration) -> Result<Events, StorageError> {
         let Position { range, keys, index: after } = position.clone();
         let request = Request::Watch { range, keys, after, wait };
-        let Answer::Bytes(bytes) = self.ask_at(position, request, wait).await? else {
-            return Err(StorageError::other_answer());
+        let Reply::Bytes(bytes) = self.send_at(position, request, wait).await? else {
+            return Err(StorageError::unexpected_reply());
         };
         decode_events(bytes)
             .map_err(|reason| StorageError::Refused { reason: format!("malformed events: {reason}").into() })
     }
 
     /// Sends a request, which may take `wait`, to the node that knows the events of a position.
-    async fn ask_at(
+    async fn send_at(
         &self,
         position: &Position,
         request: Request,
         wait: Duration,
-    ) -> Result<Answer, StorageError> {
-        let (range, mut patience) = (position.range, self.patience());
+    ) -> Result<Reply, StorageError> {
+        let (range, mut retry) = (position.range, self.retry());
         loop {
             let known = self.routes.read().by_id(range);
             let found = match known {
                 Some(route) => route,
-                None => self.locate(Space::User, &position.keys.start, &mut patience).await?,
+                None => self.locate(Space::User, &position.keys.start, &mut retry).await?,
             };
             // A range that was just split off, or has shrunk, is on the nodes of its other half. One that was absorbed
             // is known to the nodes of the range that has its keys.
             let (found_id, nodes, leader) = (found.descriptor.id, found.nodes, found.leader);
             let descriptor = RangeDescriptor { id: range, ..found.descriptor };
             let route = Route { descriptor, nodes, leader };
-            let (is_absent, reason) = match self
-                .attempt(&route, request.clone(), patience.left() + wait)
-                .await
-            {
-                Attempt::Answered(answer) => return Ok(answer),
+            let (is_absent, reason) = match self.attempt(&route, request.clone(), retry.left() + wait).await {
+                Attempt::Replied(reply) => return Ok(reply),
                 Attempt::Failed(error) => return Err(error),
                 Attempt::Moved(reason) => (found_id != range, reason),
                 Attempt::Split(reason) | Attempt::Again(reason) | Attempt::Unknown(reason) => (false, reason),
@@ -246,7 +243,7 @@ impl Client {
                 // The answer tells nothing about the route that was found, which may be of long ago.
                 self.routes.write().forget(found_id);
             }
-            if let Err(expired) = patience.wait(reason).await {
+            if let Err(expired) = retry.wait(reason).await {
                 self.refresh(Space::User, self.config.attempt_timeout).await;
                 // The range was merged, and the nodes have forgotten where its watchers go on.
                 let is_gone = is_absent && self.routes.read().by_id(range).is_none();

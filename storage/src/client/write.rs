@@ -2,13 +2,13 @@
 
 use bytes::Bytes;
 
-use super::{Client, Lease, Patience, call::Attempt};
+use super::{Client, Lease, RetryPolicy, call::Attempt};
 use crate::{
     action::{Action, OperationResult, Proposal, Refusal, Response, Session},
     error::StorageError,
     kv::{KeyRange, Operation, Timestamp, Transaction, WriteBatch},
     range::Space,
-    rpc::{Answer, Lock, Request, Route},
+    rpc::{Lock, Reply, Request, Route},
 };
 
 /// The part of a transaction that one range does.
@@ -22,7 +22,7 @@ pub(super) struct Part {
 
 /// The answer of a range to a proposal.
 #[derive(Debug)]
-pub(super) enum Said {
+pub(super) enum ProposalResponse {
     Response(Response),
     /// The ranges have changed: cut the transaction anew.
     Moved,
@@ -59,11 +59,11 @@ impl Client {
         &self,
         space: Space,
         transaction: &Transaction,
-        patience: &mut Patience,
+        retry: &mut RetryPolicy,
     ) -> Result<Vec<Part>, StorageError> {
         let mut parts: Vec<Part> = Vec::new();
         for (number, condition) in transaction.conditions.iter().enumerate() {
-            let route = self.locate(space, condition.key(), patience).await?;
+            let route = self.locate(space, condition.key(), retry).await?;
             let part = part_of(&mut parts, route);
             part.transaction.conditions.push(condition.clone());
             part.conditions.push(number);
@@ -72,7 +72,7 @@ impl Client {
         let mut last: Option<Route> = None;
         for operation in transaction.batch.operations() {
             if let Operation::DeleteRange(range) = operation {
-                for (route, keys) in self.pieces(space, range, patience).await? {
+                for (route, keys) in self.pieces(space, range, retry).await? {
                     part_of(&mut parts, route).transaction.batch.delete_range(keys);
                 }
                 continue;
@@ -80,7 +80,7 @@ impl Client {
             let key = operation.key();
             let route = match last.take() {
                 Some(route) if route.descriptor.keys.contains(key) => route,
-                _ => self.locate(space, key, patience).await?,
+                _ => self.locate(space, key, retry).await?,
             };
             part_of(&mut parts, route.clone()).transaction.batch.push_operation(operation.clone());
             last = Some(route);
@@ -96,12 +96,12 @@ impl Client {
         &self,
         space: Space,
         range: &KeyRange,
-        patience: &mut Patience,
+        retry: &mut RetryPolicy,
     ) -> Result<Vec<(Route, KeyRange)>, StorageError> {
         let mut pieces = Vec::new();
         let mut rest = Some(range.clone());
         while let Some(keys) = rest.take().filter(|keys| !keys.is_empty()) {
-            let route = self.locate(space, &keys.start, patience).await?;
+            let route = self.locate(space, &keys.start, retry).await?;
             let here;
             (here, rest) = keys.cut(route.descriptor.keys.end.as_ref());
             pieces.push((route, here));
@@ -112,16 +112,16 @@ impl Client {
     /// Writes a batch: the part of each range whole or not at all, in the order in which the batch names
     /// the ranges.
     pub(crate) async fn write(&self, space: Space, batch: WriteBatch) -> Result<(), StorageError> {
-        let mut patience = self.patience();
+        let mut retry = self.retry();
         let mut rest = Transaction { conditions: Vec::new(), batch };
         loop {
-            let parts = self.parts(space, &rest, &mut patience).await?;
+            let parts = self.parts(space, &rest, &mut retry).await?;
             let mut moved = None;
             for (number, part) in parts.iter().enumerate() {
-                match self.transact_part(part, &mut patience).await? {
-                    Said::Response(Response::Done(_)) => {}
-                    Said::Response(other) => return Err(unexpected(&other)),
-                    Said::Moved => {
+                match self.transact_part(part, &mut retry).await? {
+                    ProposalResponse::Response(Response::Done(_)) => {}
+                    ProposalResponse::Response(other) => return Err(unexpected(&other)),
+                    ProposalResponse::Moved => {
                         moved = Some(number);
                         break;
                     }
@@ -145,14 +145,14 @@ impl Client {
     pub(super) async fn transact_part(
         &self,
         part: &Part,
-        patience: &mut Patience,
-    ) -> Result<Said, StorageError> {
+        retry: &mut RetryPolicy,
+    ) -> Result<ProposalResponse, StorageError> {
         // Each attempt is the same request: a copy of an earlier one may still be on its way.
         let lease = self.lease();
         let session = lease.as_ref().map(|lease| lease.session);
-        let said = self.transact_part_as(session, part, patience).await?;
-        lease.into_iter().for_each(Lease::answered);
-        Ok(said)
+        let outcome = self.transact_part_as(session, part, retry).await?;
+        lease.into_iter().for_each(Lease::release);
+        Ok(outcome)
     }
 
     /// As [`Client::transact_part`], as a request of a certain session.
@@ -160,21 +160,29 @@ impl Client {
         &self,
         session: Option<Session>,
         part: &Part,
-        patience: &mut Patience,
-    ) -> Result<Said, StorageError> {
+        retry: &mut RetryPolicy,
+    ) -> Result<ProposalResponse, StorageError> {
         let mut sent = Sent::new(session);
         loop {
             let action = Action::Transact(part.transaction.clone());
-            match self.propose_once(&part.route, action, &mut sent, patience).await? {
-                (_, Said::Response(Response::Refused(Refusal::Locked { key, id, primary, deadline }))) => {
+            match self.propose_once(&part.route, action, &mut sent, retry).await? {
+                (
+                    _,
+                    ProposalResponse::Response(Response::Refused(Refusal::Locked {
+                        key,
+                        id,
+                        primary,
+                        deadline,
+                    })),
+                ) => {
                     let lock = Lock { key, id, primary, deadline };
-                    let settled = self.settle(part.route.descriptor.space, &lock, patience).await;
+                    let settled = self.settle(part.route.descriptor.space, &lock, retry).await;
                     if !settled.map_err(|error| sent.given_up(error))? {
-                        let waited = patience.wait("another transaction holds the key").await;
+                        let waited = retry.wait("another transaction holds the key").await;
                         waited.map_err(|error| sent.given_up(error))?;
                     }
                 }
-                (_, said) => return Ok(said),
+                (_, outcome) => return Ok(outcome),
             }
         }
     }
@@ -190,11 +198,11 @@ impl Client {
         &self,
         route: &Route,
         action: Action,
-        patience: &mut Patience,
+        retry: &mut RetryPolicy,
     ) -> Result<(u64, Response), StorageError> {
-        match self.propose_once(route, action, &mut Sent::new(None), patience).await? {
-            (index, Said::Response(response)) => Ok((index, response)),
-            (_, Said::Moved) => {
+        match self.propose_once(route, action, &mut Sent::new(None), retry).await? {
+            (index, ProposalResponse::Response(response)) => Ok((index, response)),
+            (_, ProposalResponse::Moved) => {
                 Err(StorageError::Unavailable { reason: "the range was split or merged".into() })
             }
         }
@@ -205,14 +213,14 @@ impl Client {
         &self,
         route: &Route,
         action: Action,
-        patience: &mut Patience,
-    ) -> Result<Said, StorageError> {
+        retry: &mut RetryPolicy,
+    ) -> Result<ProposalResponse, StorageError> {
         let lease = self.lease();
         let mut sent = Sent::new(lease.as_ref().map(|lease| lease.session));
-        let (_, said) = self.propose_once(route, action, &mut sent, patience).await?;
-        // A request without an answer may arrive at any time: its session is not used again.
-        lease.into_iter().for_each(Lease::answered);
-        Ok(said)
+        let (_, outcome) = self.propose_once(route, action, &mut sent, retry).await?;
+        // A request without a response may arrive at any time: its session is not used again.
+        lease.into_iter().for_each(Lease::release);
+        Ok(outcome)
     }
 
     /// As [`Client::propose`], for a request that was perhaps sent before.
@@ -221,8 +229,8 @@ impl Client {
         route: &Route,
         action: Action,
         sent: &mut Sent,
-        patience: &mut Patience,
-    ) -> Result<(u64, Said), StorageError> {
+        retry: &mut RetryPolicy,
+    ) -> Result<(u64, ProposalResponse), StorageError> {
         let (version, session) = (route.descriptor.version, sent.session);
         let is_for_deleting = match &action {
             Action::Transact(part) | Action::Prepare { part, .. } => part.batch.is_for_deleting(),
@@ -238,19 +246,19 @@ impl Client {
                 true => Request::ProposeToDelete { range, proposal },
                 false => Request::Propose { range, proposal },
             };
-            let reason = match self.attempt(&route, request, patience.left()).await {
-                Attempt::Answered(Answer::Response { index, response }) => {
+            let reason = match self.attempt(&route, request, retry.left()).await {
+                Attempt::Replied(Reply::Response { index, response }) => {
                     let response = Response::decode(response).map_err(|reason| StorageError::Refused {
                         reason: format!("a malformed response: {reason}").into(),
                     })?;
-                    return Ok((index, Said::Response(response)));
+                    return Ok((index, ProposalResponse::Response(response)));
                 }
-                Attempt::Answered(_) => {
-                    return Err(StorageError::other_answer());
+                Attempt::Replied(_) => {
+                    return Err(StorageError::unexpected_reply());
                 }
                 // The range itself refused the version, which does not come back: even an earlier attempt
                 // that is still on its way will not take effect.
-                Attempt::Split(_) => return Ok((0, Said::Moved)),
+                Attempt::Split(_) => return Ok((0, ProposalResponse::Moved)),
                 Attempt::Failed(error @ StorageError::Unknown { .. }) => return Err(error),
                 Attempt::Failed(error) if error.is_full() && is_for_deleting && !is_full => {
                     is_full = true;
@@ -266,8 +274,8 @@ impl Client {
                     reason
                 }
             };
-            let next = match patience.wait(reason).await {
-                Ok(()) => self.again(first, patience).await,
+            let next = match retry.wait(reason).await {
+                Ok(()) => self.again(first, retry).await,
                 Err(expired) => Err(expired),
             };
             route = next.map_err(|error| sent.given_up(error))?;
@@ -275,9 +283,9 @@ impl Client {
     }
 
     /// Returns the present route of the same range, or of the one that has absorbed it.
-    async fn again(&self, route: &Route, patience: &mut Patience) -> Result<Route, StorageError> {
+    async fn again(&self, route: &Route, retry: &mut RetryPolicy) -> Result<Route, StorageError> {
         let (space, id) = (route.descriptor.space, route.descriptor.id);
-        let found = self.locate(space, &route.descriptor.keys.start, patience).await?;
+        let found = self.locate(space, &route.descriptor.keys.start, retry).await?;
         if found.descriptor.has_absorbed(&route.descriptor) {
             // The absorbing range has the sessions of both, and refuses the old version of a request that they lack.
             return Ok(found);
@@ -306,11 +314,11 @@ pub(super) fn unexpected(response: &Response) -> StorageError {
 fn part_of(parts: &mut Vec<Part>, route: Route) -> &mut Part {
     // Parts are few, nearly always one; the last one is the likeliest.
     let known = parts.iter().rposition(|part| part.route.descriptor.id == route.descriptor.id);
-    let place = known.unwrap_or_else(|| {
+    let index = known.unwrap_or_else(|| {
         parts.push(Part { route, transaction: Transaction::default(), conditions: Vec::new() });
         parts.len() - 1
     });
-    let Some(part) = parts.get_mut(place) else { unreachable!("it was just found or pushed") };
+    let Some(part) = parts.get_mut(index) else { unreachable!("it was just found or pushed") };
     part
 }
 

@@ -29,7 +29,7 @@ pub(crate) struct ClusterClock {
     own: Arc<dyn Clock>,
     /// Whether the clock of this process counts beside the others; not that of a process that is no node.
     counts: bool,
-    others: Mutex<BTreeMap<NodeId, Heard>>,
+    others: Mutex<BTreeMap<NodeId, PeerClock>>,
     /// Bounds of the time of day, in milliseconds ahead of the steady clock of this process.
     lowest: AtomicI64,
     highest: AtomicI64,
@@ -37,7 +37,7 @@ pub(crate) struct ClusterClock {
 
 /// The clock of another node.
 #[derive(Clone, Copy, Debug)]
-struct Heard {
+struct PeerClock {
     /// Milliseconds ahead of the steady clock of this process.
     ahead: i64,
     /// Whether the node said so itself.
@@ -50,12 +50,12 @@ fn millis(time: Duration) -> i64 {
 
 impl ClusterClock {
     /// The clock of a node.
-    pub(crate) fn of_node(own: Arc<dyn Clock>) -> Self {
+    pub(crate) fn for_node(own: Arc<dyn Clock>) -> Self {
         Self::new(own, true)
     }
 
     /// The clock of a process that asks nodes: it goes by theirs.
-    pub(crate) fn of_stranger(own: Arc<dyn Clock>) -> Self {
+    pub(crate) fn for_client(own: Arc<dyn Clock>) -> Self {
         Self::new(own, false)
     }
 
@@ -74,28 +74,29 @@ impl ClusterClock {
         !self.others.lock().is_empty()
     }
 
-    /// Learns the time of a node, and of those that it knows, from its answer to a question asked at `asked`.
+    /// Learns the time of a node, and of those that it knows, from its answer to a question asked at `sent_at`.
     pub(crate) fn learn(
         &self,
         node: NodeId,
-        said: Timestamp,
+        reported: Timestamp,
         others: &[(NodeId, Timestamp)],
-        asked: Duration,
+        sent_at: Duration,
     ) {
-        let answered = self.own.now();
-        let way = answered.saturating_sub(asked);
+        let received_at = self.own.now();
+        let way = received_at.saturating_sub(sent_at);
         if way > WAY_MAX {
             return;
         }
-        let moment = millis(asked + way / 2);
-        let ahead = |said: Timestamp| i64::try_from(said.0).unwrap_or(i64::MAX).saturating_sub(moment);
+        let moment = millis(sent_at + way / 2);
+        let ahead =
+            |reported: Timestamp| i64::try_from(reported.0).unwrap_or(i64::MAX).saturating_sub(moment);
         let mut heard = self.others.lock();
-        heard.insert(node, Heard { ahead: ahead(said), directly: true });
-        for (other, said) in others {
+        heard.insert(node, PeerClock { ahead: ahead(reported), directly: true });
+        for (other, reported) in others {
             // A node's own word counts more than that of others, also while it does not answer.
-            let known = heard.entry(*other).or_insert(Heard { ahead: 0, directly: false });
+            let known = heard.entry(*other).or_insert(PeerClock { ahead: 0, directly: false });
             if !known.directly {
-                known.ahead = ahead(*said);
+                known.ahead = ahead(*reported);
             }
         }
         self.bound(&heard);
@@ -111,16 +112,16 @@ impl ClusterClock {
     /// Returns the time of each node that told it itself. Hearsay is not passed on: each step would add its error.
     pub(crate) fn others(&self) -> Vec<(NodeId, Timestamp)> {
         let now = millis(self.own.now());
-        let time = |heard: &Heard| Timestamp(u64::try_from(now.saturating_add(heard.ahead)).unwrap_or(0));
+        let time = |heard: &PeerClock| Timestamp(u64::try_from(now.saturating_add(heard.ahead)).unwrap_or(0));
         let heard = self.others.lock();
         heard.iter().filter(|(_, heard)| heard.directly).map(|(node, heard)| (*node, time(heard))).collect()
     }
 
     /// With the clock of this process, the middle one lies between the two in the middle of the others.
-    fn bound(&self, heard: &BTreeMap<NodeId, Heard>) {
+    fn bound(&self, heard: &BTreeMap<NodeId, PeerClock>) {
         let mut ahead: Vec<i64> = heard.values().map(|heard| heard.ahead).collect();
         ahead.sort_unstable();
-        let at = |place: Option<usize>| place.and_then(|place| ahead.get(place).copied());
+        let at = |index: Option<usize>| index.and_then(|index| ahead.get(index).copied());
         let (lowest, highest) = if self.counts {
             let middle = ahead.len() / 2;
             (at(middle.checked_sub(1)), at(Some(middle)))
@@ -161,9 +162,9 @@ mod tests {
 
     /// A clock that stands still, at noon or so much later.
     #[derive(Debug)]
-    struct Standing(AtomicI64);
+    struct FixedClock(AtomicI64);
 
-    impl Clock for Standing {
+    impl Clock for FixedClock {
         fn now(&self) -> Duration {
             Duration::from_secs(100)
         }
@@ -173,15 +174,15 @@ mod tests {
         }
     }
 
-    fn standing(late: i64) -> Arc<Standing> {
-        Arc::new(Standing(AtomicI64::new(late)))
+    fn fixed(late: i64) -> Arc<FixedClock> {
+        Arc::new(FixedClock(AtomicI64::new(late)))
     }
 
     #[test]
     fn the_middle_of_three_and_the_earlier_of_two() {
         let hour = i64::try_from(HOUR).unwrap();
-        let own = standing(0);
-        let clock = ClusterClock::of_node(Arc::clone(&own) as Arc<dyn Clock>);
+        let own = fixed(0);
+        let clock = ClusterClock::for_node(Arc::clone(&own) as Arc<dyn Clock>);
         let now = own.now();
         own.0.store(hour, Ordering::Relaxed);
         assert_eq!(clock.wall(), Timestamp(NOON + HOUR), "alone, it shows what it has");
@@ -203,9 +204,9 @@ mod tests {
     }
 
     #[test]
-    fn what_a_node_says_itself_counts_and_a_late_answer_does_not() {
-        let own = standing(0);
-        let clock = ClusterClock::of_stranger(Arc::clone(&own) as Arc<dyn Clock>);
+    fn what_a_node_reports_itself_counts_and_a_late_reply_does_not() {
+        let own = fixed(0);
+        let clock = ClusterClock::for_client(Arc::clone(&own) as Arc<dyn Clock>);
         let now = own.now();
         clock.learn(NodeId(1), Timestamp(NOON + HOUR), &[], now.saturating_sub(WAY_MAX * 2));
         assert_eq!(clock.wall(), Timestamp(NOON));

@@ -11,12 +11,12 @@ use crate::{
     network::{CallError, Lane},
     node::Node,
     range::NodeId,
-    rpc::{Answer, Identity, Request, decode_result},
+    rpc::{Identity, Reply, Request, decode_result},
 };
 
-fn identity(answer: Result<Bytes, CallError>) -> Option<Identity> {
-    match decode_result(answer.ok()?) {
-        Ok(Ok(Answer::Identity(identity))) => Some(identity),
+fn identity(reply: Result<Bytes, CallError>) -> Option<Identity> {
+    match decode_result(reply.ok()?) {
+        Ok(Ok(Reply::Identity(identity))) => Some(identity),
         _ => None,
     }
 }
@@ -24,9 +24,9 @@ fn identity(answer: Result<Bytes, CallError>) -> Option<Identity> {
 impl Neighbours {
     /// Refuses to start a node that runs at another address which the others have of it.
     pub(super) async fn expect_no_original(&self, node: NodeId) -> Result<(), StorageError> {
-        let ask = |node| self.transport.call(node, Lane::Client, Request::Identify.encode(), TIMEOUT);
-        let answers = join_all(self.peers.known().iter().map(|peer| ask(peer.node))).await;
-        let peers = answers.into_iter().filter_map(identity).flat_map(|identity| identity.peers);
+        let send = |node| self.transport.call(node, Lane::Client, Request::Identify.encode(), TIMEOUT);
+        let replies = join_all(self.peers.known().iter().map(|peer| send(peer.node))).await;
+        let peers = replies.into_iter().filter_map(identity).flat_map(|identity| identity.peers);
         let others = peers.filter(|peer| peer.node == node && peer.address != self.address);
         for address in std::collections::BTreeSet::from_iter(others.map(|peer| peer.address)) {
             self.expect_vacant(node, &address).await?;
@@ -36,14 +36,14 @@ impl Neighbours {
 
     /// Refuses to start a node that runs at an address. Takes its whole timeout if this process listens there.
     pub(super) async fn expect_vacant(&self, node: NodeId, address: &str) -> Result<(), StorageError> {
-        let answer = self.transport.call_address(address, Lane::Client, Request::Identify.encode(), TIMEOUT);
-        if identity(answer.await).is_none_or(|found| found.node != node) {
+        let reply = self.transport.call_address(address, Lane::Client, Request::Identify.encode(), TIMEOUT);
+        if identity(reply.await).is_none_or(|found| found.node != node) {
             return Ok(());
         }
         let reason = format!(
             "node {node} already runs at {address}, and `{}` is a copy of its directory; a new node joins with an \
              empty one",
-            self.peers.folder().display()
+            self.peers.directory().display()
         );
         Err(StorageError::Refused { reason: reason.into() })
     }

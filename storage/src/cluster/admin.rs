@@ -5,7 +5,7 @@ use std::{collections::BTreeMap, time::Duration};
 use bytes::Bytes;
 use futures_util::future::BoxFuture;
 
-use super::{Door, door};
+use super::{ClusterConnection, connect};
 use crate::{
     block_on::block_on,
     config::Config,
@@ -15,7 +15,7 @@ use crate::{
     network::ClusterTls,
     placement::{Lag, PlacementError, Settings, Status},
     range::{NodeId, RangeId},
-    rpc::{self, Answer, Request, decode_lags, decode_status},
+    rpc::{self, Reply, Request, decode_lags, decode_status},
 };
 
 /// The time that the placement driver may take to answer.
@@ -23,7 +23,7 @@ const TIMEOUT: Duration = Duration::from_secs(10);
 
 /// A door for operators. All its calls block.
 #[derive(Clone, Debug)]
-pub struct Admin(Door);
+pub struct Admin(ClusterConnection);
 
 /// The state of a replica, as one number.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -42,29 +42,29 @@ impl Admin {
 
     /// As [`Admin::connect`], with the certificates that the nodes require.
     pub fn connect_with(addresses: &[String], tls: Option<ClusterTls>) -> Result<Self, StorageError> {
-        Ok(Self(door(addresses, &Config::default(), tls)?))
+        Ok(Self(connect(addresses, &Config::default(), tls)?))
     }
 
     /// Returns the operators' door of a process that has a door already.
-    pub(crate) const fn behind(door: Door) -> Self {
-        Self(door)
+    pub(crate) const fn new(connection: ClusterConnection) -> Self {
+        Self(connection)
     }
 
-    fn ask(&self, admin: rpc::Admin) -> Result<Answer, StorageError> {
+    fn request(&self, admin: rpc::Admin) -> Result<Reply, StorageError> {
         let (client, timers) = self.0.client()?;
-        block_on(timers.run(client.ask_placement(Request::Admin(admin), TIMEOUT)))?
+        block_on(timers.run(client.call_placement(Request::Admin(admin), TIMEOUT)))?
     }
 
-    fn tell(&self, admin: rpc::Admin) -> Result<(), StorageError> {
-        self.ask(admin).map(drop)
+    fn execute(&self, admin: rpc::Admin) -> Result<(), StorageError> {
+        self.request(admin).map(drop)
     }
 
     fn read<T>(&self, admin: rpc::Admin, decode: fn(Bytes) -> Result<T, Reason>) -> Result<T, StorageError> {
-        match self.ask(admin)? {
-            Answer::Bytes(bytes) => decode(bytes).map_err(|reason| StorageError::Refused {
+        match self.request(admin)? {
+            Reply::Bytes(bytes) => decode(bytes).map_err(|reason| StorageError::Refused {
                 reason: format!("the cluster's response is malformed: {reason}").into(),
             }),
-            _ => Err(StorageError::other_answer()),
+            _ => Err(StorageError::unexpected_reply()),
         }
     }
 
@@ -135,37 +135,37 @@ impl Admin {
             let reason = format!("{}: it must be {bounds}", PlacementError::Setting { field });
             return Err(StorageError::Refused { reason: reason.into() });
         }
-        self.tell(rpc::Admin::Settings(Some(settings.encode())))
+        self.execute(rpc::Admin::Settings(Some(settings.encode())))
     }
 
     /// Takes leaders and replicas off a node, or uses it again.
     pub fn drain(&self, node: NodeId, on: bool) -> Result<(), StorageError> {
-        self.tell(rpc::Admin::Drain { node, on })
+        self.execute(rpc::Admin::Drain { node, on })
     }
 
     /// Ends the membership of a node that holds nothing, or, with `force`, of one that is gone.
     pub fn remove(&self, node: NodeId, force: bool) -> Result<(), StorageError> {
-        self.tell(rpc::Admin::Remove { node, force })
+        self.execute(rpc::Admin::Remove { node, force })
     }
 
     /// Makes a [read replica](crate::placement::READ_REPLICA) a node that may vote.
     pub fn promote(&self, node: NodeId) -> Result<(), StorageError> {
-        self.tell(rpc::Admin::Promote { node })
+        self.execute(rpc::Admin::Promote { node })
     }
 
     /// Cuts a range in two, at a key or in the middle.
     pub fn split(&self, range: RangeId, at: Option<Key>) -> Result<(), StorageError> {
-        self.tell(rpc::Admin::Split { range, at })
+        self.execute(rpc::Admin::Split { range, at })
     }
 
     /// Merges a range of at most 16 MiB into the one before it.
     pub fn merge(&self, range: RangeId) -> Result<(), StorageError> {
-        self.tell(rpc::Admin::Merge { range })
+        self.execute(rpc::Admin::Merge { range })
     }
 
     /// Lets another voter lead a range.
     pub fn transfer_leader(&self, range: RangeId, to: NodeId) -> Result<(), StorageError> {
-        self.tell(rpc::Admin::TransferLeader { range, to })
+        self.execute(rpc::Admin::TransferLeader { range, to })
     }
 
     /// Compares the replicas of a range: each computes a checksum as of the same entry of its log.

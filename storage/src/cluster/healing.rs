@@ -12,14 +12,14 @@ use crate::{
     block_on::block_on,
     client::Client,
     config::Config,
-    data_folder::DataFolder,
+    data_directory::DataDirectory,
     error::StorageError,
     kv::Timestamp,
     node::{Node, NodeIdentity, Opened},
+    quarantine::Quarantine,
     range::NodeId,
     rpc::{Request, is_unknown_request},
     runtime::InRuntime,
-    set_aside::SetAside,
     state::{Excision, Loss},
 };
 
@@ -30,7 +30,7 @@ const LOOKS_MAX: u32 = 600;
 /// The time in which a node reads all its values once.
 const SCRUB_PERIOD: Duration = Duration::from_hours(7 * 24);
 /// The time for which a running node asks whether it may give up its data; the next check asks again.
-const ASK_TIMEOUT: Duration = Duration::from_secs(1);
+const REQUEST_TIMEOUT: Duration = Duration::from_secs(1);
 /// The message to the operator of a node that may not.
 const NEEDED: &str = "\
     damaged; the repair waits until the cluster can do without the damaged data. If that lasts, start the nodes \
@@ -92,7 +92,7 @@ pub(crate) struct Diagnosis {
     /// The checks that have waited for the location of the damage.
     looks: u32,
     /// Whether the operator was told why it cannot be repaired.
-    pub(super) is_told: bool,
+    pub(super) is_reported: bool,
 }
 
 impl Diagnosis {
@@ -109,12 +109,12 @@ impl Diagnosis {
         if let Repair::Ranges(loss) = repair {
             let request =
                 Request::GiveUpRanges { node: node.id(), ranges: loss.ranges.keys().copied().collect() };
-            match client.ask_placement(request, ASK_TIMEOUT).await {
+            match client.call_placement(request, REQUEST_TIMEOUT).await {
                 Err(error) if is_unknown_request(&error) => *repair = Repair::Node,
                 permitted => return permitted.map(|_| repair.clone()),
             }
         }
-        is_spared(client, node.id(), ASK_TIMEOUT).await.map(|()| Repair::Node)
+        is_spared(client, node.id(), REQUEST_TIMEOUT).await.map(|()| Repair::Node)
     }
 }
 
@@ -124,24 +124,25 @@ impl Repair {
         &self,
         config: &NodeConfig,
         damage: &StorageError,
-    ) -> Result<DataFolder, StorageError> {
+    ) -> Result<DataDirectory, StorageError> {
         let Config { disk, clock, .. } = &config.storage;
-        let folder = DataFolder::open(&config.folder, disk.as_ref())?;
+        let directory = DataDirectory::open(&config.folder, disk.as_ref())?;
         match self {
             Self::Ranges(loss) => {
-                Excision::carry_out(&folder.state(), disk, loss)?;
+                Excision::carry_out(&directory.state(), disk, loss)?;
                 let ranges: Vec<u64> = loss.ranges.keys().map(|range| range.0).collect();
                 tracing::error!(%damage, ?ranges, "damaged: the node starts again, without its replicas of these ranges");
             }
             Self::Node => {
                 // The time becomes the incarnation, and this clock may be behind.
-                let earliest = PeersFile::open(folder.path(), NodeId(0), disk)?.next_incarnation();
+                let earliest = PeersFile::open(directory.path(), NodeId(0), disk)?.next_incarnation();
                 let now = clock.wall().max(Timestamp(earliest));
-                let kept = SetAside::begin(folder.path(), now, disk.as_ref())?.target(folder.path());
-                tracing::error!(%damage, kept = %kept.display(), "damaged: the node starts again, and gets all its replicas anew");
+                let target =
+                    Quarantine::begin(directory.path(), now, disk.as_ref())?.target(directory.path());
+                tracing::error!(%damage, kept = %target.display(), "damaged: the node starts again, and gets all its replicas anew");
             }
         }
-        Ok(folder)
+        Ok(directory)
     }
 }
 
@@ -174,7 +175,7 @@ pub(super) fn look(current: &Current, diagnosis: &mut Diagnosis) {
     let repair = match block_on(InRuntime::new(current.threads.handle(), permitted)) {
         Ok(repair) => repair,
         Err(reason) => {
-            if !std::mem::replace(&mut diagnosis.is_told, true) {
+            if !std::mem::replace(&mut diagnosis.is_reported, true) {
                 tracing::error!(%damage, %reason, "{NEEDED}");
             }
             return;
@@ -195,7 +196,7 @@ pub(super) fn look(current: &Current, diagnosis: &mut Diagnosis) {
 /// Asks the placement driver whether every range can do without the data of a node (HEAL-2); an error if not,
 /// or if there is no driver: then the driver's own range is one of those that cannot.
 async fn is_spared(client: &Client, node: NodeId, timeout: Duration) -> Result<(), StorageError> {
-    client.ask_placement(Request::GiveUp { node }, timeout).await.map(drop)
+    client.call_placement(Request::GiveUp { node }, timeout).await.map(drop)
 }
 
 /// Sets aside the files of a node that does not run, if it may give them up; else the damage is the error.
@@ -205,7 +206,7 @@ async fn give_up(
     damage: StorageError,
     neighbours: &Neighbours,
     note_damage: &NoteDamage<'_>,
-) -> Result<DataFolder, StorageError> {
+) -> Result<DataDirectory, StorageError> {
     let (NodeConfig { join, storage, .. }, transport) = (config, &neighbours.transport);
     if transport.peers().is_empty() && join.is_empty() {
         return Err(damage);
@@ -227,12 +228,12 @@ async fn give_up(
 
 /// Opens the folder of a node that is about to take part, and checks that it has all that others know of it.
 async fn open(
-    folder: DataFolder,
+    directory: DataDirectory,
     config: &Config,
     (who, founds): (NodeIdentity, bool),
     neighbours: &Neighbours,
 ) -> Result<Opened, StorageError> {
-    let mut opened = Opened::open(folder, config.clone(), who, founds)?;
+    let mut opened = Opened::open(directory, config.clone(), who, founds)?;
     neighbours.introduce(&mut opened).await.inspect_err(|_| opened.close())?;
     Ok(opened)
 }
@@ -243,14 +244,14 @@ type NoteDamage<'a> = dyn Fn(StorageError) + Sync + 'a;
 /// Opens the folder and starts the node; damaged files are set aside, if they may be.
 pub(crate) async fn start_node(
     config: &NodeConfig,
-    folder: DataFolder,
+    directory: DataDirectory,
     (who, founds): (NodeIdentity, bool),
     neighbours: &Neighbours,
     note_damage: &NoteDamage<'_>,
 ) -> Result<Arc<Node>, StorageError> {
     neighbours.expect_no_original(who.node).await?;
     let transport = Arc::clone(&neighbours.transport);
-    let damage = match open(folder, &config.storage, (who, founds), neighbours).await {
+    let damage = match open(directory, &config.storage, (who, founds), neighbours).await {
         Ok(opened) => {
             let store = Arc::clone(&opened.store);
             let error = match Node::start(opened, Arc::clone(&transport)).await {
@@ -265,6 +266,6 @@ pub(crate) async fn start_node(
         Err(damage) if damage.is_damage() => damage,
         Err(error) => return Err(error),
     };
-    let folder = give_up(config, who.node, damage, neighbours, note_damage).await?;
-    Node::start(open(folder, &config.storage, (who, founds), neighbours).await?, transport).await
+    let directory = give_up(config, who.node, damage, neighbours, note_damage).await?;
+    Node::start(open(directory, &config.storage, (who, founds), neighbours).await?, transport).await
 }

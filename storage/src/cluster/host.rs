@@ -23,7 +23,7 @@ use crate::{
     placement::{ClusterId, Driver, NodeRecord, NodeState, Order, PlacementError, RangeRecord, Settings},
     range::{NodeId, RangeId, Space},
     rpc::{
-        Admin, Answer, Failure, Hello, Joined, Orders, Peer, ReadMode, Request, Welcome, decode_join,
+        Admin, Failure, Hello, Joined, Orders, Peer, ReadMode, Reply, Request, Welcome, decode_join,
         decode_report, decode_update, encode_joined, encode_lags, encode_orders, encode_reply, encode_status,
     },
     runtime::Runtime,
@@ -109,7 +109,7 @@ impl Host {
             next = page.next;
         }
         if entries.is_empty() {
-            return self.found(node).await;
+            return self.bootstrap(node).await;
         }
         let driver = Driver::load(entries, term, now(node));
         let driver = driver.map_err(|error| error.to_string())?;
@@ -119,7 +119,7 @@ impl Host {
     }
 
     /// Writes the registry of a new cluster; the next turn loads it.
-    async fn found(&self, node: &Arc<Node>) -> Result<(), String> {
+    async fn bootstrap(&self, node: &Arc<Node>) -> Result<(), String> {
         let routes = node.routes().map_err(|failure| format!("{failure:?}"))?;
         let ranges: Vec<RangeRecord> = routes
             .into_iter()
@@ -201,7 +201,7 @@ impl Host {
         Ok(())
     }
 
-    async fn answer(&self, request: Request) -> Result<Answer, Failure> {
+    async fn respond(&self, request: Request) -> Result<Reply, Failure> {
         let node = self.node.upgrade().ok_or_else(|| Failure::Busy("the node is stopping".into()))?;
         let now = now(&node);
         let malformed = |reason: &str| Failure::Invalid(format!("malformed: {reason}"));
@@ -212,7 +212,7 @@ impl Host {
                     let orders = driver.report(report, now).map_err(|error| refused(&error))?;
                     Ok(with_limits(orders, driver))
                 })?;
-                Ok(Answer::Bytes(encode_orders(&orders)))
+                Ok(Reply::Bytes(encode_orders(&orders)))
             }
             Request::Update(update) => {
                 let update = decode_update(update).map_err(malformed)?;
@@ -220,7 +220,7 @@ impl Host {
                     let reply = driver.update(update, now).map_err(|error| refused(&error))?;
                     Ok(reply.map(|(orders, supervision)| (with_limits(orders, driver), supervision)))
                 })?;
-                Ok(Answer::Bytes(encode_reply(reply)))
+                Ok(Reply::Bytes(encode_reply(reply)))
             }
             Request::Join(_) if node.shared.log.is_relaxed() => Err(Failure::Invalid(ONLY_ALONE.into())),
             Request::Join(_) if node.shared.config.disk.is_volatile() => {
@@ -234,7 +234,7 @@ impl Host {
                 self.saved(&node, load, number).await?;
                 let peers = self.with(&node, |running| Ok(peers(&running.driver)))?;
                 let joined = Joined { node: id, cluster: node.identity.cluster, peers };
-                Ok(Answer::Bytes(encode_joined(&joined)))
+                Ok(Reply::Bytes(encode_joined(&joined)))
             }
             Request::GiveUp { node: damaged } => {
                 self.permit(&node, |driver| driver.give_up(damaged, now)).await
@@ -242,8 +242,8 @@ impl Host {
             Request::GiveUpRanges { node: damaged, ranges } => {
                 self.permit(&node, |driver| driver.give_up_ranges(damaged, &ranges, now)).await
             }
-            Request::Hello(hello) => Ok(Answer::Bytes(self.welcome(&node, &hello).encode())),
-            Request::Inventory => Ok(Answer::Bytes(restore::inventory(&node)?.encode())),
+            Request::Hello(hello) => Ok(Reply::Bytes(self.welcome(&node, &hello).encode())),
+            Request::Inventory => Ok(Reply::Bytes(restore::inventory(&node)?.encode())),
             Request::Admin(admin) => self.admin(&node, admin).await,
             other => Err(Failure::Invalid(format!("not a request to the placement driver: {other:?}"))),
         }
@@ -254,19 +254,19 @@ impl Host {
         &self,
         node: &Node,
         decide: impl FnOnce(&mut Driver) -> Result<(), PlacementError>,
-    ) -> Result<Answer, Failure> {
+    ) -> Result<Reply, Failure> {
         // A driver that was replaced may think that all is well.
         node.group(RangeId::PLACEMENT)?.barrier().await?;
         // The nodes that are needed may be starting.
         let not_now = |error: PlacementError| Failure::Busy(error.to_string());
         self.with(node, |running| decide(&mut running.driver).map_err(not_now))?;
-        Ok(Answer::Done)
+        Ok(Reply::Done)
     }
 
     /// Returns the answer to the greeting of another node.
     fn welcome(&self, node: &Arc<Node>, hello: &Hello) -> Welcome {
         let last_heard = self.neighbours.peers.heard(hello);
-        let mut peers = self.neighbours.peers.said();
+        let mut peers = self.neighbours.peers.announced();
         node.transport().learn(&peers);
         if peers.iter().any(|peer| peer.node == hello.node)
             && !node.shared.health.fence.is_confirmed(hello.node)
@@ -277,7 +277,7 @@ impl Host {
         Welcome { time: node.clock.own(), times: node.clock.others(), peers, last_heard }
     }
 
-    async fn admin(&self, node: &Node, admin: Admin) -> Result<Answer, Failure> {
+    async fn admin(&self, node: &Node, admin: Admin) -> Result<Reply, Failure> {
         let now = now(node);
         let change = self.with(node, |Running { driver, load, .. }| {
             let done = match admin {
@@ -307,18 +307,18 @@ impl Host {
             done.map(|number| Ok::<_, Bytes>((*load, number))).map_err(|error| refused(&error))
         })?;
         match change {
-            Err(status) => Ok(Answer::Bytes(status)),
+            Err(status) => Ok(Reply::Bytes(status)),
             Ok((load, number)) => {
                 self.saved(node, load, number).await?;
-                Ok(Answer::Done)
+                Ok(Reply::Done)
             }
         }
     }
 }
 
 impl PlacementService for Host {
-    fn answer(self: Arc<Self>, request: Request) -> BoxFuture<'static, Result<Answer, Failure>> {
-        Box::pin(async move { Self::answer(&self, request).await })
+    fn respond(self: Arc<Self>, request: Request) -> BoxFuture<'static, Result<Reply, Failure>> {
+        Box::pin(async move { Self::respond(&self, request).await })
     }
 
     fn is_displaced(&self, node: NodeId) -> bool {

@@ -30,10 +30,10 @@ const EVERY: Duration = Duration::from_secs(1);
 /// The time that a node has to answer one.
 pub(super) const TIMEOUT: Duration = Duration::from_secs(1);
 /// Turns after which the known addresses are written to the folder.
-const KEPT_AFTER: u32 = 10;
+const SAVE_AFTER: u32 = 10;
 /// Turns without an answer after which the operator is told, and then again.
-const TOLD_AFTER: u32 = 10;
-const TOLD_EVERY: u32 = 120;
+const WARN_AFTER: u32 = 10;
+const WARN_EVERY: u32 = 120;
 
 /// The other nodes, as a node reaches them.
 pub(crate) struct Neighbours {
@@ -55,7 +55,7 @@ struct Local<'a> {
 }
 
 impl<'a> Local<'a> {
-    fn of(node: &'a Node) -> Self {
+    fn new(node: &'a Node) -> Self {
         let shared = &node.shared;
         Self { who: node.identity, log: &shared.log, clock: &node.clock, fence: &shared.health.fence }
     }
@@ -80,7 +80,7 @@ impl Neighbours {
     }
 
     fn outdated(&self, reason: String) -> StorageError {
-        StorageError::old_copy(self.peers.folder(), reason)
+        StorageError::old_copy(self.peers.directory(), reason)
     }
 
     /// Greets all others, and learns the time and addresses from them; returns how many answered.
@@ -92,24 +92,24 @@ impl Neighbours {
             **node != local.who.node && (!local.fence.is_confirmed(**node) || local.fence.is_restoring())
         };
         let nodes = BTreeSet::from_iter(addressed.iter().filter(is_new).chain(&members).copied());
-        let mut answers = join_all(nodes.iter().map(|node| self.greet(local, *node))).await;
-        let silent = nodes.iter().zip(&answers).filter(|(_, answer)| answer.is_none());
+        let mut replies = join_all(nodes.iter().map(|node| self.greet(local, *node))).await;
+        let silent = nodes.iter().zip(&replies).filter(|(_, reply)| reply.is_none());
         let silent: Vec<NodeId> = silent.map(|(node, _)| *node).collect();
         if silent.len() == nodes.len() || local.fence.is_restoring() {
             let request = Request::Hello(Hello::default()).encode();
             let call =
                 |seed: &String| self.transport.call_address(seed, Lane::Client, request.clone(), TIMEOUT);
-            answers.extend(join_all(self.seeds.iter().map(call)).await.into_iter().map(welcome));
+            replies.extend(join_all(self.seeds.iter().map(call)).await.into_iter().map(welcome));
         }
         // A node that does not answer may have moved, and told another one where it is.
         let is_sought = |node: &NodeId| {
             silent.contains(node)
                 || members.is_empty() && *node != local.who.node && !addressed.contains(node)
         };
-        let moved = answers.iter().flatten().flat_map(|welcome| &welcome.peers);
+        let moved = replies.iter().flatten().flat_map(|welcome| &welcome.peers);
         let moved: Vec<Peer> = moved.filter(|peer| is_sought(&peer.node)).cloned().collect();
         self.transport.learn(&moved);
-        answers.iter().flatten().count()
+        replies.iter().flatten().count()
     }
 
     /// Greets a node, which confirms this directory or shows that it is outdated (HEAL-3).
@@ -117,13 +117,13 @@ impl Neighbours {
         let Local { who: NodeIdentity { node, incarnation, .. }, log, clock, fence } = local;
         let end = || self.peers.end_for(other, fence.is_confirmed(other).then(|| log.end()));
         let hello = Hello { node, incarnation, address: self.address.clone(), log_end: end() };
-        let asked = clock.now();
-        let answer = self.transport.call(other, Lane::Client, Request::Hello(hello).encode(), TIMEOUT);
-        let answer = answer.await;
-        if answer.as_ref().err().is_none_or(CallError::is_other_cluster) {
-            self.peers.set_displaced(other, answer.is_err());
+        let sent_at = clock.now();
+        let reply = self.transport.call(other, Lane::Client, Request::Hello(hello).encode(), TIMEOUT);
+        let reply = reply.await;
+        if reply.as_ref().err().is_none_or(CallError::is_other_cluster) {
+            self.peers.set_displaced(other, reply.is_err());
         }
-        let welcome = welcome(answer)?;
+        let welcome = welcome(reply)?;
         // A later greeting may have overtaken this one.
         let end = end();
         let (newest, reason) = match welcome.last_heard {
@@ -136,7 +136,7 @@ impl Neighbours {
                 self.peers.release(other);
                 if !welcome.peers.is_empty() {
                     let times: Vec<_> = welcome.times.iter().filter(|(of, _)| *of != node).copied().collect();
-                    clock.learn(other, welcome.time, &times, asked);
+                    clock.learn(other, welcome.time, &times, sent_at);
                 }
                 return Some(welcome);
             }
@@ -150,7 +150,7 @@ impl Neighbours {
 
     /// Greets a node that has greeted this one.
     pub(super) async fn greet_back(self: Arc<Self>, node: Arc<Node>, other: NodeId) {
-        let local = Local::of(&node);
+        let local = Local::new(&node);
         if local.fence.outdated().is_none() {
             self.greet(local, other).await;
         }
@@ -160,11 +160,11 @@ impl Neighbours {
     pub(super) async fn keep_in_touch(self: Arc<Self>, node: Weak<Node>) {
         let (mut turns, mut silent) = (0_u32, 0_u32);
         while let Some(node) = Node::next_turn(&node, EVERY).await {
-            match self.greet_all(Local::of(&node)).await {
+            match self.greet_all(Local::new(&node)).await {
                 0 if !self.peers.known().is_empty() => silent = silent.saturating_add(1),
                 _ => silent = 0,
             }
-            if silent % TOLD_EVERY == TOLD_AFTER {
+            if silent % WARN_EVERY == WARN_AFTER {
                 let known = self.peers.known();
                 let known: Vec<_> =
                     known.iter().map(|peer| format!("node {} at {}", peer.node, peer.address)).collect();
@@ -175,13 +175,13 @@ impl Neighbours {
                 );
             }
             turns = turns.wrapping_add(1);
-            if turns.is_multiple_of(KEPT_AFTER) {
+            if turns.is_multiple_of(SAVE_AFTER) {
                 self.peers.keep_heard();
             }
         }
     }
 }
 
-fn welcome(answer: Result<Bytes, CallError>) -> Option<Welcome> {
-    decode_or_default(answer.ok()?, Welcome::decode)
+fn welcome(reply: Result<Bytes, CallError>) -> Option<Welcome> {
+    decode_or_default(reply.ok()?, Welcome::decode)
 }

@@ -182,14 +182,14 @@ async fn change_voters(
     let heartbeat = node.shared.config.raft.heartbeat_interval;
     // A follower that was heard before the order may be gone. A change that needs it would never end, and if
     // its disk is lost, nothing could be written to the range again: so the followers have to answer now.
-    let asked = Instant::now();
+    let sent_at = Instant::now();
     loop {
         let report = range_report(node, &group).ok_or_else(|| no("this node does not lead"))?;
-        let silent_max = silent_max.min(asked.elapsed());
+        let silent_max = silent_max.min(sent_at.elapsed());
         if voters_are_safe(&report, node.id(), voters, lag_max, silent_max) {
             return group.set_voters(voters).await;
         }
-        if asked.elapsed() > heartbeat * HEARTBEATS {
+        if sent_at.elapsed() > heartbeat * HEARTBEATS {
             return Err(no("the range would not keep a quorum"));
         }
         Runtime::sleep(heartbeat / 8).await;

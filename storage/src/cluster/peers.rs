@@ -20,7 +20,7 @@ use std::{
 use parking_lot::Mutex;
 
 use crate::{
-    data_folder::write_text,
+    data_directory::write_text,
     disk::Disk,
     error::StorageError,
     kv::Timestamp,
@@ -37,19 +37,19 @@ const REPORTS_AHEAD: u64 = 100_000_000;
 /// The file `PEERS`, and its content.
 #[derive(Debug)]
 pub(crate) struct PeersFile {
-    folder: PathBuf,
+    directory: PathBuf,
     disk: Arc<dyn Disk>,
     own: NodeId,
-    known: Mutex<Known>,
+    known: Mutex<PeersState>,
 }
 
 #[derive(Debug, Default)]
-struct Known {
-    kept: Kept,
+struct PeersState {
+    stored: Stored,
     /// Whether the ends of logs have changed since they were written.
     is_newer: bool,
     /// The addresses of other nodes, as they told them since this process began.
-    said: BTreeMap<NodeId, String>,
+    announced: BTreeMap<NodeId, String>,
     /// The nodes at whose address another cluster has answered, and they have not since.
     displaced: BTreeSet<NodeId>,
     /// Number of the last report.
@@ -61,7 +61,7 @@ struct Known {
 
 /// The content of the file.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
-struct Kept {
+struct Stored {
     peers: Vec<Peer>,
     logs: BTreeMap<NodeId, (u64, LogEnd)>,
     held: BTreeMap<NodeId, (u64, LogEnd)>,
@@ -71,8 +71,8 @@ struct Kept {
 
 impl PeersFile {
     /// Reads the file of the node `own`; a missing file counts as empty.
-    pub(crate) fn open(folder: &Path, own: NodeId, disk: &Arc<dyn Disk>) -> Result<Self, StorageError> {
-        let path = folder.join("PEERS");
+    pub(crate) fn open(directory: &Path, own: NodeId, disk: &Arc<dyn Disk>) -> Result<Self, StorageError> {
+        let path = directory.join("PEERS");
         let text = match disk.open(&path, false) {
             Ok(file) => (|| {
                 let length = file.len()?.min(TEXT_BYTES_MAX);
@@ -84,24 +84,24 @@ impl PeersFile {
             Err(error) => Err(error),
         };
         let text = text.map_err(|error| StorageError::io("read", &path, error))?;
-        let mut kept = Kept::default();
+        let mut stored = Stored::default();
         for line in text.lines() {
-            if kept.read(line, own).is_none() {
+            if stored.read(line, own).is_none() {
                 // The other nodes tell their addresses and the ends of their logs again.
                 tracing::warn!(line, path = %path.display(), "a line is damaged");
             }
         }
-        let known = Known { report: kept.reports, kept, ..Known::default() };
-        Ok(Self { folder: folder.to_owned(), disk: Arc::clone(disk), own, known: Mutex::new(known) })
+        let known = PeersState { report: stored.reports, stored, ..PeersState::default() };
+        Ok(Self { directory: directory.to_owned(), disk: Arc::clone(disk), own, known: Mutex::new(known) })
     }
 
-    pub(crate) fn folder(&self) -> &Path {
-        &self.folder
+    pub(crate) fn directory(&self) -> &Path {
+        &self.directory
     }
 
     /// Returns the other nodes.
     pub(crate) fn known(&self) -> Vec<Peer> {
-        self.known.lock().kept.peers.clone()
+        self.known.lock().stored.peers.clone()
     }
 
     /// Keeps the nodes of the cluster and their addresses, durably.
@@ -109,10 +109,10 @@ impl PeersFile {
         let mut peers: Vec<Peer> = peers.iter().filter(|peer| peer.node != self.own).cloned().collect();
         peers.sort_by_key(|peer| peer.node);
         let mut known = self.known.lock();
-        if known.kept.peers == peers {
+        if known.stored.peers == peers {
             return Ok(());
         }
-        let mut next = known.kept.clone();
+        let mut next = known.stored.clone();
         for ends in [&mut next.logs, &mut next.held] {
             ends.retain(|node, _| peers.iter().any(|peer| peer.node == *node));
         }
@@ -121,9 +121,9 @@ impl PeersFile {
     }
 
     /// Returns the addresses of other nodes, as they told them since this process began.
-    pub(crate) fn said(&self) -> Vec<Peer> {
+    pub(crate) fn announced(&self) -> Vec<Peer> {
         let known = self.known.lock();
-        known.said.iter().map(|(node, address)| Peer { node: *node, address: address.clone() }).collect()
+        known.announced.iter().map(|(node, address)| Peer { node: *node, address: address.clone() }).collect()
     }
 
     pub(super) fn set_displaced(&self, node: NodeId, is_displaced: bool) {
@@ -141,13 +141,13 @@ impl PeersFile {
             return LastHeard::default();
         }
         let mut known = self.known.lock();
-        let before = known.kept.logs.get(&hello.node).copied().unwrap_or_default();
-        let told = (hello.incarnation, hello.log_end);
+        let before = known.stored.logs.get(&hello.node).copied().unwrap_or_default();
+        let reported = (hello.incarnation, hello.log_end);
         // A node with an old copy of its folder may have another address than the right one.
-        if told >= before {
-            known.said.insert(hello.node, hello.address.clone());
-            known.kept.logs.insert(hello.node, told);
-            known.is_newer |= told > before;
+        if reported >= before {
+            known.announced.insert(hello.node, hello.address.clone());
+            known.stored.logs.insert(hello.node, reported);
+            known.is_newer |= reported > before;
         }
         match hello.incarnation.cmp(&before.0) {
             Ordering::Less => LastHeard::Successor(before.0),
@@ -178,28 +178,28 @@ impl PeersFile {
     pub(super) fn begin(&self, incarnation: u64, end: LogEnd) -> bool {
         let mut known = self.known.lock();
         known.start = (incarnation, end);
-        known.kept.held.retain(|_, (of, _)| *of == incarnation);
-        known.kept.outdated.take_if(|newest| *newest < incarnation);
-        known.kept.outdated.is_some()
+        known.stored.held.retain(|_, (of, _)| *of == incarnation);
+        known.stored.outdated.take_if(|newest| *newest < incarnation);
+        known.stored.outdated.is_some()
     }
 
     /// Notes that this directory is outdated, and that its successor needs a higher incarnation than `newest`.
     pub(crate) fn mark_outdated(&self, newest: u64) {
         let mut known = self.known.lock();
-        known.kept.outdated = known.kept.outdated.max(Some(newest));
+        known.stored.outdated = known.stored.outdated.max(Some(newest));
         self.save(&mut known);
     }
 
     /// Returns the lowest incarnation that a successor of this directory may have.
     pub(super) fn next_incarnation(&self) -> u64 {
-        self.known.lock().kept.outdated.map_or(0, |newest| newest.saturating_add(1))
+        self.known.lock().stored.outdated.map_or(0, |newest| newest.saturating_add(1))
     }
 
     /// Keeps the log end of this start for the nodes that have not confirmed it: the log of an old copy grows, and
     /// would hide what it lacks.
     pub(super) fn hold(&self, is_unconfirmed: impl Fn(NodeId) -> bool) {
         let mut known = self.known.lock();
-        let Known { kept: Kept { peers, held, .. }, start, .. } = &mut *known;
+        let PeersState { stored: Stored { peers, held, .. }, start, .. } = &mut *known;
         let before = held.len();
         for peer in peers.iter().filter(|peer| is_unconfirmed(peer.node)) {
             held.entry(peer.node).or_insert(*start);
@@ -212,8 +212,8 @@ impl PeersFile {
     /// Ends [`Self::hold`] for a node, if that can be made durable.
     pub(super) fn release(&self, node: NodeId) {
         let mut known = self.known.lock();
-        if known.kept.held.contains_key(&node) {
-            let mut next = known.kept.clone();
+        if known.stored.held.contains_key(&node) {
+            let mut next = known.stored.clone();
             next.held.remove(&node);
             let _again_at_the_next_greeting = self.write(&mut known, next);
         }
@@ -222,12 +222,12 @@ impl PeersFile {
     /// Returns the end of this node's log that another is told; `current` is given if that has confirmed it.
     pub(super) fn end_for(&self, node: NodeId, current: Option<LogEnd>) -> LogEnd {
         let known = self.known.lock();
-        known.kept.held.get(&node).map(|(_, end)| *end).or(current).unwrap_or(known.start.1)
+        known.stored.held.get(&node).map(|(_, end)| *end).or(current).unwrap_or(known.start.1)
     }
 
     /// Writes the file; on a full disk, [`Self::keep_heard`] does that later.
-    fn save(&self, known: &mut Known) {
-        if let Err(error) = self.write(known, known.kept.clone()) {
+    fn save(&self, known: &mut PeersState) {
+        if let Err(error) = self.write(known, known.stored.clone()) {
             known.is_newer = true;
             tracing::debug!(%error, "peer information was not saved");
         }
@@ -237,8 +237,8 @@ impl PeersFile {
     pub(crate) fn next_report(&self, now: Timestamp) -> u64 {
         let mut known = self.known.lock();
         known.report = now.0.max(known.report + 1);
-        if known.report >= known.kept.reports {
-            let next = Kept { reports: known.report.saturating_add(REPORTS_AHEAD), ..known.kept.clone() };
+        if known.report >= known.stored.reports {
+            let next = Stored { reports: known.report.saturating_add(REPORTS_AHEAD), ..known.stored.clone() };
             if let Err(error) = self.write(&mut known, next) {
                 // The number only matters to a restart with a clock that was set back.
                 tracing::debug!(%error, "the number of the next report is not saved");
@@ -247,17 +247,17 @@ impl PeersFile {
         known.report
     }
 
-    fn write(&self, known: &mut Known, next: Kept) -> Result<(), StorageError> {
+    fn write(&self, known: &mut PeersState, next: Stored) -> Result<(), StorageError> {
         if known.is_closed {
             return Err(StorageError::Closed);
         }
-        write_text(&self.folder, "PEERS", &next.text(), self.disk.as_ref())?;
-        (known.kept, known.is_newer) = (next, false);
+        write_text(&self.directory, "PEERS", &next.text(), self.disk.as_ref())?;
+        (known.stored, known.is_newer) = (next, false);
         Ok(())
     }
 }
 
-impl Kept {
+impl Stored {
     /// Takes over a line of the file; `None` if the line is damaged.
     fn read(&mut self, line: &str, own: NodeId) -> Option<()> {
         let mut words = line.split(' ');
@@ -311,7 +311,7 @@ mod tests {
     }
 
     #[test]
-    fn what_is_kept_is_known_after_a_power_cut() {
+    fn what_is_saved_is_known_after_a_power_cut() {
         let simulated = SimulatedDisk::new();
         let file = open(&simulated);
         assert_eq!(file.known(), []);
@@ -336,7 +336,7 @@ mod tests {
         assert_eq!(file.heard(&hello(7, end(4, 0))), heard(0, 0));
         assert_eq!(file.heard(&hello(7, end(4, 100))), heard(4, 0));
         assert_eq!(file.heard(&hello(7, end(3, 999))), heard(4, 100));
-        assert_eq!(file.said(), [peer(3, "c:4")]);
+        assert_eq!(file.announced(), [peer(3, "c:4")]);
         file.keep_heard();
         let simulated = simulated.after_power_cut(1);
         let file = open(&simulated);
@@ -380,8 +380,8 @@ mod tests {
     #[test]
     fn a_damaged_line_loses_one_peer() {
         let read = |line| {
-            let mut kept = Kept::default();
-            kept.read(line, NodeId(2)).map(|()| kept.peers)
+            let mut stored = Stored::default();
+            stored.read(line, NodeId(2)).map(|()| stored.peers)
         };
         assert_eq!(read("7 [::1]:99"), Some(vec![peer(7, "[::1]:99")]));
         for line in ["", "7", "x y:1", "7 nowhere", "log 3 1", "reports many"] {

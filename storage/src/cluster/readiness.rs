@@ -6,7 +6,7 @@ use super::start::Running;
 use crate::{
     error::StorageError,
     node::Node,
-    placement::{NodeState, RangeStatus, Status, voters_wanted},
+    placement::{NodeState, RangeStatus, Status, target_voters},
     raft::group::Members,
 };
 
@@ -55,7 +55,7 @@ fn is_awaited(node: &Node, range: &RangeStatus, status: &Status) -> bool {
             .clone()
             .filter(|member| member.live || member.id == node.id() || range.voters.contains(&member.id));
         return active.clone().any(|member| member.id == node.id())
-            && range.voters.len() < voters_wanted(status.replicas, usable.count());
+            && range.voters.len() < target_voters(status.replicas, usable.count());
     }
     // A joint membership needs a majority of its former voters, too.
     row.map(|row| Members::applied(&row))

@@ -18,7 +18,7 @@ use super::{
 use crate::{
     client::Client,
     clock::Clock as _,
-    data_folder,
+    data_directory,
     error::StorageError,
     node::{Listed, Node},
     placement::{
@@ -28,8 +28,7 @@ use crate::{
     raft::group::{Group, Lead, Members, Sleeper},
     range::RangeId,
     rpc::{
-        Answer, Orders, Request, decode_orders, decode_reply, encode_report, encode_update,
-        is_unknown_request,
+        Orders, Reply, Request, decode_orders, decode_reply, encode_report, encode_update, is_unknown_request,
     },
     state::{self, Phase},
 };
@@ -50,7 +49,7 @@ pub(crate) struct Reporter {
 
 /// The base of this node's next update to the placement driver.
 #[derive(Default)]
-struct Told {
+struct UpdateBase {
     /// The sequence number of the last update that it has taken.
     base: Option<u64>,
     /// The replicas that fell asleep or were removed since.
@@ -60,9 +59,9 @@ struct Told {
 impl Reporter {
     /// Reports until the node is gone.
     pub(crate) async fn run(self) {
-        let (mut told, mut allows_merges, mut is_restored) = (Told::default(), false, false);
+        let (mut update_base, mut allows_merges, mut is_restored) = (UpdateBase::default(), false, false);
         while let Some(node) = Node::next_turn(&self.node, self.every).await {
-            let (orders, supervision) = match self.exchange(&node, &mut told).await {
+            let (orders, supervision) = match self.exchange(&node, &mut update_base).await {
                 Ok(Some(reply)) => reply,
                 Ok(None) => continue,
                 Err(error) => {
@@ -82,7 +81,8 @@ impl Reporter {
             if supervision.may_merge && !allows_merges {
                 // A full disk takes part in no merge, and is tried again.
                 allows_merges =
-                    data_folder::allow_merges(self.peers.folder(), node.shared.config.disk.as_ref()).is_ok();
+                    data_directory::allow_merges(self.peers.directory(), node.shared.config.disk.as_ref())
+                        .is_ok();
             }
             orders::carry_out(&node, orders, &self.busy);
             orders::supervise(&node, &self.client, supervision, &self.busy);
@@ -103,37 +103,40 @@ impl Reporter {
     async fn exchange(
         &self,
         node: &Node,
-        told: &mut Told,
+        update_base: &mut UpdateBase,
     ) -> Result<Option<(Orders, Supervision)>, StorageError> {
-        let ask = async |request| match self.client.ask_placement(request, self.every * 2).await? {
-            Answer::Bytes(bytes) => Ok(bytes),
-            _ => Err(StorageError::other_answer()),
+        let send = async |request| match self.client.call_placement(request, self.every * 2).await? {
+            Reply::Bytes(bytes) => Ok(bytes),
+            _ => Err(StorageError::unexpected_reply()),
         };
         let malformed = |reason| {
             tracing::warn!(reason, "the placement driver's orders are malformed");
-            StorageError::other_answer()
+            StorageError::unexpected_reply()
         };
-        let mut update = self.update(node, told);
-        match ask(Request::Update(encode_update(&update))).await {
+        let mut update = self.update(node, update_base);
+        match send(Request::Update(encode_update(&update))).await {
             Ok(reply) => {
                 let reply = decode_reply(reply).map_err(malformed)?;
-                *told =
-                    Told { base: reply.as_ref().map(|_| update.report.sequence), changed: BTreeSet::new() };
+                *update_base = UpdateBase {
+                    base: reply.as_ref().map(|_| update.report.sequence),
+                    changed: BTreeSet::new(),
+                };
                 Ok(reply)
             }
             // The driver is of an older version, which wakes nothing.
-            Err(error) if is_unknown_request(&error) && told.base.take().is_none() => {
+            Err(error) if is_unknown_request(&error) && update_base.base.take().is_none() => {
                 let asleep = BTreeSet::from_iter(update.asleep);
                 update.report.led.retain(|range| !asleep.contains(&range.descriptor.id));
-                let orders = decode_orders(ask(Request::Report(encode_report(&update.report))).await?);
+                let orders = decode_orders(send(Request::Report(encode_report(&update.report))).await?);
                 Ok(Some((orders.map_err(malformed)?, Supervision::default())))
             }
             Err(error) => Err(error),
         }
     }
 
-    fn update(&self, node: &Node, told: &mut Told) -> Update {
-        let Listed { running, asleep, removed } = node.list_replicas(&mut told.changed, told.base.is_none());
+    fn update(&self, node: &Node, update_base: &mut UpdateBase) -> Update {
+        let Listed { running, asleep, removed } =
+            node.list_replicas(&mut update_base.changed, update_base.base.is_none());
         let (mut report, mut descriptors) = (self.report(node), Vec::new());
         // One view of the state for all groups, opened after they are listed, so that it has each of them.
         let view = node.store().view();
@@ -168,14 +171,14 @@ impl Reporter {
             );
         }
         let asleep = asleep.iter().map(|sleeper| sleeper.row.descriptor.id).collect();
-        Update { report, base: told.base, asleep, removed, descriptors }
+        Update { report, base: update_base.base, asleep, removed, descriptors }
     }
 
     /// Returns a report without replicas.
     fn report(&self, node: &Node) -> NodeReport {
-        let (disk, folder) = (node.shared.config.disk.as_ref(), node.shared.health.folder());
-        let capacity_bytes = disk.total_bytes(folder).unwrap_or(0);
-        let free = disk.free_bytes(folder).unwrap_or(0).min(capacity_bytes);
+        let (disk, directory) = (node.shared.config.disk.as_ref(), node.shared.health.directory());
+        let capacity_bytes = disk.total_bytes(directory).unwrap_or(0);
+        let free = disk.free_bytes(directory).unwrap_or(0).min(capacity_bytes);
         NodeReport {
             node: node.id(),
             incarnation: node.identity.incarnation,
@@ -196,7 +199,7 @@ fn note_failure(node: &Node, error: &StorageError) {
     let (health, node) = (&node.shared.health, node.id());
     let is = |refusal: PlacementError| matches!(error, StorageError::Refused { reason } if **reason == refusal.to_string());
     if is(PlacementError::OldIncarnation { node }) {
-        health.fence.close(StorageError::old_copy(health.folder(), error.to_string()));
+        health.fence.close(StorageError::old_copy(health.directory(), error.to_string()));
     } else if is(PlacementError::NodeRemoved { node }) && !health.is_removed.swap(true, Ordering::Relaxed) {
         tracing::error!("{REMOVED}");
     } else {

@@ -57,7 +57,8 @@ pub(super) async fn run(node: Weak<Node>) {
     while let Some(node) = Node::next_turn(&node, RETRY_INTERVAL).await {
         let Ok(own) = inventory(&node) else { continue };
         let others = node.transport().peers().into_iter().filter(|peer| peer.node != node.id());
-        let others = join_all(others.map(|peer| ask(&node, peer.node))).await.into_iter().flatten();
+        let others =
+            join_all(others.map(|peer| fetch_inventory(&node, peer.node))).await.into_iter().flatten();
         match compare(&others.chain([(node.id(), own)]).collect()) {
             Ok(last_entries) => {
                 tracing::info!("the restored node takes part in its cluster");
@@ -72,9 +73,9 @@ pub(super) async fn run(node: Weak<Node>) {
     }
 }
 
-async fn ask(node: &Node, other: NodeId) -> Option<(NodeId, Inventory)> {
-    let answer = node.transport().call(other, Lane::Client, Request::Inventory.encode(), TIMEOUT).await;
-    Some((other, decode_or_default(answer.ok()?, Inventory::decode)?))
+async fn fetch_inventory(node: &Node, other: NodeId) -> Option<(NodeId, Inventory)> {
+    let reply = node.transport().call(other, Lane::Client, Request::Inventory.encode(), TIMEOUT).await;
+    Some((other, decode_or_default(reply.ok()?, Inventory::decode)?))
 }
 
 /// Returns the last entry of each range; the error says why the node cannot take part.

@@ -62,7 +62,7 @@ impl Scrub {
         let limit = ScanLimit { entries: usize::MAX, bytes: STEP_BYTES };
         let read =
             view.scan(Space::User, &keys, limit, Timestamp(0), |key, value| ((), key.len() + value.len()))?;
-        self.rest = Some(read.found.next.unwrap_or_else(KeyRange::all));
+        self.rest = Some(read.result.next.unwrap_or_else(KeyRange::all));
         Ok(())
     }
 }

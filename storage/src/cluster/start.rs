@@ -16,14 +16,14 @@ use super::{
 use crate::{
     block_on::block_on,
     client::{Client, sweep},
-    data_folder::DataFolder,
+    data_directory::DataDirectory,
     durability::{ONLY_ALONE, RelaxedDurability},
     error::StorageError,
     network::{self, AddressBook, ExtensionSlot, NetworkOptions, Server, TcpTransport, Transport},
     node::{Node, NodeHandler, NodeIdentity, PlacementService, has_all_alone},
     placement::{Join, NodeRecord, NodeState, READ_REPLICA},
     range::NodeId,
-    rpc::{Answer, Peer, Request, decode_joined, encode_join},
+    rpc::{Peer, Reply, Request, decode_joined, encode_join},
     runtime::{self, InRuntime, Runtime, Threads},
 };
 
@@ -92,7 +92,7 @@ impl Current {
     ) -> Result<Self, StorageError> {
         let advertised = config.advertise.clone().unwrap_or_else(|| address.to_string());
         Ok(Self {
-            network: NetworkOptions { tls, ..NetworkOptions::of(&config.storage) },
+            network: NetworkOptions { tls, ..NetworkOptions::from_config(&config.storage) },
             extension: Arc::default(),
             version,
             relaxed_durability,
@@ -126,10 +126,10 @@ impl Current {
 
     /// Begins a life.
     pub(super) fn start(&self) -> Result<(), StorageError> {
-        let NodeConfig { folder, storage, .. } = &self.config;
+        let NodeConfig { folder: directory, storage, .. } = &self.config;
         // A volume that has failed may be unmounted by now, and must not become a new cluster.
-        if self.id() != NodeId(0) && NodeIdentity::read(folder, storage.disk.as_ref())?.is_none() {
-            return Err(StorageError::NoFolder { path: folder.clone() });
+        if self.id() != NodeId(0) && NodeIdentity::read(directory, storage.disk.as_ref())?.is_none() {
+            return Err(StorageError::NoFolder { path: directory.clone() });
         }
         let running = block_on(InRuntime::new(self.threads.handle(), self.start_in()))?;
         *self.id.write() = running.node.id();
@@ -163,8 +163,8 @@ impl Current {
 
     async fn start_in(&self) -> Result<Running, StorageError> {
         let config = &self.config;
-        let (folder, mut who, founds) = identity(config)?;
-        let path = folder.path().to_owned();
+        let (directory, mut who, founds) = identity(config)?;
+        let path = directory.path().to_owned();
         let book = AddressBook::new();
         let mut peers = PeersFile::open(&path, who.node, &config.storage.disk)?;
         if self.relaxed_durability.is_some() && !(config.join.is_empty() && peers.known().is_empty()) {
@@ -196,7 +196,7 @@ impl Current {
         let listener = self.listener.lock().as_ref().map(TcpListener::try_clone);
         let listener = listener.ok_or(StorageError::Closed)?.map_err(failed)?;
         let note_damage = |damage| self.set_last_damage(damage);
-        let node = healing::start_node(config, folder, (who, founds), &neighbours, &note_damage).await?;
+        let node = healing::start_node(config, directory, (who, founds), &neighbours, &note_damage).await?;
         node.version.get_or_init(|| self.version.clone());
         // `PEERS` may have been deleted, so the replicas are checked too.
         if let Some(policy) = &self.relaxed_durability
@@ -207,7 +207,7 @@ impl Current {
         // Not before: requests to all peers would wait for this node.
         transport.learn(&[Peer { node: who.node, address: self.advertised.clone() }]);
         let handler = Arc::new(NodeHandler(Arc::downgrade(&node)));
-        let (guests, ours) = (Arc::clone(&handler), Arc::clone(&identity));
+        let (local_handler, ours) = (Arc::clone(&handler), Arc::clone(&identity));
         let server = match Server::new(listener, handler, identity, options.clone()) {
             Ok(server) => server.with_extension(Arc::clone(&self.extension)),
             Err(error) => {
@@ -218,8 +218,8 @@ impl Current {
         let peers = Arc::clone(&neighbours.peers);
         let client = take_part(&node, config, neighbours);
         let mut shutdown = vec![serve(server, self.servers.subscribe())];
-        let entrance = node.entrance().ok_or(StorageError::Closed)?;
-        match entrance.open().and_then(|socket| Server::local(socket, guests, ours, options)) {
+        let owner_socket = node.owner_socket().ok_or(StorageError::Closed)?;
+        match owner_socket.open().and_then(|socket| Server::local(socket, local_handler, ours, options)) {
             Ok(server) => shutdown.push(serve(server, self.servers.subscribe())),
             // The node serves other machines in the first place, and not every file system has sockets.
             Err(error) => tracing::warn!(%error, "local processes cannot connect to the data directory"),
@@ -245,13 +245,13 @@ fn serve(server: Server, serving: watch::Receiver<()>) -> oneshot::Sender<()> {
 }
 
 /// Returns the identity of the folder, or that of a new one, and whether the node founds a cluster.
-pub(crate) fn identity(config: &NodeConfig) -> Result<(DataFolder, NodeIdentity, bool), StorageError> {
+pub(crate) fn identity(config: &NodeConfig) -> Result<(DataDirectory, NodeIdentity, bool), StorageError> {
     let disk = config.storage.disk.as_ref();
-    let folder = DataFolder::open(&config.folder, disk)?;
-    let known = NodeIdentity::read(folder.path(), disk)?;
+    let directory = DataDirectory::open(&config.folder, disk)?;
+    let known = NodeIdentity::read(directory.path(), disk)?;
     let now = config.storage.clock.wall().0;
     // A node that was killed while it joined knows its cluster, but has no identity yet: it joins again.
-    let begun = PeersFile::open(folder.path(), NodeId(0), &config.storage.disk)?;
+    let begun = PeersFile::open(directory.path(), NodeId(0), &config.storage.disk)?;
     let founds = config.join.is_empty() && begun.known().is_empty();
     match (known, config.node) {
         (Some(known), Some(node)) if known.node != node => Err(StorageError::Refused {
@@ -262,7 +262,7 @@ pub(crate) fn identity(config: &NodeConfig) -> Result<(DataFolder, NodeIdentity,
             )
             .into(),
         }),
-        (Some(known), _) => Ok((folder, known, false)),
+        (Some(known), _) => Ok((directory, known, false)),
         (None, _) if !founds && disk.is_volatile() => Err(StorageError::Refused { reason: VOLATILE.into() }),
         (None, _) if founds && config.labels.contains_key(READ_REPLICA) => {
             Err(StorageError::Refused { reason: "a new read replica needs a cluster to join".into() })
@@ -270,12 +270,12 @@ pub(crate) fn identity(config: &NodeConfig) -> Result<(DataFolder, NodeIdentity,
         (None, node) if founds => {
             let node = node.unwrap_or(NodeId(1));
             let identity = NodeIdentity { node, cluster: runtime::random(), incarnation: now };
-            Ok((folder, identity, true))
+            Ok((directory, identity, true))
         }
         (None, node) => {
             // The cluster gives its own number, and that of this node if none was set.
             let identity = NodeIdentity { node: node.unwrap_or(NodeId(0)), cluster: 0, incarnation: now };
-            Ok((folder, identity, false))
+            Ok((directory, identity, false))
         }
     }
 }
@@ -333,7 +333,7 @@ pub(crate) async fn join(
     transport: Arc<dyn Transport>,
 ) -> Result<Vec<Peer>, StorageError> {
     let client = Client::new(None, transport, config.join.clone(), config.storage.clone());
-    client.reach(config.storage.request_timeout).await?;
+    client.wait_for_connection(config.storage.request_timeout).await?;
     if config.labels.contains_key(READ_REPLICA) {
         client.expect_read_replicas().await?;
     }
@@ -346,8 +346,8 @@ pub(crate) async fn join(
         incarnation: who.incarnation,
     };
     let request = Request::Join(encode_join(&join));
-    let Answer::Bytes(bytes) = client.ask_placement(request, config.storage.request_timeout).await? else {
-        return Err(StorageError::other_answer());
+    let Reply::Bytes(bytes) = client.call_placement(request, config.storage.request_timeout).await? else {
+        return Err(StorageError::unexpected_reply());
     };
     let joined = decode_joined(bytes).map_err(|reason| StorageError::Refused {
         reason: format!("the cluster's response is malformed: {reason}").into(),

@@ -27,7 +27,7 @@ use crate::{
 
 /// Three nodes.
 struct Cluster {
-    folder: tempfile::TempDir,
+    directory: tempfile::TempDir,
     /// A simulated disk for each node; none if the disks are real.
     disks: Vec<SimulatedDisk>,
     nodes: Vec<Option<ClusterNode>>,
@@ -45,7 +45,8 @@ impl Cluster {
     }
 
     fn start_on(disks: Vec<SimulatedDisk>) -> Self {
-        let mut cluster = Self { folder: tempfile::tempdir().unwrap(), disks, nodes: Vec::new(), keys: None };
+        let mut cluster =
+            Self { directory: tempfile::tempdir().unwrap(), disks, nodes: Vec::new(), keys: None };
         for number in 1..=3 {
             let node = ClusterNode::start(cluster.config(number)).unwrap();
             cluster.nodes.push(Some(node));
@@ -90,7 +91,7 @@ impl Cluster {
     }
 
     fn path(&self, number: usize) -> PathBuf {
-        self.folder.path().join(format!("node{number}"))
+        self.directory.path().join(format!("node{number}"))
     }
 
     fn node(&self, number: usize) -> &ClusterNode {
@@ -158,11 +159,11 @@ impl Cluster {
 
 /// Asks until there is an answer.
 #[track_caller]
-fn wait_for<T>(what: &str, mut ask: impl FnMut() -> Option<T>) -> T {
+fn wait_for<T>(what: &str, mut send: impl FnMut() -> Option<T>) -> T {
     let wait = Wait::new();
     loop {
-        if let Some(answer) = ask() {
-            return answer;
+        if let Some(reply) = send() {
+            return reply;
         }
         wait.pause(format_args!("waiting for {what}"));
     }

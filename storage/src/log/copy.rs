@@ -13,10 +13,10 @@ use crate::{disk::Disk, error::StorageError};
 impl Log {
     /// Writes the votes and the live entries of all groups durably into one segment in an empty folder. The log's
     /// worker must not run.
-    pub(crate) fn copy_to(&self, folder: PathBuf, disk: Arc<dyn Disk>) -> Result<(), StorageError> {
-        let options = LogOptions { folder: folder.clone(), disk, ..self.options().clone() };
+    pub(crate) fn copy_to(&self, directory: PathBuf, disk: Arc<dyn Disk>) -> Result<(), StorageError> {
+        let options = LogOptions { directory: directory.clone(), disk, ..self.options().clone() };
         let failed = |error| match error {
-            WriteError::Full(_) => StorageError::io("write", &folder, io::ErrorKind::StorageFull.into()),
+            WriteError::Full(_) => StorageError::io("write", &directory, io::ErrorKind::StorageFull.into()),
             WriteError::Failed(error) => error,
         };
         // HEAL-3: other nodes know where this log ended.

@@ -13,7 +13,7 @@ use tokio::sync::{Notify, watch};
 use super::{
     Done, Entry, LogEnd, LogOptions, LogState, Vote, Worker,
     memory::{Memory, Request},
-    open::{Found, open},
+    open::{Recovered, open},
     read,
 };
 use crate::{durability::RelaxedDurability, error::StorageError, log_id::LogId, range::RangeId};
@@ -45,7 +45,7 @@ impl Drop for Handle {
 
 impl fmt::Debug for Log {
     fn fmt(&self, formatter: &mut fmt::Formatter<'_>) -> fmt::Result {
-        formatter.debug_struct("Log").field("folder", &self.0.0.options.folder).finish_non_exhaustive()
+        formatter.debug_struct("Log").field("directory", &self.0.0.options.directory).finish_non_exhaustive()
     }
 }
 
@@ -67,7 +67,7 @@ impl Log {
         options: LogOptions,
         applied: &BTreeMap<RangeId, LogId>,
     ) -> Result<(Self, Worker), StorageError> {
-        let Found { groups, segments, tail } = open(&options, applied)?;
+        let Recovered { groups, segments, tail } = open(&options, applied)?;
         let mut memory = Memory::new(groups, segments, options.cache_bytes_max);
         for (range, group) in &mut memory.groups {
             group.flushed(applied.get(range).map_or(0, |applied| applied.index));
@@ -105,12 +105,12 @@ impl Log {
     /// The groups whose live entries keep segments older than the newest few: they should make a
     /// snapshot and purge.
     pub(crate) fn pinned(&self) -> Vec<RangeId> {
-        self.holders_before((self.end().segment + 1).saturating_sub(self.0.0.options.segments_kept))
+        self.live_groups_before((self.end().segment + 1).saturating_sub(self.0.0.options.retained_segments))
     }
 
     /// The groups that have live entries.
-    pub(crate) fn holders(&self) -> Vec<RangeId> {
-        self.holders_before(u64::MAX)
+    pub(crate) fn live_groups(&self) -> Vec<RangeId> {
+        self.live_groups_before(u64::MAX)
     }
 
     /// Has the worker begin a segment in a new file, and delete earlier ones once they hold no live entries.
@@ -125,13 +125,13 @@ impl Log {
             let memory = self.memory().lock();
             (memory.renew_before, memory.segments.first_key_value().map_or(0, |(oldest, _)| *oldest))
         };
-        (oldest < first).then(|| self.holders_before(first))
+        (oldest < first).then(|| self.live_groups_before(first))
     }
 
-    /// The groups with live entries in segments before the one numbered `kept`.
-    fn holders_before(&self, kept: u64) -> Vec<RangeId> {
+    /// The groups with live entries in segments before the one numbered `first_retained`.
+    fn live_groups_before(&self, first_retained: u64) -> Vec<RangeId> {
         let memory = self.memory().lock();
-        let pins = |segment: Option<u64>| segment.is_some_and(|segment| segment < kept);
+        let pins = |segment: Option<u64>| segment.is_some_and(|segment| segment < first_retained);
         let groups = memory.groups.iter().filter(|(_, group)| pins(group.oldest_segment()));
         groups.map(|(range, _)| *range).collect()
     }
@@ -266,11 +266,11 @@ impl GroupLog {
         memory.group_to_read(self.range, self.birth).map_or(0, |group| group.bytes())
     }
 
-    /// Returns the index up to which entries must be purged, so that the newest ones of at most `bytes_kept`
+    /// Returns the index up to which entries must be purged, so that the newest ones of at most `retained_bytes`
     /// stay; 0 if all may stay.
-    pub(crate) fn surplus(&self, bytes_kept: u64) -> u64 {
+    pub(crate) fn surplus(&self, retained_bytes: u64) -> u64 {
         let memory = self.log.memory().lock();
-        memory.group_to_read(self.range, self.birth).map_or(0, |group| group.surplus(bytes_kept))
+        memory.group_to_read(self.range, self.birth).map_or(0, |group| group.surplus(retained_bytes))
     }
 
     /// The last live entry of each term within the indexes, ascending.

@@ -17,7 +17,7 @@ const CACHED_OVERHEAD_BYTES: u64 = 64;
 
 /// The place of an entry.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub(super) enum Place {
+pub(super) enum Location {
     /// The entry is not durable yet; its sequence number is never given to another one.
     Waiting { sequence: u64 },
     /// In a segment, at this offset.
@@ -30,7 +30,7 @@ pub(super) struct Slot {
     pub(super) term: u64,
     pub(super) tag: u8,
     pub(super) length: u32,
-    pub(super) place: Place,
+    pub(super) location: Location,
     /// The payload, if it is in memory; always there while the entry waits.
     pub(super) payload: Option<Bytes>,
 }
@@ -182,25 +182,25 @@ impl Group {
         (self.first + start..).zip(self.slots.range(start as usize..end as usize))
     }
 
-    /// Returns the index up to which entries must be purged, so that the newest ones of at most `bytes_kept`
+    /// Returns the index up to which entries must be purged, so that the newest ones of at most `retained_bytes`
     /// stay; 0 if all may stay.
-    pub(super) fn surplus(&self, bytes_kept: u64) -> u64 {
+    pub(super) fn surplus(&self, retained_bytes: u64) -> u64 {
         let mut bytes = 0;
         let newest = self.slots.iter().rev().take_while(|slot| {
             // A blank entry takes space too, and holds its segment.
             bytes += record_bytes(slot.length);
-            bytes <= bytes_kept
+            bytes <= retained_bytes
         });
-        let kept = newest.count() as u64;
-        let gone = self.slots.len() as u64 - kept;
+        let retained = newest.count() as u64;
+        let gone = self.slots.len() as u64 - retained;
         if gone == 0 { 0 } else { self.first + gone - 1 }
     }
 
     /// Returns the oldest segment in which the group has a live entry.
     pub(super) fn oldest_segment(&self) -> Option<u64> {
-        match self.slots.front()?.place {
-            Place::Written { segment, .. } => Some(segment),
-            Place::Waiting { .. } => None,
+        match self.slots.front()?.location {
+            Location::Written { segment, .. } => Some(segment),
+            Location::Waiting { .. } => None,
         }
     }
 
@@ -218,9 +218,9 @@ impl Group {
 
     /// Drops the entries behind `after`; all for `None`.
     pub(super) fn truncate_after(&mut self, after: Option<u64>, segments: &mut Segments) {
-        let kept = after.map_or(0, |after| (after + 1).saturating_sub(self.first));
-        let kept = kept.min(self.slots.len() as u64) as usize;
-        for (slot, index) in self.slots.drain(kept..).zip(self.first + kept as u64..) {
+        let retained = after.map_or(0, |after| (after + 1).saturating_sub(self.first));
+        let retained = retained.min(self.slots.len() as u64) as usize;
+        for (slot, index) in self.slots.drain(retained..).zip(self.first + retained as u64..) {
             self.bytes -= record_bytes(slot.length);
             if index > self.flushed {
                 self.unflushed_bytes -= record_bytes(slot.length);
@@ -248,7 +248,7 @@ impl Group {
 }
 
 fn release(slot: &Slot, segments: &mut Segments) {
-    if let Place::Written { segment, .. } = slot.place
+    if let Location::Written { segment, .. } = slot.location
         && let Some(segment) = segments.get_mut(&segment)
     {
         segment.live -= 1;
@@ -388,7 +388,7 @@ impl Memory {
                 term: entry.id.term,
                 tag: entry.tag,
                 length,
-                place: Place::Waiting { sequence },
+                location: Location::Waiting { sequence },
                 payload: Some(entry.payload.clone()),
             };
             group.push(entry.id.index, slot);
@@ -429,12 +429,19 @@ impl Memory {
         !self.inbox.is_empty()
     }
 
-    /// Notes the place at which an entry is durable.
-    pub(super) fn place(&mut self, range: RangeId, index: u64, sequence: u64, segment: u64, offset: u64) {
+    /// Notes the location at which an entry is durable.
+    pub(super) fn set_location(
+        &mut self,
+        range: RangeId,
+        index: u64,
+        sequence: u64,
+        segment: u64,
+        offset: u64,
+    ) {
         let slot = self.groups.get_mut(&range).and_then(|group| group.slot_mut(index));
         // The entry may have been purged or truncated while it waited, and another may have its index.
-        let Some(slot) = slot.filter(|slot| slot.place == Place::Waiting { sequence }) else { return };
-        slot.place = Place::Written { segment, offset };
+        let Some(slot) = slot.filter(|slot| slot.location == Location::Waiting { sequence }) else { return };
+        slot.location = Location::Written { segment, offset };
         if let Some(segment) = self.segments.get_mut(&segment) {
             segment.live += 1;
         }
@@ -448,7 +455,7 @@ impl Memory {
         {
             let slot = self.groups.get_mut(&oldest.range).and_then(|group| group.slot_mut(oldest.index));
             if let Some(slot) = slot {
-                if matches!(slot.place, Place::Waiting { .. }) {
+                if matches!(slot.location, Location::Waiting { .. }) {
                     break;
                 }
                 slot.payload = None;

@@ -13,7 +13,7 @@ use xxhash_rust::xxh3::xxh3_64;
 use super::{
     LogOptions, Vote,
     hard_state::{self, HardState},
-    memory::{Group, Place, SegmentFile, Segments, Slot},
+    memory::{Group, Location, SegmentFile, Segments, Slot},
     record::{ALIGNMENT, FOLLOWED, HEADER_BYTES, Header, Kind},
     segment::{SEGMENT_HEADER_BYTES, SegmentHeader, SegmentState, list_segments, segment_path},
 };
@@ -25,7 +25,7 @@ use crate::{
 };
 
 /// The content of a log folder, as read when the log is opened.
-pub(super) struct Found {
+pub(super) struct Recovered {
     pub(super) groups: BTreeMap<RangeId, Group>,
     pub(super) segments: Segments,
     pub(super) tail: Tail,
@@ -43,22 +43,25 @@ pub(super) struct Tail {
 }
 
 /// Reads the log of a folder; see [`Log::open`](super::Log::open).
-pub(super) fn open(options: &LogOptions, applied: &BTreeMap<RangeId, LogId>) -> Result<Found, StorageError> {
-    let LogOptions { folder, disk, .. } = options;
-    let listed = list_segments(folder, disk.as_ref());
-    let (numbers, spares) = listed.map_err(|error| StorageError::io("list segments in", folder, error))?;
+pub(super) fn open(
+    options: &LogOptions,
+    applied: &BTreeMap<RangeId, LogId>,
+) -> Result<Recovered, StorageError> {
+    let LogOptions { directory, disk, .. } = options;
+    let listed = list_segments(directory, disk.as_ref());
+    let (numbers, spares) = listed.map_err(|error| StorageError::io("list segments in", directory, error))?;
     let mut files = Vec::with_capacity(numbers.len());
     let (first, last) = (numbers.first().copied(), numbers.last().copied());
     let mut next_segment = first.unwrap_or(1);
     for number in numbers {
         if number != next_segment {
-            return Err(missing(folder, next_segment));
+            return Err(missing(directory, next_segment));
         }
         match Segment::open(options, number)? {
             Some(segment) => files.push(segment),
             // The number is used again, since no later segment says that this one exists.
             None if Some(number) == last => break,
-            None => return Err(missing(folder, number)),
+            None => return Err(missing(directory, number)),
         }
         next_segment += 1;
     }
@@ -79,12 +82,12 @@ pub(super) fn open(options: &LogOptions, applied: &BTreeMap<RangeId, LogId>) -> 
     if let Some(last) = files.last().filter(|_| !disk.is_read_only()) {
         last.make_durable(replay.durable..previous_end)?;
     }
-    let groups = replay.finish(folder, &mut segments, applied)?;
-    Ok(Found { groups, segments, tail: Tail { next_segment, previous_end, spares } })
+    let groups = replay.finish(directory, &mut segments, applied)?;
+    Ok(Recovered { groups, segments, tail: Tail { next_segment, previous_end, spares } })
 }
 
-fn missing(folder: &Path, number: u64) -> StorageError {
-    StorageError::corrupt(segment_path(folder, number), 0, "the segment is missing")
+fn missing(directory: &Path, number: u64) -> StorageError {
+    StorageError::corrupt(segment_path(directory, number), 0, "the segment is missing")
 }
 
 struct Segment {
@@ -97,7 +100,7 @@ struct Segment {
 impl Segment {
     /// Opens a segment; `None` if a crash came before it was begun.
     fn open(options: &LogOptions, number: u64) -> Result<Option<Self>, StorageError> {
-        let path = segment_path(&options.folder, number);
+        let path = segment_path(&options.directory, number);
         let failed = |error| StorageError::io("read", &path, error);
         let file = options.disk.open(&path, false).map_err(failed)?;
         let length = file.len().map_err(failed)?;
@@ -125,13 +128,13 @@ impl Segment {
             replay.durable = header.durable;
             if header.kind == Kind::Mark {
                 if header.tag == FOLLOWED && end.is_none() {
-                    let folder = self.path.parent().unwrap_or(Path::new("."));
-                    return Err(missing(folder, self.header.number + 1));
+                    let directory = self.path.parent().unwrap_or(Path::new("."));
+                    return Err(missing(directory, self.header.number + 1));
                 }
                 break;
             }
-            let place = Place::Written { segment: self.header.number, offset };
-            let applied = replay.apply(&header, payload, place);
+            let location = Location::Written { segment: self.header.number, offset };
+            let applied = replay.apply(&header, payload, location);
             applied.map_err(|reason| StorageError::corrupt(&self.path, offset, reason))?;
             offset += header.record_bytes();
         }
@@ -261,7 +264,7 @@ struct Replay {
 
 impl Replay {
     /// Applies a record; the error says why it cannot stand there.
-    fn apply(&mut self, header: &Header, payload: &[u8], place: Place) -> Result<(), String> {
+    fn apply(&mut self, header: &Header, payload: &[u8], location: Location) -> Result<(), String> {
         let range = RangeId(header.group);
         let id = LogId { term: header.term, index: header.index };
         match header.kind {
@@ -283,7 +286,8 @@ impl Replay {
                 }
                 let length =
                     header.length.checked_sub(self.trailer_bytes).ok_or("an entry is not encrypted")?;
-                group.push(id.index, Slot { term: id.term, tag: header.tag, length, place, payload: None });
+                group
+                    .push(id.index, Slot { term: id.term, tag: header.tag, length, location, payload: None });
             }
             Kind::Vote => {
                 let committed = header.tag == 1;
@@ -332,7 +336,7 @@ impl Replay {
     /// Checks that no group misses an entry.
     fn finish(
         self,
-        folder: &Path,
+        directory: &Path,
         segments: &mut Segments,
         applied: &BTreeMap<RangeId, LogId>,
     ) -> Result<BTreeMap<RangeId, Group>, StorageError> {
@@ -343,16 +347,16 @@ impl Replay {
             if let Some(absent) = absent.filter(|absent| purged.is_none_or(|purged| purged < *absent)) {
                 let first = purged.map_or(0, |purged| purged + 1);
                 let reason = format!("entries {first} to {absent} of range {range} are missing");
-                return Err(StorageError::corrupt(folder, 0, reason));
+                return Err(StorageError::corrupt(directory, 0, reason));
             }
             if let Some(applied) = applied.get(&range).filter(|applied| Some(applied.index) < purged) {
                 let reason = format!("range {range} is purged up to {purged:?}, but applied up to {applied}");
-                return Err(StorageError::corrupt(folder, 0, reason));
+                return Err(StorageError::corrupt(directory, 0, reason));
             }
             // The committed id is written without waiting; the entry that it names may have been cut off.
             group.committed = group.committed.min(group.last());
             for (_, slot) in group.range(0, u64::MAX) {
-                if let Place::Written { segment, .. } = slot.place
+                if let Location::Written { segment, .. } = slot.location
                     && let Some(segment) = segments.get_mut(&segment)
                 {
                     segment.live += 1;

@@ -79,13 +79,13 @@ impl SegmentHeader {
         let length = usize::try_from(file.len()?).unwrap_or(usize::MAX).min(bytes.len());
         let Some(present) = bytes.get_mut(..length) else { return Ok(SegmentState::Unused) };
         file.read_exact_at(present, 0)?;
-        let (header, behind) = bytes.split_at(SEGMENT_HEADER_BYTES);
+        let (header, rest) = bytes.split_at(SEGMENT_HEADER_BYTES);
         Ok(match Self::decode(header) {
             Some(header) if header.number == number => SegmentState::Begun(header),
             // The file was renamed for use again; its new header is durable before any record in it counts.
             Some(_) => SegmentState::Unused,
             // A header and the first record are written as one.
-            None if header.iter().chain(behind).all(|byte| *byte == 0) => SegmentState::Unused,
+            None if header.iter().chain(rest).all(|byte| *byte == 0) => SegmentState::Unused,
             None => SegmentState::Damaged,
         })
     }
@@ -97,18 +97,18 @@ pub(super) fn segment_salt(salt: u64, number: u64) -> u64 {
 }
 
 /// Path of a segment in the folder of the log.
-pub(super) fn segment_path(folder: &Path, number: u64) -> PathBuf {
-    folder.join(format!("{number:016x}.log"))
+pub(super) fn segment_path(directory: &Path, number: u64) -> PathBuf {
+    directory.join(format!("{number:016x}.log"))
 }
 
 /// Path under which a finished segment waits for use again.
-pub(super) fn spare_path(folder: &Path, number: u64) -> PathBuf {
-    folder.join(format!("{number:016x}.spare"))
+pub(super) fn spare_path(directory: &Path, number: u64) -> PathBuf {
+    directory.join(format!("{number:016x}.spare"))
 }
 
 /// Numbers of the segments, and of those that wait for use again, ascending.
-pub(super) fn list_segments(folder: &Path, disk: &dyn Disk) -> io::Result<(Vec<u64>, Vec<u64>)> {
-    let names = disk.read_dir(folder)?;
+pub(super) fn list_segments(directory: &Path, disk: &dyn Disk) -> io::Result<(Vec<u64>, Vec<u64>)> {
+    let names = disk.read_dir(directory)?;
     let numbers = |suffix: &str| {
         let number = |name: &String| u64::from_str_radix(name.strip_suffix(suffix)?, 16).ok();
         let mut numbers: Vec<u64> = names.iter().filter_map(number).collect();

@@ -19,17 +19,17 @@ use parking_lot::Mutex;
 use super::{Done, Entry, Log, LogOptions};
 use crate::{error::StorageError, log_id::LogId, testing::SimulatedDisk};
 
-const FOLDER: &str = "/log";
+const DIRECTORY: &str = "/log";
 
 fn options(disk: &SimulatedDisk, salt: u64) -> LogOptions {
     LogOptions {
-        folder: PathBuf::from(FOLDER),
+        directory: PathBuf::from(DIRECTORY),
         disk: Arc::new(disk.clone()),
         segment_bytes: 8 << 10,
         spare_segments_max: 1,
         batch_bytes_max: 4 << 10,
         cache_bytes_max: 2 << 10,
-        segments_kept: 2,
+        retained_segments: 2,
         reserve_bytes: 0,
         salt,
         clock: Arc::new(crate::clock::SystemClock::new()),
@@ -68,12 +68,12 @@ impl Running {
 }
 
 /// The answer to a request, once it is given.
-type Answer = Arc<Mutex<Option<Result<(), StorageError>>>>;
+type Completion = Arc<Mutex<Option<Result<(), StorageError>>>>;
 
-fn answer() -> (Answer, Done) {
-    let answer = Answer::default();
-    let given = Arc::clone(&answer);
-    (answer, Box::new(move |result| *given.lock() = Some(result)))
+fn completion() -> (Completion, Done) {
+    let completion = Completion::default();
+    let given = Arc::clone(&completion);
+    (completion, Box::new(move |result| *given.lock() = Some(result)))
 }
 
 fn id(term: u64, index: u64) -> LogId {

@@ -112,7 +112,7 @@ impl Worker {
             let count = self.batch();
             let batch = self.waiting.iter().take(count);
             match self.writer.write(batch, false) {
-                Ok(()) => self.answer(count)?,
+                Ok(()) => self.complete(count)?,
                 Err(WriteError::Full(needed)) => {
                     // The segment may be a new one: memory must know it, to have it removed in its turn.
                     publish(&self.shared, &self.writer, [].iter());
@@ -176,7 +176,7 @@ impl Worker {
     }
 
     /// Makes the first `count` requests, which are written, durable; publishes them, and answers them in order.
-    fn answer(&mut self, count: usize) -> Result<(), StorageError> {
+    fn complete(&mut self, count: usize) -> Result<(), StorageError> {
         self.sync_due = self.deferral(count);
         if self.sync_due.is_none() {
             self.writer.sync()?;
@@ -226,7 +226,7 @@ impl Worker {
         purges.drain(..).for_each(|purge| self.waiting.push_front(purge));
         let batch = self.waiting.iter().take(ahead.len());
         match self.writer.write(batch, true) {
-            Ok(()) => self.answer(ahead.len())?,
+            Ok(()) => self.complete(ahead.len())?,
             Err(WriteError::Full(_)) => return Ok(false),
             Err(WriteError::Failed(error)) => return Err(error),
         }
@@ -276,13 +276,13 @@ impl Worker {
         self.oldest_needed = u64::MAX;
         self.remove_segments();
         self.writer.remove_spares(0);
-        let synced = self.shared.options.disk.sync_dir(&self.shared.options.folder);
-        synced.map_err(|error| StorageError::io("sync", &self.shared.options.folder, error))
+        let synced = self.shared.options.disk.sync_dir(&self.shared.options.directory);
+        synced.map_err(|error| StorageError::io("sync", &self.shared.options.directory, error))
     }
 
     fn disk_full(&self) -> StorageError {
         let needed = self.shared.memory.lock().full.unwrap_or(0);
-        let path = self.shared.options.folder.clone();
+        let path = self.shared.options.directory.clone();
         let available = self.shared.options.disk.free_bytes(&path).unwrap_or(0);
         StorageError::DiskFull { path, available, needed: available.saturating_add(needed) }
     }
@@ -326,7 +326,7 @@ fn publish<'a>(shared: &Shared, writer: &Writer, batch: impl Iterator<Item = &'a
         memory.waiting_bytes -= request.bytes();
         if let Request::Append { range, sequence, entries, .. } = request {
             for ((entry, sequence), offset) in entries.iter().zip(*sequence..).zip(offsets.by_ref()) {
-                memory.place(*range, entry.id.index, sequence, current.number, *offset);
+                memory.set_location(*range, entry.id.index, sequence, current.number, *offset);
             }
         }
     }

@@ -95,7 +95,7 @@ impl Writer {
             if gives_space {
                 segment_bytes = bytes;
             } else if self.tail.spares.is_empty() {
-                let free = self.options.disk.free_bytes(&self.options.folder);
+                let free = self.options.disk.free_bytes(&self.options.directory);
                 let free = free.map_err(|error| WriteError::Failed(self.failure(error)))?;
                 segment_bytes = self.options.segment_bytes(bytes, free).map_err(WriteError::Full)?;
             }
@@ -160,7 +160,7 @@ impl Writer {
         self.syncs.0 += 1;
         self.syncs.1 += self.options.clock.now().saturating_sub(begun);
         synced.map_err(|error| {
-            StorageError::io("sync", segment_path(&self.options.folder, segment.number), error)
+            StorageError::io("sync", segment_path(&self.options.directory, segment.number), error)
         })?;
         segment.durable = segment.end;
         Ok(())
@@ -182,17 +182,17 @@ impl Writer {
     pub(super) fn begin_segment(&mut self, segment_bytes: u64) -> io::Result<()> {
         // The new header declares all earlier records durable.
         self.sync().map_err(io::Error::other)?;
-        let LogOptions { folder, disk, salt, .. } = &self.options;
+        let LogOptions { directory, disk, salt, .. } = &self.options;
         let number = self.tail.next_segment;
-        let path = segment_path(folder, number);
+        let path = segment_path(directory, number);
         let spare = self.tail.spares.pop();
         let salt = segment_salt(*salt, number);
         let previous_end = self.current.as_ref().map_or(self.tail.previous_end, |segment| segment.end);
         let begun = (|| {
             if let Some(spare) = spare {
-                disk.rename(&spare_path(folder, spare), &path)?;
+                disk.rename(&spare_path(directory, spare), &path)?;
                 // Else a crash could bring back the old name, for a file with the new content.
-                sync(|| disk.sync_dir(folder))?;
+                sync(|| disk.sync_dir(directory))?;
             }
             let file = disk.open(&path, true)?;
             if segment_bytes > 0 {
@@ -210,7 +210,7 @@ impl Writer {
             bytes.resize(bytes.len().next_multiple_of(ALIGNMENT as usize), 0);
             file.write_all_at(&bytes, 0)?;
             sync(|| file.sync_data())?;
-            sync(|| disk.sync_dir(folder))?;
+            sync(|| disk.sync_dir(directory))?;
             let end = bytes.len() as u64;
             let bytes_max = segment_bytes;
             Ok(Segment { number, file, salt, end, durable: end, begin: end, bytes_max, spoiled: false })
@@ -229,7 +229,7 @@ impl Writer {
                 // end of that segment.
                 match disk.remove(&path) {
                     Err(error) if error.kind() != io::ErrorKind::NotFound => Err(io::Error::other(error)),
-                    _ => sync(|| disk.sync_dir(folder)).and(Err(error)),
+                    _ => sync(|| disk.sync_dir(directory)).and(Err(error)),
                 }
             }
         }
@@ -253,15 +253,15 @@ impl Writer {
 
     /// Removes a segment in which nothing lives, or keeps its file for use again.
     pub(super) fn remove_segment(&mut self, number: u64, may_keep: bool) -> Result<(), StorageError> {
-        let LogOptions { folder, disk, spare_segments_max, .. } = &self.options;
-        let path = segment_path(folder, number);
+        let LogOptions { directory, disk, spare_segments_max, .. } = &self.options;
+        let path = segment_path(directory, number);
         // A short segment would have to grow, and the disk may be full.
         let is_whole = || Ok(disk.open(&path, false)?.len()? >= self.options.segment_bytes);
-        let is_kept = may_keep
+        let is_spare = may_keep
             && self.tail.spares.len() < *spare_segments_max
             && is_whole().map_err(|error| StorageError::io("read log segment", &path, error))?;
-        let removed = if is_kept {
-            let renamed = disk.rename(&path, &spare_path(folder, number));
+        let removed = if is_spare {
+            let renamed = disk.rename(&path, &spare_path(directory, number));
             renamed.map(|()| self.tail.spares.push(number))
         } else {
             disk.remove(&path)
@@ -269,13 +269,13 @@ impl Writer {
         removed.map_err(|error| StorageError::io("remove log segment", path, error))
     }
 
-    /// Removes the files kept for use again, except for `kept` of them.
-    pub(super) fn remove_spares(&mut self, kept: usize) {
-        let LogOptions { folder, disk, .. } = &self.options;
-        while self.tail.spares.len() > kept
+    /// Removes the files kept for use again, except for `spares_max` of them.
+    pub(super) fn remove_spares(&mut self, spares_max: usize) {
+        let LogOptions { directory, disk, .. } = &self.options;
+        while self.tail.spares.len() > spares_max
             && let Some(spare) = self.tail.spares.pop()
         {
-            if let Err(error) = disk.remove(&spare_path(folder, spare)) {
+            if let Err(error) = disk.remove(&spare_path(directory, spare)) {
                 tracing::warn!(%error, spare, "a spare log segment could not be removed");
             }
         }
@@ -287,8 +287,8 @@ impl Writer {
 
     fn failure(&self, error: io::Error) -> StorageError {
         let path = match &self.current {
-            Some(segment) => segment_path(&self.options.folder, segment.number),
-            None => self.options.folder.clone(),
+            Some(segment) => segment_path(&self.options.directory, segment.number),
+            None => self.options.directory.clone(),
         };
         StorageError::io("append to", path, error)
     }

@@ -43,12 +43,12 @@ pub(super) async fn run(shared: Arc<Shared>, destination: Destination) {
         let connecting = connect(&shared, &destination);
         let (address, lane) = (&*destination.address, destination.lane);
         let failure = match tokio::time::timeout(destination.options.connect_timeout, connecting).await {
-            Ok(Ok(answers)) => {
+            Ok(Ok(responses)) => {
                 if failures > 0 {
                     info!(address, ?lane, "a node responds again");
                 }
                 failures = 0;
-                receive(&shared, answers).await
+                receive(&shared, responses).await
             }
             Ok(Err(failure)) => failure,
             Err(_) => Failure::Unreachable(format!(
@@ -90,14 +90,14 @@ async fn connect(shared: &Arc<Shared>, destination: &Destination) -> Result<Stre
     Ok(response.into_inner())
 }
 
-async fn receive(shared: &Shared, mut answers: Streaming<Messages>) -> Failure {
+async fn receive(shared: &Shared, mut responses: Streaming<Messages>) -> Failure {
     loop {
-        let frame = match answers.message().await {
+        let frame = match responses.message().await {
             Ok(Some(frame)) => frame,
             Ok(None) => return Failure::Unreachable("the connection was closed there".to_owned()),
             Err(status) => return Failure::Unreachable(words(&status)),
         };
-        if let Err(reason) = shared.answer(frame) {
+        if let Err(reason) = shared.deliver(frame) {
             return Failure::Unreachable(reason);
         }
     }

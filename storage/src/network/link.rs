@@ -13,7 +13,7 @@ use tokio::runtime::Handle;
 use tokio::sync::oneshot;
 use tokio::task::JoinSet;
 
-use super::calls::{Answer, Calls};
+use super::calls::{Calls, ResponseSender};
 use super::connection::{self, Destination};
 use super::frame::{Kind, Message, Messages};
 use super::outgoing::Outgoing;
@@ -54,8 +54,8 @@ impl Link {
         timeout: Duration,
         runtime: &Handle,
     ) -> BoxFuture<'static, Result<Bytes, CallError>> {
-        let (answer, answered) = oneshot::channel();
-        let call = match self.shared.enqueue(request, answer) {
+        let (response, responded) = oneshot::channel();
+        let call = match self.shared.enqueue(request, response) {
             Ok(call) => call,
             Err(error) => return future::ready(Err(error)).boxed(),
         };
@@ -66,9 +66,9 @@ impl Link {
         async move {
             tokio::select! {
                 biased;
-                answer = answered => {
+                response = responded => {
                     ticket.settle();
-                    answer.unwrap_or(Err(CallError::Stopped { maybe_sent: true }))
+                    response.unwrap_or(Err(CallError::Stopped { maybe_sent: true }))
                 }
                 () = deadline => {
                     let maybe_sent = ticket.give_up();
@@ -160,7 +160,7 @@ struct State {
 }
 
 impl Shared {
-    fn enqueue(&self, request: Bytes, answer: Answer) -> Result<u64, CallError> {
+    fn enqueue(&self, request: Bytes, response: ResponseSender) -> Result<u64, CallError> {
         if request.len() > self.options.message_bytes_max {
             return Err(CallError::TooLarge {
                 what: "request",
@@ -181,7 +181,7 @@ impl Shared {
             {
                 return Err(CallError::Busy { address: self.address.to_string() });
             }
-            let call = state.calls.insert(answer);
+            let call = state.calls.insert(response);
             (call, state.outgoing.push(Message { call, kind: Kind::Body, body: request }))
         };
         wake(sender);
@@ -220,7 +220,7 @@ impl Shared {
     }
 
     /// Hands out the answers of a frame; the error says what is wrong with it.
-    pub(super) fn answer(&self, mut answers: Messages) -> Result<(), String> {
+    pub(super) fn deliver(&self, mut responses: Messages) -> Result<(), String> {
         // Many answers share one lock, and callers are woken without it.
         const AT_ONCE: usize = 256;
         loop {
@@ -229,17 +229,17 @@ impl Shared {
             {
                 let mut state = self.state.lock();
                 while found.len() < AT_ONCE {
-                    let Some(answer) = answers.next().map_err(|error| error.to_string())? else {
+                    let Some(response) = responses.next().map_err(|error| error.to_string())? else {
                         end = true;
                         break;
                     };
                     // An answer that nobody waits for any more is dropped.
-                    found.extend(state.calls.take(answer.call).map(|waiting| (waiting, answer)));
+                    found.extend(state.calls.take(response.call).map(|waiting| (waiting, response)));
                 }
             }
-            for (waiting, answer) in found {
+            for (waiting, response) in found {
                 // The caller may have gone in between.
-                let _ = waiting.answer.send(self.result(answer));
+                let _ = waiting.response.send(self.result(response));
             }
             if end {
                 return Ok(());
@@ -247,12 +247,12 @@ impl Shared {
         }
     }
 
-    fn result(&self, answer: Message) -> Result<Bytes, CallError> {
-        match answer.kind {
-            Kind::Body => Ok(answer.body),
+    fn result(&self, response: Message) -> Result<Bytes, CallError> {
+        match response.kind {
+            Kind::Body => Ok(response.body),
             Kind::TooLarge => Err(CallError::TooLarge {
                 what: "response",
-                bytes: <[u8; 8]>::try_from(&*answer.body).map_or(0, u64::from_le_bytes),
+                bytes: <[u8; 8]>::try_from(&*response.body).map_or(0, u64::from_le_bytes),
                 bytes_max: self.options.message_bytes_max as u64,
                 maybe_sent: true,
             }),
@@ -271,7 +271,7 @@ impl Shared {
         };
         wake(sender);
         for call in waiting {
-            let _ = call.answer.send(Err(failure.error(&self.address, call.sent)));
+            let _ = call.response.send(Err(failure.error(&self.address, call.sent)));
         }
     }
 

@@ -137,7 +137,7 @@ impl Default for NetworkOptions {
 
 impl NetworkOptions {
     /// The defaults, for nodes that take the batches that `config` permits.
-    pub(crate) fn of(config: &Config) -> Self {
+    pub(crate) fn from_config(config: &Config) -> Self {
         /// Room for the fields before a proposal, in a request and between replicas.
         const HEAD: u64 = 1 << 10;
         let bytes = config.proposal_bytes_max().saturating_add(HEAD);

@@ -51,11 +51,11 @@ impl Outgoing {
         self.sender.take()
     }
 
-    /// Takes up to `bytes_max` bytes of messages that `wanted` still wants, or a single larger one.
+    /// Takes up to `bytes_max` bytes of messages that `select` still wants, or a single larger one.
     pub(super) fn take_frame(
         &mut self,
         bytes_max: usize,
-        mut wanted: impl FnMut(&Message) -> bool,
+        mut select: impl FnMut(&Message) -> bool,
     ) -> Vec<Message> {
         let mut frame = Vec::new();
         let mut bytes = 0_usize;
@@ -65,7 +65,7 @@ impl Outgoing {
             }
             let Some(message) = self.messages.pop_front() else { break };
             self.bytes -= message.bytes();
-            if wanted(&message) {
+            if select(&message) {
                 bytes += message.bytes();
                 frame.push(message);
             }

@@ -20,10 +20,10 @@ impl Node {
     pub(super) fn finish_change(self: &Arc<Self>, range: RangeId) {
         let node = Arc::downgrade(self);
         drop(Runtime::spawn(async move {
-            let mut told = false;
+            let mut is_logged = false;
             while let Some(node) = node.upgrade().filter(|node| !node.is_stopping()) {
                 let Err(error) = node.finish(range).await else { return };
-                if !std::mem::replace(&mut told, true) {
+                if !std::mem::replace(&mut is_logged, true) {
                     tracing::error!(%range, %error, "half of a replica is here; it is tried again");
                 }
                 drop(node);
@@ -48,8 +48,8 @@ impl Node {
     /// RAFT-3: neither a crash nor a passing error loses a replica.
     async fn install_again(&self, group: Group) -> Result<(), StorageError> {
         let range = group.descriptor.id;
-        let (disk, folder) = (Arc::clone(&self.shared.config.disk), self.shared.incoming.clone());
-        if let Some(incoming) = runtime::blocking(move || Incoming::find(&disk, &folder, &group)).await? {
+        let (disk, directory) = (Arc::clone(&self.shared.config.disk), self.shared.incoming.clone());
+        if let Some(incoming) = runtime::blocking(move || Incoming::find(&disk, &directory, &group)).await? {
             tracing::info!(%range, "the snapshot that was being installed is installed again");
             match incoming.install(&self.shared.applier).await {
                 Err(error) if error.is_damage() || matches!(error, StorageError::Snapshot { .. }) => {
@@ -122,9 +122,9 @@ impl Node {
 
     /// Removes the log of a range, durably; an error if the disk is full.
     async fn remove_log(&self, range: RangeId) -> Result<(), StorageError> {
-        let (tell, mut removed) = oneshot::channel();
+        let (sender, mut removed) = oneshot::channel();
         // The caller may have gone.
-        self.shared.log.group(range, None).remove(Box::new(move |result| drop(tell.send(result))));
+        self.shared.log.group(range, None).remove(Box::new(move |result| drop(sender.send(result))));
         loop {
             if let Ok(removed) = Runtime::timeout(LOOK_EVERY, &mut removed).await {
                 return removed.unwrap_or(Err(StorageError::Closed));

@@ -2,7 +2,7 @@
 
 use std::{io, path::Path};
 
-use crate::{data_folder::write_text, disk::Disk, error::StorageError, range::NodeId};
+use crate::{data_directory::write_text, disk::Disk, error::StorageError, range::NodeId};
 
 /// The most bytes that are read of `NODE`.
 const TEXT_BYTES_MAX: u64 = 1024;
@@ -19,8 +19,8 @@ pub(crate) struct NodeIdentity {
 
 impl NodeIdentity {
     /// Reads `NODE` in a data folder; `None` if the folder is new.
-    pub(crate) fn read(folder: &Path, disk: &dyn Disk) -> Result<Option<Self>, StorageError> {
-        let path = folder.join("NODE");
+    pub(crate) fn read(directory: &Path, disk: &dyn Disk) -> Result<Option<Self>, StorageError> {
+        let path = directory.join("NODE");
         let failed = |error| StorageError::io("read", &path, error);
         let file = match disk.open(&path, false) {
             Ok(file) => file,
@@ -44,9 +44,9 @@ impl NodeIdentity {
     }
 
     /// Writes `NODE`: a crash leaves either none or a whole one.
-    pub(crate) fn write(&self, folder: &Path, disk: &dyn Disk) -> Result<(), StorageError> {
+    pub(crate) fn write(&self, directory: &Path, disk: &dyn Disk) -> Result<(), StorageError> {
         let Self { node, cluster, incarnation } = self;
         let text = format!("node {node}\ncluster {cluster:016x}\nincarnation {incarnation:016x}\n");
-        write_text(folder, "NODE", &text, disk)
+        write_text(directory, "NODE", &text, disk)
     }
 }

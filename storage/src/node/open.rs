@@ -1,7 +1,7 @@
 //! Opening a data folder: every acknowledged write is in the state or in the log behind it.
 
 mod encrypt;
-mod look;
+mod read_only;
 
 use std::{
     collections::{BTreeMap, BTreeSet},
@@ -21,13 +21,14 @@ use crate::{
     applier::{self, Applier},
     clock::{Clock, ClusterClock},
     config::Config,
-    data_folder::DataFolder,
+    data_directory::DataDirectory,
     error::StorageError,
     health::Health,
     kv::{Key, KeyRange},
     log::{self, GroupLog, Log, LogOptions},
     log_id::LogId,
     network::Transport,
+    quarantine::Quarantine,
     raft::{
         group::Shared,
         log_store::{BLANK, COMMAND, MEMBERSHIP},
@@ -37,7 +38,6 @@ use crate::{
         types::RaftMembership,
     },
     range::{NodeId, RangeDescriptor, RangeId, Space},
-    set_aside::SetAside,
     state::{Detachment, Group, GroupEntries, Membership, Merging, Payload, Phase, Store},
 };
 
@@ -55,7 +55,7 @@ pub(crate) struct Opened {
     pub(crate) log: Log,
     pub(crate) health: Arc<Health>,
     log_worker: log::Worker,
-    folder: DataFolder,
+    directory: DataDirectory,
 }
 
 /// The groups of a new cluster of one node. RAFT-1: they are in the state before anything runs.
@@ -80,30 +80,30 @@ impl Opened {
     /// Opens a folder, creating it if absent: then it gets the identity `new`, and `founds` says whether it
     /// is the first node of a cluster or waits to be given replicas.
     pub(crate) fn open(
-        folder: DataFolder,
+        directory: DataDirectory,
         mut config: Config,
         new: NodeIdentity,
         founds: bool,
     ) -> Result<Self, StorageError> {
-        let clock = Arc::new(ClusterClock::of_node(Arc::clone(&config.clock)));
+        let clock = Arc::new(ClusterClock::for_node(Arc::clone(&config.clock)));
         config.clock = Arc::clone(&clock) as Arc<dyn Clock>;
         let disk = config.disk.as_ref();
-        let path = folder.path().to_owned();
+        let path = directory.path().to_owned();
         let known = NodeIdentity::read(&path, disk)?;
-        let (identity, store) = match (known, SetAside::begun(&path, disk)?) {
+        let (identity, store) = match (known, Quarantine::begun(&path, disk)?) {
             (Some(known), Some(_)) if founds => {
                 return Err(StorageError::Member { path, node: known.node });
             }
-            (Some(known), Some(aside)) => {
-                let identity = aside.carry_out(&path, known, disk)?;
-                let store = open_store(&folder, &config, identity.node, IfAbsent::Empty)?;
-                aside.finish(&path, disk)?;
+            (Some(known), Some(quarantine)) => {
+                let identity = quarantine.carry_out(&path, known, disk)?;
+                let store = open_store(&directory, &config, identity.node, IfAbsent::Empty)?;
+                quarantine.finish(&path, disk)?;
                 (identity, store)
             }
-            (Some(known), None) => (known, open_store(&folder, &config, known.node, IfAbsent::Damage)?),
+            (Some(known), None) => (known, open_store(&directory, &config, known.node, IfAbsent::Damage)?),
             (None, _) => {
                 let absent = if founds { IfAbsent::First } else { IfAbsent::Empty };
-                let store = open_store(&folder, &config, new.node, absent)?;
+                let store = open_store(&directory, &config, new.node, absent)?;
                 // Written behind the state: a folder with an identity has a state.
                 new.write(&path, disk)?;
                 (new, store)
@@ -121,13 +121,13 @@ impl Opened {
         let installing = |group: &Group, name: &str| {
             group.phase == Phase::Installing && Incoming::is_whole(name, group.descriptor.id)
         };
-        folder.clear_incoming(config.disk.as_ref(), |name| {
+        directory.clear_incoming(config.disk.as_ref(), |name| {
             groups.iter().any(|group| installing(group, name))
         })?;
-        let options = log_options(&folder, &config);
+        let options = log_options(&directory, &config);
         let (log, log_worker) = Log::open(options, &applied)?;
         let store = Arc::new(store);
-        Ok(Self { identity, config, clock, store, log, health, log_worker, folder })
+        Ok(Self { identity, config, clock, store, log, health, log_worker, directory })
     }
 
     /// Whether this node has every range, and the only replica of each.
@@ -141,7 +141,7 @@ impl Opened {
         }
         for group in self.store.groups()? {
             let log = self.log.group(group.descriptor.id, Some(group.applied));
-            let (mut from, end) = (group.applied.index + 1, behind(&log));
+            let (mut from, end) = (group.applied.index + 1, next_index(&log));
             while from < end {
                 let entries = log.entries(from, end, REPLAY_BYTES)?;
                 let Some(last) = entries.last() else { break };
@@ -173,7 +173,7 @@ impl Opened {
             self.config.checkpoint_interval,
         );
         let (events, born) = mpsc::unbounded_channel::<Event>();
-        let incoming: PathBuf = self.folder.incoming();
+        let incoming: PathBuf = self.directory.incoming();
         let shared = Shared {
             node: self.identity.node,
             config: self.config,
@@ -195,7 +195,7 @@ impl Opened {
             changing: Default::default(),
             may_sleep: AtomicBool::new(false),
             stopping: AtomicBool::new(false),
-            folder: Mutex::new(Some(self.folder)),
+            directory: Mutex::new(Some(self.directory)),
             workers: Mutex::default(),
             events: Mutex::new(Some(born)),
             leaders: Mutex::default(),
@@ -239,7 +239,7 @@ fn replay(store: &Store, log: &Log) -> Result<bool, StorageError> {
 fn replay_group(store: &Store, log: &Log, group: &Group) -> Result<bool, StorageError> {
     let range = group.descriptor.id;
     let log = log.group(range, Some(group.applied));
-    let (mut from, end) = (group.applied.index + 1, behind(&log));
+    let (mut from, end) = (group.applied.index + 1, next_index(&log));
     // A crash may have come before the log dropped the entries that a snapshot contradicts.
     let is_any = from < end && log.state().last > Some(group.applied);
     if is_any
@@ -259,7 +259,7 @@ fn replay_group(store: &Store, log: &Log, group: &Group) -> Result<bool, Storage
 }
 
 /// The index behind the last entry.
-fn behind(log: &GroupLog) -> u64 {
+fn next_index(log: &GroupLog) -> u64 {
     log.state().last.map_or(0, |last| last.index + 1)
 }
 
@@ -277,19 +277,19 @@ fn payload(entry: log::Entry) -> Result<(LogId, Payload), StorageError> {
     Ok((entry.id, payload))
 }
 
-fn log_options(folder: &DataFolder, config: &Config) -> LogOptions {
+fn log_options(directory: &DataDirectory, config: &Config) -> LogOptions {
     /// Newest segments whose entries may stay.
-    const SEGMENTS_KEPT: u64 = 4;
+    const RETAINED_SEGMENTS: u64 = 4;
     /// Entries kept in memory for followers and for applying.
     const CACHE_BYTES: u64 = 32 << 20;
     LogOptions {
-        folder: folder.wal(),
+        directory: directory.wal(),
         disk: Arc::clone(&config.disk),
         segment_bytes: config.segment_bytes,
         spare_segments_max: usize::try_from(config.spare_segments_max).unwrap_or(0),
         batch_bytes_max: config.group_bytes_max,
         cache_bytes_max: CACHE_BYTES,
-        segments_kept: SEGMENTS_KEPT,
+        retained_segments: RETAINED_SEGMENTS,
         reserve_bytes: config.disk_reserve_bytes,
         salt: crate::runtime::random(),
         clock: Arc::clone(&config.clock),
@@ -310,12 +310,12 @@ enum IfAbsent {
 
 /// Opens the state, or creates it.
 fn open_store(
-    folder: &DataFolder,
+    directory: &DataDirectory,
     config: &Config,
     node: NodeId,
     absent: IfAbsent,
 ) -> Result<Store, StorageError> {
-    let (path, disk) = (folder.state(), config.disk.as_ref());
+    let (path, disk) = (directory.state(), config.disk.as_ref());
     let groups = first_groups(node);
     let store = match Store::open(path.clone(), Arc::clone(&config.disk), config.cache_bytes)? {
         Some(store) => store,
@@ -328,8 +328,8 @@ fn open_store(
                 .ok_or_else(|| StorageError::io("open", path, std::io::ErrorKind::NotFound.into()))?
         }
     };
-    store.upgrade(folder.newest_segment(disk)?, &groups)?;
-    folder.write_format(disk)?;
+    store.upgrade(directory.newest_segment(disk)?, &groups)?;
+    directory.write_format(disk)?;
     Ok(store)
 }
 

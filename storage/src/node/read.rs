@@ -10,58 +10,58 @@ use crate::{
     error::StorageError,
     kv::{KeyRange, Timestamp},
     range::{RangeId, Space},
-    rpc::{Answer, Failure, Lock, Query, encode_events},
+    rpc::{Failure, Lock, Query, Reply, encode_events},
     runtime::{self, Instant, Runtime},
-    state::{LockFound, Store, View},
+    state::{ObservedLock, Store, View},
 };
 
 /// Keys that are looked up on the spot: handing them to another thread would take longer.
 const KEYS_INLINE_MAX: usize = 16;
 
-fn locks(found: Vec<LockFound>) -> Vec<Lock> {
+fn locks(found: Vec<ObservedLock>) -> Vec<Lock> {
     found
         .into_iter()
-        .map(|LockFound { key, id, primary, deadline }| Lock { key, id, primary, deadline })
+        .map(|ObservedLock { key, id, primary, deadline }| Lock { key, id, primary, deadline })
         .collect()
 }
 
 /// Answers a query from a view.
-pub(crate) fn run(view: &View, space: Space, query: &Query, now: Timestamp) -> Result<Answer, StorageError> {
+pub(crate) fn run(view: &View, space: Space, query: &Query, now: Timestamp) -> Result<Reply, StorageError> {
     Ok(match query {
         Query::Values(keys) => {
             let read = view.batch_get(space, keys, now)?;
-            Answer::Values { values: read.found, locks: locks(read.locks) }
+            Reply::Values { values: read.result, locks: locks(read.locks) }
         }
         Query::Scan(range, limit) => {
             let read = view.scan_entries(space, range, *limit, now)?;
-            Answer::Page { page: read.found, locks: locks(read.locks) }
+            Reply::Page { page: read.result, locks: locks(read.locks) }
         }
         Query::ScanKeys(range, limit) => {
             let read = view.scan_keys(space, range, *limit, now)?;
-            Answer::Keys { page: read.found, locks: locks(read.locks) }
+            Reply::Keys { page: read.result, locks: locks(read.locks) }
         }
         Query::List(listing, range, limit) => {
             let read = view.list((space, *listing), range, *limit)?;
-            Answer::Page { page: read.found, locks: locks(read.locks) }
+            Reply::Page { page: read.result, locks: locks(read.locks) }
         }
         Query::Deque { key, from, limit } => {
             let read = view.deque(space, key, *from, *limit)?;
-            Answer::Deque {
-                length: read.found.length,
-                elements: read.found.elements,
+            Reply::Deque {
+                length: read.result.length,
+                elements: read.result.elements,
                 locks: locks(read.locks),
             }
         }
         Query::Expiry(key) => {
             let found = view.lock(space, key)?;
-            Answer::Expiry { expiry: view.expires(space, key)?, locks: locks(found.into_iter().collect()) }
+            Reply::Expiry { expiry: view.expires(space, key)?, locks: locks(found.into_iter().collect()) }
         }
-        Query::Decision { primary, id } => Answer::Decision(view.decision(space, primary, *id)?),
+        Query::Decision { primary, id } => Reply::Decision(view.decision(space, primary, *id)?),
     })
 }
 
 fn in_range(query: &Query, keys: &KeyRange) -> bool {
-    let reaches = |range: &KeyRange| {
+    let covers = |range: &KeyRange| {
         keys.contains(&range.start)
             && match (&range.end, &keys.end) {
                 (_, None) => true,
@@ -70,9 +70,9 @@ fn in_range(query: &Query, keys: &KeyRange) -> bool {
             }
     };
     match query {
-        Query::Values(wanted) => wanted.iter().all(|key| keys.contains(key)),
+        Query::Values(requested) => requested.iter().all(|key| keys.contains(key)),
         Query::Scan(range, _) | Query::ScanKeys(range, _) | Query::List(_, range, _) => {
-            range.is_empty() || reaches(range)
+            range.is_empty() || covers(range)
         }
         Query::Deque { key, .. } | Query::Expiry(key) | Query::Decision { primary: key, .. } => {
             keys.contains(key)
@@ -80,8 +80,8 @@ fn in_range(query: &Query, keys: &KeyRange) -> bool {
     }
 }
 
-enum Found {
-    Answer(Answer),
+enum ReadResult {
+    Reply(Reply),
     OtherVersion,
 }
 
@@ -92,23 +92,23 @@ fn find(
     query: &Query,
     now: Timestamp,
     check: bool,
-) -> Result<Found, StorageError> {
+) -> Result<ReadResult, StorageError> {
     // One view, so that the version and the data are of one moment.
     let view = store.view()?;
     let descriptor = match view.check(range, version)? {
         Ok(descriptor) => descriptor,
         Err(Refusal::Version(descriptor)) if !check => descriptor,
-        Err(_) => return Ok(Found::OtherVersion),
+        Err(_) => return Ok(ReadResult::OtherVersion),
     };
     if check && !in_range(query, &descriptor.keys) {
-        return Ok(Found::OtherVersion);
+        return Ok(ReadResult::OtherVersion);
     }
-    run(&view, descriptor.space, query, now).map(Found::Answer)
+    run(&view, descriptor.space, query, now).map(ReadResult::Reply)
 }
 
 impl Node {
     /// Answers a query of a range from what is applied here.
-    pub(super) async fn query(&self, range: RangeId, version: u64, query: Query) -> Result<Answer, Failure> {
+    pub(super) async fn query(&self, range: RangeId, version: u64, query: Query) -> Result<Reply, Failure> {
         let now = self.shared.config.clock.wall();
         let check = !self.shared.config.sabotage.no_version_check;
         let store = Arc::clone(self.store());
@@ -120,8 +120,8 @@ impl Node {
             runtime::blocking(move || find(&store, range, version, &query, now, check)).await
         };
         match found {
-            Ok(Found::Answer(answer)) => Ok(answer),
-            Ok(Found::OtherVersion) => Err(self.other_version(range)),
+            Ok(ReadResult::Reply(reply)) => Ok(reply),
+            Ok(ReadResult::OtherVersion) => Err(self.other_version(range)),
             Err(StorageError::RangeAbsent { .. }) => Err(Failure::NotHere { range }),
             Err(error) => Err(self.damaged(error)),
         }
@@ -142,14 +142,14 @@ impl Node {
         keys: &KeyRange,
         after: u64,
         wait: Duration,
-    ) -> Result<Answer, Failure> {
+    ) -> Result<Reply, Failure> {
         /// The time between two looks at the ring of events.
         const LOOK_EVERY: Duration = Duration::from_millis(20);
         let compacted = |oldest| Failure::Compacted { range, oldest };
         if !self.has_replica(range)
             && let Some(events) = self.store().events_after_merge(range, after)
         {
-            return Ok(Answer::Bytes(encode_events(&events.map_err(|missed| compacted(missed.floor))?)));
+            return Ok(Reply::Bytes(encode_events(&events.map_err(|missed| compacted(missed.floor))?)));
         }
         let group = self.use_group(range).await?;
         // Only the leader answers: another replica may have applied less, and a watcher that moves between
@@ -174,7 +174,7 @@ impl Node {
             events.events.retain(|event| event.concerns(keys));
             let left = wait.saturating_sub(begun.elapsed());
             if !events.events.is_empty() || left.is_zero() {
-                return Ok(Answer::Bytes(encode_events(&events)));
+                return Ok(Reply::Bytes(encode_events(&events)));
             }
             Runtime::sleep(LOOK_EVERY.min(left)).await;
         }
@@ -187,11 +187,11 @@ impl Node {
         range: RangeId,
         after: u64,
         issued: crate::kv::Timestamp,
-    ) -> Result<Answer, Failure> {
+    ) -> Result<Reply, Failure> {
         if self.has_replica(range) || self.store().events_after_merge(range, after).is_none() {
             self.use_group(range).await?.barrier().await?;
         }
-        let Some((started, last_entries)) = self.start.get() else { return Ok(Answer::Done) };
+        let Some((started, last_entries)) = self.start.get() else { return Ok(Reply::Done) };
         let clock = &self.shared.config.clock;
         let age = Duration::from_millis(clock.wall().0.saturating_sub(issued.0));
         let last = last_entries.get(&range).map_or(0, |last| last.index);
@@ -200,6 +200,6 @@ impl Node {
         if age > uptime && after > last {
             return Err(Failure::Compacted { range, oldest: after.saturating_add(1) });
         }
-        Ok(Answer::Done)
+        Ok(Reply::Done)
     }
 }

@@ -207,8 +207,8 @@ impl Node {
         let applied = group.applied;
         if log.state().last.is_some_and(|last| last < applied && last.index >= applied.index) {
             // A crash came before the log durably dropped the entries that a snapshot contradicts.
-            let kept = applied.index.checked_sub(1);
-            log.truncate_after(kept).map_err(|error| self.failure(error))?;
+            let stored = applied.index.checked_sub(1);
+            log.truncate_after(stored).map_err(|error| self.failure(error))?;
         }
         let group =
             crate::raft::group::Group::start(&group.descriptor, log, self.shared.clone(), slept).await?;
@@ -259,7 +259,7 @@ impl Node {
         self.shared.log.close();
         self.join_workers().await;
         self.store().close();
-        drop(self.folder.lock().take());
+        drop(self.directory.lock().take());
         match (self.shared.health.poisoned(), durable) {
             (Some(error), _) => Err(error),
             // The log keeps what the state lacks, and the next opening reads it.

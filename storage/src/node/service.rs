@@ -22,7 +22,7 @@ use crate::{
         message::{RaftReply, RaftRequest},
     },
     range::RangeId,
-    rpc::{Answer, Failure, Identity, ReadMode, Request, encode_result},
+    rpc::{Failure, Identity, ReadMode, Reply, Request, encode_result},
     runtime::Runtime,
     state,
 };
@@ -38,7 +38,7 @@ impl Handler for NodeHandler {
         let node = self.0.upgrade();
         Box::pin(async move {
             match (node, lane) {
-                (Some(node), Lane::Client) => encode_result(&node.answer_bytes(request).await),
+                (Some(node), Lane::Client) => encode_result(&node.respond_to_bytes(request).await),
                 (Some(node), Lane::Raft | Lane::Snapshot) => node.receive(request).await.encode(),
                 (None, Lane::Client) => encode_result(&Err(Failure::Busy("the node is stopping".into()))),
                 (None, Lane::Raft | Lane::Snapshot) => {
@@ -60,7 +60,7 @@ impl Node {
         }
     }
 
-    async fn answer_bytes(&self, request: Bytes) -> Result<Answer, Failure> {
+    async fn respond_to_bytes(&self, request: Bytes) -> Result<Reply, Failure> {
         let malformed = |reason| Failure::Invalid(format!("a malformed request: {reason}"));
         let request = Request::decode(request).map_err(malformed)?;
         if let Request::Propose { proposal, .. } | Request::ProposeToDelete { proposal, .. } = &request {
@@ -72,25 +72,25 @@ impl Node {
                 ));
             }
         }
-        self.answer(request).await
+        self.respond(request).await
     }
 
     /// Answers a request.
-    pub(crate) async fn answer(&self, request: Request) -> Result<Answer, Failure> {
+    pub(crate) async fn respond(&self, request: Request) -> Result<Reply, Failure> {
         if request.is_for_data() {
             // A sole voter needs no message of another node to serve.
             let fenced = |reason| Failure::Busy(format!("node {}: {reason}", self.id()));
             self.shared.health.fence.check_open().map_err(fenced)?;
         }
         match request {
-            Request::Identify => Ok(Answer::Identity(self.identify())),
+            Request::Identify => Ok(Reply::Identity(self.identify())),
             Request::Propose { range, proposal } => {
                 let (index, response) = self.propose(range, proposal).await?;
-                Ok(Answer::Response { index, response: response.encode() })
+                Ok(Reply::Response { index, response: response.encode() })
             }
             Request::ProposeToDelete { range, proposal } => {
                 let (index, response) = self.propose_for(Purpose::Delete, range, proposal).await?;
-                Ok(Answer::Response { index, response: response.encode() })
+                Ok(Reply::Response { index, response: response.encode() })
             }
             Request::Read { range, version, mode, query } => {
                 let group = self.use_group(range).await?;
@@ -99,7 +99,7 @@ impl Node {
                 self.query(range, version, query).await
             }
             Request::ReadIndex { range } => {
-                Ok(Answer::Index(self.use_group(range).await?.read_index().await?))
+                Ok(Reply::Index(self.use_group(range).await?.read_index().await?))
             }
             Request::Watch { range, keys, after, wait } => self.watch(range, &keys, after, wait).await,
             Request::Resume { range, after, issued } => self.resume(range, after, issued).await,
@@ -109,11 +109,11 @@ impl Node {
             }
             Request::Vacuum { ticket, everywhere } => self.vacuum_of(ticket, everywhere),
             Request::Version => {
-                let (folder, disk) = (self.shared.health.folder(), self.shared.config.disk.as_ref());
+                let (directory, disk) = (self.shared.health.directory(), self.shared.config.disk.as_ref());
                 let text = self.version.get().map_or(env!("CARGO_PKG_VERSION"), String::as_str).to_owned();
-                let lock = crate::data_folder::lock_text(folder, disk);
-                let is_cluster_upgraded = crate::data_folder::allows_merges(folder, disk);
-                Ok(Answer::Bytes(
+                let lock = crate::data_directory::lock_text(directory, disk);
+                let is_cluster_upgraded = crate::data_directory::allows_merges(directory, disk);
+                Ok(Reply::Bytes(
                     crate::rpc::Version {
                         text,
                         is_cluster_upgraded,
@@ -136,7 +136,7 @@ impl Node {
             | Request::Admin(_) => {
                 let placement = self.placement.read().as_ref().map(Weak::upgrade);
                 match placement {
-                    Some(Some(placement)) => placement.answer(request).await,
+                    Some(Some(placement)) => placement.respond(request).await,
                     // The node is stopping.
                     Some(None) => Err(Failure::NotLeader { range: RangeId::PLACEMENT, leader: None }),
                     None => Err(Failure::Invalid("this node is not part of a cluster".into())),
@@ -146,7 +146,7 @@ impl Node {
     }
 
     /// Makes sure that the state durably has a range in this version or a later one.
-    async fn persist(&self, range: RangeId, version: u64) -> Result<Answer, Failure> {
+    async fn persist(&self, range: RangeId, version: u64) -> Result<Reply, Failure> {
         let has_it = |groups: &BTreeMap<RangeId, state::Group>| {
             groups.get(&range).is_some_and(|group| group.descriptor.version >= version)
         };
@@ -154,20 +154,20 @@ impl Node {
         if applier.spaced().is_some_and(|groups| has_it(&groups))
             || has_it(&applier.checkpoint().await.map_err(|error| self.failure(error))?)
         {
-            return Ok(Answer::Done);
+            return Ok(Reply::Done);
         }
         Err(Failure::Busy(format!("node {} does not have version {version} of range {range}", self.id())))
     }
 
     /// The checksum that this replica computed when it applied `index`.
-    async fn checksum(&self, range: RangeId, index: u64) -> Result<Answer, Failure> {
+    async fn checksum(&self, range: RangeId, index: u64) -> Result<Reply, Failure> {
         const LOOK_EVERY: Duration = Duration::from_millis(10);
         let mut waited = Duration::ZERO;
         // The checksum is computed in the background, which takes as long as reading the range.
         while waited < self.shared.config.attempt_timeout {
             waited += LOOK_EVERY;
             match self.checksums.lock().get(&range) {
-                Some((at, checksum)) if *at == index => return Ok(Answer::Index(*checksum)),
+                Some((at, checksum)) if *at == index => return Ok(Reply::Index(*checksum)),
                 Some((at, _)) if *at > index => break,
                 _ => {}
             }
@@ -202,12 +202,12 @@ impl Node {
     /// Waits, once in the node's life, until another node has told the time: by a wrong clock, a new leader
     /// could remove values and sessions that have not expired.
     async fn wait_for_time(&self) {
-        const PATIENCE: Duration = Duration::from_secs(2);
+        const TIMEOUT: Duration = Duration::from_secs(2);
         const LOOK_EVERY: Duration = Duration::from_millis(20);
         let mut waited = Duration::ZERO;
         let has_others = || self.transport().peers().iter().any(|peer| peer.node != self.id());
         while !self.has_time.load(Ordering::Relaxed) {
-            if self.clock.has_heard() || waited >= PATIENCE || !has_others() {
+            if self.clock.has_heard() || waited >= TIMEOUT || !has_others() {
                 self.has_time.store(true, Ordering::Relaxed);
                 return;
             }
@@ -292,10 +292,10 @@ impl Node {
                     return group.barrier().await;
                 }
                 let request = Request::ReadIndex { range }.encode();
-                let answer = self.transport().call(leader, Lane::Client, request, APPLY_TIMEOUT).await;
-                let answer = answer.map_err(|error| Failure::Busy(error.to_string()))?;
-                match crate::rpc::decode_result(answer) {
-                    Ok(Ok(Answer::Index(index))) => group.wait_applied(index, APPLY_TIMEOUT).await,
+                let reply = self.transport().call(leader, Lane::Client, request, APPLY_TIMEOUT).await;
+                let reply = reply.map_err(|error| Failure::Busy(error.to_string()))?;
+                match crate::rpc::decode_result(reply) {
+                    Ok(Ok(Reply::Index(index))) => group.wait_applied(index, APPLY_TIMEOUT).await,
                     Ok(Err(failure)) => Err(failure),
                     Ok(Ok(_)) | Err(_) => Err(Failure::Broken("an unexpected response".into())),
                 }

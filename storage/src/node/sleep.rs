@@ -53,7 +53,7 @@ impl Node {
             && group.leads()
         {
             // A leader takes no writes until a quorum has answered it again.
-            let _unanswered =
+            let _ignored =
                 Runtime::timeout(self.shared.config.raft.heartbeat_interval, group.barrier()).await;
         }
         Ok(())
@@ -66,9 +66,9 @@ impl Node {
     }
 
     /// Returns the ranges of the sleeping replicas that pass a test.
-    pub(crate) fn sleepers(&self, is_wanted: impl Fn(&Sleeper) -> bool) -> Vec<RangeId> {
+    pub(crate) fn sleepers(&self, filter: impl Fn(&Sleeper) -> bool) -> Vec<RangeId> {
         let replicas = self.replicas.read();
-        replicas.asleep.iter().filter(|(_, sleeper)| is_wanted(sleeper)).map(|(range, _)| *range).collect()
+        replicas.asleep.iter().filter(|(_, sleeper)| filter(sleeper)).map(|(range, _)| *range).collect()
     }
 
     #[cfg(all(test, simulation))]

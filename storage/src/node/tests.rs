@@ -12,7 +12,7 @@ use super::{Node, NodeHandler, NodeIdentity, Opened};
 use crate::{
     action::{Action, Proposal},
     config::Config,
-    data_folder::DataFolder,
+    data_directory::DataDirectory,
     error::StorageError,
     kv::{KeyRange, Timestamp, Transaction, WriteBatch},
     log::{Entry, Vote},
@@ -62,12 +62,12 @@ async fn settled(node: &Arc<Node>) {
 }
 
 async fn try_start(disk: &SimulatedDisk) -> Result<Arc<Node>, StorageError> {
-    let folder = DataFolder::open(Path::new("/data"), disk)?;
+    let directory = DataDirectory::open(Path::new("/data"), disk)?;
     let disk = Arc::new(disk.clone());
     // Small files: a disk in memory is copied at every crash.
     let config = Config { cache_bytes: 1 << 20, segment_bytes: 1 << 20, disk, ..Config::default() };
     let who = NodeIdentity { node: NodeId(4), cluster: 9, incarnation: 1 };
-    Node::start(Opened::open(folder, config, who, false)?, Arc::new(NoTransport)).await
+    Node::start(Opened::open(directory, config, who, false)?, Arc::new(NoTransport)).await
 }
 
 fn descriptor() -> RangeDescriptor {
@@ -108,12 +108,12 @@ async fn a_malformed_proposal_is_refused_before_it_is_in_the_log() {
     let split = Proposal { version: 3, session: None, now: Timestamp(0), action: split }.encode();
     for proposal in [Bytes::from_static(b"x"), put("a").slice(..20), split] {
         let request = Request::Propose { range: RANGE, proposal }.encode();
-        let answer = decode_result(handler.handle(Lane::Client, request).await).unwrap();
-        assert!(matches!(answer, Err(Failure::Invalid(_))), "{answer:?}");
+        let reply = decode_result(handler.handle(Lane::Client, request).await).unwrap();
+        assert!(matches!(reply, Err(Failure::Invalid(_))), "{reply:?}");
     }
     let request = Request::Propose { range: RANGE, proposal: put("a") }.encode();
-    let answer = decode_result(handler.handle(Lane::Client, request).await).unwrap();
-    assert!(answer.is_ok(), "{answer:?}");
+    let reply = decode_result(handler.handle(Lane::Client, request).await).unwrap();
+    assert!(reply.is_ok(), "{reply:?}");
     node.stop().await.unwrap();
 }
 
@@ -368,11 +368,11 @@ async fn a_read_error_that_passes_costs_no_replica() {
             }
             let _failed = node.stop().await;
         }
-        let is_behind_all = disk.heal();
+        let is_after_all = disk.heal();
         let node = start(&disk).await;
         assert!(is_installed(&node), "read {number}");
         node.stop().await.unwrap();
-        if is_behind_all {
+        if is_after_all {
             assert!(number > 10, "{number}");
             return;
         }
@@ -406,9 +406,9 @@ async fn a_log_gives_up_what_a_snapshot_shows_to_be_no_part_of_it() {
 
     let node = start(&disk).await;
     let entry = |index| Entry { id: LogId { term: 2, index }, tag: BLANK, payload: Bytes::new() };
-    let (tell, appended) = tokio::sync::oneshot::channel();
+    let (sender, appended) = tokio::sync::oneshot::channel();
     let log = node.shared.log.group(RANGE, None);
-    log.append((12..60).map(entry).collect(), Box::new(|done| tell.send(done).unwrap()));
+    log.append((12..60).map(entry).collect(), Box::new(|done| sender.send(done).unwrap()));
     appended.await.unwrap().unwrap();
     let (mut group, mut reader) = source.store().snapshot(RANGE).unwrap();
     group.applied = LogId { term: 3, index: 40 };

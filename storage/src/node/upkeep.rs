@@ -64,7 +64,7 @@ impl Node {
             let due = self.due_keys().await;
             let expiring = !due.is_empty();
             self.wake_leaders_of(due).await;
-            self.purge_sleepers(if is_full { self.shared.log.holders() } else { pinned.clone() }).await;
+            self.purge_sleepers(if is_full { self.shared.log.live_groups() } else { pinned.clone() }).await;
             for group in self.groups() {
                 group.shorten_log(is_full || pinned.binary_search(&group.range).is_ok()).await;
                 if expiring && group.leads() {
@@ -86,7 +86,7 @@ impl Node {
             }
             // Entries that the state does not have durably stay in the log.
             let _not_durable = self.shared.applier.checkpoint().await;
-            self.purge_sleepers(log.holders()).await;
+            self.purge_sleepers(log.live_groups()).await;
             for group in self.groups() {
                 group.shorten_log(true).await;
             }

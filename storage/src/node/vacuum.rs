@@ -8,14 +8,14 @@ use parking_lot::Mutex;
 
 use super::{Node, WAKES_MAX};
 use crate::{
-    data_folder::keys,
+    data_directory::keys,
     disk::Disk,
     error::StorageError,
     network::Lane,
+    quarantine,
     range::{NodeId, RangeId},
-    rpc::{Answer, Failure, NodeVacuum, ReadMode, Request, decode_result, decode_vacuums, encode_vacuums},
+    rpc::{Failure, NodeVacuum, ReadMode, Reply, Request, decode_result, decode_vacuums, encode_vacuums},
     runtime::{self, Instant, Runtime},
-    set_aside,
     state::Rewrite,
 };
 
@@ -36,13 +36,11 @@ pub(super) struct Vacuums {
 }
 
 impl Node {
-    /// Starts the vacuum of a new ticket; answers [`Answer::Done`] until it has ended, and then with its results.
-    pub(super) fn vacuum_of(&self, ticket: u64, everywhere: bool) -> Result<Answer, Failure> {
+    /// Starts the vacuum of a new ticket; answers [`Reply::Done`] until it has ended, and then with its results.
+    pub(super) fn vacuum_of(&self, ticket: u64, everywhere: bool) -> Result<Reply, Failure> {
         let mut tickets = self.vacuums.tickets.lock();
         if let Some((_, results)) = tickets.iter().find(|(known, _)| *known == ticket) {
-            return Ok(results
-                .as_ref()
-                .map_or(Answer::Done, |results| Answer::Bytes(encode_vacuums(results))));
+            return Ok(results.as_ref().map_or(Reply::Done, |results| Reply::Bytes(encode_vacuums(results))));
         }
         let node = self.this.upgrade().ok_or_else(|| Failure::Busy("the node is stopping".into()))?;
         while tickets.len() >= RESULTS_MAX && tickets.pop_front_if(|(_, results)| results.is_some()).is_some()
@@ -61,7 +59,7 @@ impl Node {
                 *slot = Some(results);
             }
         }));
-        Ok(Answer::Done)
+        Ok(Reply::Done)
     }
 
     fn other_nodes(&self) -> Vec<NodeId> {
@@ -72,20 +70,20 @@ impl Node {
     /// Has another node vacuum its files, and waits for as long as it responds.
     async fn vacuum_on(&self, node: NodeId) -> NodeVacuum {
         let request = Request::Vacuum { ticket: runtime::random(), everywhere: false }.encode();
-        let patience = self.shared.config.attempt_timeout;
+        let retry = self.shared.config.attempt_timeout;
         let mut heard = Instant::now();
         let bytes = loop {
-            let answer = self.transport().call(node, Lane::Client, request.clone(), patience).await;
-            match answer.map(decode_result) {
-                Ok(Ok(Ok(Answer::Done))) => heard = Instant::now(),
-                Ok(Ok(Ok(Answer::Bytes(bytes)))) => {
+            let reply = self.transport().call(node, Lane::Client, request.clone(), retry).await;
+            match reply.map(decode_result) {
+                Ok(Ok(Ok(Reply::Done))) => heard = Instant::now(),
+                Ok(Ok(Ok(Reply::Bytes(bytes)))) => {
                     let result = decode_vacuums(bytes).ok().and_then(|mut results| results.pop());
                     break result
                         .map_or_else(|| Err("its response is malformed".to_owned()), |result| result.bytes);
                 }
                 Ok(Ok(Err(Failure::Invalid(_)))) => break Err("it runs a version without VACUUM".to_owned()),
-                Ok(_) if heard.elapsed() > patience => break Err("it is stopping".to_owned()),
-                Err(error) if heard.elapsed() > patience => break Err(format!("it is unreachable: {error}")),
+                Ok(_) if heard.elapsed() > retry => break Err("it is stopping".to_owned()),
+                Err(error) if heard.elapsed() > retry => break Err(format!("it is unreachable: {error}")),
                 Ok(_) | Err(_) => {}
             }
             if self.is_stopping() {
@@ -111,16 +109,17 @@ impl Node {
             }
             try_join_all(ranges.iter().map(|range| self.catch_up(*range))).await?;
         }
-        let (disk, folder) = (Arc::clone(&self.shared.config.disk), self.shared.health.folder().to_owned());
+        let (disk, directory) =
+            (Arc::clone(&self.shared.config.disk), self.shared.health.directory().to_owned());
         runtime::blocking(move || {
-            set_aside::remove_quarantined(&folder, disk.as_ref())?;
-            clear_cache(&folder.join("cache"), disk.as_ref())
+            quarantine::remove_quarantined(&directory, disk.as_ref())?;
+            clear_cache(&directory.join("cache"), disk.as_ref())
         })
         .await?;
         self.renew_log().await?;
         self.rewrite_state().await?;
         // This process has written every file that is left, which completes a rotation of keys.
-        keys::list_only_current(self.shared.health.folder(), self.shared.config.disk.as_ref())?;
+        keys::list_only_current(self.shared.health.directory(), self.shared.config.disk.as_ref())?;
         Ok((before, bytes()?))
     }
 
@@ -156,17 +155,17 @@ impl Node {
         let (begun, timeout) = (Instant::now(), self.shared.config.request_timeout);
         log.renew();
         log.retried().await;
-        while let Some(holders) = log.unrenewed() {
+        while let Some(groups) = log.unrenewed() {
             let durable = self.shared.applier.checkpoint().await;
-            for group in holders.iter().filter_map(|range| self.group(*range).ok()) {
+            for group in groups.iter().filter_map(|range| self.group(*range).ok()) {
                 group.shorten_log(true).await;
             }
-            self.purge_sleepers(holders.clone()).await;
+            self.purge_sleepers(groups.clone()).await;
             log.retried().await;
             self.check_running()?;
             if begun.elapsed() > timeout {
                 durable?;
-                let reason = match holders.first() {
+                let reason = match groups.first() {
                     Some(range) => format!("its log keeps entries of range {range} that a follower lacks"),
                     None => "its log cannot begin a new segment".to_owned(),
                 };
@@ -174,7 +173,7 @@ impl Node {
             }
             Runtime::sleep(POLL_EVERY).await;
         }
-        let wal = self.shared.health.folder().join("wal");
+        let wal = self.shared.health.directory().join("wal");
         self.shared.config.disk.sync_dir(&wal).map_err(|error| StorageError::io("sync", wal, error))
     }
 
@@ -188,18 +187,18 @@ impl Node {
         let node = Arc::clone(self);
         let proceed = move || node.check_running().and_then(|()| node.check_room(0));
         let (store, first) = (Arc::clone(self.store()), proceed.clone());
-        let (folder, disk) =
-            (self.shared.health.folder().join("state"), Arc::clone(&self.shared.config.disk));
+        let (directory, disk) =
+            (self.shared.health.directory().join("state"), Arc::clone(&self.shared.config.disk));
         let rewrite = runtime::blocking(move || {
-            let (mut rewrite, mut before) = (Rewrite::begin(&folder, disk)?, u64::MAX);
+            let (mut rewrite, mut before) = (Rewrite::begin(&directory, disk)?, u64::MAX);
             for _ in 0..PASSES_MAX {
                 let view = store.view()?;
-                let behind = rewrite.bytes_behind(&view)?;
-                if behind == 0 || behind > before / 2 {
+                let pending = rewrite.pending_bytes(&view)?;
+                if pending == 0 || pending > before / 2 {
                     break;
                 }
                 rewrite.catch_up(&view, &first)?;
-                before = behind;
+                before = pending;
             }
             rewrite.sync().map(|()| rewrite)
         });
@@ -214,19 +213,19 @@ impl Node {
         let (available, needed) = (health.free_bytes(), bytes + bytes / 8 + reserve);
         match available >= needed {
             true => Ok(()),
-            false => Err(StorageError::DiskFull { path: health.folder().to_owned(), available, needed }),
+            false => Err(StorageError::DiskFull { path: health.directory().to_owned(), available, needed }),
         }
     }
 }
 
 /// Removes the local copies of values that are stored elsewhere.
-fn clear_cache(folder: &Path, disk: &dyn Disk) -> Result<(), StorageError> {
-    let names = disk.read_dir(folder);
+fn clear_cache(directory: &Path, disk: &dyn Disk) -> Result<(), StorageError> {
+    let names = disk.read_dir(directory);
     let removed = names.and_then(|names| {
         let removals = names
             .iter()
             .filter(|name| crate::is_cache_file(name))
-            .map(|name| disk.remove(&folder.join(name)));
+            .map(|name| disk.remove(&directory.join(name)));
         removals
             .filter_map(Result::err)
             .find(|error| error.kind() != io::ErrorKind::NotFound)
@@ -234,7 +233,7 @@ fn clear_cache(folder: &Path, disk: &dyn Disk) -> Result<(), StorageError> {
     });
     match removed {
         Err(error) if error.kind() != io::ErrorKind::NotFound => {
-            Err(StorageError::io("clear", folder, error))
+            Err(StorageError::io("clear", directory, error))
         }
         _ => Ok(()),
     }

@@ -146,7 +146,7 @@ impl Driver {
                 return Err(PlacementError::NoLeader { range: *range });
             }
             let mut operators = self.operators.iter();
-            if let Some((range, _)) = operators.find(|(_, operator)| operator.wants(node)) {
+            if let Some((range, _)) = operators.find(|(_, operator)| operator.targets(node)) {
                 return Err(PlacementError::RangeBusy { range: *range });
             }
         }

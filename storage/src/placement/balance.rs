@@ -102,14 +102,14 @@ impl Driver {
         nodes.sort_by_key(|node| (std::cmp::Reverse(leaders(node)), *node));
         for from in nodes {
             // A search in breadth; each node is stored with the step that reached it.
-            let mut reached = BTreeMap::<NodeId, Option<(NodeId, RangeId)>>::from([(from, None)]);
+            let mut visited = BTreeMap::<NodeId, Option<(NodeId, RangeId)>>::from([(from, None)]);
             let mut queue = VecDeque::from([from]);
             while let Some(node) = queue.pop_front() {
                 if leaders(&from) >= leaders(&node) + 2 {
-                    return way_to(node, &reached);
+                    return way_to(node, &visited);
                 }
                 for (next, range) in edges.get(&node).into_iter().flatten() {
-                    reached.entry(*next).or_insert_with(|| {
+                    visited.entry(*next).or_insert_with(|| {
                         queue.push_back(*next);
                         Some((node, *range))
                     });
@@ -188,9 +188,9 @@ impl Driver {
 }
 
 /// Returns the steps by which `node` was reached.
-fn way_to(mut node: NodeId, reached: &BTreeMap<NodeId, Option<(NodeId, RangeId)>>) -> Vec<(RangeId, Task)> {
+fn way_to(mut node: NodeId, visited: &BTreeMap<NodeId, Option<(NodeId, RangeId)>>) -> Vec<(RangeId, Task)> {
     let mut steps = Vec::new();
-    while let Some(Some((from, range))) = reached.get(&node) {
+    while let Some(Some((from, range))) = visited.get(&node) {
         steps.push((*range, Task::Leader { from: *from, to: node }));
         node = *from;
     }

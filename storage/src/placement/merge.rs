@@ -35,15 +35,16 @@ impl Driver {
                 FROZEN_BYTES_MAX >> 20
             ));
         }
-        let left =
-            self.partner(range, now).map_err(|reason| format!("range {id} cannot be merged: {reason}"))?;
+        let left = self
+            .left_neighbour(range, now)
+            .map_err(|reason| format!("range {id} cannot be merged: {reason}"))?;
         let task = Task::Merge { into: left.report.descriptor.id };
         self.start(id, Operator { task, reason: Reason::Manual, started: now });
         Ok(())
     }
 
     /// Returns the range on the left, if a merge with it can end quickly: the other range is unavailable meanwhile.
-    fn partner(&self, right: &RangeMemory, now: Timestamp) -> Result<&RangeMemory, &'static str> {
+    fn left_neighbour(&self, right: &RangeMemory, now: Timestamp) -> Result<&RangeMemory, &'static str> {
         let descriptor = &right.report.descriptor;
         if descriptor.keys.start.is_empty() {
             return Err("there is no range before it");
@@ -79,7 +80,7 @@ impl Driver {
         if !(is_small && is_past(right.calm_since) && is_past(right.written) && self.may_move(1, now)) {
             return None;
         }
-        let (left, id) = (self.partner(right, now).ok()?, right.report.descriptor.id);
+        let (left, id) = (self.left_neighbour(right, now).ok()?, right.report.descriptor.id);
         // Repairs come first: a merge counts as a move.
         let is_in_the_way = |operator: &Operator| {
             operator.reason <= Reason::Domains || operator.task == Task::Merge { into: id }

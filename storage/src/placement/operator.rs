@@ -67,7 +67,7 @@ impl Operator {
     }
 
     /// Returns whether the operator wants a replica on this node.
-    pub(crate) fn wants(&self, node: NodeId) -> bool {
+    pub(crate) fn targets(&self, node: NodeId) -> bool {
         self.task == Task::Follow(node) || matches!(&self.task, Task::Voters(goal) if goal.contains(&node))
     }
 

@@ -55,7 +55,7 @@ pub(crate) struct Registry {
     /// Ranges that were found to be absorbed, until the driver has forgotten them.
     absorbed: Vec<RangeId>,
     /// The value of the driver's key that a change must find.
-    found: Option<Value>,
+    stored_mark: Option<Value>,
     /// The mark that the next change writes at that key.
     mark: Mark,
     next_range: u64,
@@ -75,7 +75,7 @@ impl Registry {
         entries: impl IntoIterator<Item = (Key, Value)>,
         term: u64,
     ) -> Result<Self, PlacementError> {
-        let (mut cluster, mut ids, mut found) = (None, None, None);
+        let (mut cluster, mut ids, mut stored_mark) = (None, None, None);
         let (mut nodes, mut ranges) = (BTreeMap::new(), BTreeMap::new());
         for (key, value) in entries {
             let corrupt = |reason| PlacementError::Corrupt { key: key.clone(), reason };
@@ -83,7 +83,7 @@ impl Registry {
                 codec::RegistryKey::Cluster => {
                     cluster = Some(codec::decode_cluster(value).map_err(corrupt)?);
                 }
-                codec::RegistryKey::Driver => found = Some(value),
+                codec::RegistryKey::Driver => stored_mark = Some(value),
                 codec::RegistryKey::Ids => ids = Some(codec::decode_ids(value).map_err(corrupt)?),
                 codec::RegistryKey::Node(id) => {
                     nodes.insert(id, codec::decode_node(id, value).map_err(corrupt)?);
@@ -96,7 +96,7 @@ impl Registry {
         let (cluster, settings) = cluster.ok_or(PlacementError::Incomplete { key: "cluster" })?;
         settings.check()?;
         let reserved = ids.ok_or(PlacementError::Incomplete { key: "ids" })?;
-        let before = found.clone().map(codec::decode_mark).transpose();
+        let before = stored_mark.clone().map(codec::decode_mark).transpose();
         let before = before.map_err(|reason| PlacementError::Corrupt { key: codec::driver_key(), reason })?;
         // The same leader may load twice in one term.
         let change = before.filter(|mark| mark.term == term).map_or(0, |mark| mark.change.wrapping_add(1));
@@ -107,7 +107,7 @@ impl Registry {
             starts: ranges.values().map(|range: &RangeRecord| start_of(&range.descriptor)).collect(),
             absorbed: Vec::new(),
             ranges,
-            found,
+            stored_mark,
             mark: Mark { term, change },
             next_range: reserved,
             reserved,
@@ -145,8 +145,8 @@ impl Registry {
         }
         let (key, mark) = (codec::driver_key(), codec::encode_mark(self.mark));
         self.mark.change = self.mark.change.wrapping_add(1);
-        let condition = match self.found.replace(mark.clone()) {
-            Some(found) => Condition::Equals(key.clone(), found),
+        let condition = match self.stored_mark.replace(mark.clone()) {
+            Some(stored_mark) => Condition::Equals(key.clone(), stored_mark),
             None => Condition::Absent(key.clone()),
         };
         let mut batch = WriteBatch::new();

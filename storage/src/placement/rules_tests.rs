@@ -413,7 +413,7 @@ fn a_learner_whose_addition_was_never_committed_is_dropped() {
 }
 
 #[test]
-fn a_learner_that_nobody_wants_is_tidied() {
+fn a_learner_that_no_operator_targets_is_removed() {
     let mut bench = Bench::new(Settings::default(), 4, vec![range(2, &[1, 2, 3])]);
     bench.range(R).learners = nodes([4]);
     bench.run(1, &[]);

@@ -21,7 +21,7 @@ type Rule = fn(&Driver, &RangeMemory, &BTreeMap<NodeId, Load>, Timestamp) -> Opt
 
 /// Returns the number of voters to which a range grows on so many nodes. It is odd, since an even number survives no
 /// more failures than one fewer.
-pub(crate) fn voters_wanted(replicas: usize, nodes: usize) -> usize {
+pub(crate) fn target_voters(replicas: usize, nodes: usize) -> usize {
     let possible = replicas.min(nodes);
     if possible.is_multiple_of(2) { possible.saturating_sub(1) } else { possible }
 }
@@ -115,9 +115,9 @@ impl Driver {
         // A lost voter only weakens its range: without it, fewer voters must agree, and the same ones can.
         let stays =
             |node: &NodeId| health(node) != Health::Lost && self.registry.state(*node) != NodeState::Removed;
-        let kept: BTreeSet<NodeId> = voters.iter().copied().filter(stays).collect();
-        if kept.len() < voters.len() {
-            return self.has_quorum(range, &kept, now).then_some(Task::Voters(kept));
+        let remaining: BTreeSet<NodeId> = voters.iter().copied().filter(stays).collect();
+        if remaining.len() < voters.len() {
+            return self.has_quorum(range, &remaining, now).then_some(Task::Voters(remaining));
         }
         if voters.len() > settings.replicas {
             return self.remove_surplus(range, loads, now);
@@ -131,7 +131,7 @@ impl Driver {
             return Some(Task::Voters(goal));
         }
         // A range grows at once, and is never shrunk for this: one with two voters keeps both.
-        let target = voters_wanted(settings.replicas, voters.len() + self.candidates(range, now).len());
+        let target = target_voters(settings.replicas, voters.len() + self.candidates(range, now).len());
         let missing = target.checked_sub(voters.len()).filter(|missing| *missing > 0)?;
         self.choose(range, voters, missing, loads, now).map(Task::Voters)
     }

@@ -118,7 +118,7 @@ fn unsettled(model: &Model, zones: bool) -> Option<String> {
         .filter(|record| record.state == NodeState::Active && model.nodes[&record.id].alive)
         .map(|record| record.id)
         .collect();
-    let wanted = if active.len() >= 3 { 3 } else { 1 };
+    let expected = if active.len() >= 3 { 3 } else { 1 };
     let (mut leaders, mut weights) = (BTreeMap::<NodeId, i64>::new(), BTreeMap::<NodeId, u64>::new());
     active.iter().for_each(|node| {
         leaders.insert(*node, 0);
@@ -127,8 +127,8 @@ fn unsettled(model: &Model, zones: bool) -> Option<String> {
     let mut heaviest = 0;
     for group in model.groups.values() {
         let settled = group.outgoing.is_empty() && group.learners.is_empty();
-        if !settled || group.voters.len() < wanted || group.voters.len() > 3 {
-            return Some(format!("wanted {wanted} voters: {group:?}"));
+        if !settled || group.voters.len() < expected || group.voters.len() > 3 {
+            return Some(format!("wanted {expected} voters: {group:?}"));
         }
         // Without another node to replace it, a voter that is down stays.
         let may_stay = |node: &NodeId| active.len() < 3 && model.nodes[node].dead_for_ever;
@@ -151,7 +151,7 @@ fn unsettled(model: &Model, zones: bool) -> Option<String> {
         return Some(format!("leaders: {leaders:?}"));
     }
     let spread = weights.values().max()? - weights.values().min()?;
-    if !zones && wanted == 3 && spread > heaviest * 3 / 2 {
+    if !zones && expected == 3 && spread > heaviest * 3 / 2 {
         return Some(format!("weights: {weights:?}, heaviest range {heaviest}"));
     }
     for (id, node) in model.nodes.iter().filter(|(_, node)| node.alive) {

@@ -203,7 +203,7 @@ impl Group {
 
     /// Proposes an encoded proposal and waits until it is applied here.
     pub(crate) async fn propose(&self, proposal: Bytes) -> Result<(u64, Response), Failure> {
-        let mut write = std::pin::pin!(self.answer(self.raft.client_write(Command(proposal))));
+        let mut write = std::pin::pin!(self.wait_for_reply(self.raft.client_write(Command(proposal))));
         let written = loop {
             match Runtime::timeout(STALL_TIMEOUT, &mut write).await {
                 Ok(Ok(written)) => break written,
@@ -249,7 +249,7 @@ impl Group {
         if self.shared.config.sabotage.no_read_barrier {
             return Ok(());
         }
-        match self.answer(self.raft.ensure_linearizable(ReadPolicy::ReadIndex)).await {
+        match self.wait_for_reply(self.raft.ensure_linearizable(ReadPolicy::ReadIndex)).await {
             Ok(_) => Ok(()),
             Err(error) => Err(self.not_linearizable(error)),
         }
@@ -257,7 +257,7 @@ impl Group {
 
     /// Returns the index up to which a replica must have applied to answer a read that begins now.
     pub(crate) async fn read_index(&self) -> Result<u64, Failure> {
-        match self.answer(self.raft.get_read_linearizer(ReadPolicy::ReadIndex)).await {
+        match self.wait_for_reply(self.raft.get_read_linearizer(ReadPolicy::ReadIndex)).await {
             Ok(linearizer) => Ok(linearizer.read_log_id().index()),
             Err(error) => Err(self.not_linearizable(error)),
         }
@@ -357,7 +357,7 @@ impl Group {
         // Raft's state is asked, since its metrics are still empty just after the start.
         let alone =
             move |state: &RaftState<TypeConfig>| state.membership_state.effective().voter_ids().eq([node]);
-        self.answer(self.raft.with_raft_state(alone)).await.unwrap_or(false)
+        self.wait_for_reply(self.raft.with_raft_state(alone)).await.unwrap_or(false)
     }
 
     /// Waits until this replica leads; returns false if it does not within `timeout`.
@@ -371,7 +371,7 @@ impl Group {
     /// snapshot.
     pub(crate) async fn shorten_log(&self, pinned: bool) {
         /// Number of times its greatest length that the log may reach for the sake of a follower.
-        const PATIENCE: u64 = 4;
+        const LOG_LENGTH_FACTOR: u64 = 4;
         let max = self.shared.config.raft.log_bytes_max;
         let bytes = self.log.bytes();
         if bytes == 0 || (bytes <= max && !pinned) {
@@ -382,7 +382,7 @@ impl Group {
         let surplus = self.log.surplus(if pinned { 0 } else { max / 2 });
         let mut upto = surplus.min(durable);
         if let Some(lead) = self.lead()
-            && bytes <= max.saturating_mul(PATIENCE)
+            && bytes <= max.saturating_mul(LOG_LENGTH_FACTOR)
         {
             let silent_max = self.shared.config.raft.election_timeout * 4;
             let heard = lead.followers.iter().filter(|(node, progress)| {
@@ -405,7 +405,7 @@ impl Group {
     /// Waits for Raft's answer to a request, unless Raft has stopped.
     ///
     /// A request that is sent while Raft stops can stay in its channel, where nothing answers or drops it.
-    fn answer<T, E: From<Fatal<TypeConfig>>, R: Future<Output = Result<T, E>>>(
+    fn wait_for_reply<T, E: From<Fatal<TypeConfig>>, R: Future<Output = Result<T, E>>>(
         &self,
         request: R,
     ) -> impl Future<Output = Result<T, E>> + use<T, E, R> {
@@ -417,7 +417,7 @@ impl Group {
         };
         async move {
             match select(std::pin::pin!(request), std::pin::pin!(stopped)).await {
-                Either::Left((answer, _)) => answer,
+                Either::Left((reply, _)) => reply,
                 Either::Right(_) => Err(Fatal::Stopped.into()),
             }
         }

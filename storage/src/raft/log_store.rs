@@ -129,8 +129,8 @@ impl Entries {
     /// Returns the entries that the log has at present within these indexes.
     fn new(log: &GroupLog, range: &impl RangeBounds<u64>) -> Self {
         let (from, to) = bounds(range);
-        let behind = log.state().last.map_or(0, |last| last.index + 1);
-        Self { log: log.clone(), from, to: to.min(behind), ready: VecDeque::new() }
+        let next_index = log.state().last.map_or(0, |last| last.index + 1);
+        Self { log: log.clone(), from, to: to.min(next_index), ready: VecDeque::new() }
     }
 
     /// The next entry; the stream ends with the first error.

@@ -34,8 +34,8 @@ const BYTES_PER_SECOND_MIN: u64 = 1_000_000;
 
 /// Number of times in a row that a receiver may fail to answer whether it has installed a snapshot, and the
 /// pause before it is asked again.
-const UNANSWERED_MAX: u32 = 30;
-const ASK_AGAIN_AFTER: Duration = Duration::from_millis(500);
+const FAILED_POLLS_MAX: u32 = 30;
+const POLL_AGAIN_AFTER: Duration = Duration::from_millis(500);
 
 /// The times at which replicas last answered while they were sent a snapshot: a replica answers no heartbeat
 /// while it installs one.
@@ -43,7 +43,7 @@ const ASK_AGAIN_AFTER: Duration = Duration::from_millis(500);
 pub(crate) struct Receivers(Arc<Mutex<BTreeMap<NodeId, Instant>>>);
 
 impl Receivers {
-    fn answered(&self, node: NodeId) {
+    fn note_reply(&self, node: NodeId) {
         self.0.lock().insert(node, Instant::now());
     }
 
@@ -105,13 +105,13 @@ impl Connection {
             return Err(fenced("a newer replica was restored"));
         }
         let bytes: Bytes = request.encode(self.group.range);
-        let answer = self.group.transport.call(self.peer, lane, bytes, timeout).await;
-        let answer = answer.map_err(|error| match error {
+        let reply = self.group.transport.call(self.peer, lane, bytes, timeout).await;
+        let reply = reply.map_err(|error| match error {
             // Backing off costs less than asking a node that is down again and again.
             CallError::Unreachable { .. } => RPCError::Unreachable(Unreachable::new(&error)),
             error => RPCError::Network(NetworkError::new(&error)),
         })?;
-        RaftReply::decode(answer).map_err(|reason| {
+        RaftReply::decode(reply).map_err(|reason| {
             RPCError::Network(NetworkError::from_string(format!("malformed response: {reason}")))
         })
     }
@@ -187,22 +187,22 @@ impl Connection {
         timeout: Duration,
     ) -> Result<SnapshotResponse<TypeConfig>, StreamingError<TypeConfig>> {
         let end = RaftRequest::SnapshotEnd { vote, transfer, chunks };
-        let mut unanswered = 0;
+        let mut failed_polls = 0;
         loop {
             match self.call(Lane::Snapshot, &end, timeout).await {
                 Ok(RaftReply::Snapshot(response)) => {
-                    self.group.receivers.answered(self.peer);
+                    self.group.receivers.note_reply(self.peer);
                     return Ok(response);
                 }
                 Ok(RaftReply::More) => {
-                    self.group.receivers.answered(self.peer);
-                    unanswered = 0;
+                    self.group.receivers.note_reply(self.peer);
+                    failed_polls = 0;
                 }
                 Ok(other) => return Err(unexpected(&other).into()),
-                Err(error) if unanswered == UNANSWERED_MAX => return Err(error.into()),
+                Err(error) if failed_polls == FAILED_POLLS_MAX => return Err(error.into()),
                 Err(_) => {
-                    unanswered += 1;
-                    Runtime::sleep(ASK_AGAIN_AFTER).await;
+                    failed_polls += 1;
+                    Runtime::sleep(POLL_AGAIN_AFTER).await;
                 }
             }
         }
@@ -211,7 +211,7 @@ impl Connection {
     fn expect_more(&self, reply: RaftReply) -> Result<(), StreamingError<TypeConfig>> {
         match reply {
             RaftReply::More => {
-                self.group.receivers.answered(self.peer);
+                self.group.receivers.note_reply(self.peer);
                 Ok(())
             }
             other => Err(unexpected(&other).into()),

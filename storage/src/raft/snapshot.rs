@@ -94,12 +94,12 @@ const BEGIN_BYTES_MAX: u64 = 1 << 20;
 impl Incoming {
     pub(crate) fn create(
         disk: Arc<dyn Disk>,
-        folder: &Path,
+        directory: &Path,
         transfer: u64,
         descriptor: RangeDescriptor,
         meta: SnapshotMeta,
     ) -> Result<Self, StorageError> {
-        let path = folder.join(format!("{}-{transfer:016x}.snapshot", descriptor.id));
+        let path = directory.join(format!("{}-{transfer:016x}.snapshot", descriptor.id));
         let file = disk.open(&path, true).map_err(|error| StorageError::io("create", &path, error))?;
         Ok(Self { transfer, descriptor, meta, chunks: 0, disk, path, file, bytes: 0, needed: false })
     }
@@ -110,19 +110,19 @@ impl Incoming {
     }
 
     /// Files with whole snapshots of a range.
-    fn whole(disk: &dyn Disk, folder: &Path, range: RangeId) -> Result<Vec<PathBuf>, StorageError> {
-        let names = disk.read_dir(folder).map_err(|error| StorageError::io("list", folder, error))?;
+    fn whole(disk: &dyn Disk, directory: &Path, range: RangeId) -> Result<Vec<PathBuf>, StorageError> {
+        let names = disk.read_dir(directory).map_err(|error| StorageError::io("list", directory, error))?;
         let names = names.iter().filter(|name| Self::is_whole(name, range));
-        Ok(names.map(|name| folder.join(name)).collect())
+        Ok(names.map(|name| directory.join(name)).collect())
     }
 
     /// The snapshot that was being installed when the process ended, if it is still there and undamaged.
     pub(crate) fn find(
         disk: &Arc<dyn Disk>,
-        folder: &Path,
+        directory: &Path,
         group: &Group,
     ) -> Result<Option<Box<Self>>, StorageError> {
-        for path in Self::whole(disk.as_ref(), folder, group.descriptor.id)? {
+        for path in Self::whole(disk.as_ref(), directory, group.descriptor.id)? {
             match Self::reopen(Arc::clone(disk), path) {
                 Ok(incoming) if incoming.meta.applied == group.applied => {
                     return Ok(Some(Box::new(incoming)));
@@ -159,9 +159,9 @@ impl Incoming {
     }
 
     /// Removes the files of whole snapshots of a range.
-    pub(crate) fn discard(disk: &dyn Disk, folder: &Path, range: RangeId) {
+    pub(crate) fn discard(disk: &dyn Disk, directory: &Path, range: RangeId) {
         // Files that cannot be removed here are removed by the next opening.
-        for path in Self::whole(disk, folder, range).unwrap_or_default() {
+        for path in Self::whole(disk, directory, range).unwrap_or_default() {
             let _removed = disk.remove(&path);
         }
     }
@@ -204,8 +204,8 @@ impl Incoming {
         let path = self.path.with_extension(WHOLE);
         self.disk.rename(&self.path, &path).map_err(failed)?;
         self.path = path;
-        let folder = self.path.parent().unwrap_or(Path::new(""));
-        self.disk.sync_dir(folder).map_err(|error| StorageError::io("write", folder, error))?;
+        let directory = self.path.parent().unwrap_or(Path::new(""));
+        self.disk.sync_dir(directory).map_err(|error| StorageError::io("write", directory, error))?;
         self.needed = true;
         Ok(())
     }

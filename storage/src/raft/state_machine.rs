@@ -105,10 +105,10 @@ impl Machine {
             }
             if let Some(Response::Split { parent, child }) = response {
                 // No task receives this while the node is being opened or closed: opening starts all groups.
-                let _told = self.events.send(Event::Born { parent: parent.id, child: child.id });
+                let _ignored = self.events.send(Event::Born { parent: parent.id, child: child.id });
             }
             if response == &Some(Response::Merged) {
-                let _told = self.events.send(Event::Merged);
+                let _ignored = self.events.send(Event::Merged);
             }
         }
         Ok(responses.into_iter().map(Applied).collect())
@@ -206,12 +206,12 @@ impl RaftStateMachine<TypeConfig> for Machine {
         }
         loop {
             // RAFT-3: the snapshot is durable before the replica loses any data.
-            let (kept, rest) =
+            let (saved, rest) =
                 runtime::blocking(move || Ok((incoming.keep(), incoming))).await.map_err(other)?;
             incoming = rest;
-            match kept {
+            match saved {
                 Err(error) if error.is_full() => self.applier.wait_for_space().await.map_err(other)?,
-                kept => break kept.map_err(other)?,
+                saved => break saved.map_err(other)?,
             }
         }
         incoming.install(&self.applier).await.map_err(other)?;

@@ -54,14 +54,17 @@ fn outward(id: RaftLogId) -> Option<RaftLogId> {
     Some(to_raft_log_id(LogId { term, index: index.checked_sub(1)? }))
 }
 
-fn told(stored: &RaftStoredMembership, way: impl Fn(RaftLogId) -> Option<RaftLogId>) -> RaftStoredMembership {
+fn map_log_id(
+    stored: &RaftStoredMembership,
+    way: impl Fn(RaftLogId) -> Option<RaftLogId>,
+) -> RaftStoredMembership {
     RaftStoredMembership::new(stored.log_id().and_then(way), stored.membership().clone())
 }
 
 fn meta_outward(meta: &RaftSnapshotMeta) -> RaftSnapshotMeta {
     RaftSnapshotMeta {
         last_log_id: meta.last_log_id.and_then(outward),
-        last_membership: told(&meta.last_membership, outward),
+        last_membership: map_log_id(&meta.last_membership, outward),
     }
 }
 
@@ -95,9 +98,9 @@ impl Whole<Machine> {
             membership_id: meta.last_membership.log_id().as_ref().map(from_raft_log_id),
             membership: encode_membership(meta.last_membership.membership()),
         };
-        let folder = Path::new("/data/incoming");
+        let directory = Path::new("/data/incoming");
         let disk = Arc::new(SimulatedDisk::new());
-        let mut incoming = Incoming::create(disk, folder, transfer, descriptor, meta).unwrap();
+        let mut incoming = Incoming::create(disk, directory, transfer, descriptor, meta).unwrap();
         loop {
             let (chunk, rest) = reader.next_chunk().await.unwrap();
             let Some(chunk) = chunk else { return SnapshotData::Incoming(Box::new(incoming)) };
@@ -122,7 +125,7 @@ impl RaftStateMachine<TypeConfig> for Whole<Machine> {
 
     async fn applied_state(&mut self) -> Result<(Option<RaftLogId>, RaftStoredMembership), io::Error> {
         let (applied, membership) = self.0.applied_state().await?;
-        Ok((applied.and_then(outward), told(&membership, outward)))
+        Ok((applied.and_then(outward), map_log_id(&membership, outward)))
     }
 
     async fn apply<Strm>(&mut self, mut entries: Strm) -> Result<(), io::Error>
@@ -160,7 +163,7 @@ impl RaftStateMachine<TypeConfig> for Whole<Machine> {
     ) -> Result<(), io::Error> {
         let meta = RaftSnapshotMeta {
             last_log_id: meta.last_log_id.map(inward),
-            last_membership: told(&meta.last_membership, |id| Some(inward(id))),
+            last_membership: map_log_id(&meta.last_membership, |id| Some(inward(id))),
         };
         let snapshot = self.arrived(&meta, snapshot).await;
         self.0.install_snapshot(&meta, snapshot).await

@@ -106,9 +106,9 @@ impl Seat {
 /// Returns the outcome of a call, by its answer or the lack of one.
 ///
 /// With `copies`, the network may deliver a request twice: a refused request may still be done later.
-fn ended<R>(answer: Option<Result<R, StorageError>>, copies: bool) -> Ended<R> {
-    match answer {
-        Some(Ok(answer)) => Ended::Ok(answer),
+fn ended<R>(response: Option<Result<R, StorageError>>, copies: bool) -> Ended<R> {
+    match response {
+        Some(Ok(response)) => Ended::Ok(response),
         // The client promises that the request was not done and never will be.
         Some(Err(
             StorageError::Unavailable { .. } | StorageError::NodeFull { .. } | StorageError::DiskFull { .. },

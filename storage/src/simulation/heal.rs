@@ -29,7 +29,8 @@ pub(super) async fn heal(world: &Arc<World>) -> Result<(), String> {
     let end = now() + world.options.heal_within;
     for node in world.machines.iter().filter_map(|machine| machine.id()) {
         // A node that was drained is used again.
-        while let Err(reason) = world.ask(Admin::Drain { node, on: false }, Duration::from_secs(2)).await {
+        while let Err(reason) = world.request(Admin::Drain { node, on: false }, Duration::from_secs(2)).await
+        {
             world.check_broken()?;
             if now() > end {
                 return Err(format!("the placement driver does not answer: {reason}\n{}", describe(world)));
@@ -51,7 +52,8 @@ pub(super) async fn wait_well(world: &Arc<World>, within: Duration) -> Result<()
                 Some(what) => {
                     // An order to drain may have arrived late, or twice.
                     for node in status.nodes.iter().filter(|node| node.state == NodeState::Draining) {
-                        let _again = world.ask(Admin::Drain { node: node.id, on: false }, LOOK_EVERY).await;
+                        let _again =
+                            world.request(Admin::Drain { node: node.id, on: false }, LOOK_EVERY).await;
                     }
                     format!("{what}; {status:#?}")
                 }
@@ -108,15 +110,16 @@ fn trouble(world: &World, status: &Status) -> Option<String> {
 
 /// Splits the keys into a few ranges before anything else is done, so that transactions reach several.
 pub(super) async fn split_first(world: &Arc<World>) -> Result<(), String> {
-    const PLACES: [&str; 3] = ["k-r1", "g", "o"];
-    let count = world.draw(|random| random.random_range(0..=PLACES.len()));
-    for place in PLACES.iter().take(count) {
-        let at = Key::from(*place);
+    const SPLIT_KEYS: [&str; 3] = ["k-r1", "g", "o"];
+    let count = world.draw(|random| random.random_range(0..=SPLIT_KEYS.len()));
+    for split_key in SPLIT_KEYS.iter().take(count) {
+        let at = Key::from(*split_key);
         let found = world.descriptors().into_iter();
         let mut found = found.filter(|range| range.space == Space::User && range.keys.contains(&at));
         let Some(range) = found.next() else { continue };
         // The range may be in a merge.
-        let _busy = world.ask(Admin::Split { range: range.id, at: Some(at) }, Duration::from_secs(5)).await;
+        let _busy =
+            world.request(Admin::Split { range: range.id, at: Some(at) }, Duration::from_secs(5)).await;
         wait_well(world, Duration::from_secs(30)).await?;
     }
     Ok(())
@@ -202,7 +205,7 @@ pub(super) async fn compare(world: &Arc<World>) -> Result<usize, String> {
     for range in descriptors.iter().filter(|range| range.space == Space::User) {
         let mut attempt = 0;
         loop {
-            let said = match world.operator.check(range.id).await {
+            let outcome = match world.operator.check(range.id).await {
                 Ok(checksums)
                     if checksums.len() >= VOTERS && checksums.iter().all(|of| of.checksum.is_some()) =>
                 {
@@ -221,7 +224,7 @@ pub(super) async fn compare(world: &Arc<World>) -> Result<usize, String> {
             };
             attempt += 1;
             if attempt == ATTEMPTS {
-                return Err(format!("range {} cannot be checked: {said}\n{}", range.id, describe(world)));
+                return Err(format!("range {} cannot be checked: {outcome}\n{}", range.id, describe(world)));
             }
             Runtime::sleep(LOOK_EVERY).await;
             // An order to drain that was delivered late takes the replicas of a node once more.

@@ -11,7 +11,7 @@ use crate::testing::history::{
     Action, History, bank,
     linearizable::{self, Budget, Verdict},
     once, session,
-    watch::{self, Stretch},
+    watch::{self, WatchInterval},
 };
 
 /// Most steps of the search for an order, for each key.
@@ -23,7 +23,7 @@ fn wrong(what: &str) -> impl FnOnce(&dyn Display) -> String {
 }
 
 fn done<A, R>(history: &History<A, R>) -> (usize, usize) {
-    let done = history.calls().iter().filter(|call| call.answer().is_some()).count();
+    let done = history.calls().iter().filter(|call| call.response().is_some()).count();
     (done, history.calls().len())
 }
 
@@ -64,8 +64,8 @@ pub(super) fn judge(world: &World, last: &LastRead) -> Result<Report, String> {
     bank::check(&bank, &BALANCES, STEPS_MAX).map_err(|error| wrong("bank")(&error))?;
     let seen = world.records.watched.lock();
     if !seen.1 {
-        let stretch = Stretch { after: 0, changes: seen.0.clone() };
-        let judged = watch::check_against_history(&keys, &watched(), &[stretch]);
+        let interval = WatchInterval { after: 0, changes: seen.0.clone() };
+        let judged = watch::check_against_history(&keys, &watched(), &[interval]);
         judged.map_err(|error| wrong("watch")(&error))?;
         report.watched = Some(seen.0.len());
     }

@@ -258,8 +258,8 @@ impl Machine {
             // The operator of a node that lost its disk knows that it must not found another cluster.
             config.join = seeds.iter().filter(|seed| **seed != address).cloned().collect();
         }
-        let (folder, mut who, founds) = cluster::identity(&config)?;
-        let path = folder.path().to_owned();
+        let (directory, mut who, founds) = cluster::identity(&config)?;
+        let path = directory.path().to_owned();
         let mut peers = PeersFile::open(&path, who.node, &config.storage.disk)?;
         if who.cluster == 0 {
             let stranger = self.network.endpoint(OUTSIDE + self.node.0, 0, Identity::new(NodeId(0), 0));
@@ -280,7 +280,8 @@ impl Machine {
         };
         let expect_damage =
             |damage| assert!(self.may_be_damaged(), "node {} does not open: {damage}", self.node);
-        let node = cluster::start_node(&config, folder, (who, founds), &neighbours, &expect_damage).await?;
+        let node =
+            cluster::start_node(&config, directory, (who, founds), &neighbours, &expect_damage).await?;
         self.set_id(Some(who.node));
         transport.learn(&[Peer { node: who.node, address }]);
         self.network.serve(self.node, life, identity, Arc::new(NodeHandler(Arc::downgrade(&node))));

@@ -23,10 +23,10 @@ use crate::{
 };
 
 /// The place of a sender: the number of a node, or a larger number outside of the cluster.
-pub(super) type Place = u64;
+pub(super) type EndpointId = u64;
 
 /// The first place outside of the cluster.
-pub(super) const OUTSIDE: Place = 1000;
+pub(super) const OUTSIDE: EndpointId = 1000;
 
 /// The network of a run.
 pub(super) struct SimulatedNetwork {
@@ -44,7 +44,7 @@ struct State {
     /// The machines that have each other's addresses.
     swapped: BTreeMap<NodeId, NodeId>,
     /// The life of each node that may send.
-    lives: BTreeMap<Place, u64>,
+    lives: BTreeMap<EndpointId, u64>,
     rules: Rules,
     calls: u64,
 }
@@ -53,13 +53,13 @@ struct State {
 #[derive(Clone, Debug)]
 pub(super) struct Rules {
     /// Connections that let no message through, each in one direction.
-    pub(super) cut: BTreeSet<(Place, Place)>,
+    pub(super) cut: BTreeSet<(EndpointId, EndpointId)>,
     /// Longest time that a message takes.
     pub(super) delay_max: Duration,
     /// Probability that a message is lost.
     pub(super) loss: f64,
     /// Time until which the messages of a node wait.
-    pub(super) held: BTreeMap<Place, Duration>,
+    pub(super) held: BTreeMap<EndpointId, Duration>,
 }
 
 impl Default for Rules {
@@ -97,11 +97,11 @@ impl SimulatedNetwork {
     /// Returns the endpoint of a place, in one of its lives.
     pub(super) fn endpoint(
         self: &Arc<Self>,
-        place: Place,
+        endpoint: EndpointId,
         life: u64,
         identity: Arc<Identity>,
     ) -> Arc<Endpoint> {
-        Arc::new(Endpoint { network: Arc::clone(self), place, life, identity, known: Mutex::default() })
+        Arc::new(Endpoint { network: Arc::clone(self), endpoint, life, identity, known: Mutex::default() })
     }
 
     /// Lets this life of a node answer requests.
@@ -145,19 +145,20 @@ impl SimulatedNetwork {
     }
 
     /// Returns whether this life of a place goes on.
-    fn lives(&self, place: Place, life: u64) -> bool {
-        place >= OUTSIDE || self.state.lock().lives.get(&place) == Some(&life)
+    fn lives(&self, endpoint: EndpointId, life: u64) -> bool {
+        endpoint >= OUTSIDE || self.state.lock().lives.get(&endpoint) == Some(&life)
     }
 
-    fn is_cut(&self, from: Place, to: Place) -> bool {
+    fn is_cut(&self, from: EndpointId, to: EndpointId) -> bool {
         self.state.lock().rules.cut.contains(&(from, to))
     }
 
-    fn plan(&self, from: Place, to: Place, lane: Lane) -> Plan {
+    fn plan(&self, from: EndpointId, to: EndpointId, lane: Lane) -> Plan {
         let mut state = self.state.lock();
         let State { random, rules, calls, .. } = &mut *state;
         *calls += 1;
-        let held = |place| rules.held.get(&place).map_or(Duration::ZERO, |until| until.saturating_sub(now()));
+        let held =
+            |endpoint| rules.held.get(&endpoint).map_or(Duration::ZERO, |until| until.saturating_sub(now()));
         let held = held(from).max(held(to));
         let max = u64::try_from(rules.delay_max.as_micros()).unwrap_or(u64::MAX).max(2);
         let mut delay = || Duration::from_micros(random.random_range(max / 10..=max));
@@ -191,19 +192,19 @@ impl SimulatedNetwork {
             return Delivered::Refused(reason);
         }
         self.trace.event(format_args!("#{number} arrives at {to}"));
-        let answer = handler.handle(lane, request).await;
+        let response = handler.handle(lane, request).await;
         drop(handler);
         if !self.lives(to.0, life) {
             return Delivered::Died;
         }
-        Delivered::Answered(answer)
+        Delivered::Responded(response)
     }
 }
 
 /// A request on its way to the machine `to`.
 #[derive(Clone)]
 struct Call {
-    from: Place,
+    from: EndpointId,
     caller: Arc<Identity>,
     to: NodeId,
     /// The node that the caller expects there.
@@ -215,7 +216,7 @@ struct Call {
 
 enum Delivered {
     Refused(String),
-    Answered(Bytes),
+    Responded(Bytes),
     Lost,
     Nobody,
     Died,
@@ -224,7 +225,7 @@ enum Delivered {
 /// The transport of one place.
 pub(super) struct Endpoint {
     network: Arc<SimulatedNetwork>,
-    place: Place,
+    endpoint: EndpointId,
     life: u64,
     identity: Arc<Identity>,
     known: Mutex<BTreeMap<NodeId, String>>,
@@ -239,7 +240,7 @@ fn node_at(address: &str) -> Option<NodeId> {
     address.strip_prefix('n')?.strip_suffix(":1")?.parse().ok().map(NodeId)
 }
 
-type Answered = BoxFuture<'static, Result<Bytes, CallError>>;
+type ResponseFuture = BoxFuture<'static, Result<Bytes, CallError>>;
 
 impl Endpoint {
     fn send(
@@ -249,8 +250,8 @@ impl Endpoint {
         lane: Lane,
         request: Bytes,
         timeout: Duration,
-    ) -> Answered {
-        let (network, from) = (Arc::clone(&self.network), self.place);
+    ) -> ResponseFuture {
+        let (network, from) = (Arc::clone(&self.network), self.endpoint);
         let to = network.swapped(node_at(&address).unwrap_or_default());
         if !network.lives(from, self.life) {
             return Box::pin(std::future::ready(Err(CallError::Stopped { maybe_sent: false })));
@@ -287,8 +288,8 @@ impl Endpoint {
                 Delivered::Nobody if plan.notices => (Err(unreachable(false)), Duration::ZERO),
                 Delivered::Died if plan.notices => (Err(unreachable(true)), Duration::ZERO),
                 Delivered::Nobody | Delivered::Died => return,
-                Delivered::Answered(answer) => match plan.back {
-                    Some(back) => (Ok(answer), back),
+                Delivered::Responded(response) => match plan.back {
+                    Some(back) => (Ok(response), back),
                     None => return,
                 },
             };
@@ -296,8 +297,8 @@ impl Endpoint {
             if network.is_cut(to.0, from) || !network.lives(from, life) {
                 return;
             }
-            if let Ok(answer) = &result {
-                network.trace.event(format_args!("#{number} is answered {:016x}", xxh3_64(answer)));
+            if let Ok(response) = &result {
+                network.trace.event(format_args!("#{number} is answered {:016x}", xxh3_64(response)));
             }
             // The caller may have given up.
             let _gone = sender.send(result);
@@ -317,14 +318,14 @@ impl Endpoint {
 }
 
 impl Transport for Endpoint {
-    fn call(&self, to: NodeId, lane: Lane, request: Bytes, timeout: Duration) -> Answered {
+    fn call(&self, to: NodeId, lane: Lane, request: Bytes, timeout: Duration) -> ResponseFuture {
         let Some(address) = self.known.lock().get(&to).cloned() else {
             return Box::pin(std::future::ready(Err(CallError::UnknownNode(to))));
         };
         self.send(address, Some(to), lane, request, timeout)
     }
 
-    fn call_address(&self, address: &str, lane: Lane, request: Bytes, timeout: Duration) -> Answered {
+    fn call_address(&self, address: &str, lane: Lane, request: Bytes, timeout: Duration) -> ResponseFuture {
         self.send(address.to_owned(), None, lane, request, timeout)
     }
 

@@ -115,7 +115,7 @@ pub(crate) enum Accident {
 
 impl Accident {
     /// Returns each accident in turn.
-    pub(crate) const fn of(seed: u64) -> Self {
+    pub(crate) const fn from_seed(seed: u64) -> Self {
         use Accident::*;
         [OldDisk, OldSnapshot, RestoreAll, Clone, Reinstall, SwapAddresses, AddAgain][(seed % 7) as usize]
     }

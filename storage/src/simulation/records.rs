@@ -8,8 +8,8 @@ use super::trace::now;
 use crate::{
     kv::Key,
     testing::history::{
-        Answer, CallId, KeyHistory, Request,
-        bank::{BankAction, BankAnswer, BankHistory},
+        CallId, KeyHistory, Request, Response,
+        bank::{BankAction, BankHistory, BankResponse},
         watch::Change,
     },
 };
@@ -43,10 +43,10 @@ impl Records {
         self.keys.lock().invoke(process, tick(), request)
     }
 
-    pub(super) fn end(&self, process: u64, call: CallId, ended: Ended<Answer>) {
+    pub(super) fn end(&self, process: u64, call: CallId, ended: Ended<Response>) {
         match ended {
-            Ended::Ok(answer) => {
-                self.keys.lock().ok(call, tick(), answer);
+            Ended::Ok(response) => {
+                self.keys.lock().ok(call, tick(), response);
                 self.progress(process);
             }
             Ended::Failed => self.keys.lock().failed(call, tick()),
@@ -58,10 +58,10 @@ impl Records {
         self.bank.lock().invoke(process, tick(), action)
     }
 
-    pub(super) fn end_bank(&self, process: u64, call: CallId, ended: Ended<BankAnswer>) {
+    pub(super) fn end_bank(&self, process: u64, call: CallId, ended: Ended<BankResponse>) {
         match ended {
-            Ended::Ok(answer) => {
-                self.bank.lock().ok(call, tick(), answer);
+            Ended::Ok(response) => {
+                self.bank.lock().ok(call, tick(), response);
                 self.progress(process);
             }
             Ended::Failed => self.bank.lock().failed(call, tick()),

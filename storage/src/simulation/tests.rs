@@ -21,11 +21,11 @@ fn options(seed: u64) -> Options {
     let usual = Options::new(nodes);
     // In half of the runs no request is delivered twice: a refused request then stays undone.
     let duplicates = if (seed / 2).is_multiple_of(2) { usual.duplicates } else { 0.0 };
-    let accident = Some(Accident::of(seed));
+    let accident = Some(Accident::from_seed(seed));
     Options { has_read_replica, print, duplicates, accident, merges: (seed / 4).is_multiple_of(2), ..usual }
 }
 
-fn tell(failure: &Failure) -> String {
+fn describe(failure: &Failure) -> String {
     let seed = failure.seed;
     format!("{failure}\nto see it again: cargo xtask simulate-cluster --seed {seed} --print")
 }
@@ -61,7 +61,7 @@ fn seeds() {
                 }
             }
             Err(failure) => {
-                eprintln!("{}", tell(&failure));
+                eprintln!("{}", describe(&failure));
                 failed.push(failure);
                 if failed.len() as u64 >= failures_max {
                     break;

@@ -26,7 +26,7 @@ use crate::{
     placement::Status,
     raft::group::Members,
     range::{NodeId, RangeDescriptor, RangeId},
-    rpc::{Admin, Answer, Request},
+    rpc::{Admin, Reply, Request},
     runtime::Runtime,
 };
 
@@ -74,11 +74,11 @@ impl World {
         network: &Arc<SimulatedNetwork>,
         options: &Options,
         seeds: &[String],
-        place: u64,
+        endpoint_id: u64,
     ) -> Arc<Client> {
         let clock = Arc::new(super::clock::SimulatedClock::default());
         let config = Config { clock, ..options.config() };
-        let endpoint = network.endpoint(place, 0, Identity::new(NodeId(0), 0));
+        let endpoint = network.endpoint(endpoint_id, 0, Identity::new(NodeId(0), 0));
         let client = Arc::new(Client::new(None, endpoint, seeds.to_vec(), config));
         drop(Runtime::spawn(Client::stay_acquainted(Arc::downgrade(&client))));
         client
@@ -166,9 +166,9 @@ impl World {
     }
 
     /// Sends a request to the placement driver, as an operator.
-    pub(super) async fn ask(&self, admin: Admin, timeout: Duration) -> Result<Answer, String> {
-        let asked = self.operator.ask_placement(Request::Admin(admin), timeout).await;
-        asked.map_err(|error| error.to_string())
+    pub(super) async fn request(&self, admin: Admin, timeout: Duration) -> Result<Reply, String> {
+        let result = self.operator.call_placement(Request::Admin(admin), timeout).await;
+        result.map_err(|error| error.to_string())
     }
 
     pub(super) async fn status(&self) -> Result<Status, String> {

@@ -3,7 +3,7 @@
 use super::{
     fault::Fault,
     tables::definition,
-    view::{LockFound, View, find_locks},
+    view::{ObservedLock, View, find_locks},
 };
 use crate::{
     error::StorageError,
@@ -19,7 +19,7 @@ impl View {
         keys: &KeyRange,
         now: Timestamp,
         limit: usize,
-    ) -> Result<Vec<LockFound>, StorageError> {
+    ) -> Result<Vec<ObservedLock>, StorageError> {
         find_locks(&self.reads(space)?, keys, limit, |lock| lock.deadline <= now)
             .map_err(|fault| self.error(fault))
     }

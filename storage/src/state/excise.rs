@@ -120,7 +120,7 @@ impl Excision {
     }
 
     fn remove(&self, loss: &Loss) -> Result<(), StorageError> {
-        self.patches.lock().placed.clone_from(&loss.leaves);
+        self.patches.lock().leaf_keys.clone_from(&loss.leaves);
         self.file.write(Durability::Immediate, |transaction| {
             let mut values = transaction.open_table(definition(Space::User).data)?;
             for (offset, key) in &loss.leaves {
@@ -165,24 +165,24 @@ type Damaged = (BTreeMap<u64, Key>, Vec<RangeDescriptor>);
 impl Tree<'_> {
     /// Returns the damaged leaves near a key and the ranges that reach into them; `ranges` are in the order of keys.
     fn damaged(&self, ranges: &[RangeDescriptor], near: &Key) -> Result<Option<Damaged>, Fault> {
-        let behind = ranges.partition_point(|range| range.keys.start <= near);
+        let after = ranges.partition_point(|range| range.keys.start <= near);
         // A change at the beginning of a range may read the leaf before it.
         let start =
-            ranges.get(behind.saturating_sub(2)).map_or_else(Key::new, |range| range.keys.start.clone());
-        let end = ranges.get(behind).map(|range| range.keys.start.clone());
+            ranges.get(after.saturating_sub(2)).map_or_else(Key::new, |range| range.keys.start.clone());
+        let end = ranges.get(after).map(|range| range.keys.start.clone());
         let (gaps, Some(intact)) = self.gaps(&KeyRange { start, end })? else { return Ok(None) };
         if !(1..=LEAVES_MAX).contains(&gaps.iter().map(|gap| gap.pages.len()).sum()) {
             return Ok(None);
         }
         let (depth, mut leaves, mut lost) = (self.path(&intact)?.len(), BTreeMap::new(), Vec::new());
         for gap in &gaps {
-            for (place, page) in gap.pages.iter().enumerate() {
-                let Some(key) = self.key_in(gap, place)? else { return Ok(None) };
+            for (index, page) in gap.pages.iter().enumerate() {
+                let Some(key) = self.key_in(gap, index)? else { return Ok(None) };
                 if self.path(&key)?.len() != depth {
                     // The page is a branch.
                     return Ok(None);
                 }
-                lost.extend(self.reaching_into(*page, &key, ranges)?);
+                lost.extend(self.overlapping_ranges(*page, &key, ranges)?);
                 leaves.insert(*page, key);
             }
         }
@@ -230,7 +230,7 @@ impl Tree<'_> {
     ///
     /// Byte by byte, it builds the greatest key that belongs to an earlier leaf; with a zero after it, that is the first
     /// key of the page. Most searches meet the page sooner.
-    fn key_in(&self, gap: &Gap, place: usize) -> Result<Option<Key>, Fault> {
+    fn key_in(&self, gap: &Gap, index: usize) -> Result<Option<Key>, Fault> {
         let first = self.leaf(&gap.after)?;
         let compare = |key: &[u8]| -> Result<Ordering, Fault> {
             if key < gap.after.as_ref() {
@@ -238,7 +238,7 @@ impl Tree<'_> {
             }
             let leaf = self.leaf(key)?;
             Ok(match gap.pages.iter().position(|page| Some(*page) == leaf) {
-                Some(found) => found.cmp(&place),
+                Some(found) => found.cmp(&index),
                 None if leaf == first => Ordering::Less,
                 None => Ordering::Greater,
             })
@@ -265,7 +265,7 @@ impl Tree<'_> {
     }
 
     /// Returns the ranges whose keys may be in a leaf, to which `key` belongs.
-    fn reaching_into(
+    fn overlapping_ranges(
         &self,
         leaf: u64,
         key: &Key,

@@ -141,7 +141,7 @@ impl Applying<'_, '_> {
         let range = descriptor.id;
         // Sessions come before the version: a request answered before a split is not run again after it.
         if let Some(session) = proposal.session
-            && let Some(response) = sessions::answered(self.sessions, range, session)?
+            && let Some(response) = sessions::earlier_response(self.sessions, range, session)?
         {
             return Ok(response);
         }

@@ -33,7 +33,7 @@ pub(super) struct Commit([u8; SLOT_BYTES]);
 
 impl Commit {
     /// Reads the current commit from the bytes of a header.
-    pub(super) fn of(bytes: &[u8; HEADER_BYTES]) -> Self {
+    pub(super) fn parse(bytes: &[u8; HEADER_BYTES]) -> Self {
         let (fixed, slots) = bytes.split_at(64);
         let is_second = fixed.get(MAGIC.len()).is_some_and(|flags| flags & 1 == 1);
         let (slots, _) = slots.as_chunks();

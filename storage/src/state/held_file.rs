@@ -48,7 +48,7 @@ pub(super) struct HeldFile {
 
 impl HeldFile {
     /// Returns the held file of a state file; it need not exist.
-    pub(super) fn beside(state: &Path, disk: Arc<dyn Disk>) -> Self {
+    pub(super) fn for_state_file(state: &Path, disk: Arc<dyn Disk>) -> Self {
         Self { disk, path: state.with_extension("held") }
     }
 
@@ -85,16 +85,16 @@ impl HeldFile {
             return Err(error);
         }
         self.disk.rename(&draft, &self.path)?;
-        self.sync_folder()
+        self.sync_directory()
     }
 
     /// Removes the file, once the state file has the pages.
     pub(super) fn remove(&self) -> io::Result<()> {
         self.disk.remove(&self.path)?;
-        self.sync_folder()
+        self.sync_directory()
     }
 
-    fn sync_folder(&self) -> io::Result<()> {
+    fn sync_directory(&self) -> io::Result<()> {
         self.disk.sync_dir(self.path.parent().unwrap_or(Path::new("."))).map_err(io::Error::other)
     }
 }
@@ -153,8 +153,8 @@ fn decode(bytes: &[u8], slot_bytes: usize) -> Result<(Overlay, Slots), Reason> {
         return Err("not a file of held pages");
     }
     let word = |rest: &mut &[u8]| {
-        let (word, behind) = rest.split_first_chunk::<WORD>().ok_or(SHORT)?;
-        *rest = behind;
+        let (word, tail) = rest.split_first_chunk::<WORD>().ok_or(SHORT)?;
+        *rest = tail;
         Ok::<u64, Reason>(u64::from_le_bytes(*word))
     };
     let (length, limit) = (word(&mut rest)?, word(&mut rest)?);
@@ -162,17 +162,17 @@ fn decode(bytes: &[u8], slot_bytes: usize) -> Result<(Overlay, Slots), Reason> {
     let mut overlay = Overlay::cut(length, limit);
     for _ in 0..blocks {
         let number = word(&mut rest)?;
-        let (block, behind) = rest.split_first_chunk().ok_or(SHORT)?;
+        let (block, tail) = rest.split_first_chunk().ok_or(SHORT)?;
         overlay.hold(number, block);
-        rest = behind;
+        rest = tail;
     }
-    let mut kept = Slots::new();
+    let mut retained = Slots::new();
     for _ in 0..slots {
         let (slot, mut checksum) = (word(&mut rest)?, UNKNOWN);
         checksum.split_at_mut(slot_bytes).0.copy_from_slice(rest.split_off(..slot_bytes).ok_or(SHORT)?);
-        kept.push((slot, checksum));
+        retained.push((slot, checksum));
     }
-    if rest.is_empty() { Ok((overlay, kept)) } else { Err("something follows the held pages") }
+    if rest.is_empty() { Ok((overlay, retained)) } else { Err("something follows the held pages") }
 }
 
 #[cfg(test)]
@@ -197,14 +197,15 @@ mod tests {
     fn a_crash_leaves_all_or_nothing() {
         for number in 0.. {
             let disk = SimulatedDisk::plain();
-            let file = HeldFile::beside(Path::new("/s/0.redb"), Arc::new(disk.clone()));
+            let file = HeldFile::for_state_file(Path::new("/s/0.redb"), Arc::new(disk.clone()));
             disk.inject(crate::testing::Fault::Crash(number));
             let (overlay, slots) = pages();
             let written = file.write(&overlay, &slots).is_ok();
-            let after = HeldFile::beside(Path::new("/s/0.redb"), Arc::new(disk.after_power_cut(number)));
+            let after =
+                HeldFile::for_state_file(Path::new("/s/0.redb"), Arc::new(disk.after_power_cut(number)));
             match after.read().unwrap() {
-                Some((found, kept)) => {
-                    assert_eq!((found.len(), found.file_limit(), kept), (40_000, 20_000, slots));
+                Some((found, retained)) => {
+                    assert_eq!((found.len(), found.file_limit(), retained), (40_000, 20_000, slots));
                     assert_eq!(blocks(&found), [(7 * PAGE_BYTES, 2), (0, 1)]);
                 }
                 None => assert!(!written, "crash at {number}"),
@@ -220,7 +221,7 @@ mod tests {
     #[test]
     fn damaged_bytes_are_an_error() {
         let disk = SimulatedDisk::plain();
-        let file = HeldFile::beside(Path::new("/s/0.redb"), Arc::new(disk.clone()));
+        let file = HeldFile::for_state_file(Path::new("/s/0.redb"), Arc::new(disk.clone()));
         let (overlay, slots) = pages();
         file.write(&overlay, &slots).unwrap();
         for offset in [0, 9, 50, 5000, 8280] {

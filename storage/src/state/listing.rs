@@ -37,7 +37,7 @@ impl View {
         let read = || {
             let mut entries = Vec::new();
             if keys.is_empty() {
-                return Ok(Read { found: ScanPage { entries, next: None }, locks: Vec::new() });
+                return Ok(Read { result: ScanPage { entries, next: None }, locks: Vec::new() });
             }
             if listing == Listing::Expiries {
                 for row in tables.expiries.range::<&[u8]>(keys.bounds())?.take(count.saturating_add(1)) {
@@ -50,10 +50,10 @@ impl View {
                     entries.push(entry(key.value(), ends.value().0.abs_diff(ends.value().1)));
                 }
             }
-            let behind = if entries.len() > count { entries.pop() } else { None };
-            let next = behind.map(|(start, _)| KeyRange { start, end: keys.end.clone() });
+            let following = if entries.len() > count { entries.pop() } else { None };
+            let next = following.map(|(start, _)| KeyRange { start, end: keys.end.clone() });
             let locks = find_locks(&tables, keys, usize::MAX, |_| true)?;
-            Ok::<_, Fault>(Read { found: ScanPage { entries, next }, locks })
+            Ok::<_, Fault>(Read { result: ScanPage { entries, next }, locks })
         };
         read().map_err(|fault| self.error(fault))
     }

@@ -98,15 +98,15 @@ impl Applying<'_, '_> {
             self.row.group.phase = Phase::Removing;
             return Ok(Response::Merged);
         }
-        let mut kept = Vec::with_capacity(rows.len());
+        let mut retained = Vec::with_capacity(rows.len());
         for row in rows {
             match &row {
                 Row::Session(client, theirs)
                     if !sessions::is_later(self.sessions, merged.id, *client, theirs)? => {}
-                _ => kept.push(row),
+                _ => retained.push(row),
             }
         }
-        insert_rows(self.tables, self.sessions, merged.id, &kept)?;
+        insert_rows(self.tables, self.sessions, merged.id, &retained)?;
         self.events.absorbed(theirs.id, right.last_change);
         (self.row.group.descriptor, self.row.group.merging.expects) = (merged, right.expects);
         Ok(Response::Merged)

@@ -95,7 +95,7 @@ impl PageFile {
         }
         let watched = disk.is_read_only().then(|| commit(file.as_ref())).transpose().map_err(failed)?;
         let checksums = PageChecksums::open(path.with_extension("sums"), disk.as_ref())?;
-        let held = HeldFile::beside(&path, disk);
+        let held = HeldFile::for_state_file(&path, disk);
         let mode = match held.read()? {
             // The state file may have some of the pages, or all; they are written once more.
             Some((overlay, slots)) => {
@@ -135,11 +135,11 @@ impl PageFile {
         let named = (|| {
             self.file.sync_data()?;
             self.checksums.sync_always()?;
-            let folder = path.parent().unwrap_or(Path::new("."));
+            let directory = path.parent().unwrap_or(Path::new("."));
             disk.rename(self.checksums.path(), &path.with_extension("sums"))?;
-            disk.sync_dir(folder)?;
+            disk.sync_dir(directory)?;
             disk.rename(&self.path, path)?;
-            disk.sync_dir(folder)
+            disk.sync_dir(directory)
         })();
         named.map_err(|error| StorageError::io("create", path, error))
     }
@@ -395,7 +395,7 @@ impl PageFile {
 fn commit(file: &dyn DiskFile) -> io::Result<Commit> {
     let mut header = [0; HEADER_BYTES];
     file.read_exact_at(&mut header, 0)?;
-    Ok(Commit::of(&header))
+    Ok(Commit::parse(&header))
 }
 
 /// Returns the error by which [`StorageError::is_outdated`] knows that reading again helps.

@@ -17,7 +17,7 @@ pub(super) struct Patches {
     /// Whether every damaged page is taken for a leaf of values, with the key [`UNPLACED`].
     pub(super) is_searching: bool,
     /// The offsets of damaged leaves, each with a key that redb looks for there.
-    pub(super) placed: BTreeMap<u64, Key>,
+    pub(super) leaf_keys: BTreeMap<u64, Key>,
     /// The offsets of the pages that were read.
     pub(super) reads: Vec<u64>,
 }
@@ -50,8 +50,8 @@ impl StorageBackend for PatchedFile {
         patches.reads.push(offset);
         match self.file.read(offset, out) {
             Err(error) if error.kind() == io::ErrorKind::InvalidData => {
-                let placed = patches.placed.get(&offset).map(Key::as_ref);
-                let key = if patches.is_searching { Some(UNPLACED.as_slice()) } else { placed };
+                let leaf_keys = patches.leaf_keys.get(&offset).map(Key::as_ref);
+                let key = if patches.is_searching { Some(UNPLACED.as_slice()) } else { leaf_keys };
                 key.and_then(|key| write_leaf(out, key, &offset.to_le_bytes())).ok_or(error)
             }
             read => read,

@@ -23,7 +23,7 @@ use super::{
     group::{Group, GroupRow, Phase},
     install::{clear_piece, decode_rows, write_rows},
     page_file::PageFile,
-    rows::{self, Place, Row},
+    rows::{self, Row, RowKey},
     state_file::StateFile,
     store::{Store, write_groups},
     tables::{GROUPS, SESSIONS, SpaceReads},
@@ -56,15 +56,15 @@ pub(crate) struct Rewrite {
 
 impl Rewrite {
     /// Creates an empty draft in a folder.
-    pub(crate) fn begin(folder: &Path, disk: Arc<dyn Disk>) -> Result<Self, StorageError> {
-        let pages = Arc::new(PageFile::create(folder.join(DRAFT), disk.as_ref())?);
+    pub(crate) fn begin(directory: &Path, disk: Arc<dyn Disk>) -> Result<Self, StorageError> {
+        let pages = Arc::new(PageFile::create(directory.join(DRAFT), disk.as_ref())?);
         let rewrite = Self { draft: StateFile::open(pages, CACHE_BYTES)?, disk, copied: BTreeMap::new() };
         rewrite.write(Durability::None, |transaction| write_groups(transaction, &[]))?;
         Ok(rewrite)
     }
 
     /// Returns about how many bytes [`Rewrite::catch_up`] would copy.
-    pub(crate) fn bytes_behind(&self, view: &View) -> Result<u64, StorageError> {
+    pub(crate) fn pending_bytes(&self, view: &View) -> Result<u64, StorageError> {
         let rows = view.group_rows()?;
         Ok(rows.iter().filter(|row| !self.has(row)).map(|row| row.bytes).sum())
     }
@@ -192,8 +192,8 @@ impl Drop for Rewrite {
 fn read_piece(
     view: &View,
     range: &RangeDescriptor,
-    after: Option<&Place>,
-) -> Result<(BytesMut, Option<Place>), Fault> {
+    after: Option<&RowKey>,
+) -> Result<(BytesMut, Option<RowKey>), Fault> {
     let tables = SpaceReads::open(&view.transaction, range.space)?;
     let sessions = view.transaction.open_table(SESSIONS)?;
     let (mut piece, mut last) = (BytesMut::new(), None);
@@ -202,7 +202,7 @@ fn read_piece(
         if piece.len() < PIECE_BYTES {
             return ControlFlow::Continue(());
         }
-        last = Some(row.place());
+        last = Some(row.row_key());
         ControlFlow::Break(())
     })?;
     Ok((piece, last))
@@ -210,11 +210,11 @@ fn read_piece(
 
 /// Renames a complete copy to the state file at `path`, and removes a draft. Can be repeated after a crash.
 pub(super) fn finish_interrupted(path: &Path, disk: &dyn Disk) -> Result<(), StorageError> {
-    let folder = path.parent().map_or_else(|| PathBuf::from("."), Path::to_owned);
+    let directory = path.parent().map_or_else(|| PathBuf::from("."), Path::to_owned);
     let failed = |error| StorageError::io("replace", path, error);
-    let names = disk.read_dir(&folder).map_err(failed)?;
-    let exists = |file: &Path| names.iter().any(|name| folder.join(name) == file);
-    let (draft, next) = (folder.join(DRAFT), folder.join(NEXT));
+    let names = disk.read_dir(&directory).map_err(failed)?;
+    let exists = |file: &Path| names.iter().any(|name| directory.join(name) == file);
+    let (draft, next) = (directory.join(DRAFT), directory.join(NEXT));
     if disk.is_read_only() {
         let reason = "a VACUUM is not finished; a process that may write to the directory has to open it";
         return if exists(&next) { Err(StorageError::corrupt(next, 0, reason)) } else { Ok(()) };
@@ -235,9 +235,9 @@ pub(super) fn finish_interrupted(path: &Path, disk: &dyn Disk) -> Result<(), Sto
         if exists(&next.with_extension("sums")) {
             disk.rename(&next.with_extension("sums"), &path.with_extension("sums"))?;
         }
-        disk.sync_dir(&folder)?;
+        disk.sync_dir(&directory)?;
         disk.rename(&next, path)?;
-        disk.sync_dir(&folder)
+        disk.sync_dir(&directory)
     })();
     renamed.map_err(failed)
 }

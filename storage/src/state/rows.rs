@@ -63,7 +63,7 @@ tables!(SpaceTables<'_> SpaceReads);
 
 /// The place of a row, from which a visit can continue.
 #[derive(Clone, Debug)]
-pub(super) enum Place {
+pub(super) enum RowKey {
     Value(Bytes),
     Expiry(Bytes),
     Deque(Bytes),
@@ -73,7 +73,7 @@ pub(super) enum Place {
     Session(u64),
 }
 
-impl Place {
+impl RowKey {
     const fn table(&self) -> u8 {
         match self {
             Self::Value(_) => 1,
@@ -93,7 +93,7 @@ pub(super) fn visit(
     tables: &impl Tables,
     sessions: &impl ReadableTable<(u64, u64), Slice>,
     range: &RangeDescriptor,
-    after: Option<&Place>,
+    after: Option<&RowKey>,
     visit: &mut impl FnMut(Row<&[u8]>) -> ControlFlow<()>,
 ) -> Result<ControlFlow<()>, Fault> {
     visit_tables(tables, sessions, range, after, visit).map_err(|fault| fault.near(&range.keys.start))
@@ -103,17 +103,17 @@ fn visit_tables(
     tables: &impl Tables,
     sessions: &impl ReadableTable<(u64, u64), Slice>,
     range: &RangeDescriptor,
-    after: Option<&Place>,
+    after: Option<&RowKey>,
     visit: &mut impl FnMut(Row<&[u8]>) -> ControlFlow<()>,
 ) -> Result<ControlFlow<()>, Fault> {
     let (start, end) = range.keys.bounds();
-    let from = after.map_or(1, Place::table);
+    let from = after.map_or(1, RowKey::table);
     macro_rules! rows {
-        ($table:expr, $key:ty, $source:expr, $bounds:expr, $place:pat => $behind:expr, |$k:pat_param, $v:pat_param| $row:expr) => {
+        ($table:expr, $key:ty, $source:expr, $bounds:expr, $row_key:pat => $last:expr, |$k:pat_param, $v:pat_param| $row:expr) => {
             if from <= $table {
                 let (start, end) = $bounds;
                 let start = match after {
-                    Some($place) => Bound::Excluded($behind),
+                    Some($row_key) => Bound::Excluded($last),
                     _ => start,
                 };
                 for row in $source.range::<$key>((start, end))? {
@@ -127,18 +127,18 @@ fn visit_tables(
         };
     }
     let keys = (start, end);
-    rows!(1, &[u8], tables.data(), keys, Place::Value(key) => key.as_ref(), |k, v| Row::Value(k, v));
-    rows!(2, &[u8], tables.expiries(), keys, Place::Expiry(key) => key.as_ref(), |k, v| Row::Expiry(k, v));
-    rows!(3, &[u8], tables.deques(), keys, Place::Deque(key) => key.as_ref(), |k, v| Row::Deque(k, v.0, v.1));
+    rows!(1, &[u8], tables.data(), keys, RowKey::Value(key) => key.as_ref(), |k, v| Row::Value(k, v));
+    rows!(2, &[u8], tables.expiries(), keys, RowKey::Expiry(key) => key.as_ref(), |k, v| Row::Expiry(k, v));
+    rows!(3, &[u8], tables.deques(), keys, RowKey::Deque(key) => key.as_ref(), |k, v| Row::Deque(k, v.0, v.1));
     let elements = element_bounds(&range.keys);
-    rows!(4, (&[u8], i64), tables.elements(), elements, Place::Element(key, position) => (key.as_ref(), *position),
+    rows!(4, (&[u8], i64), tables.elements(), elements, RowKey::Element(key, position) => (key.as_ref(), *position),
         |k, v| Row::Element(k.0, k.1, v));
-    rows!(5, &[u8], tables.locks(), keys, Place::Lock(key) => key.as_ref(), |k, v| Row::Lock(k, v));
+    rows!(5, &[u8], tables.locks(), keys, RowKey::Lock(key) => key.as_ref(), |k, v| Row::Lock(k, v));
     let decisions = decision_bounds(&range.keys);
-    rows!(6, (&[u8], u128), tables.decisions(), decisions, Place::Decision(key, id) => (key.as_ref(), *id),
+    rows!(6, (&[u8], u128), tables.decisions(), decisions, RowKey::Decision(key, id) => (key.as_ref(), *id),
         |k, v| Row::Decision(k.0, k.1, v));
     let clients = (Bound::Included((range.id.0, 0)), Bound::Included((range.id.0, u64::MAX)));
-    rows!(7, (u64, u64), sessions, clients, Place::Session(client) => (range.id.0, *client), |k, v| Row::Session(k.1, v));
+    rows!(7, (u64, u64), sessions, clients, RowKey::Session(client) => (range.id.0, *client), |k, v| Row::Session(k.1, v));
     Ok(ControlFlow::Continue(()))
 }
 
@@ -188,16 +188,16 @@ impl Row<&[u8]> {
     }
 
     /// Returns the place of the row.
-    pub(super) fn place(&self) -> Place {
+    pub(super) fn row_key(&self) -> RowKey {
         let copy = Bytes::copy_from_slice;
         match *self {
-            Self::Value(key, _) => Place::Value(copy(key)),
-            Self::Expiry(key, _) => Place::Expiry(copy(key)),
-            Self::Deque(key, ..) => Place::Deque(copy(key)),
-            Self::Element(key, position, _) => Place::Element(copy(key), position),
-            Self::Lock(key, _) => Place::Lock(copy(key)),
-            Self::Decision(key, id, _) => Place::Decision(copy(key), id),
-            Self::Session(client, _) => Place::Session(client),
+            Self::Value(key, _) => RowKey::Value(copy(key)),
+            Self::Expiry(key, _) => RowKey::Expiry(copy(key)),
+            Self::Deque(key, ..) => RowKey::Deque(copy(key)),
+            Self::Element(key, position, _) => RowKey::Element(copy(key), position),
+            Self::Lock(key, _) => RowKey::Lock(copy(key)),
+            Self::Decision(key, id, _) => RowKey::Decision(copy(key), id),
+            Self::Session(client, _) => RowKey::Session(client),
         }
     }
 }

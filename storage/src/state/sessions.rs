@@ -20,7 +20,7 @@ const SWEEP: usize = 8;
 
 /// Returns the earlier response to a request, or a refusal if the session has a later one; `None` if the
 /// request is new.
-pub(super) fn answered(
+pub(super) fn earlier_response(
     table: &SessionsTable<'_>,
     range: RangeId,
     session: Session,
@@ -52,9 +52,9 @@ pub(super) fn remember(
     let mut idle = Vec::new();
     {
         let this = (range.0, session.client);
-        let behind = table.range(this..=(range.0, u64::MAX))?.skip(1);
+        let following = table.range(this..=(range.0, u64::MAX))?.skip(1);
         let before = table.range((range.0, 0)..this)?;
-        for row in behind.chain(before).take(SWEEP) {
+        for row in following.chain(before).take(SWEEP) {
             let (key, row) = row?;
             let row = SessionRow::decode(row.value()).map_err(Fault::row("sessions"))?;
             if row.stamp.0.saturating_add(IDLE_MS) <= now.0 {

@@ -13,7 +13,7 @@ use xxhash_rust::xxh3::xxh3_64;
 use super::{
     fault::Fault,
     group::{Group, Phase},
-    rows::{self, Place},
+    rows::{self, RowKey},
     store::Store,
     tables::{SESSIONS, SpaceReads},
     view::View,
@@ -33,7 +33,7 @@ pub(crate) struct SnapshotReader {
     view: View,
     pub(crate) group: Group,
     sequence: u32,
-    after: Option<Place>,
+    after: Option<RowKey>,
     done: bool,
 }
 
@@ -87,7 +87,7 @@ impl SnapshotReader {
             if out.len() < CHUNK_BYTES {
                 return ControlFlow::Continue(());
             }
-            after = Some(row.place());
+            after = Some(row.row_key());
             ControlFlow::Break(())
         })?;
         self.done = stopped.is_continue();
@@ -97,8 +97,8 @@ impl SnapshotReader {
             *last = u8::from(self.done);
         }
         let sum = xxh3_64(out.get(8..).unwrap_or_default());
-        if let Some(place) = out.get_mut(..8) {
-            place.copy_from_slice(&sum.to_le_bytes());
+        if let Some(row_key) = out.get_mut(..8) {
+            row_key.copy_from_slice(&sum.to_le_bytes());
         }
         Ok(out.freeze())
     }

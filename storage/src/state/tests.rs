@@ -94,12 +94,12 @@ impl Bench {
     pub(super) fn get(&self, key: &str) -> Option<Value> {
         let view = self.store.view().unwrap();
         let read = view.batch_get(Space::User, &[key.to_owned().into()], Timestamp(self.now)).unwrap();
-        read.found.into_iter().next().unwrap()
+        read.result.into_iter().next().unwrap()
     }
 
     pub(super) fn elements(&self, key: &str) -> Vec<Value> {
         let view = self.store.view().unwrap();
-        let page = view.deque(Space::User, &k(key), 0, ScanLimit::default()).unwrap().found;
+        let page = view.deque(Space::User, &k(key), 0, ScanLimit::default()).unwrap().result;
         assert_eq!(page.length, page.elements.len() as u64);
         page.elements
     }

@@ -21,7 +21,7 @@ use crate::{
 };
 
 /// Shortest time for which a rollback is known: longer than any transaction may be on its way.
-const ROLLBACK_KEPT_MS: u64 = 60 * 60 * 1000;
+const ROLLBACK_RETENTION_MS: u64 = 60 * 60 * 1000;
 /// Number of other decisions that are checked with each new one, to drop those that are no longer needed.
 const SWEEP: usize = 8;
 
@@ -100,7 +100,7 @@ impl Applying<'_, '_> {
             self.commit(&lock, now)?;
         }
         if !committed {
-            deadline = deadline.max(Timestamp(now.0.saturating_add(ROLLBACK_KEPT_MS)));
+            deadline = deadline.max(Timestamp(now.0.saturating_add(ROLLBACK_RETENTION_MS)));
         }
         // A commit is kept until it is forgotten: without it, its other locks would be rolled back.
         let decision = Decision { committed, deadline, forgotten: !committed };
@@ -186,9 +186,9 @@ impl Applying<'_, '_> {
             // Only decisions of this range are dropped: other replicas may have other ranges beside it.
             let this = (primary.as_ref(), id.0);
             let (first, end) = decision_bounds(keys);
-            let behind = self.tables.decisions.range((Bound::Excluded(this), end))?;
+            let following = self.tables.decisions.range((Bound::Excluded(this), end))?;
             let before = self.tables.decisions.range((first, Bound::Excluded(this)))?;
-            for row in behind.chain(before).take(SWEEP) {
+            for row in following.chain(before).take(SWEEP) {
                 let (key, row) = row?;
                 let (key, id) = key.value();
                 let decision = Decision::decode(row.value()).map_err(Fault::row("decisions"))?;

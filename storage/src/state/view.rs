@@ -29,7 +29,7 @@ pub(crate) struct View {
 ///
 /// Only the range of `primary` knows whether the transaction is committed, so that the values are outdated.
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub(crate) struct LockFound {
+pub(crate) struct ObservedLock {
     pub(crate) key: Key,
     pub(crate) id: TransactionId,
     pub(crate) primary: Key,
@@ -39,8 +39,8 @@ pub(crate) struct LockFound {
 /// The result of a read, and the locks on the keys that were read, by key.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub(crate) struct Read<T> {
-    pub(crate) found: T,
-    pub(crate) locks: Vec<LockFound>,
+    pub(crate) result: T,
+    pub(crate) locks: Vec<ObservedLock>,
 }
 
 /// A part of a deque.
@@ -181,7 +181,7 @@ impl View {
             *value = found.map(|found| Value::copy_from_slice(found.value()));
         }
         locks.dedup_by(|a, b| a.key == b.key);
-        Ok(Read { found, locks })
+        Ok(Read { result: found, locks })
     }
 
     /// Returns the entries of a span of keys, in key order, up to a limit; `entry` makes each entry and
@@ -209,7 +209,7 @@ impl View {
     ) -> Result<Read<ScanPage<E>>, Fault> {
         let mut page = ScanPage { entries: Vec::new(), next: None };
         if keys.is_empty() {
-            return Ok(Read { found: page, locks: Vec::new() });
+            return Ok(Read { result: page, locks: Vec::new() });
         }
         let tables = SpaceReads::open(&self.transaction, space)?;
         let expiring = !tables.expiries.is_empty()?;
@@ -232,7 +232,7 @@ impl View {
         let end = page.next.as_ref().map_or_else(|| keys.end.clone(), |next| Some(next.start.clone()));
         let scanned = KeyRange { start: keys.start.clone(), end };
         let locks = find_locks(&tables, &scanned, usize::MAX, |_| true)?;
-        Ok(Read { found: page, locks })
+        Ok(Read { result: page, locks })
     }
 
     /// Entries with their values.
@@ -280,7 +280,7 @@ impl View {
         let tables = SpaceReads::open(&self.transaction, space)?;
         let locks = find_lock(&tables.locks, key)?.into_iter().collect();
         let Some((first, next)) = tables.deques.get(key.as_ref())?.map(|row| row.value()) else {
-            return Ok(Read { found: DequePage { length: 0, elements: Vec::new() }, locks });
+            return Ok(Read { result: DequePage { length: 0, elements: Vec::new() }, locks });
         };
         let mut found = DequePage { length: first.abs_diff(next), elements: Vec::new() };
         let start = first.saturating_add_unsigned(from).min(next);
@@ -293,7 +293,7 @@ impl View {
             bytes = bytes.saturating_add(element.value().len());
             found.elements.push(Value::copy_from_slice(element.value()));
         }
-        Ok(Read { found, locks })
+        Ok(Read { result: found, locks })
     }
 
     /// Returns the time at which the value under `key` expires, if it has one; also a time that is past.
@@ -303,7 +303,7 @@ impl View {
     }
 
     /// The lock on `key`.
-    pub(crate) fn lock(&self, space: Space, key: &Key) -> Result<Option<LockFound>, StorageError> {
+    pub(crate) fn lock(&self, space: Space, key: &Key) -> Result<Option<ObservedLock>, StorageError> {
         find_lock(&self.reads(space)?.locks, key).map_err(|fault| self.error(fault))
     }
 
@@ -364,17 +364,17 @@ fn is_over(expiries: &ReadOnlyTable<&'static [u8], u64>, key: &[u8], now: Timest
 fn find_lock(
     locks: &ReadOnlyTable<&'static [u8], &'static [u8]>,
     key: &[u8],
-) -> Result<Option<LockFound>, Fault> {
+) -> Result<Option<ObservedLock>, Fault> {
     let row = locks.get(key)?;
-    row.map(|row| lock_found(key, row.value())).transpose()
+    row.map(|row| observed_lock(key, row.value())).transpose()
 }
 
 pub(super) fn find_locks(
     tables: &SpaceReads,
     keys: &KeyRange,
     limit: usize,
-    wanted: impl Fn(&LockFound) -> bool,
-) -> Result<Vec<LockFound>, Fault> {
+    filter: impl Fn(&ObservedLock) -> bool,
+) -> Result<Vec<ObservedLock>, Fault> {
     let mut locks = Vec::new();
     if keys.is_empty() || tables.locks.is_empty()? {
         return Ok(locks);
@@ -384,12 +384,12 @@ pub(super) fn find_locks(
             break;
         }
         let (key, row) = row?;
-        locks.extend(Some(lock_found(key.value(), row.value())?).filter(&wanted));
+        locks.extend(Some(observed_lock(key.value(), row.value())?).filter(&filter));
     }
     Ok(locks)
 }
 
-fn lock_found(key: &[u8], row: &[u8]) -> Result<LockFound, Fault> {
+fn observed_lock(key: &[u8], row: &[u8]) -> Result<ObservedLock, Fault> {
     let Lock { id, primary, deadline, .. } = Lock::decode(row).map_err(Fault::row("locks"))?;
-    Ok(LockFound { key: Key::copy_from_slice(key), id, primary, deadline })
+    Ok(ObservedLock { key: Key::copy_from_slice(key), id, primary, deadline })
 }

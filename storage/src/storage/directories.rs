@@ -3,7 +3,7 @@
 use std::path::Path;
 
 use super::Storage;
-use crate::{cluster::PeersFile, data_folder::lock_text, node::NodeIdentity, range::NodeId};
+use crate::{cluster::PeersFile, data_directory::lock_text, node::NodeIdentity, range::NodeId};
 
 impl Storage {
     /// Whether a data directory is that of one node among several.
@@ -17,7 +17,7 @@ impl Storage {
         let disk = self.config().disk.as_ref();
         let Ok(Some(identity)) = NodeIdentity::read(directory, disk) else { return false };
         let versions = self.block_on(self.with_client(|client| async move {
-            client.reach(client.config.request_timeout).await?;
+            client.wait_for_connection(client.config.request_timeout).await?;
             Ok(client.versions(&[identity.node]).await)
         }));
         // A copy has the identity of its original, but another process has locked it.

@@ -18,7 +18,7 @@ use crate::{
     client::{Client, sweep},
     clock::Clock,
     config::Config,
-    data_folder::DataFolder,
+    data_directory::DataDirectory,
     error::StorageError,
     log::Log,
     network::NoTransport,
@@ -59,22 +59,22 @@ struct Running {
 }
 
 impl Embedded {
-    pub(super) fn open(folder: &Path, config: Config) -> Result<Self, StorageError> {
-        let held = DataFolder::open(folder, config.disk.as_ref())?;
+    pub(super) fn open(directory: &Path, config: Config) -> Result<Self, StorageError> {
+        let held = DataDirectory::open(directory, config.disk.as_ref())?;
         let (embedded, _) = Self::within(held, config)?;
         Ok(embedded)
     }
 
     /// Opens a folder whose lock this process has; returns whether a crash had left entries in the log, which
     /// are applied and not durable in the state.
-    pub(super) fn within(held: DataFolder, config: Config) -> Result<(Self, bool), StorageError> {
-        let folder = held.path().to_owned();
+    pub(super) fn within(held: DataDirectory, config: Config) -> Result<(Self, bool), StorageError> {
+        let directory = held.path().to_owned();
         let incarnation = config.clock.wall().0;
         let new = NodeIdentity { node: NodeId(1), cluster: runtime::random(), incarnation };
         let clock = Arc::clone(&config.clock);
         let opened = Opened::open(held, config, new, true)?;
         if !opened.is_alone()? {
-            return Err(StorageError::Member { path: folder, node: opened.identity.node });
+            return Err(StorageError::Member { path: directory, node: opened.identity.node });
         }
         let is_replayed = opened.replay()?;
         let embedded = Self {

@@ -68,17 +68,18 @@ impl Storage {
         limit: ScanLimit,
     ) -> Result<ScanPage<(Key, u64)>, StorageError> {
         check_range(&range, self.config())?;
-        let (mode, wanted) = (self.freshness.into(), range.clone());
+        let (mode, requested) = (self.freshness.into(), range.clone());
         let ScanPage { entries, next } =
-            match self.read(move |reader| reader.list(listing, &wanted, limit)).await? {
+            match self.read(move |reader| reader.list(listing, &requested, limit)).await? {
                 Some(page) => page,
                 None => {
                     self.with_client(|client| async move { client.list(listing, mode, range, limit).await })
                         .await?
                 }
             };
-        let number =
-            |value: &[u8]| value.try_into().map(u64::from_le_bytes).map_err(|_| StorageError::other_answer());
+        let number = |value: &[u8]| {
+            value.try_into().map(u64::from_le_bytes).map_err(|_| StorageError::unexpected_reply())
+        };
         let entries = entries.into_iter().map(|(key, value)| Ok((key, number(&value)?)));
         Ok(ScanPage { entries: entries.collect::<Result<_, StorageError>>()?, next })
     }

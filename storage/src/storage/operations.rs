@@ -152,8 +152,8 @@ impl Storage {
         limit: ScanLimit,
     ) -> Result<(u64, Vec<Value>), StorageError> {
         let (mode, key) = (self.freshness.into(), key.into());
-        let wanted = key.clone();
-        if let Some(found) = self.read(move |reader| reader.deque(&wanted, from, limit)).await? {
+        let requested = key.clone();
+        if let Some(found) = self.read(move |reader| reader.deque(&requested, from, limit)).await? {
             return Ok(found);
         }
         self.with_client(|client| async move { client.deque(mode, key, from, limit).await }).await
@@ -162,8 +162,8 @@ impl Storage {
     /// Returns the time at which the value of a key expires; `None` if it never does.
     pub async fn expires(&self, key: impl Into<Key>) -> Result<Option<Timestamp>, StorageError> {
         let (mode, key) = (self.freshness.into(), key.into());
-        let wanted = key.clone();
-        if let Some(found) = self.read(move |reader| reader.expires(&wanted)).await? {
+        let requested = key.clone();
+        if let Some(found) = self.read(move |reader| reader.expires(&requested)).await? {
             return Ok(found);
         }
         self.with_client(|client| async move { client.expiry(mode, key).await }).await

@@ -2,7 +2,7 @@
 
 use std::sync::Arc;
 
-use super::onlooker::Onlooker;
+use super::read_only::ReadOnlyClient;
 use crate::{
     clock::Clock,
     error::StorageError,
@@ -24,7 +24,7 @@ pub(super) enum State {
     /// The state of a folder that this process holds, which has all writes.
     Held(Arc<Store>),
     /// The state of a folder that others write to.
-    Watched(Arc<Onlooker>),
+    Watched(Arc<ReadOnlyClient>),
     /// No state, as the folder is still to be made.
     Nothing,
 }
@@ -69,8 +69,8 @@ impl Reader {
     ) -> Result<Option<(u64, Vec<Value>)>, StorageError> {
         self.read(
             |view, _| {
-                let Read { found, locks } = view.deque(Space::User, key, from, limit)?;
-                Ok(Read { found: (found.length, found.elements), locks })
+                let Read { result: found, locks } = view.deque(Space::User, key, from, limit)?;
+                Ok(Read { result: (found.length, found.elements), locks })
             },
             || (0, Vec::new()),
         )
@@ -80,7 +80,7 @@ impl Reader {
     pub(super) fn expires(&self, key: &Key) -> Result<Option<Option<Timestamp>>, StorageError> {
         let read = |view: &View, _| {
             let locks = view.lock(Space::User, key)?.into_iter().collect();
-            Ok(Read { found: view.expires(Space::User, key)?, locks })
+            Ok(Read { result: view.expires(Space::User, key)?, locks })
         };
         self.read(read, || None)
     }
@@ -94,10 +94,10 @@ impl Reader {
         match &self.state {
             State::Held(store) => {
                 let read = read(&store.view()?, now)?;
-                Ok(read.locks.is_empty().then_some(read.found))
+                Ok(read.locks.is_empty().then_some(read.result))
             }
             // The locks of unfinished transactions do not count: this process cannot ask how they end.
-            State::Watched(onlooker) => Ok(Some(onlooker.read(|view| read(view, now))?.found)),
+            State::Watched(read_only) => Ok(Some(read_only.read(|view| read(view, now))?.result)),
             State::Nothing => Ok(Some(nothing())),
         }
     }

@@ -23,30 +23,30 @@ use tokio::sync::oneshot;
 
 use super::{
     Kind, Storage,
-    guest::Guest,
-    holder::Holder,
-    onlooker::Onlooker,
+    local_client::LocalClient,
+    owner::Owner,
+    read_only::ReadOnlyClient,
     reader::{Reader, State},
 };
 use crate::{
     client::Client,
     config::Config,
-    data_folder::{self, DataFolder, host, socket},
+    data_directory::{self, DataDirectory, host, socket},
     error::StorageError,
     runtime::Timers,
 };
 
 /// The time to wait for a process that has the folder and lets nobody in: it is starting, or ending.
-const PATIENCE: Duration = Duration::from_secs(5);
+const LOCK_TIMEOUT: Duration = Duration::from_secs(5);
 const PAUSE: Duration = Duration::from_millis(10);
 
 /// A folder, and the role of this process at it.
-pub(super) struct SharedFolder {
+pub(super) struct SharedDirectory {
     path: PathBuf,
     config: Config,
     role: RwLock<Role>,
     /// The guest that this process was before it took the holder's place: its open requests go on.
-    former: Mutex<Option<Arc<Guest>>>,
+    former: Mutex<Option<Arc<LocalClient>>>,
     /// Held while the role of this process is found.
     finding: Mutex<()>,
     /// The error for which this process could not take the place of a holder that is gone.
@@ -57,47 +57,47 @@ pub(super) struct SharedFolder {
 #[derive(Clone)]
 enum Role {
     Missing,
-    Holder(Arc<Holder>),
-    Guest(Arc<Guest>),
+    Owner(Arc<Owner>),
+    Client(Arc<LocalClient>),
     /// The second value says whether this process could write.
-    Onlooker(Arc<Onlooker>, bool),
+    ReadOnly(Arc<ReadOnlyClient>, bool),
     Closed,
 }
 
 /// The access that a process wants.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-enum Wish {
+enum Access {
     Read,
     /// Also if the folder is still to be made.
     Write,
 }
 
-impl std::fmt::Debug for SharedFolder {
+impl std::fmt::Debug for SharedDirectory {
     fn fmt(&self, formatter: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
-        formatter.debug_struct("SharedFolder").field("path", &self.path).finish_non_exhaustive()
+        formatter.debug_struct("SharedDirectory").field("path", &self.path).finish_non_exhaustive()
     }
 }
 
 impl Storage {
-    /// Opens the store in `folder` to read it, as it was within the last second. Nothing is written there, and no
+    /// Opens the store in `directory` to read it, as it was within the last second. Nothing is written there, and no
     /// writer is kept waiting for more than a moment.
     ///
     /// # Errors
     ///
     /// As [`Storage::open`]; [`StorageError::NoFolder`] if there is none.
-    pub fn share_read_only(folder: impl AsRef<Path>, config: Config) -> Result<Self, StorageError> {
+    pub fn share_read_only(directory: impl AsRef<Path>, config: Config) -> Result<Self, StorageError> {
         config.validate()?;
-        let shared = SharedFolder::read_only(folder.as_ref(), config.clone())?;
+        let shared = SharedDirectory::read_only(directory.as_ref(), config.clone())?;
         Ok(Self::new(config, Kind::Shared(shared)))
     }
 }
 
-impl SharedFolder {
+impl SharedDirectory {
     /// Finds out which process has the folder, and opens it if none has. Blocks.
     pub(super) fn open(path: &Path, config: Config) -> Result<Arc<Self>, StorageError> {
-        let folder = Self::new(path, config, Role::Missing);
-        folder.find(Wish::Read)?;
-        Ok(folder)
+        let directory = Self::new(path, config, Role::Missing);
+        directory.find(Access::Read)?;
+        Ok(directory)
     }
 
     /// Opens a folder that this process will only read. Blocks.
@@ -105,8 +105,8 @@ impl SharedFolder {
         if !is_made(path)? {
             return Err(StorageError::NoFolder { path: path.to_owned() });
         }
-        let onlooker = Onlooker::open(path.to_owned(), config.clone())?;
-        Ok(Self::new(path, config, Role::Onlooker(Arc::new(onlooker), false)))
+        let read_only = ReadOnlyClient::open(path.to_owned(), config.clone())?;
+        Ok(Self::new(path, config, Role::ReadOnly(Arc::new(read_only), false)))
     }
 
     fn new(path: &Path, config: Config, role: Role) -> Arc<Self> {
@@ -125,13 +125,13 @@ impl SharedFolder {
     }
 
     /// Whether this process has only read the folder so far, which belongs to another user.
-    pub(super) fn is_looking_on(&self) -> bool {
-        matches!(self.role(), Role::Onlooker(..))
+    pub(super) fn is_read_only(&self) -> bool {
+        matches!(self.role(), Role::ReadOnly(..))
     }
 
     /// Whether another process has the folder open.
-    pub(super) fn is_guest(&self) -> bool {
-        matches!(self.role(), Role::Guest(_))
+    pub(super) fn is_client(&self) -> bool {
+        matches!(self.role(), Role::Client(_))
     }
 
     /// Returns the path of the folder, if the folder is missing.
@@ -145,11 +145,11 @@ impl SharedFolder {
         let reader = |state| Some(Reader { state, clock: Arc::clone(&self.config.clock) });
         loop {
             return Ok(match self.role() {
-                Role::Holder(holder) => Some(holder.embedded().reader()),
-                Role::Onlooker(onlooker, _) => reader(State::Watched(onlooker)),
-                Role::Guest(_) => None,
+                Role::Owner(owner) => Some(owner.embedded().reader()),
+                Role::ReadOnly(read_only, _) => reader(State::Watched(read_only)),
+                Role::Client(_) => None,
                 Role::Missing if is_made(&self.path)? => {
-                    self.find_elsewhere(Wish::Read).await?;
+                    self.find_elsewhere(Access::Read).await?;
                     continue;
                 }
                 Role::Missing => reader(State::Nothing),
@@ -162,48 +162,48 @@ impl SharedFolder {
     pub(super) async fn client(self: &Arc<Self>) -> Result<(Arc<Client>, Timers), StorageError> {
         loop {
             match self.role() {
-                Role::Holder(holder) => return holder.embedded().client().await,
-                Role::Guest(guest) => return Ok(guest.client()),
-                Role::Onlooker(_, false) => {
+                Role::Owner(owner) => return owner.embedded().client().await,
+                Role::Client(local_client) => return Ok(local_client.client()),
+                Role::ReadOnly(_, false) => {
                     return Err(StorageError::ReadOnly { path: self.path.clone() });
                 }
-                Role::Missing | Role::Onlooker(_, true) => self.find_elsewhere(Wish::Write).await?,
+                Role::Missing | Role::ReadOnly(_, true) => self.find_elsewhere(Access::Write).await?,
                 Role::Closed => return Err(StorageError::Closed),
             }
         }
     }
 
     /// Looks whether the holder is gone, and takes its place if so: a guest got no answer.
-    pub(super) async fn look_for_holder(self: Arc<Self>) {
+    pub(super) async fn find_owner(self: Arc<Self>) {
         // The caller asks again, and gets the reason if nobody ever answers.
-        let _not_yet = self.find_elsewhere(Wish::Write).await;
+        let _not_yet = self.find_elsewhere(Access::Write).await;
     }
 
-    /// As [`SharedFolder::find`], on a thread that may wait.
-    async fn find_elsewhere(self: &Arc<Self>, wish: Wish) -> Result<(), StorageError> {
+    /// As [`SharedDirectory::find`], on a thread that may wait.
+    async fn find_elsewhere(self: &Arc<Self>, access: Access) -> Result<(), StorageError> {
         let (found, finding) = oneshot::channel();
-        let folder = Arc::clone(self);
+        let directory = Arc::clone(self);
         // The caller may have gone when the role is found.
-        let find = move || drop(found.send(folder.find(wish)));
+        let find = move || drop(found.send(directory.find(access)));
         let started = thread::Builder::new().name("folder".to_owned()).spawn(find);
         started.map_err(|error| StorageError::io("start a thread for", &self.path, error))?;
         finding.await.unwrap_or(Err(StorageError::Closed))
     }
 
     /// Finds the role of this process, if that is open. Blocks.
-    fn find(self: &Arc<Self>, wish: Wish) -> Result<(), StorageError> {
+    fn find(self: &Arc<Self>, access: Access) -> Result<(), StorageError> {
         let _turn = self.finding.lock();
-        let is_guest = match self.role() {
-            Role::Holder(_) | Role::Onlooker(_, false) | Role::Closed => return Ok(()),
-            Role::Onlooker(_, true) if wish == Wish::Read => return Ok(()),
-            Role::Guest(_) => true,
-            Role::Missing | Role::Onlooker(..) => false,
+        let is_client = match self.role() {
+            Role::Owner(_) | Role::ReadOnly(_, false) | Role::Closed => return Ok(()),
+            Role::ReadOnly(_, true) if access == Access::Read => return Ok(()),
+            Role::Client(_) => true,
+            Role::Missing | Role::ReadOnly(..) => false,
         };
         let clock = &self.config.clock;
-        let deadline = clock.now() + PATIENCE;
+        let deadline = clock.now() + LOCK_TIMEOUT;
         loop {
-            let found = self.try_to_be(wish, is_guest);
-            if is_guest {
+            let found = self.try_to_be(access, is_client);
+            if is_client {
                 // The requests of a guest are tried again, and return this failure if none succeeds.
                 *self.failure.lock() = found.as_ref().err().filter(|error| !is_taken(error)).cloned();
             }
@@ -212,7 +212,7 @@ impl SharedFolder {
                     self.take_on(role);
                     return Ok(());
                 }
-                Err(error) if !is_taken(&error) || is_guest || clock.now() >= deadline => return Err(error),
+                Err(error) if !is_taken(&error) || is_client || clock.now() >= deadline => return Err(error),
                 Err(_) => thread::sleep(PAUSE),
             }
         }
@@ -224,39 +224,39 @@ impl SharedFolder {
         if matches!(*known, Role::Closed) {
             return;
         }
-        if let Role::Guest(guest) = std::mem::replace(&mut *known, role) {
-            *self.former.lock() = Some(guest);
+        if let Role::Client(local_client) = std::mem::replace(&mut *known, role) {
+            *self.former.lock() = Some(local_client);
         }
     }
 
     /// Finds the role that this process can have now; [`StorageError::InUse`] if that is not decided.
-    fn try_to_be(self: &Arc<Self>, wish: Wish, is_guest: bool) -> Result<Role, StorageError> {
-        if wish == Wish::Read && !is_made(&self.path)? {
+    fn try_to_be(self: &Arc<Self>, access: Access, is_client: bool) -> Result<Role, StorageError> {
+        if access == Access::Read && !is_made(&self.path)? {
             return Ok(Role::Missing);
         }
-        let onlooker = |could_write| {
-            let onlooker = Onlooker::open(self.path.clone(), self.config.clone())?;
-            Ok(Role::Onlooker(Arc::new(onlooker), could_write))
+        let read_only = |could_write| {
+            let read_only = ReadOnlyClient::open(self.path.clone(), self.config.clone())?;
+            Ok(Role::ReadOnly(Arc::new(read_only), could_write))
         };
         // Files of the superuser would be closed to the owner, so a read makes none.
-        if wish == Wish::Read && is_of_another(&self.path) && socket::knock(&self.path).is_err() {
-            return onlooker(true);
+        if access == Access::Read && is_of_another(&self.path) && socket::probe(&self.path).is_err() {
+            return read_only(true);
         }
-        match Holder::open(&self.path, &self.config) {
-            Ok(holder) => Ok(Role::Holder(Arc::new(holder))),
-            Err(error) if wish == Wish::Read && host::is_refusal(&error) => onlooker(true),
-            Err(error) if is_taken(&error) => match socket::knock(&self.path) {
-                Ok(()) if is_guest => Ok(self.role()),
+        match Owner::open(&self.path, &self.config) {
+            Ok(owner) => Ok(Role::Owner(Arc::new(owner))),
+            Err(error) if access == Access::Read && host::is_refusal(&error) => read_only(true),
+            Err(error) if is_taken(&error) => match socket::probe(&self.path) {
+                Ok(()) if is_client => Ok(self.role()),
                 Ok(()) => {
                     // A guest writes temporary files and archives, and may become the holder.
-                    data_folder::keys::check(&self.path, self.config.disk.as_ref())?;
-                    Ok(Role::Guest(Arc::new(Guest::new(self, &self.path, &self.config)?)))
+                    data_directory::keys::check(&self.path, self.config.disk.as_ref())?;
+                    Ok(Role::Client(Arc::new(LocalClient::new(self, &self.path, &self.config)?)))
                 }
-                Err(closed) if closed.kind() == io::ErrorKind::PermissionDenied => onlooker(false),
+                Err(closed) if closed.kind() == io::ErrorKind::PermissionDenied => read_only(false),
                 Err(_) => Err(error),
             },
             Err(StorageError::Io { source, .. }) if is_refused(&source) && is_made(&self.path)? => {
-                onlooker(false)
+                read_only(false)
             }
             Err(error) => Err(error),
         }
@@ -269,8 +269,9 @@ impl SharedFolder {
             (StorageError::NodeFull { available, needed, .. }, _) => {
                 StorageError::DiskFull { path, available, needed }
             }
-            (StorageError::Unavailable { .. }, Role::Guest(_)) => {
-                let data_folder::Holder { pid, program, .. } = data_folder::Holder::of(&path);
+            (StorageError::Unavailable { .. }, Role::Client(_)) => {
+                let data_directory::LockOwner { pid, program, .. } =
+                    data_directory::LockOwner::from_directory(&path);
                 let failure = self.failure.lock().clone();
                 failure.unwrap_or(StorageError::NoAnswer { path, pid, program })
             }
@@ -283,15 +284,15 @@ impl SharedFolder {
         let role = std::mem::replace(&mut *self.role.write(), Role::Closed);
         drop(self.former.lock().take());
         match role {
-            Role::Holder(holder) => holder.close(),
-            Role::Missing | Role::Guest(_) | Role::Onlooker(..) | Role::Closed => Ok(()),
+            Role::Owner(owner) => owner.close(),
+            Role::Missing | Role::Client(_) | Role::ReadOnly(..) | Role::Closed => Ok(()),
         }
     }
 
     /// Returns the folder that this process has open, to be measured.
-    pub(super) fn held(&self) -> Result<Arc<Holder>, StorageError> {
+    pub(super) fn held(&self) -> Result<Arc<Owner>, StorageError> {
         match self.role() {
-            Role::Holder(holder) => Ok(holder),
+            Role::Owner(owner) => Ok(owner),
             _ => Err(StorageError::Refused { reason: "another process has the directory open".into() }),
         }
     }
@@ -301,7 +302,7 @@ impl SharedFolder {
 fn is_made(path: &Path) -> Result<bool, StorageError> {
     match path.metadata() {
         Ok(found) if found.is_dir() => {
-            DataFolder::is_made(path).map_err(|error| StorageError::io("inspect", path, error))
+            DataDirectory::is_made(path).map_err(|error| StorageError::io("inspect", path, error))
         }
         Ok(_) => Ok(true),
         Err(error) if error.kind() == io::ErrorKind::NotFound => Ok(false),
@@ -312,7 +313,7 @@ fn is_made(path: &Path) -> Result<bool, StorageError> {
 /// Whether this process is the superuser's, in a folder of another user.
 fn is_of_another(path: &Path) -> bool {
     let own = rustix::process::geteuid();
-    own.is_root() && path.metadata().is_ok_and(|folder| folder.uid() != own.as_raw())
+    own.is_root() && path.metadata().is_ok_and(|directory| directory.uid() != own.as_raw())
 }
 
 /// Whether another process has the folder.

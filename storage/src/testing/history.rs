@@ -14,9 +14,9 @@
 pub mod bank;
 pub mod json;
 pub mod linearizable;
+mod lookahead;
 mod model;
 pub mod once;
-mod outlook;
 mod preparation;
 mod search;
 pub mod session;
@@ -29,6 +29,8 @@ pub mod workload;
 
 use std::fmt;
 
+#[allow(deprecated)]
+pub use crate::compat::testing::Answer;
 use crate::kv::{End, Key, Value};
 
 /// The calls of all callers, in the order in which their invocations were recorded.
@@ -41,10 +43,10 @@ pub struct History<A, R> {
 }
 
 /// A history of single keys.
-pub type KeyHistory = History<Request, Answer>;
+pub type KeyHistory = History<Request, Response>;
 
 /// The calls of one key.
-type KeyCalls<'a> = Vec<(CallId, &'a Call<Request, Answer>)>;
+type KeyCalls<'a> = Vec<(CallId, &'a Call<Request, Response>)>;
 
 /// Number of a call within its history, from 0.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash)]
@@ -151,7 +153,7 @@ impl<A, R> FromIterator<Call<A, R>> for History<A, R> {
 
 impl<A, R> Call<A, R> {
     /// Returns the answer of a call that took effect, and the time at which it came.
-    pub const fn answer(&self) -> Option<(u64, &R)> {
+    pub const fn response(&self) -> Option<(u64, &R)> {
         match &self.completion {
             Completion::Ok { at, result } => Some((*at, result)),
             Completion::Failed { .. } | Completion::Unknown => None,
@@ -184,24 +186,24 @@ pub struct Request {
 /// An action on a key.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub enum Action {
-    /// Reads; answered by [`Answer::Value`].
+    /// Reads; answered by [`Response::Value`].
     Get(Consistency),
-    /// Stores a value, whatever was there; answered by [`Answer::Done`].
+    /// Stores a value, whatever was there; answered by [`Response::Done`].
     Put(Value),
-    /// Removes whatever is there; answered by [`Answer::Done`].
+    /// Removes whatever is there; answered by [`Response::Done`].
     Delete,
-    /// Stores `new` if the value is `expected`; answered by [`Answer::Swapped`].
+    /// Stores `new` if the value is `expected`; answered by [`Response::Swapped`].
     CompareAndSet {
         /// The value that must be there; `None` if the key must be absent.
         expected: Option<Value>,
         /// The value to store.
         new: Value,
     },
-    /// Adds to a decimal number, absent counting as 0; answered by [`Answer::Counter`].
+    /// Adds to a decimal number, absent counting as 0; answered by [`Response::Counter`].
     Add(i64),
-    /// Puts an element into a deque; answered by [`Answer::Length`].
+    /// Puts an element into a deque; answered by [`Response::Length`].
     Push(End, Value),
-    /// Takes an element out of a deque; answered by [`Answer::Value`].
+    /// Takes an element out of a deque; answered by [`Response::Value`].
     Pop(End),
 }
 
@@ -216,7 +218,7 @@ pub enum Consistency {
 
 /// The answer to a call that took effect.
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub enum Answer {
+pub enum Response {
     /// Only that the action is done.
     Done,
     /// The value read, or the element taken; none if there was none.
@@ -269,7 +271,7 @@ impl fmt::Display for Action {
     }
 }
 
-impl fmt::Display for Answer {
+impl fmt::Display for Response {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         match self {
             Self::Done => f.write_str("done"),
@@ -282,7 +284,7 @@ impl fmt::Display for Answer {
     }
 }
 
-impl fmt::Display for Call<Request, Answer> {
+impl fmt::Display for Call<Request, Response> {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         let Self { process, invoked, action: Request { action, .. }, completion } = self;
         match completion {

@@ -130,8 +130,8 @@ impl SimulatedDisk {
         let mut random = StdRng::seed_from_u64(seed);
         let files = platter.files.iter().map(|file| file.after_power_cut(&mut random)).collect();
         // A journal keeps changes of names in order, so the first few of them are there.
-        let kept = random.random_range(0..=platter.pending_names.len());
-        let names = match kept.checked_sub(1).and_then(|last| platter.pending_names.get(last)) {
+        let surviving = random.random_range(0..=platter.pending_names.len());
+        let names = match surviving.checked_sub(1).and_then(|last| platter.pending_names.get(last)) {
             Some(names) => names.clone(),
             None => platter.durable_names.clone(),
         };
@@ -363,8 +363,8 @@ impl DiskFile for SimulatedFile {
         if strikes {
             return Err(io::Error::other("simulated write error"));
         }
-        let place = offset as usize..offset as usize + bytes.len();
-        platter.grow(self.file, place)?.write(offset as usize, bytes);
+        let target = offset as usize..offset as usize + bytes.len();
+        platter.grow(self.file, target)?.write(offset as usize, bytes);
         operated
     }
 

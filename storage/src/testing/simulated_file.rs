@@ -35,8 +35,8 @@ impl Change {
             Self::Write(offset, data) => {
                 let end = offset + data.len();
                 set_length(bytes, bytes.len().max(end));
-                if let Some(place) = bytes.get_mut(*offset..end) {
-                    place.copy_from_slice(data);
+                if let Some(target) = bytes.get_mut(*offset..end) {
+                    target.copy_from_slice(data);
                 }
             }
             Self::SetLength(length) => set_length(bytes, *length),

@@ -41,12 +41,12 @@ fn old_copy(is_running: bool) {
     let mut testbed = Testbed::start(3, |_| {});
     let storage = testbed.storage();
     put_many(&storage, 0..50);
-    let (folder, aside) = (testbed.folder(3), testbed.folder(3).with_extension("copy"));
+    let (directory, backup) = (testbed.directory(3), testbed.directory(3).with_extension("copy"));
     if is_running {
-        copy(&folder, &aside);
+        copy(&directory, &backup);
     } else {
         testbed.stop(3);
-        copy(&folder, &aside);
+        copy(&directory, &backup);
         testbed.restart(3);
         testbed.settled();
     }
@@ -55,12 +55,12 @@ fn old_copy(is_running: bool) {
     // The other nodes hear each second how far this node is.
     pause(2500);
     testbed.kill(3);
-    std::fs::remove_dir_all(&folder).unwrap();
-    std::fs::rename(&aside, &folder).unwrap();
+    std::fs::remove_dir_all(&directory).unwrap();
+    std::fs::rename(&backup, &directory).unwrap();
     testbed.restart(3);
     testbed.replicas_are_equal();
-    let kept = std::fs::read_dir(&folder).unwrap();
-    let mut names = kept.map(|entry| entry.unwrap().file_name().into_string().unwrap());
+    let entries = std::fs::read_dir(&directory).unwrap();
+    let mut names = entries.map(|entry| entry.unwrap().file_name().into_string().unwrap());
     assert!(names.any(|name| name.starts_with("damaged-")), "the copy was not recognised");
     // The repaired node is as good as the others.
     testbed.kill(1);
@@ -68,7 +68,7 @@ fn old_copy(is_running: bool) {
 }
 
 #[test]
-fn an_old_copy_of_a_folder_is_recognised_and_repaired() {
+fn an_old_copy_of_a_directory_is_recognised_and_repaired() {
     old_copy(false);
 }
 
@@ -78,23 +78,23 @@ fn a_copy_of_a_running_node_is_recognised_and_repaired() {
 }
 
 #[test]
-fn a_moved_folder_is_no_old_copy() {
+fn a_moved_directory_is_no_old_copy() {
     let mut testbed = Testbed::start(3, |_| {});
     put_many(&testbed.storage(), 0..50);
-    let (folder, aside) = (testbed.folder(3), testbed.folder(3).with_extension("moved"));
+    let (directory, backup) = (testbed.directory(3), testbed.directory(3).with_extension("moved"));
     for is_killed in [false, true] {
         if is_killed {
             testbed.kill(3)
         } else {
             testbed.stop(3)
         }
-        copy(&folder, &aside);
-        std::fs::remove_dir_all(&folder).unwrap();
-        std::fs::rename(&aside, &folder).unwrap();
+        copy(&directory, &backup);
+        std::fs::remove_dir_all(&directory).unwrap();
+        std::fs::rename(&backup, &directory).unwrap();
         testbed.restart(3);
         testbed.replicas_are_equal();
-        let kept = std::fs::read_dir(&folder).unwrap();
-        let mut names = kept.map(|entry| entry.unwrap().file_name().into_string().unwrap());
+        let entries = std::fs::read_dir(&directory).unwrap();
+        let mut names = entries.map(|entry| entry.unwrap().file_name().into_string().unwrap());
         assert!(!names.any(|name| name.starts_with("damaged-")));
     }
 }

@@ -7,7 +7,7 @@ use std::{
 
 use genomdb_storage::{
     Condition, Key, Outcome, Storage, StorageError, Transaction, Value, WriteBatch,
-    testing::history::bank::{self, BankAction, BankAnswer, BankHistory, BankReport},
+    testing::history::bank::{self, BankAction, BankHistory, BankReport, BankResponse},
 };
 use rand::{Rng as _, SeedableRng as _, rngs::SmallRng};
 
@@ -82,8 +82,8 @@ impl Bank {
         let at = recorder.now();
         let mut history = self.history.lock().unwrap();
         match outcome {
-            Ok(Outcome::Committed) => history.ok(call, at, BankAnswer::Transferred),
-            Ok(Outcome::ConditionFailed { .. }) => history.ok(call, at, BankAnswer::Refused),
+            Ok(Outcome::Committed) => history.ok(call, at, BankResponse::Transferred),
+            Ok(Outcome::ConditionFailed { .. }) => history.ok(call, at, BankResponse::Refused),
             Err(StorageError::Unavailable { .. }) => history.failed(call, at),
             Err(StorageError::Unknown { .. }) => {}
             Err(other) => panic!("a transfer: {other}"),
@@ -105,7 +105,7 @@ impl Bank {
             Ok(Outcome::Committed) => {
                 let balances = found.iter().map(|value| number(value.as_ref())).collect();
                 let at = recorder.now();
-                self.history.lock().unwrap().ok(call, at, BankAnswer::Balances(balances));
+                self.history.lock().unwrap().ok(call, at, BankResponse::Balances(balances));
             }
             Ok(Outcome::ConditionFailed { .. })
             | Err(StorageError::Unavailable { .. } | StorageError::Unknown { .. }) => {}
@@ -123,7 +123,7 @@ impl Bank {
             history
                 .calls()
                 .iter()
-                .filter(|call| matches!(call.answer(), Some((_, BankAnswer::Balances(_)))))
+                .filter(|call| matches!(call.response(), Some((_, BankResponse::Balances(_)))))
                 .count()
         };
         let before = reads(&self.history.lock().unwrap());
@@ -131,8 +131,10 @@ impl Bank {
             wait(self.read(recorder, storage));
         }
         let history = self.history.lock().unwrap();
-        let transfers =
-            history.calls().iter().filter(|call| matches!(call.answer(), Some((_, BankAnswer::Transferred))));
+        let transfers = history
+            .calls()
+            .iter()
+            .filter(|call| matches!(call.response(), Some((_, BankResponse::Transferred))));
         let transfers = transfers.count();
         let report = bank::check(&history, &vec![OPENING; self.accounts.len()], 1_000_000);
         report.map(|report| (report, transfers)).map_err(|error| error.to_string())

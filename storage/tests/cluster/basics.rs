@@ -137,7 +137,7 @@ async fn a_watch(storage: &Storage, prefix: &str) {
 }
 
 #[test]
-fn three_nodes_answer_and_lose_one_after_the_other() {
+fn three_nodes_serve_and_lose_one_after_the_other() {
     let mut testbed = Testbed::start(3, |_| {});
     let storage = testbed.storage();
     wait(every_operation(&storage, "healthy"));
@@ -163,13 +163,13 @@ fn three_nodes_answer_and_lose_one_after_the_other() {
     assert_eq!(wait(storage.get("before")).unwrap(), Some("all died".into()));
     wait(every_operation(&storage, "again"));
     testbed.replicas_are_equal();
-    testbed.folder_of_a_member_is_refused();
+    testbed.directory_of_a_member_is_refused();
 }
 
 impl Testbed {
-    fn folder_of_a_member_is_refused(&mut self) {
+    fn directory_of_a_member_is_refused(&mut self) {
         self.stop(3);
-        match Storage::open(self.folder(3), Config::default()) {
+        match Storage::open(self.directory(3), Config::default()) {
             Err(StorageError::Member { node, .. }) => assert_eq!(node.0, 3),
             other => panic!("{other:?}"),
         }
@@ -179,10 +179,10 @@ impl Testbed {
 }
 
 #[test]
-fn a_folder_grows_into_a_cluster() {
+fn a_directory_grows_into_a_cluster() {
     let mut testbed = Testbed::empty(|_| {});
-    let folder = testbed.folder(1);
-    let embedded = Storage::open(&folder, client_config()).unwrap();
+    let directory = testbed.directory(1);
+    let embedded = Storage::open(&directory, client_config()).unwrap();
     wait(every_operation(&embedded, "embedded"));
     let written = embedded.scan_blocking(&KeyRange::all(), ScanLimit::default()).unwrap().entries;
     assert!(written.len() > 100);

@@ -169,12 +169,12 @@ fn nothing_is_lost_or_seen_twice_under_faults() {
     let acknowledged: BTreeMap<Key, Value> =
         writers.into_iter().flat_map(|writer| writer.join().unwrap()).collect();
     let last = Request { key: "n/w/last".into(), action: Action::Put("last".into()) };
-    wait(recorder.ask(&storage, recorder.process(), last));
+    wait(recorder.call(&storage, recorder.process(), last));
     // The values at the end belong to the history too.
     for workload in &workloads {
         for key in workload.lock().unwrap().registers() {
             let request = Request { key, action: Action::Get(Consistency::Linearizable) };
-            wait(recorder.ask(&storage, recorder.process(), request));
+            wait(recorder.call(&storage, recorder.process(), request));
         }
     }
 
@@ -217,7 +217,7 @@ fn judge_all(
         "{judgement}; {} written once and found, {watched} watched (begun again {forgotten} times), {transferred} transfers, {report:?}",
         acknowledged.len()
     );
-    until("callers were busy", || match judgement.answered > 100 && transferred > 0 {
+    until("callers were busy", || match judgement.completed > 100 && transferred > 0 {
         true => Ok(()),
         false => Err(format!("{judgement}, {transferred} transfers")),
     });

@@ -5,11 +5,11 @@ use std::sync::{Arc, Barrier};
 
 use genomdb_storage::{
     Config, Key, Sabotage, Storage,
-    testing::history::{Action, Answer, Consistency, Request, once},
+    testing::history::{Action, Consistency, Request, Response, once},
 };
 
 use super::{
-    load::{self, Asked, Recorder},
+    load::{self, CallOutcome, Recorder},
     node::client_config,
     testbed::{Testbed, pause, wait},
 };
@@ -34,13 +34,13 @@ fn cut_off(sabotage: &str) -> Result<(), String> {
     let change = |options: &mut super::node::NodeOptions| options.sabotage = sabotage.to_owned();
     let mut testbed = Testbed::start_apart(3, change).unwrap_or_else(|| Testbed::start(3, change));
     let recorder = Recorder::new();
-    let ask = |storage: &Storage, action: Action| {
-        wait(recorder.ask(storage, recorder.process(), request("k", action)));
+    let run = |storage: &Storage, action: Action| {
+        wait(recorder.call(storage, recorder.process(), request("k", action)));
     };
     let leader = testbed.leader_of("k");
     let old = testbed.storage();
-    ask(&old, Action::Put("1".into()));
-    ask(&old, Action::Get(Consistency::Linearizable));
+    run(&old, Action::Put("1".into()));
+    run(&old, Action::Get(Consistency::Linearizable));
     let others: Vec<String> =
         (1..=3).filter(|node| *node != leader).map(|node| testbed.address(node)).collect();
     let new = Storage::connect(&others, client_config()).unwrap();
@@ -49,22 +49,22 @@ fn cut_off(sabotage: &str) -> Result<(), String> {
         Some(net) => net.part_from_all(leader),
         None => testbed.pause(leader),
     }
-    ask(&new, Action::Put("2".into()));
+    run(&new, Action::Put("2".into()));
     // Long enough to make a stale read too old, too short for the old leader to notice the cut.
     pause(400);
     testbed.resume(leader);
     if sabotage.is_empty() {
-        ask(&old, Action::Get(Consistency::BoundedStale(load::STALE.as_nanos() as u64)));
+        run(&old, Action::Get(Consistency::BoundedStale(load::STALE.as_nanos() as u64)));
     }
-    ask(&old, Action::Get(Consistency::Linearizable));
+    run(&old, Action::Get(Consistency::Linearizable));
     let history = recorder.history.lock().unwrap();
-    let answered = history.calls().iter().filter(|call| call.answer().is_some()).count();
-    assert_eq!(answered, history.calls().len(), "a request was not answered");
+    let completed = history.calls().iter().filter(|call| call.response().is_some()).count();
+    assert_eq!(completed, history.calls().len(), "a request was not answered");
     load::judge(&history).map(drop)
 }
 
 #[test]
-fn harness_a_leader_that_is_cut_off_answers_nothing_old() {
+fn harness_a_leader_that_is_cut_off_returns_nothing_stale() {
     check(cut_off, "r");
 }
 
@@ -74,13 +74,13 @@ fn stale_route(sabotage: &str) -> Result<(), String> {
     let recorder = Recorder::new();
     let (old, new) = (testbed.storage(), testbed.storage());
     let opening = request("z", Action::Add(1));
-    wait(recorder.ask(&old, recorder.process(), opening));
+    wait(recorder.call(&old, recorder.process(), opening));
     testbed.split_at("m");
     let (parent, range) = (testbed.leader_of("a"), testbed.range_of("z"));
     let to = range.voters.iter().find(|node| node.0 != parent).copied().unwrap();
     let id = range.descriptor.id;
     testbed.order("the child is led by another", |admin| admin.transfer_leader(id, to));
-    testbed.stands("the child is led by another", |status| {
+    testbed.wait_for_status("the child is led by another", |status| {
         status.ranges.iter().any(|range| range.descriptor.id == id && range.leader == Some(to))
     });
     let barrier = Arc::new(Barrier::new(2));
@@ -89,7 +89,7 @@ fn stale_route(sabotage: &str) -> Result<(), String> {
         std::thread::spawn(move || {
             barrier.wait();
             for _ in 0..40 {
-                wait(recorder.ask(&storage, recorder.process(), request("z", Action::Add(1))));
+                wait(recorder.call(&storage, recorder.process(), request("z", Action::Add(1))));
             }
         })
     });
@@ -103,7 +103,7 @@ fn harness_a_range_that_takes_requests_for_what_it_was_is_noticed() {
 }
 
 /// Callers add to a counter while leaders are killed, again and again.
-fn lost_answers(sabotage: &str) -> Result<(), String> {
+fn lost_responses(sabotage: &str) -> Result<(), String> {
     let mut testbed = Testbed::start(3, |_| {});
     let recorder = Recorder::new();
     let sabotage = Sabotage { no_sessions: sabotage.contains('s'), ..Sabotage::default() };
@@ -115,7 +115,7 @@ fn lost_answers(sabotage: &str) -> Result<(), String> {
             std::thread::spawn(move || {
                 wait(async {
                     while recorder.goes_on() {
-                        recorder.ask(&storage, recorder.process(), request("c", Action::Add(1))).await;
+                        recorder.call(&storage, recorder.process(), request("c", Action::Add(1))).await;
                     }
                 });
             })
@@ -134,8 +134,8 @@ fn lost_answers(sabotage: &str) -> Result<(), String> {
     recorder.stop();
     adders.into_iter().for_each(|adder| adder.join().unwrap());
     let last = request("c", Action::Get(Consistency::Linearizable));
-    let Asked::Answered(Answer::Value(Some(found))) =
-        wait(recorder.ask(&testbed.storage(), recorder.process(), last))
+    let CallOutcome::Completed(Response::Value(Some(found))) =
+        wait(recorder.call(&testbed.storage(), recorder.process(), last))
     else {
         panic!("the counter was not read")
     };
@@ -147,5 +147,5 @@ fn lost_answers(sabotage: &str) -> Result<(), String> {
 
 #[test]
 fn harness_a_retry_that_is_done_again_is_noticed() {
-    check(lost_answers, "s");
+    check(lost_responses, "s");
 }

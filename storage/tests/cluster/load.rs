@@ -16,10 +16,10 @@ use std::{
 use genomdb_storage::{
     Freshness, Key, KeyRange, Position, ScanLimit, Storage, StorageError, Value, WatchEvent,
     testing::history::{
-        Action, Answer, Completion, Consistency, KeyHistory, Request, json,
+        Action, Completion, Consistency, KeyHistory, Request, Response, json,
         linearizable::{self, Budget, Verdict},
         once, session,
-        watch::{self, Change, Stretch},
+        watch::{self, Change, WatchInterval},
         workload::{Mix, Workload},
     },
 };
@@ -68,24 +68,24 @@ impl Recorder {
     }
 
     /// Sends a request to the store, and records its outcome.
-    pub(crate) async fn ask(&self, storage: &Storage, process: u64, request: Request) -> Asked {
+    pub(crate) async fn call(&self, storage: &Storage, process: u64, request: Request) -> CallOutcome {
         let call = self.history.lock().unwrap().invoke(process, self.now(), request.clone());
-        let answer = answer(storage, &request).await;
+        let response = execute(storage, &request).await;
         let at = self.now();
         let mut history = self.history.lock().unwrap();
-        match answer {
-            Ok(answer) => {
-                history.ok(call, at, answer.clone());
-                Asked::Answered(answer)
+        match response {
+            Ok(response) => {
+                history.ok(call, at, response.clone());
+                CallOutcome::Completed(response)
             }
             Err(StorageError::Unknown { .. }) => {
                 self.unknown.fetch_add(1, Ordering::Relaxed);
-                Asked::Unknown
+                CallOutcome::Unknown
             }
             Err(StorageError::Unavailable { .. }) => {
                 self.unavailable.fetch_add(1, Ordering::Relaxed);
                 history.failed(call, at);
-                Asked::Failed
+                CallOutcome::Failed
             }
             Err(other) => panic!("{} of {:?}: {other}", request.action, request.key),
         }
@@ -93,35 +93,35 @@ impl Recorder {
 }
 
 /// The outcome of a request.
-pub(crate) enum Asked {
-    Answered(Answer),
+pub(crate) enum CallOutcome {
+    Completed(Response),
     Failed,
     Unknown,
 }
 
-async fn answer(storage: &Storage, request: &Request) -> Result<Answer, StorageError> {
+async fn execute(storage: &Storage, request: &Request) -> Result<Response, StorageError> {
     let key = request.key.clone();
     Ok(match request.action.clone() {
-        Action::Get(Consistency::Linearizable) => Answer::Value(storage.get(key).await?),
+        Action::Get(Consistency::Linearizable) => Response::Value(storage.get(key).await?),
         Action::Get(Consistency::BoundedStale(bound)) => {
             // Nodes tell their time to the millisecond.
             let bound = Duration::from_nanos(bound).saturating_sub(Duration::from_millis(5));
-            Answer::Value(storage.with_freshness(Freshness::Stale(bound)).get(key).await?)
+            Response::Value(storage.with_freshness(Freshness::Stale(bound)).get(key).await?)
         }
         Action::Put(value) => {
             storage.put(key, value).await?;
-            Answer::Done
+            Response::Done
         }
         Action::Delete => {
             storage.delete(key).await?;
-            Answer::Done
+            Response::Done
         }
         Action::CompareAndSet { expected, new } => {
-            Answer::Swapped(storage.compare_and_set(key, expected, new).await?)
+            Response::Swapped(storage.compare_and_set(key, expected, new).await?)
         }
-        Action::Add(change) => Answer::Counter(storage.add(key, change).await?),
-        Action::Push(end, value) => Answer::Length(storage.push(key, end, value).await?),
-        Action::Pop(end) => Answer::Value(storage.pop(key, end).await?),
+        Action::Add(change) => Response::Counter(storage.add(key, change).await?),
+        Action::Push(end, value) => Response::Length(storage.push(key, end, value).await?),
+        Action::Pop(end) => Response::Value(storage.pop(key, end).await?),
     })
 }
 
@@ -148,11 +148,13 @@ pub(crate) fn callers(
                 let mut process = recorder.process();
                 while recorder.goes_on() {
                     let request = workload.lock().unwrap().next(process, &mut random);
-                    match recorder.ask(&storage, process, request.clone()).await {
-                        Asked::Answered(answer) => workload.lock().unwrap().observe(&request, &answer),
-                        Asked::Failed => {}
+                    match recorder.call(&storage, process, request.clone()).await {
+                        CallOutcome::Completed(response) => {
+                            workload.lock().unwrap().observe(&request, &response)
+                        }
+                        CallOutcome::Failed => {}
                         // The process may still have this call under way.
-                        Asked::Unknown => process = recorder.process(),
+                        CallOutcome::Unknown => process = recorder.process(),
                     }
                 }
             });
@@ -178,7 +180,8 @@ pub(crate) fn writer(
                 let value = Value::from(format!("{prefix}{number}"));
                 let action = Action::Put(value.clone());
                 let request = Request { key: key.clone(), action };
-                if let Asked::Answered(_) = recorder.ask(&storage, recorder.process(), request).await {
+                if let CallOutcome::Completed(_) = recorder.call(&storage, recorder.process(), request).await
+                {
                     acknowledged.insert(key, value);
                 }
             }
@@ -190,12 +193,12 @@ pub(crate) fn writer(
 /// A watcher of keys that are written once, from now until it has seen `last`.
 pub(crate) struct Watcher {
     keys: KeyRange,
-    thread: JoinHandle<(Vec<Stretch>, u32)>,
+    thread: JoinHandle<(Vec<WatchInterval>, u32)>,
 }
 
 /// The changes that a watcher has seen.
 struct Watched {
-    stretch: Stretch,
+    interval: WatchInterval,
     /// Keys that were read after changes were forgotten: events may tell of them as well.
     read: BTreeSet<Key>,
     seen: BTreeSet<Key>,
@@ -203,12 +206,12 @@ struct Watched {
 
 impl Watched {
     fn see(&mut self, key: Key, value: Value) {
-        let position = self.stretch.changes.len() as u64 + 1;
+        let position = self.interval.changes.len() as u64 + 1;
         self.seen.insert(key.clone());
-        self.stretch.changes.push(Change { position, key, value: Some(value) });
+        self.interval.changes.push(Change { position, key, value: Some(value) });
     }
 
-    fn told(&mut self, event: WatchEvent) {
+    fn record(&mut self, event: WatchEvent) {
         let WatchEvent::Put { key, value: Some(value) } = event else {
             panic!("not of this workload: {event:?}");
         };
@@ -248,15 +251,15 @@ impl Watcher {
         let mut positions = wait(storage.watch_from_now(keys.clone())).unwrap();
         let watched = keys.clone();
         let thread = std::thread::spawn(move || {
-            let stretch = Stretch { after: 0, changes: Vec::new() };
-            let mut seen = Watched { stretch, read: BTreeSet::new(), seen: BTreeSet::new() };
+            let interval = WatchInterval { after: 0, changes: Vec::new() };
+            let mut seen = Watched { interval, read: BTreeSet::new(), seen: BTreeSet::new() };
             let mut forgotten = 0;
             wait(async {
                 while !seen.seen.contains(&last) {
                     match storage.watch(positions.clone(), Duration::from_millis(500)).await {
                         Ok(page) => {
                             positions = page.positions;
-                            page.events.into_iter().for_each(|event| seen.told(event));
+                            page.events.into_iter().for_each(|event| seen.record(event));
                         }
                         Err(StorageError::Unavailable { .. }) => {}
                         // Another node answers now, or the same one after a restart: it knows only later
@@ -270,7 +273,7 @@ impl Watcher {
                         Err(other) => panic!("a watch: {other}"),
                     }
                 }
-                (vec![seen.stretch], forgotten)
+                (vec![seen.interval], forgotten)
             })
         });
         Self { keys, thread }
@@ -279,9 +282,9 @@ impl Watcher {
     /// Judges the changes that the watcher saw.
     #[track_caller]
     pub(crate) fn check(self, history: &KeyHistory) -> (usize, u32) {
-        let (stretches, forgotten) = self.thread.join().unwrap();
-        let seen = stretches.iter().map(|stretch| stretch.changes.len()).sum();
-        if let Err(error) = watch::check_against_history(history, &self.keys, &stretches) {
+        let (intervals, forgotten) = self.thread.join().unwrap();
+        let seen = intervals.iter().map(|interval| interval.changes.len()).sum();
+        if let Err(error) = watch::check_against_history(history, &self.keys, &intervals) {
             panic!("a watcher: {error}");
         }
         (seen, forgotten)
@@ -292,7 +295,7 @@ impl Watcher {
 #[derive(Debug, Default)]
 pub(crate) struct Judgement {
     pub(crate) calls: usize,
-    pub(crate) answered: usize,
+    pub(crate) completed: usize,
     pub(crate) failed: usize,
     pub(crate) unknown: usize,
     pub(crate) undecided: usize,
@@ -300,8 +303,8 @@ pub(crate) struct Judgement {
 
 impl fmt::Display for Judgement {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        let Self { calls, answered, failed, unknown, undecided } = self;
-        write!(f, "{calls} calls: {answered} answered, {failed} failed, {unknown} unknown; ")?;
+        let Self { calls, completed, failed, unknown, undecided } = self;
+        write!(f, "{calls} calls: {completed} answered, {failed} failed, {unknown} unknown; ")?;
         write!(f, "linearizable, but for {undecided} keys that took too long to judge")
     }
 }
@@ -311,7 +314,7 @@ pub(crate) fn judge(history: &KeyHistory) -> Result<Judgement, String> {
     let mut judgement = Judgement { calls: history.calls().len(), ..Judgement::default() };
     for call in history.calls() {
         match call.completion {
-            Completion::Ok { .. } => judgement.answered += 1,
+            Completion::Ok { .. } => judgement.completed += 1,
             Completion::Failed { .. } => judgement.failed += 1,
             Completion::Unknown => judgement.unknown += 1,
         }

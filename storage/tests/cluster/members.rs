@@ -62,7 +62,7 @@ fn five_nodes_share_ranges_and_one_of_them_leaves() {
     let storage = testbed.storage();
     put_many(&storage, 3000, 600);
     // 1.8 MB in ranges of at most a quarter of a megabyte.
-    let status = testbed.stands("ranges split by their size", |status| {
+    let status = testbed.wait_for_status("ranges split by their size", |status| {
         status.ranges.iter().filter(|range| range.descriptor.space == Space::User).count() >= 6
             && status.operators.is_empty()
     });
@@ -71,7 +71,7 @@ fn five_nodes_share_ranges_and_one_of_them_leaves() {
 
     testbed.add(4);
     testbed.add(5);
-    testbed.stands("ranges and leaders spread over five nodes", |status| {
+    testbed.wait_for_status("ranges and leaders spread over five nodes", |status| {
         let most = |number: fn(&genomdb_storage::placement::NodeStatus) -> usize| {
             let of: Vec<usize> = status.nodes.iter().map(number).collect();
             of.iter().max().unwrap() - of.iter().min().unwrap()
@@ -88,12 +88,12 @@ fn five_nodes_share_ranges_and_one_of_them_leaves() {
     let refused = testbed.admin().remove(NodeId(2), false);
     assert!(matches!(refused, Err(StorageError::Refused { .. })), "{refused:?}");
     testbed.order("node 2 is drained", |admin| admin.drain(NodeId(2), true));
-    testbed.stands("node 2 holds nothing", |status| {
+    testbed.wait_for_status("node 2 holds nothing", |status| {
         let node = status.nodes.iter().find(|node| node.id.0 == 2).unwrap();
         node.replicas == 0 && node.leaders == 0 && node.state == NodeState::Draining
     });
     testbed.order("node 2 is removed", |admin| admin.remove(NodeId(2), false));
-    testbed.stands("node 2 is no member", |status| status.nodes.iter().all(|node| node.id.0 != 2));
+    testbed.wait_for_status("node 2 is no member", |status| status.nodes.iter().all(|node| node.id.0 != 2));
     testbed.stop(2);
     testbed.options.remove(&2);
     testbed.replicas_are_equal();
@@ -120,7 +120,7 @@ fn ranges_split_and_change_leaders_by_command() {
     let to = (1..=3).map(NodeId).find(|node| Some(*node) != range.leader).unwrap();
     let id = range.descriptor.id;
     testbed.order("a leader is changed", |admin| admin.transfer_leader(id, to));
-    testbed.stands("the new leader leads", |status| {
+    testbed.wait_for_status("the new leader leads", |status| {
         status.ranges.iter().any(|range| range.descriptor.id == id && range.leader == Some(to))
     });
     // `every_operation` leaves a hundred keys and four more.

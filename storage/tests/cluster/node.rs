@@ -26,7 +26,7 @@ const OPTIONS: &str = "GENOMDB_STORAGE_TEST_NODE";
 /// The options with which a node is started.
 #[derive(Clone, Debug)]
 pub(crate) struct NodeOptions {
-    pub(crate) folder: PathBuf,
+    pub(crate) directory: PathBuf,
     /// Number of the node; `None` lets the cluster choose.
     pub(crate) node: Option<u64>,
     pub(crate) listen: String,
@@ -46,9 +46,9 @@ pub(crate) struct NodeOptions {
 }
 
 impl NodeOptions {
-    pub(crate) fn new(folder: PathBuf) -> Self {
+    pub(crate) fn new(directory: PathBuf) -> Self {
         Self {
-            folder,
+            directory,
             node: None,
             listen: "127.0.0.1:0".to_owned(),
             join: Vec::new(),
@@ -64,7 +64,7 @@ impl NodeOptions {
 
     fn encode(&self) -> String {
         let mut lines = vec![
-            format!("folder {}", self.folder.display()),
+            format!("folder {}", self.directory.display()),
             format!("listen {}", self.listen),
             format!("range_bytes_max {}", self.range_bytes_max),
             format!("missing_after {}", self.missing_after.as_millis()),
@@ -96,7 +96,7 @@ impl NodeOptions {
     }
 
     fn config(&self) -> NodeConfig {
-        let off = |letter| self.sabotage.contains(letter);
+        let off = |flag| self.sabotage.contains(flag);
         let sabotage = Sabotage {
             no_fsync: off('f'),
             no_read_barrier: off('r'),
@@ -136,7 +136,7 @@ impl NodeOptions {
             report_every: Duration::from_millis(150),
             storage,
             placement,
-            ..NodeConfig::new(&self.folder)
+            ..NodeConfig::new(&self.directory)
         }
     }
 }
@@ -188,8 +188,8 @@ fn child() {
     let Ok(text) = std::env::var(OPTIONS) else { return };
     let options = NodeOptions::decode(&text);
     if std::env::var_os("GENOMDB_LOG").is_some() {
-        let name = options.folder.file_name().unwrap().to_string_lossy().into_owned();
-        log_to(&options.folder.with_file_name(format!("{name}.log")));
+        let name = options.directory.file_name().unwrap().to_string_lossy().into_owned();
+        log_to(&options.directory.with_file_name(format!("{name}.log")));
     }
     let node = match ClusterNode::start(options.config()) {
         Ok(node) => node,
@@ -243,7 +243,7 @@ impl NodeProcess {
             .unwrap();
         let input = child.stdin.take().unwrap();
         let mut output = BufReader::new(child.stdout.take().unwrap());
-        let said = loop {
+        let first_line = loop {
             let mut line = String::new();
             if output.read_line(&mut line).unwrap() == 0 {
                 break Err("it ended without a word".to_owned());
@@ -251,17 +251,17 @@ impl NodeProcess {
             if let Some(refusal) = line.strip_prefix("refused ") {
                 break Err(refusal.trim().to_owned());
             }
-            if let Some(place) = line.strip_prefix("listening ") {
-                let (address, id) = place.trim().split_once(' ').unwrap();
+            if let Some(announcement) = line.strip_prefix("listening ") {
+                let (address, id) = announcement.trim().split_once(' ').unwrap();
                 break Ok((address.to_owned(), id.parse().unwrap()));
             }
         };
-        match said {
+        match first_line {
             Ok((address, id)) => Ok(Self { child, input, output, address, id }),
-            Err(said) => {
+            Err(first_line) => {
                 drop(input);
                 child.wait().unwrap();
-                Err(said)
+                Err(first_line)
             }
         }
     }

@@ -42,18 +42,18 @@ pub(crate) struct Testbed {
     pub(crate) options: BTreeMap<u64, NodeOptions>,
     pattern: NodeOptions,
     admin: Option<Admin>,
-    folder: Option<TempDir>,
+    directory: Option<TempDir>,
     pub(crate) net: Option<Net>,
 }
 
 impl Testbed {
     /// Returns a cluster without nodes.
     pub(crate) fn empty(change: impl FnOnce(&mut NodeOptions)) -> Self {
-        let folder = tempfile::tempdir().unwrap();
+        let directory = tempfile::tempdir().unwrap();
         let mut pattern = NodeOptions::new(PathBuf::new());
         change(&mut pattern);
         let (nodes, options) = (BTreeMap::new(), BTreeMap::new());
-        Self { nodes, options, pattern, admin: None, folder: Some(folder), net: None }
+        Self { nodes, options, pattern, admin: None, directory: Some(directory), net: None }
     }
 
     /// Starts `count` nodes, and waits until all of them are in use.
@@ -79,13 +79,14 @@ impl Testbed {
     }
 
     /// The folder of a node.
-    pub(crate) fn folder(&self, node: u64) -> PathBuf {
-        self.folder.as_ref().unwrap().path().join(format!("node-{node}"))
+    pub(crate) fn directory(&self, node: u64) -> PathBuf {
+        self.directory.as_ref().unwrap().path().join(format!("node-{node}"))
     }
 
     /// Starts a new node, the first one as the founder.
     pub(crate) fn add(&mut self, node: u64) {
-        let mut options = NodeOptions { folder: self.folder(node), node: Some(node), ..self.pattern.clone() };
+        let mut options =
+            NodeOptions { directory: self.directory(node), node: Some(node), ..self.pattern.clone() };
         (options.join, options.listen) = (self.addresses(), reserved_address().to_string());
         if let Some(net) = &self.net {
             options.namespace = Some(net.namespace(node));
@@ -136,7 +137,7 @@ impl Testbed {
     /// Removes the data of a node that does not run, as if its disk were lost.
     pub(crate) fn wipe(&mut self, node: u64) {
         assert!(!self.nodes.contains_key(&node), "node {node} runs");
-        std::fs::remove_dir_all(self.folder(node)).unwrap();
+        std::fs::remove_dir_all(self.directory(node)).unwrap();
         // Like every new node, it must be told the addresses of its cluster.
         let others: Vec<String> = self
             .options
@@ -190,7 +191,7 @@ impl Testbed {
 
     /// Waits until the status of the cluster passes `check`.
     #[track_caller]
-    pub(crate) fn stands(&mut self, what: &str, check: impl Fn(&Status) -> bool) -> Status {
+    pub(crate) fn wait_for_status(&mut self, what: &str, check: impl Fn(&Status) -> bool) -> Status {
         until(what, || {
             let status = self.status()?;
             if check(&status) { Ok(status) } else { Err(show(&status)) }
@@ -201,7 +202,7 @@ impl Testbed {
     #[track_caller]
     pub(crate) fn settled(&mut self) -> Status {
         let running = self.nodes.len();
-        self.stands("the cluster is settled", |status| {
+        self.wait_for_status("the cluster is settled", |status| {
             let replicas = if running < status.replicas { 1 } else { status.replicas };
             status.nodes.iter().filter(|node| node.live).count() == running
                 && status.operators.is_empty()
@@ -231,7 +232,7 @@ impl Testbed {
     pub(crate) fn split_at(&mut self, key: &'static str) {
         let range = self.range_of(key).descriptor.id;
         self.order("a range is split", |admin| admin.split(range, Some(Key::from(key))));
-        self.stands("the range is split", |status| {
+        self.wait_for_status("the range is split", |status| {
             status.ranges.iter().any(|range| range.descriptor.keys.start == key.as_bytes() && range.available)
         });
     }
@@ -264,9 +265,9 @@ impl Drop for Testbed {
         // The processes end before the namespaces that they live in.
         self.nodes.clear();
         if std::env::var_os("GENOMDB_KEEP").is_some()
-            && let Some(folder) = self.folder.take()
+            && let Some(directory) = self.directory.take()
         {
-            println!("kept {}", folder.keep().display());
+            println!("kept {}", directory.keep().display());
         }
     }
 }

@@ -10,7 +10,7 @@ use super::*;
 use crate::{
     cluster::peers::PeersFile,
     config::Config,
-    data_folder::DataFolder,
+    data_directory::DataDirectory,
     network::NoTransport,
     node::{NodeIdentity, Opened},
     placement::Join,
@@ -22,10 +22,10 @@ use crate::{
 #[tokio::test]
 async fn what_a_driver_did_not_write_down_is_not_acknowledged_by_the_next() {
     let disk = SimulatedDisk::new();
-    let folder = DataFolder::open(Path::new("/data"), &disk).unwrap();
+    let directory = DataDirectory::open(Path::new("/data"), &disk).unwrap();
     let config = Config { cache_bytes: 1 << 20, disk: Arc::new(disk), ..Config::default() };
     let who = NodeIdentity { node: NodeId(1), cluster: 9, incarnation: 1 };
-    let opened = Opened::open(folder, config.clone(), who, true).unwrap();
+    let opened = Opened::open(directory, config.clone(), who, true).unwrap();
     let node = Node::start(opened, Arc::new(NoTransport)).await.unwrap();
     node.lead_alone().await.unwrap();
     let client = Client::new(Some(Arc::clone(&node)), Arc::new(NoTransport), Vec::new(), config);
@@ -40,14 +40,14 @@ async fn what_a_driver_did_not_write_down_is_not_acknowledged_by_the_next() {
     host.load(&node, 1).await.unwrap();
     host.load(&node, 1).await.unwrap();
     let join = Join { node: None, address: "two:2".into(), labels: BTreeMap::new(), incarnation: 1 };
-    let mut joined = pin!(Host::answer(&host, Request::Join(encode_join(&join))));
+    let mut joined = pin!(Host::respond(&host, Request::Join(encode_join(&join))));
     assert_eq!(poll_immediate(&mut joined).await, None);
 
     host.load(&node, 1).await.unwrap();
     host.save().await;
     let number = |running: &mut Running| Ok((running.driver.saved_number(), running.driver.nodes().count()));
     assert_eq!(host.with(&node, number), Ok((1, 1)), "as many changes, and no node 2");
-    let answer = joined.await;
-    assert!(matches!(answer, Err(Failure::Busy(_))), "{answer:?}");
+    let reply = joined.await;
+    assert!(matches!(reply, Err(Failure::Busy(_))), "{reply:?}");
     node.stop().await.unwrap();
 }

@@ -58,8 +58,8 @@ fn replicas_with_everything_are_equal_and_what_is_left_is_settled() {
 
 #[test]
 fn a_write_that_meets_a_closed_log_does_not_make_the_stop_fail() {
-    let folder = tempfile::tempdir().unwrap();
-    let node = ClusterNode::start(NodeConfig::new(folder.path())).unwrap();
+    let directory = tempfile::tempdir().unwrap();
+    let node = ClusterNode::start(NodeConfig::new(directory.path())).unwrap();
     let running = Arc::clone(&node.current.running().unwrap().node);
     node.stop().unwrap();
     assert!(running.shared.health.stopped(&running.shared.log).is_some());
@@ -67,7 +67,7 @@ fn a_write_that_meets_a_closed_log_does_not_make_the_stop_fail() {
 }
 
 #[test]
-fn a_replica_that_differs_is_found_and_unhealthy_until_it_is_rebuilt() {
+fn a_replica_that_differs_is_detected_and_unhealthy_until_it_is_rebuilt() {
     let mut cluster = Cluster::start();
     // Only node 3 applies a write for another version of the range.
     cluster.running(3).store().check_no_versions();

@@ -26,8 +26,8 @@ fn flip(path: &Path, offset: u64) {
 }
 
 /// Returns the folders with files that were set aside.
-fn aside(folder: &Path) -> Vec<PathBuf> {
-    let paths = fs::read_dir(folder).unwrap().map(|entry| entry.unwrap().path());
+fn quarantined(directory: &Path) -> Vec<PathBuf> {
+    let paths = fs::read_dir(directory).unwrap().map(|entry| entry.unwrap().path());
     paths.filter(|path| path.file_name().unwrap().to_str().unwrap().starts_with("damaged-")).collect()
 }
 
@@ -37,11 +37,11 @@ fn expect_healed(cluster: &Cluster, number: usize, named: &str) {
     let damage = node.damage().unwrap().to_string();
     assert!(damage.contains(named) && damage.contains("corrupt"), "{damage}");
     assert_eq!(node.id(), NodeId(number as u64));
-    let kept = aside(&cluster.path(number));
-    assert_eq!(kept.len(), 1, "{kept:?}");
+    let quarantines = quarantined(&cluster.path(number));
+    assert_eq!(quarantines.len(), 1, "{quarantines:?}");
     assert!(
-        kept[0].join("state/0.redb").try_exists().unwrap()
-            && kept[0].join("state/0.sums").try_exists().unwrap()
+        quarantines[0].join("state/0.redb").try_exists().unwrap()
+            && quarantines[0].join("state/0.sums").try_exists().unwrap()
     );
     assert!(!cluster.path(number).join("ASIDE").try_exists().unwrap());
     for number in 1..=3 {
@@ -51,17 +51,17 @@ fn expect_healed(cluster: &Cluster, number: usize, named: &str) {
 
 /// HEAL-1, RAFT-1.
 #[test]
-fn damage_that_is_found_at_the_start_is_healed_by_the_others() {
+fn damage_that_is_detected_at_the_start_is_healed_by_the_others() {
     let mut cluster = Cluster::start();
     fill(&cluster.node(1).storage(), 0..KEYS);
-    cluster.restart(3, |folder| flip(&folder.join("state/0.redb"), 64 + 9));
+    cluster.restart(3, |directory| flip(&directory.join("state/0.redb"), 64 + 9));
     expect_healed(&cluster, 3, "0.redb");
-    let newest = |folder: &Path| {
-        let logs = fs::read_dir(folder.join("wal")).unwrap().map(|entry| entry.unwrap().path());
-        logs.filter(|path| path.extension().is_some_and(|ending| ending == "log")).max().unwrap()
+    let newest = |directory: &Path| {
+        let logs = fs::read_dir(directory.join("wal")).unwrap().map(|entry| entry.unwrap().path());
+        logs.filter(|path| path.extension().is_some_and(|extension| extension == "log")).max().unwrap()
     };
     // The first node finds the others by the addresses that it kept.
-    cluster.restart(1, |folder| flip(&newest(folder), 17));
+    cluster.restart(1, |directory| flip(&newest(directory), 17));
     expect_healed(&cluster, 1, ".log");
 }
 
@@ -111,12 +111,12 @@ fn a_damaged_value_costs_one_replica() {
         |cluster: &Cluster, range| cluster.running(3).store().group(range).unwrap().unwrap().membership.id;
     let before: Vec<_> = ranges.iter().map(|range| members(&cluster, *range)).collect();
     let mut damaged = Vec::new();
-    cluster.restart(2, |folder| {
-        let (path, wanted) = (folder.join("state/0.redb"), [key(75), value(75)].concat());
+    cluster.restart(2, |directory| {
+        let (path, needles) = (directory.join("state/0.redb"), [key(75), value(75)].concat());
         let bytes = fs::read(&path).unwrap();
         let pages = (0..)
             .zip(bytes.chunks(4096))
-            .filter(|(_, page)| page.windows(99).take(64).any(|bytes| wanted.starts_with(bytes)));
+            .filter(|(_, page)| page.windows(99).take(64).any(|bytes| needles.starts_with(bytes)));
         damaged.extend(pages.map(|(number, _)| number * 4096));
         damaged.iter().for_each(|page| flip(&path, page + 2000));
     });
@@ -127,7 +127,7 @@ fn a_damaged_value_costs_one_replica() {
             drop(running);
             let mut diagnosis = healing::Diagnosis::default();
             healing::look(&cluster.node(2).current, &mut diagnosis);
-            assert!(diagnosis.repair.is_none() && aside(&cluster.path(2)).is_empty(), "{diagnosis:?}");
+            assert!(diagnosis.repair.is_none() && quarantined(&cluster.path(2)).is_empty(), "{diagnosis:?}");
         }
     }
     let mut scrub = Scrub::new(Duration::ZERO);
@@ -137,14 +137,14 @@ fn a_damaged_value_costs_one_replica() {
     });
     wait_for("a new replica", || (members(&cluster, ranges[0]) != before[0]).then_some(()));
     cluster.wait_healthy();
-    assert_eq!((aside(&cluster.path(2)), members(&cluster, ranges[1])), (Vec::new(), before[1]));
+    assert_eq!((quarantined(&cluster.path(2)), members(&cluster, ranges[1])), (Vec::new(), before[1]));
     read_all(&cluster.node(2).storage().with_freshness(Freshness::Stale(PATIENCE)), KEYS).unwrap();
 }
 
 #[test]
-fn damage_that_nobody_reads_is_found_by_the_scrub() {
-    let folder = tempfile::tempdir().unwrap();
-    let config = NodeConfig::new(folder.path());
+fn damage_that_nobody_reads_is_detected_by_the_scrub() {
+    let directory = tempfile::tempdir().unwrap();
+    let config = NodeConfig::new(directory.path());
     let node = ClusterNode::start(config.clone()).unwrap();
     let storage = node.storage();
     for number in 0..200 {
@@ -155,7 +155,7 @@ fn damage_that_nobody_reads_is_found_by_the_scrub() {
     node.stop().unwrap();
     drop((storage, node));
     let node = ClusterNode::start(config).unwrap();
-    let state = folder.path().join("state/0.redb");
+    let state = directory.path().join("state/0.redb");
     let pages = fs::read(&state).unwrap();
     let pages = (0..).zip(pages.chunks(4096)).filter(|(_, page)| *page == [b'!'; 4096]);
     pages.for_each(|(number, _)| flip(&state, number * 4096));
@@ -169,20 +169,20 @@ fn damage_that_nobody_reads_is_found_by_the_scrub() {
 
 #[test]
 fn a_node_that_is_the_only_one_refuses_to_open_and_names_the_file() {
-    let folder = tempfile::tempdir().unwrap();
-    let config = NodeConfig::new(folder.path());
+    let directory = tempfile::tempdir().unwrap();
+    let config = NodeConfig::new(directory.path());
     ClusterNode::start(config.clone()).unwrap().stop().unwrap();
-    flip(&folder.path().join("state/0.redb"), 64 + 9);
+    flip(&directory.path().join("state/0.redb"), 64 + 9);
     let error = ClusterNode::start(config).map(drop).unwrap_err();
     assert!(matches!(&error, StorageError::Corrupt { path, .. } if path.ends_with("0.redb")), "{error}");
-    assert_eq!(aside(folder.path()), [] as [PathBuf; 0]);
+    assert_eq!(quarantined(directory.path()), [] as [PathBuf; 0]);
 }
 
 /// HEAL-2: two other nodes are there, but neither has a copy.
 #[test]
-fn what_no_other_node_has_is_not_set_aside() {
+fn what_no_other_node_has_is_not_quarantined() {
     let mut cluster =
-        Cluster { folder: tempfile::tempdir().unwrap(), disks: Vec::new(), nodes: Vec::new(), keys: None };
+        Cluster { directory: tempfile::tempdir().unwrap(), disks: Vec::new(), nodes: Vec::new(), keys: None };
     for number in 1..=3 {
         let mut config = cluster.config(number);
         // The disks of the others are too full for a copy, by a file that is not the node's.
@@ -229,16 +229,16 @@ fn what_no_other_node_has_is_not_set_aside() {
     let mut diagnosis = healing::Diagnosis::default();
     wait_for("the diagnosis", || {
         healing::look(&node.current, &mut diagnosis);
-        diagnosis.is_told.then_some(())
+        diagnosis.is_reported.then_some(())
     });
     assert!(node.current.last_damage().is_none() && life.strong_count() > 0);
-    assert_eq!(aside(&cluster.path(1)), [] as [PathBuf; 0]);
+    assert_eq!(quarantined(&cluster.path(1)), [] as [PathBuf; 0]);
 }
 
 #[test]
 fn a_node_that_begins_again_leaves_nothing_of_its_former_life_open() {
-    let folder = tempfile::tempdir().unwrap();
-    let node = ClusterNode::start(NodeConfig::new(folder.path())).unwrap();
+    let directory = tempfile::tempdir().unwrap();
+    let node = ClusterNode::start(NodeConfig::new(directory.path())).unwrap();
     let life = Arc::downgrade(&node.current.running().unwrap().node);
     node.current.end().unwrap();
     let wait = Wait::new();

@@ -97,11 +97,11 @@ fn a_write_is_synced_when_its_window_ends_and_a_failure_stops_the_log() {
 /// LOG-3.
 #[test]
 fn a_relaxed_node_stays_alone() {
-    let folder = tempfile::tempdir().unwrap();
-    let first = NodeConfig::new(folder.path().join("first"));
+    let directory = tempfile::tempdir().unwrap();
+    let first = NodeConfig::new(directory.path().join("first"));
     let second = |node: &ClusterNode| NodeConfig {
         join: vec![node.address().to_string()],
-        ..NodeConfig::new(folder.path().join("second"))
+        ..NodeConfig::new(directory.path().join("second"))
     };
     let expect_refused = |started: Result<ClusterNode, StorageError>| {
         let error = started.unwrap_err().to_string();

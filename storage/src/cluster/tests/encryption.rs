@@ -14,7 +14,7 @@ use crate::{
     testing::Fault,
 };
 
-const FOLDER: &str = "/data";
+const DIRECTORY: &str = "/data";
 const SECRET: &str = "patient-4711-GATTACA";
 
 /// Returns a keyring with one key for each digit.
@@ -31,7 +31,7 @@ fn config(disk: &SimulatedDisk, digits: &str) -> Config {
 }
 
 fn open(disk: &SimulatedDisk, digits: &str) -> Result<Storage, StorageError> {
-    Storage::open(FOLDER, config(disk, digits))
+    Storage::open(DIRECTORY, config(disk, digits))
 }
 
 /// Returns the disk of a killed process, with one secret in the state and one only in the log.
@@ -70,7 +70,7 @@ fn a_wrong_key_is_not_damage() {
         let disk = killed(written);
         let files = disk.files();
         let node =
-            ClusterNode::start(NodeConfig { storage: config(&disk, given), ..NodeConfig::new(FOLDER) });
+            ClusterNode::start(NodeConfig { storage: config(&disk, given), ..NodeConfig::new(DIRECTORY) });
         for error in [node.unwrap_err(), open(&disk, given).unwrap_err()] {
             assert!(
                 error.key_error().is_some() && !error.is_damage() && error.to_string().contains(message),
@@ -92,11 +92,11 @@ fn a_crash_at_any_step_of_a_conversion_loses_nothing() {
         eprintln!("crash at {step}");
         let disk = plain.after_kill();
         disk.inject(Fault::Crash(step));
-        let is_done = encrypt(Path::new(FOLDER), &config(&disk, "a")).is_ok();
+        let is_done = encrypt(Path::new(DIRECTORY), &config(&disk, "a")).is_ok();
         let disk = disk.after_power_cut(step);
         let is_plain = open(&disk.after_kill(), "").inspect(expect_secrets).is_ok();
         outcomes[usize::from(is_plain)] += 1;
-        assert_eq!(encrypt(Path::new(FOLDER), &config(&disk, "a")).unwrap(), is_plain);
+        assert_eq!(encrypt(Path::new(DIRECTORY), &config(&disk, "a")).unwrap(), is_plain);
         assert_eq!(leaks(&disk), "");
         expect_secrets(&open(&disk, "a").unwrap());
         if is_done {
@@ -107,11 +107,11 @@ fn a_crash_at_any_step_of_a_conversion_loses_nothing() {
 }
 
 #[test]
-fn a_conversion_without_room_leaves_the_plain_folder() {
+fn a_conversion_without_room_leaves_the_plain_directory() {
     let disk = killed("");
     let files = disk.files();
     disk.set_capacity(disk.used_bytes() + (16 << 10), true);
-    assert!(encrypt(Path::new(FOLDER), &config(&disk, "a")).unwrap_err().is_full());
+    assert!(encrypt(Path::new(DIRECTORY), &config(&disk, "a")).unwrap_err().is_full());
     assert_eq!(disk.files(), files);
     expect_secrets(&open(&disk, "").unwrap());
 }
@@ -173,12 +173,12 @@ fn incoming_snapshots_are_encrypted() {
         let group = crate::node::sole_group(NodeId(1), RangeId(2), Space::User, KeyRange::prefix(SECRET));
         let (applied, membership, merging) = (group.applied, group.membership.bytes.clone(), group.merging);
         let meta = SnapshotMeta { applied, membership_id: None, membership, merging };
-        let (shared, folder) = (config(&disk, "").disk, Path::new(FOLDER));
+        let (shared, directory) = (config(&disk, "").disk, Path::new(DIRECTORY));
         let mut incoming =
-            Incoming::create(Arc::clone(&shared), folder, 1, group.descriptor.clone(), meta).unwrap();
+            Incoming::create(Arc::clone(&shared), directory, 1, group.descriptor.clone(), meta).unwrap();
         incoming.push(&SECRET.into()).and_then(|()| incoming.keep()).unwrap();
         assert_eq!(leaks(&disk), expected);
-        assert_eq!(Incoming::find(&shared, folder, &group).unwrap().unwrap().descriptor, group.descriptor);
+        assert_eq!(Incoming::find(&shared, directory, &group).unwrap().unwrap().descriptor, group.descriptor);
     }
 }
 
@@ -190,11 +190,11 @@ fn a_cluster_is_encrypted_node_by_node_then_repaired_and_recovered() {
     for number in 1..=3 {
         fill(&cluster.node(number).storage(), 0..5 * number as u32);
         assert!(matches!(encrypt(&cluster.path(number), &config), Err(StorageError::InUse { .. })));
-        cluster.restart(number, |folder| assert!(encrypt(folder, &config).unwrap()));
+        cluster.restart(number, |directory| assert!(encrypt(directory, &config).unwrap()));
         cluster.wait_healthy();
         assert!(cluster.node(number).damage().is_none());
     }
-    cluster.restart(3, |folder| fs::write(folder.join("state/0.sums"), "damaged").unwrap());
+    cluster.restart(3, |directory| fs::write(directory.join("state/0.sums"), "damaged").unwrap());
     cluster.wait_healthy();
     assert!(cluster.node(3).damage().is_some());
     cluster.nodes.clear();

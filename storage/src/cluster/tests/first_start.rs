@@ -6,7 +6,7 @@ use crate::{cluster::peers::PeersFile, disk::Disk, node::NodeIdentity, testing::
 #[test]
 fn a_node_that_was_killed_when_it_had_joined_finds_its_cluster() {
     let mut cluster =
-        Cluster { folder: tempfile::tempdir().unwrap(), disks: Vec::new(), nodes: Vec::new(), keys: None };
+        Cluster { directory: tempfile::tempdir().unwrap(), disks: Vec::new(), nodes: Vec::new(), keys: None };
     let founder = ClusterNode::start(cluster.config(1)).unwrap();
     cluster.nodes.push(Some(founder));
     let (node, path) = (NodeId(2), cluster.path(2));

@@ -55,7 +55,7 @@ fn a_writer_counts_once_through_merges() {
 }
 
 #[test]
-fn a_watcher_sees_each_change_once_or_is_told_that_it_missed_some() {
+fn a_watcher_sees_each_change_once_or_learns_that_it_missed_some() {
     let cluster = Cluster::start();
     let (storage, right) = (cluster.node(1).storage(), cluster.split([5])[0]);
     let late = storage.block_on(storage.watch_from_now(KeyRange::all())).unwrap();

@@ -5,7 +5,7 @@ use tonic::codegen::Service as _;
 use super::*;
 use crate::{
     block_on::block_on,
-    rpc::{Answer, Request},
+    rpc::{Reply, Request},
     testing::Fault,
 };
 
@@ -27,8 +27,8 @@ fn a_client_stays_in_its_cluster() {
     read_all(&other.storage(), 0).unwrap();
 
     let (node, runtime) = (cluster.running(2), other.current.threads.handle());
-    wait_for("the address to be withheld", || match runtime.block_on(node.answer(Request::Identify)) {
-        Ok(Answer::Identity(identity)) => {
+    wait_for("the address to be withheld", || match runtime.block_on(node.respond(Request::Identify)) {
+        Ok(Reply::Identity(identity)) => {
             identity.peers.iter().all(|peer| peer.node != NodeId(1)).then_some(())
         }
         _ => None,
@@ -70,8 +70,8 @@ fn a_node_is_ready_with_its_replicas_and_until_it_is_removed() {
 
 #[test]
 fn a_node_whose_log_has_stopped_writes_again() {
-    let (folder, disk) = (tempfile::tempdir().unwrap(), SimulatedDisk::new());
-    let mut config = NodeConfig::new(folder.path());
+    let (directory, disk) = (tempfile::tempdir().unwrap(), SimulatedDisk::new());
+    let mut config = NodeConfig::new(directory.path());
     config.storage = Config { segment_bytes: 256 << 10, disk: Arc::new(disk.clone()), ..Config::default() };
     let node = ClusterNode::start(config).unwrap();
     fill(&node.storage(), 0..3);
@@ -90,8 +90,8 @@ fn a_node_whose_log_has_stopped_writes_again() {
 
 #[test]
 fn the_port_is_free_once_the_node_has_stopped() {
-    let (folder, address) = (tempfile::tempdir().unwrap(), reserved_address());
-    let config = NodeConfig { listen: address.to_string(), ..NodeConfig::new(folder.path()) };
+    let (directory, address) = (tempfile::tempdir().unwrap(), reserved_address());
+    let config = NodeConfig { listen: address.to_string(), ..NodeConfig::new(directory.path()) };
     let node = ClusterNode::start(config).unwrap();
     node.current.end().unwrap();
     // A server whose thread is descheduled closes its socket late.
@@ -107,8 +107,8 @@ fn the_port_is_free_once_the_node_has_stopped() {
 
 #[test]
 fn a_watch_from_beyond_the_log_is_gone() {
-    let folder = tempfile::tempdir().unwrap();
-    let node = ClusterNode::start(NodeConfig::new(folder.path())).unwrap();
+    let directory = tempfile::tempdir().unwrap();
+    let node = ClusterNode::start(NodeConfig::new(directory.path())).unwrap();
     let storage = node.storage();
     let mut positions = storage.block_on(storage.watch_from_now(KeyRange::all())).unwrap();
     positions[0].index += 100;

@@ -23,7 +23,7 @@ fn a_range_that_sleeps_is_healthy_and_wakes_without_a_write() {
     fill(&cluster.node(1).storage(), 0..KEYS);
     wait_asleep(&cluster, &[1, 2, 3]);
     wait_replicas(&cluster, 3);
-    assert_eq!(cluster.running(2).figures().replicas, 5);
+    assert_eq!(cluster.running(2).metrics().replicas, 5);
     let applied = || {
         let groups = cluster.running(1).store().groups().unwrap();
         groups.into_iter().skip(1).map(|group| group.applied).collect::<Vec<_>>()

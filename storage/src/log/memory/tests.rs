@@ -3,8 +3,8 @@
 use super::*;
 
 fn slot() -> Slot {
-    let place = Place::Waiting { sequence: 0 };
-    Slot { term: 1, tag: 0, length: 0, place, payload: Some(Bytes::new()) }
+    let location = Location::Waiting { sequence: 0 };
+    Slot { term: 1, tag: 0, length: 0, location, payload: Some(Bytes::new()) }
 }
 
 #[test]
@@ -31,7 +31,7 @@ fn a_group_is_cut_at_both_ends() {
 }
 
 #[test]
-fn a_place_is_only_for_the_entry_that_was_written_there() {
+fn a_location_is_only_for_the_entry_that_was_written_there() {
     let range = RangeId(1);
     let file: Arc<dyn DiskFile> = Arc::new(tempfile::tempfile().unwrap());
     let segments = [(3, SegmentFile { file, salt: 0, bytes: 0, live: 0 })].into();
@@ -43,12 +43,12 @@ fn a_place_is_only_for_the_entry_that_was_written_there() {
     groups.get_mut(&range).unwrap().truncate_after(None, segments);
     memory.append(range, vec![entry(2)], Box::new(|_| {}));
     // The first entry is written and the second is not.
-    memory.place(range, 5, 0, 3, 64);
+    memory.set_location(range, 5, 0, 3, 64);
     memory.evict();
     let slot = memory.groups[&range].slot(5).unwrap();
-    assert!(slot.payload.is_some() && slot.place == Place::Waiting { sequence: 1 });
+    assert!(slot.payload.is_some() && slot.location == Location::Waiting { sequence: 1 });
     assert_eq!(memory.segments[&3].live, 0);
-    memory.place(range, 5, 1, 3, 128);
+    memory.set_location(range, 5, 1, 3, 128);
     memory.evict();
     assert!(memory.groups[&range].slot(5).unwrap().payload.is_none());
     assert_eq!(memory.oldest_live_segment(), Some(3));

@@ -1,5 +1,5 @@
 //! How fast the log is, on this machine's disk; run by hand, in release:
-//! `GENOMDB_LOG_BENCH=<folder> cargo test --release -p genomdb-storage --lib log::tests::bench -- --ignored --nocapture`
+//! `GENOMDB_LOG_BENCH=<directory> cargo test --release -p genomdb-storage --lib log::tests::bench -- --ignored --nocapture`
 
 use std::{
     collections::BTreeMap,
@@ -18,16 +18,16 @@ use super::{
 use crate::{block_on::block_on, disk::LocalDisk, range::RangeId};
 
 /// Returns the entries per second of a number of groups that each wait for one answer at a time.
-fn run(folder: PathBuf, groups: u64, bytes: usize) -> f64 {
-    std::fs::create_dir_all(&folder).unwrap();
+fn run(directory: PathBuf, groups: u64, bytes: usize) -> f64 {
+    std::fs::create_dir_all(&directory).unwrap();
     let options = LogOptions {
-        folder,
+        directory,
         disk: Arc::new(LocalDisk),
         segment_bytes: 32 << 20,
         spare_segments_max: 2,
         batch_bytes_max: 16 << 20,
         cache_bytes_max: 32 << 20,
-        segments_kept: 2,
+        retained_segments: 2,
         reserve_bytes: 0,
         salt: 1,
         clock: Arc::new(crate::clock::SystemClock::new()),
@@ -36,7 +36,7 @@ fn run(folder: PathBuf, groups: u64, bytes: usize) -> f64 {
     let (log, worker) = Log::open(options, &BTreeMap::new()).unwrap();
     let worker = thread::spawn(move || block_on(worker.run()));
     let handles: Vec<_> = (1..=groups).map(|range| log.group(RangeId(range), Some(id(1, 5)))).collect();
-    let (sender, answers) = mpsc::channel();
+    let (sender, completions) = mpsc::channel();
     let payload = Bytes::from(vec![7; bytes]);
     let append = |group: u64, index: u64| {
         let sender = sender.clone();
@@ -50,7 +50,7 @@ fn run(folder: PathBuf, groups: u64, bytes: usize) -> f64 {
     let (start, mut count) = (Instant::now(), 0);
     (0..groups).for_each(|group| append(group, 6));
     while start.elapsed() < Duration::from_secs(2) {
-        let (group, index) = answers.recv().unwrap();
+        let (group, index) = completions.recv().unwrap();
         count += 1;
         if index.is_multiple_of(1000) {
             handles[group as usize].purge(id(1, index - 10)).unwrap();
@@ -66,9 +66,9 @@ fn run(folder: PathBuf, groups: u64, bytes: usize) -> f64 {
 #[test]
 #[ignore = "benchmark"]
 fn entries_per_second() {
-    let Ok(folder) = std::env::var("GENOMDB_LOG_BENCH") else { return };
+    let Ok(directory) = std::env::var("GENOMDB_LOG_BENCH") else { return };
     for (groups, bytes) in [(1, 256), (16, 256), (256, 256), (256, 4096)] {
-        let folder = PathBuf::from(&folder).join(format!("{groups}-{bytes}"));
-        println!("{groups} groups, {bytes} bytes: {:.0} entries/s", run(folder, groups, bytes));
+        let directory = PathBuf::from(&directory).join(format!("{groups}-{bytes}"));
+        println!("{groups} groups, {bytes} bytes: {:.0} entries/s", run(directory, groups, bytes));
     }
 }

@@ -6,7 +6,7 @@ use parking_lot::Mutex;
 
 use super::{
     super::{Entry, Log, LogOptions, Vote, memory::Request, open::Tail, writer::Writer},
-    Answer, FOLDER, Running, answer, entry, id, names, options,
+    Completion, DIRECTORY, Running, completion, entry, id, names, options,
 };
 use crate::{
     error::StorageError,
@@ -25,10 +25,10 @@ fn entries(from: u64, to: u64) -> Vec<Entry> {
 /// Appends entries, and has them made durable.
 fn append(running: &mut Running, range: RangeId, from: u64, to: u64) {
     for index in from..to {
-        let (answer, done) = answer();
+        let (completion, done) = completion();
         running.log.group(range, FLOOR).append(entries(index, index + 1), done);
         assert!(running.work().is_pending());
-        assert!(matches!(*answer.lock(), Some(Ok(()))));
+        assert!(matches!(*completion.lock(), Some(Ok(()))));
     }
 }
 
@@ -39,7 +39,7 @@ fn opening_writes_nothing_and_a_closed_log_is_small() {
     append(&mut running, RANGE, 6, 300);
     let group = running.log.group(RANGE, None);
     let vote = Vote { term: 3, node: NodeId(2), committed: true };
-    let (saved, done) = answer();
+    let (saved, done) = completion();
     group.save_vote(vote, done);
     group.save_committed(id(1, 299));
     assert_eq!(running.log.pinned(), [RANGE]);
@@ -83,9 +83,9 @@ fn a_group_born_again_has_nothing_of_its_earlier_life() {
     let mut running = Running::open(&disk, 1).unwrap();
     append(&mut running, RANGE, 6, 20);
     let old = running.log.group(RANGE, None);
-    let (_removed, done) = answer();
+    let (_removed, done) = completion();
     old.remove(done);
-    let (refused, done) = answer();
+    let (refused, done) = completion();
     old.append(entries(20, 21), done);
     assert!(matches!(*refused.lock(), Some(Err(StorageError::Closed))));
     append(&mut running, RANGE, 6, 8);
@@ -98,7 +98,7 @@ fn a_group_born_again_has_nothing_of_its_earlier_life() {
 
 /// Under relaxed durability, records wait for their fsync while later ones are written.
 #[test]
-fn records_are_durable_before_the_next_segment_says_so() {
+fn records_are_durable_before_the_next_segment_declares_it() {
     for operation in 0..10 {
         let disk = SimulatedDisk::new();
         Running::open(&disk, 1).unwrap().close().unwrap();
@@ -129,11 +129,11 @@ fn a_failed_fsync_stops_the_log() {
         }
         disk.inject(Fault::FailSync(0));
         let group = running.log.group(RANGE, FLOOR);
-        let (first, done) = answer();
+        let (first, done) = completion();
         group.append(entries(6 + number, 7 + number), done);
         assert!(running.work().is_pending());
         assert!(matches!(*first.lock(), Some(Err(StorageError::Io { .. }))));
-        let (later, done) = answer();
+        let (later, done) = completion();
         group.save_vote(Vote { term: 1, node: NodeId(1), committed: false }, done);
         assert!(matches!(*later.lock(), Some(Err(StorageError::Poisoned { .. }))));
         assert!(group.purge(id(1, 6)).is_err());
@@ -150,26 +150,26 @@ fn a_full_disk_keeps_everything_and_loses_nothing() {
             disk.set_capacity(blocks * 4096, honest);
             let mut running = Running::open(&disk, 1).unwrap();
             let group = running.log.group(RANGE, FLOOR);
-            let mut answers = Vec::new();
+            let mut completions = Vec::new();
             for index in 6..200 {
-                let (answer, done) = answer();
+                let (completion, done) = completion();
                 group.append(entries(index, index + 1), done);
-                answers.push(answer);
+                completions.push(completion);
                 assert!(running.work().is_pending());
-                let given = answers.iter().all(|answer| matches!(*answer.lock(), Some(Ok(()))));
+                let given = completions.iter().all(|completion| matches!(*completion.lock(), Some(Ok(()))));
                 assert_eq!(given, running.log.full().is_none(), "{blocks}, {index}");
             }
             assert!(running.log.full().is_some());
             assert_eq!(group.entries(0, 300, u64::MAX).unwrap(), entries(6, 200));
             // Acknowledged entries are there even if the power goes now.
-            let acknowledged = answers.iter().filter(|answer| answer.lock().is_some()).count();
+            let acknowledged = completions.iter().filter(|completion| completion.lock().is_some()).count();
             let cut = Running::open(&disk.after_power_cut(blocks), 2).unwrap();
             let found = cut.log.group(RANGE, FLOOR).entries(0, 300, u64::MAX).unwrap();
             assert!(found.len() >= acknowledged && entries(6, 200).starts_with(&found));
             disk.set_capacity(1 << 40, true);
             running.log.retry();
             assert!(running.work().is_pending());
-            assert!(answers.iter().all(|answer| matches!(*answer.lock(), Some(Ok(())))));
+            assert!(completions.iter().all(|completion| matches!(*completion.lock(), Some(Ok(())))));
             assert_eq!(running.log.full(), None);
             let again = Running::open(&disk.after_power_cut(blocks), 3).unwrap();
             let found = again.log.group(RANGE, FLOOR).entries(0, 300, u64::MAX).unwrap();
@@ -179,7 +179,7 @@ fn a_full_disk_keeps_everything_and_loses_nothing() {
 }
 
 #[test]
-fn a_purge_frees_a_full_disk_though_it_waits_behind_what_does_not_fit() {
+fn a_purge_frees_a_full_disk_though_it_is_queued_after_what_does_not_fit() {
     let disk = SimulatedDisk::new();
     disk.set_capacity(10 * 4096, true);
     let mut running = Running::open(&disk, 1).unwrap();
@@ -188,17 +188,17 @@ fn a_purge_frees_a_full_disk_though_it_waits_behind_what_does_not_fit() {
     let mut index = 6;
     let mut appended = Vec::new();
     while running.log.full().is_none() {
-        let (answer, done) = answer();
+        let (completion, done) = completion();
         // The entry is so large that there is room for a purge behind the last one that fitted.
         group.append(vec![entry(1, index, length)], done);
-        appended.push(answer);
+        appended.push(completion);
         assert!(running.work().is_pending());
         index += 1;
     }
     group.purge(id(1, index - 3)).unwrap();
     assert!(running.work().is_pending());
     assert_eq!(running.log.full(), None);
-    assert!(appended.iter().all(|answer| matches!(*answer.lock(), Some(Ok(())))));
+    assert!(appended.iter().all(|completion| matches!(*completion.lock(), Some(Ok(())))));
     let again = Running::open(&disk.after_power_cut(5), 2).unwrap();
     let found = again.log.group(RANGE, FLOOR).entries(0, 300, u64::MAX).unwrap();
     assert_eq!(found, [entry(1, index - 2, length), entry(1, index - 1, length)]);
@@ -214,7 +214,7 @@ fn what_a_killed_process_left_is_durable_once_it_was_read() {
         let mut running = Running::open(&disk, 1).unwrap();
         append(&mut running, RANGE, 6, 9);
         disk.inject(fault);
-        running.log.group(RANGE, FLOOR).append(entries(9, 20), answer().1);
+        running.log.group(RANGE, FLOOR).append(entries(9, 20), completion().1);
         assert!(running.work().is_pending());
         let killed = disk.after_kill();
         let found = |disk: &SimulatedDisk| {
@@ -229,12 +229,12 @@ fn what_a_killed_process_left_is_durable_once_it_was_read() {
 }
 
 /// Appends an entry for which there is no space.
-fn append_without_space(running: &mut Running, entry: Entry) -> Answer {
-    let (answer, done) = answer();
+fn append_without_space(running: &mut Running, entry: Entry) -> Completion {
+    let (completion, done) = completion();
     running.log.group(RANGE, FLOOR).append(vec![entry], done);
     assert!(running.work().is_pending());
     assert!(running.log.full().is_some());
-    answer
+    completion
 }
 
 #[test]
@@ -304,7 +304,7 @@ fn damage_under_an_open_log_is_named_when_it_is_read() {
     let disk = SimulatedDisk::new();
     let mut running = Running::open(&disk, 1).unwrap();
     append(&mut running, RANGE, 6, 120);
-    let first = PathBuf::from(FOLDER).join(&names(&disk)[0]);
+    let first = PathBuf::from(DIRECTORY).join(&names(&disk)[0]);
     assert!(disk.flip(&first, 2000, 4));
     let group = running.log.group(RANGE, None);
     let error = group.entries(6, 120, u64::MAX).unwrap_err();
@@ -321,7 +321,7 @@ fn a_missing_segment_is_named() {
     let files = names(&disk);
     for name in &files[..files.len() - 1] {
         let less = disk.after_kill();
-        let path = PathBuf::from(FOLDER).join(name);
+        let path = PathBuf::from(DIRECTORY).join(name);
         crate::disk::Disk::remove(&less, &path).unwrap();
         let opened = Running::open(&less, 2);
         assert!(matches!(opened.err(), Some(StorageError::Corrupt { .. })), "{name}");
@@ -345,7 +345,7 @@ fn a_purge_beyond_what_the_state_holds_is_refused() {
 
 /// The caller may write again as soon as it has its answer, before the worker goes on.
 #[test]
-fn the_room_that_a_write_took_is_gone_when_it_is_answered() {
+fn the_room_that_a_write_took_is_gone_when_it_completes() {
     let disk = SimulatedDisk::new();
     let mut running = Running::open(&disk, 1).unwrap();
     let group = running.log.group(RangeId(1), None);

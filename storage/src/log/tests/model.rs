@@ -7,7 +7,7 @@ use rand::{Rng as _, SeedableRng as _, rngs::StdRng};
 
 use super::{
     super::{Entry, GroupLog, Vote},
-    Answer, Running, answer, entry, id,
+    Completion, Running, completion, entry, id,
 };
 use crate::{
     log_id::LogId,
@@ -36,7 +36,7 @@ struct Range {
     /// States of the group, the current one last; `None` means that there is no group.
     history: Vec<Option<Group>>,
     /// Answers, each with the place in the history of the state that it acknowledges.
-    answers: Vec<(Answer, usize)>,
+    completions: Vec<(Completion, usize)>,
     committed: Option<LogId>,
 }
 
@@ -46,8 +46,12 @@ impl Range {
     }
 
     fn acknowledged(&self) -> usize {
-        let given = |answer: &Answer| matches!(*answer.lock(), Some(Ok(())));
-        self.answers.iter().rev().find(|(answer, _)| given(answer)).map_or(0, |(_, place)| *place)
+        let given = |completion: &Completion| matches!(*completion.lock(), Some(Ok(())));
+        self.completions
+            .iter()
+            .rev()
+            .find(|(completion, _)| given(completion))
+            .map_or(0, |(_, position)| *position)
     }
 }
 
@@ -98,13 +102,13 @@ impl World {
                     group.entries.push(entry.clone());
                     range.history.push(Some(group.clone()));
                 }
-                let (answer, done) = answer();
-                range.answers.push((answer, range.history.len() - 1));
+                let (completion, done) = completion();
+                range.completions.push((completion, range.history.len() - 1));
                 log.append(entries, done);
             }
             9..12 => {
-                let kept = self.random.random_range(0..=group.entries.len());
-                group.entries.truncate(kept);
+                let retained = self.random.random_range(0..=group.entries.len());
+                group.entries.truncate(retained);
                 let after = group.last().map(|last| last.index);
                 log.truncate_after(after).unwrap();
                 range.history.push(Some(group));
@@ -128,8 +132,8 @@ impl World {
                 let vote = Vote { term: self.term, node, committed: self.random.random_bool(0.5) };
                 group.vote = Some(vote);
                 range.history.push(Some(group));
-                let (answer, done) = answer();
-                range.answers.push((answer, range.history.len() - 1));
+                let (completion, done) = completion();
+                range.completions.push((completion, range.history.len() - 1));
                 log.save_vote(vote, done);
             }
             18 => {
@@ -141,8 +145,8 @@ impl World {
             _ => {
                 range.log = None;
                 range.history.push(None);
-                let (answer, done) = answer();
-                range.answers.push((answer, range.history.len() - 1));
+                let (completion, done) = completion();
+                range.completions.push((completion, range.history.len() - 1));
                 log.remove(done);
             }
         }
@@ -170,7 +174,7 @@ impl World {
         for range in self.ranges.values_mut() {
             let acknowledged = range.acknowledged();
             range.history.drain(..acknowledged);
-            range.answers.clear();
+            range.completions.clear();
             range.log = None;
         }
         self.disk = disk;
@@ -229,7 +233,7 @@ fn run(seed: u64, steps: usize) {
                 running.close().unwrap();
                 for range in world.ranges.values_mut() {
                     range.history = vec![range.now()];
-                    range.answers.clear();
+                    range.completions.clear();
                 }
                 world.reopen(disk);
             }

@@ -37,22 +37,22 @@ pub(super) struct Driver {
 pub(super) struct Running {
     call: u64,
     request_bytes: usize,
-    answer: BoxFuture<'static, Bytes>,
+    response: BoxFuture<'static, Bytes>,
 }
 
 /// An answer, and the size of its request.
 pub(super) struct Handled {
     call: u64,
     request_bytes: usize,
-    answer: Bytes,
+    response: Bytes,
 }
 
 impl Future for Running {
     type Output = Handled;
 
     fn poll(mut self: Pin<&mut Self>, context: &mut Context<'_>) -> Poll<Handled> {
-        let answer = std::task::ready!(self.answer.poll_unpin(context));
-        Poll::Ready(Handled { call: self.call, request_bytes: self.request_bytes, answer })
+        let response = std::task::ready!(self.response.poll_unpin(context));
+        Poll::Ready(Handled { call: self.call, request_bytes: self.request_bytes, response })
     }
 }
 
@@ -75,13 +75,13 @@ impl Future for Driver {
         if this.inbound.is_some() && this.finishing.poll_unpin(context).is_ready() {
             this.inbound = None;
         }
-        let mut answers = Vec::new();
-        this.finish(context, &mut answers);
-        let begun = this.begin(context, &mut answers);
+        let mut responses = Vec::new();
+        this.finish(context, &mut responses);
+        let begun = this.begin(context, &mut responses);
         // Requests that have just begun must be polled by their set, which then wakes the driver for them.
-        this.finish(context, &mut answers);
-        if !answers.is_empty() {
-            this.outbox.push(answers.into_iter());
+        this.finish(context, &mut responses);
+        if !responses.is_empty() {
+            this.outbox.push(responses.into_iter());
         }
         if this.inbound.is_none() && this.frame.is_empty() && this.running.is_empty() {
             this.outbox.end(Ok(()));
@@ -95,10 +95,10 @@ impl Future for Driver {
 }
 
 impl Driver {
-    fn finish(&mut self, context: &mut Context<'_>, answers: &mut Vec<Message>) {
+    fn finish(&mut self, context: &mut Context<'_>, responses: &mut Vec<Message>) {
         while let Poll::Ready(Some(handled)) = self.running.poll_next_unpin(context) {
             self.running_bytes -= handled.request_bytes;
-            answers.push(self.answer(handled));
+            responses.push(self.response(handled));
         }
     }
 
@@ -108,7 +108,7 @@ impl Driver {
     }
 
     /// Begins requests that have arrived, within the bounds.
-    fn begin(&mut self, context: &mut Context<'_>, answers: &mut Vec<Message>) -> Begun {
+    fn begin(&mut self, context: &mut Context<'_>, responses: &mut Vec<Message>) -> Begun {
         let (count, bytes) = (self.options.requests_in_flight_max, self.options.requests_in_flight_bytes_max);
         if !self.outbox.has_room(count, bytes, context.waker()) {
             return Begun::All;
@@ -118,7 +118,7 @@ impl Driver {
                 return Begun::Full;
             }
             match self.next(context) {
-                Poll::Ready(Ok(Some(request))) => self.handle(request, context, answers),
+                Poll::Ready(Ok(Some(request))) => self.handle(request, context, responses),
                 Poll::Ready(Ok(None)) | Poll::Pending => return Begun::All,
                 Poll::Ready(Err(status)) => {
                     // The connection is broken, so that no answers are needed.
@@ -150,12 +150,12 @@ impl Driver {
     }
 
     /// Begins a request: polls it once, whatever requests before it still wait.
-    fn handle(&mut self, request: Message, context: &mut Context<'_>, answers: &mut Vec<Message>) {
+    fn handle(&mut self, request: Message, context: &mut Context<'_>, responses: &mut Vec<Message>) {
         let request_bytes = request.bytes();
-        let answer = self.handler.handle(self.lane, request.body);
-        let mut running = Running { call: request.call, request_bytes, answer };
+        let response = self.handler.handle(self.lane, request.body);
+        let mut running = Running { call: request.call, request_bytes, response };
         match running.poll_unpin(context) {
-            Poll::Ready(handled) => answers.push(self.answer(handled)),
+            Poll::Ready(handled) => responses.push(self.response(handled)),
             Poll::Pending => {
                 self.running_bytes += request_bytes;
                 self.running.push(running);
@@ -163,14 +163,14 @@ impl Driver {
         }
     }
 
-    fn answer(&self, handled: Handled) -> Message {
-        let Handled { call, answer, .. } = handled;
-        if answer.len() > self.options.message_bytes_max {
-            let size = answer.len() as u64;
+    fn response(&self, handled: Handled) -> Message {
+        let Handled { call, response, .. } = handled;
+        if response.len() > self.options.message_bytes_max {
+            let size = response.len() as u64;
             let body = Bytes::copy_from_slice(&size.to_le_bytes());
             return Message { call, kind: Kind::TooLarge, body };
         }
-        Message { call, kind: Kind::Body, body: answer }
+        Message { call, kind: Kind::Body, body: response }
     }
 }
 

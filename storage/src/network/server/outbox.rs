@@ -29,12 +29,12 @@ struct State {
 
 impl Outbox {
     /// Adds answers.
-    pub(super) fn push(&self, answers: impl Iterator<Item = Message>) {
+    pub(super) fn push(&self, responses: impl Iterator<Item = Message>) {
         let mut sender = None;
         {
             let mut state = self.state.lock();
-            for answer in answers {
-                sender = state.outgoing.push(answer).or(sender);
+            for response in responses {
+                sender = state.outgoing.push(response).or(sender);
             }
         }
         if let Some(sender) = sender {
@@ -66,20 +66,20 @@ impl Outbox {
 }
 
 /// The answers of one connection, in frames; holds the task that drives the requests.
-pub(super) struct Answers {
+pub(super) struct Responses {
     outbox: Arc<Outbox>,
     frame_bytes: usize,
     _driver: JoinSet<()>,
 }
 
-impl Answers {
+impl Responses {
     /// Returns the answers in `outbox`; `driver` is dropped with them.
     pub(super) fn new(outbox: Arc<Outbox>, frame_bytes: usize, driver: JoinSet<()>) -> Self {
         Self { outbox, frame_bytes, _driver: driver }
     }
 }
 
-impl Stream for Answers {
+impl Stream for Responses {
     type Item = Result<Vec<Message>, Status>;
 
     fn poll_next(self: Pin<&mut Self>, context: &mut Context<'_>) -> Poll<Option<Self::Item>> {

@@ -16,7 +16,7 @@ use tracing::warn;
 
 use super::Stage;
 use super::driver::Driver;
-use super::outbox::{Answers, Outbox};
+use super::outbox::{Outbox, Responses};
 use crate::network::extension::is_misdirected;
 use crate::network::frame::{FrameCodec, Message, Messages};
 use crate::network::greeting::{self, Greeting};
@@ -63,8 +63,8 @@ impl TowerService<http::Request<Body>> for Service {
 
 impl StreamingService<Messages> for Service {
     type Response = Vec<Message>;
-    type ResponseStream = Answers;
-    type Future = std::future::Ready<Result<Response<Answers>, Status>>;
+    type ResponseStream = Responses;
+    type Future = std::future::Ready<Result<Response<Responses>, Status>>;
 
     fn call(&mut self, request: Request<Streaming<Messages>>) -> Self::Future {
         std::future::ready(self.open(request))
@@ -72,7 +72,7 @@ impl StreamingService<Messages> for Service {
 }
 
 impl Service {
-    fn open(&self, request: Request<Streaming<Messages>>) -> Result<Response<Answers>, Status> {
+    fn open(&self, request: Request<Streaming<Messages>>) -> Result<Response<Responses>, Status> {
         let theirs = Greeting::read(request.metadata())
             .and_then(|theirs| theirs.check(&self.identity).map(|()| theirs))
             .map_err(|reason| {
@@ -101,7 +101,7 @@ impl Service {
         // Unconstrained: else the channels of tokio would refuse a handler's first poll after many polls in
         // one go, and break the order; the driver bounds itself.
         task.spawn(task::unconstrained(driver));
-        let mut response = Response::new(Answers::new(outbox, self.options.frame_bytes, task));
+        let mut response = Response::new(Responses::new(outbox, self.options.frame_bytes, task));
         Greeting::ours(&self.identity, lane).write(response.metadata_mut());
         Ok(response)
     }

@@ -15,7 +15,7 @@ use super::{LONG, PEER, Peer, echo, handling, options, transport};
 use crate::network::{Lane, NetworkOptions, Transport};
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn many_calls_of_all_sizes_have_their_own_answers() {
+async fn many_calls_of_all_sizes_have_their_own_responses() {
     let peer = Peer::start("127.0.0.1:0", echo(), options()).await;
     let (transport, _) = transport(peer.address, options());
     let seed = 20_261_120;
@@ -31,8 +31,8 @@ async fn many_calls_of_all_sizes_have_their_own_answers() {
         let transport = transport.clone();
         calls.spawn(async move {
             let request = Bytes::from(bytes);
-            let answer = transport.call(PEER, lane, request.clone(), LONG).await.unwrap();
-            assert!(answer == request, "call {number} of {size} bytes");
+            let response = transport.call(PEER, lane, request.clone(), LONG).await.unwrap();
+            assert!(response == request, "call {number} of {size} bytes");
         });
     }
     while let Some(call) = calls.join_next().await {
@@ -68,8 +68,8 @@ async fn requests_are_begun_in_the_order_of_the_calls() {
         })
         .collect();
     gate.add_permits(1);
-    for (number, answer) in (0..).zip(join_all(calls).await) {
-        assert_eq!(answer.unwrap()[..], u32::to_le_bytes(number));
+    for (number, response) in (0..).zip(join_all(calls).await) {
+        assert_eq!(response.unwrap()[..], u32::to_le_bytes(number));
     }
     for number in 0..3000 {
         assert_eq!(begun.try_recv(), Ok(number));
@@ -77,17 +77,17 @@ async fn requests_are_begun_in_the_order_of_the_calls() {
 }
 
 #[tokio::test]
-async fn the_lane_is_told() {
+async fn the_handler_gets_the_lane() {
     let handler = handling(|lane, _| std::future::ready(Bytes::from(format!("{lane:?}"))).boxed());
     let peer = Peer::start("127.0.0.1:0", handler, options()).await;
     let (transport, _) = transport(peer.address, options());
     for lane in [Lane::Raft, Lane::Snapshot, Lane::Client] {
-        let answer = transport.call(PEER, lane, Bytes::new(), LONG).await.unwrap();
-        assert_eq!(answer, format!("{lane:?}").as_bytes());
+        let response = transport.call(PEER, lane, Bytes::new(), LONG).await.unwrap();
+        assert_eq!(response, format!("{lane:?}").as_bytes());
     }
     let address = peer.address.to_string();
-    let answer = transport.call_address(&address, Lane::Client, Bytes::new(), LONG).await.unwrap();
-    assert_eq!(answer, b"Client".as_slice());
+    let response = transport.call_address(&address, Lane::Client, Bytes::new(), LONG).await.unwrap();
+    assert_eq!(response, b"Client".as_slice());
 }
 
 #[tokio::test]
@@ -139,22 +139,22 @@ async fn no_more_is_handled_at_once_than_may_be() {
     let peer = Peer::start("127.0.0.1:0", handler, bounded).await;
     let (transport, _) = transport(peer.address, options());
     let calls = (0..1000).map(|_| transport.call(PEER, Lane::Client, Bytes::from_static(&[7; 500]), LONG));
-    for answer in join_all(calls).await {
-        assert_eq!(answer.unwrap().len(), 500);
+    for response in join_all(calls).await {
+        assert_eq!(response.unwrap().len(), 500);
     }
     let most = most.load(Ordering::SeqCst);
     assert!(1 < most && most <= 3, "{most} at once");
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn answers_wait_when_many_bytes_of_them_do() {
+async fn responses_wait_when_many_bytes_of_them_do() {
     let handler = handling(|_, _| std::future::ready(Bytes::from_static(&[1; 50_000])).boxed());
     let bounded = NetworkOptions { requests_in_flight_bytes_max: 60_000, ..options() };
     let peer = Peer::start("127.0.0.1:0", handler, bounded).await;
     let (transport, _) = transport(peer.address, options());
     let calls = (0..2000).map(|_| transport.call(PEER, Lane::Client, Bytes::new(), LONG));
-    for answer in join_all(calls).await {
-        assert_eq!(answer.unwrap().len(), 50_000);
+    for response in join_all(calls).await {
+        assert_eq!(response.unwrap().len(), 50_000);
     }
 }
 

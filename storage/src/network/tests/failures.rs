@@ -26,7 +26,7 @@ fn never(begun: &Arc<Semaphore>) -> Arc<dyn Handler> {
 }
 
 /// Calls until there is an answer.
-async fn call_until_answered(transport: &TcpTransport) {
+async fn call_until_success(transport: &TcpTransport) {
     let wait = genomdb_test_support::Wait::new();
     while let Err(error) = transport.call(PEER, Lane::Raft, Bytes::new(), LONG).await {
         tokio::time::sleep(wait.next_pause(error)).await;
@@ -34,7 +34,7 @@ async fn call_until_answered(transport: &TcpTransport) {
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn a_peer_killed_fails_its_calls_at_once_and_is_found_again() {
+async fn a_peer_killed_fails_its_calls_at_once_and_reconnects() {
     let begun = Arc::new(Semaphore::new(0));
     let peer = Peer::start("127.0.0.1:0", never(&begun), options()).await;
     let (transport, book) = transport(peer.address, options());
@@ -43,15 +43,15 @@ async fn a_peer_killed_fails_its_calls_at_once_and_is_found_again() {
     let _ = begun.acquire_many(10).await.unwrap();
     let address = peer.address;
     peer.kill().await;
-    for answer in join_all(calls).await {
-        let error = answer.unwrap_err();
+    for response in join_all(calls).await {
+        let error = response.unwrap_err();
         assert!(matches!(error, CallError::Unreachable { maybe_sent: true, .. }), "{error}");
     }
     let error = transport.call(PEER, Lane::Raft, Bytes::new(), LONG).await.unwrap_err();
     assert!(!error.maybe_sent(), "{error}");
 
     let peer = Peer::start(&address.to_string(), echo(), options()).await;
-    call_until_answered(&transport).await;
+    call_until_success(&transport).await;
     let elsewhere = Peer::start("127.0.0.1:0", echo(), options()).await;
     book.set(PEER, &elsewhere.address.to_string());
     transport.call(PEER, Lane::Raft, Bytes::new(), LONG).await.unwrap();
@@ -76,7 +76,7 @@ async fn a_change_of_address_gives_the_former_calls_up() {
 }
 
 #[tokio::test]
-async fn no_answer_in_time() {
+async fn no_response_in_time() {
     let begun = Arc::new(Semaphore::new(0));
     let peer = Peer::start("127.0.0.1:0", never(&begun), options()).await;
     let (transport, _) = transport(peer.address, options());
@@ -91,14 +91,14 @@ async fn no_answer_in_time() {
 }
 
 #[tokio::test]
-async fn a_peer_that_says_nothing() {
+async fn a_silent_peer() {
     let silent = std::net::TcpListener::bind("127.0.0.1:0").unwrap();
-    let impatient = NetworkOptions { connect_timeout: SHORT * 4, ..options() };
-    let (transport, _) = transport(silent.local_addr().unwrap(), impatient);
-    let patient = transport.call(PEER, Lane::Raft, Bytes::new(), LONG);
+    let short_timeout = NetworkOptions { connect_timeout: SHORT * 4, ..options() };
+    let (transport, _) = transport(silent.local_addr().unwrap(), short_timeout);
+    let long_call = transport.call(PEER, Lane::Raft, Bytes::new(), LONG);
     let error = transport.call(PEER, Lane::Raft, Bytes::new(), SHORT).await.unwrap_err();
     assert!(matches!(error, CallError::TimedOut { maybe_sent: false, .. }), "{error}");
-    let error = patient.await.unwrap_err();
+    let error = long_call.await.unwrap_err();
     assert!(matches!(error, CallError::Unreachable { maybe_sent: false, .. }), "{error}");
 }
 
@@ -134,7 +134,7 @@ async fn who_does_not_know_its_cluster_yet_is_welcome() {
 }
 
 #[tokio::test]
-async fn too_large_is_said_before_and_after() {
+async fn too_large_is_reported_before_and_after() {
     let handler = handling(|_, request| std::future::ready(Bytes::from(vec![1; request.len() * 2])).boxed());
     let small = NetworkOptions { message_bytes_max: 1000, frame_bytes: 500, ..options() };
     let peer = Peer::start("127.0.0.1:0", handler, small.clone()).await;
@@ -154,7 +154,7 @@ async fn a_server_refuses_what_its_clients_should_have_refused() {
     let (transport, _) = transport(peer.address, options());
     let error = transport.call(PEER, Lane::Client, Bytes::from_static(&[0; 2000]), LONG).await.unwrap_err();
     assert!(error.maybe_sent() && error.to_string().contains("too large"), "{error}");
-    call_until_answered(&transport).await;
+    call_until_success(&transport).await;
 }
 
 #[tokio::test]
@@ -187,11 +187,11 @@ async fn a_handler_that_panics_breaks_its_connection_only() {
     transport.call(PEER, Lane::Client, Bytes::new(), LONG).await.unwrap();
     let error = transport.call(PEER, Lane::Raft, Bytes::from_static(b"!"), LONG).await.unwrap_err();
     assert!(matches!(error, CallError::Unreachable { maybe_sent: true, .. }), "{error}");
-    call_until_answered(&transport).await;
+    call_until_success(&transport).await;
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn a_server_that_stops_answers_what_it_has_begun() {
+async fn a_server_that_stops_completes_what_it_has_begun() {
     let (begun, gate) = (Arc::new(Semaphore::new(0)), Arc::new(Notify::new()));
     let (beginning, opened) = (begun.clone(), gate.clone());
     let handler = handling(move |_, request| {
@@ -203,8 +203,8 @@ async fn a_server_that_stops_answers_what_it_has_begun() {
         }
         .boxed()
     });
-    let patient = NetworkOptions { shutdown_grace: LONG, ..options() };
-    let mut peer = Peer::start("127.0.0.1:0", handler, patient).await;
+    let long_call = NetworkOptions { shutdown_grace: LONG, ..options() };
+    let mut peer = Peer::start("127.0.0.1:0", handler, long_call).await;
     let (transport, _) = transport(peer.address, options());
     let call = transport.call(PEER, Lane::Client, Bytes::from_static(b"last"), LONG);
     let _ = begun.acquire().await.unwrap();

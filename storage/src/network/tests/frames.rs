@@ -93,7 +93,7 @@ fn what_a_frame_must_not_hold() {
 }
 
 #[test]
-fn a_late_answer_meets_no_other_call() {
+fn a_late_response_meets_no_other_call() {
     let mut calls = Calls::default();
     let first = calls.insert(oneshot::channel().0);
     assert!(calls.send(first));

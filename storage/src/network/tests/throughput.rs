@@ -49,9 +49,9 @@ fn calls_a_second_on_the_loopback() {
             calling.spawn(async move {
                 let mut calls = 0_u64;
                 while begin.elapsed() < duration {
-                    let answer = transport.call(PEER, Lane::Raft, request.clone(), LONG).await.unwrap();
+                    let response = transport.call(PEER, Lane::Raft, request.clone(), LONG).await.unwrap();
                     // Only calls with a whole answer count.
-                    assert!(answer == request);
+                    assert!(response == request);
                     calls += 1;
                 }
                 calls

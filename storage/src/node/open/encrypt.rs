@@ -7,8 +7,8 @@ use genomdb_encryption::KeyError;
 use super::Opened;
 use crate::{
     config::Config,
-    data_folder::{
-        DataFolder,
+    data_directory::{
+        DataDirectory,
         conversion::{self, LOG_COPY, STATE_COPY},
     },
     disk::{Disk, with_keys},
@@ -25,15 +25,15 @@ use crate::{
 ///
 /// If the folder is absent, in use or damaged, or its disk has no room for a copy. After an error or a crash it has
 /// all of its data, encrypted or not, and the call can be repeated.
-pub fn encrypt(folder: &Path, config: &Config) -> Result<bool, StorageError> {
+pub fn encrypt(directory: &Path, config: &Config) -> Result<bool, StorageError> {
     config.validate()?;
     if config.disk.keys().is_none() {
         return Err(StorageError::Refused { reason: "no encryption key is given".into() });
     }
-    let identity = NodeIdentity::read(folder, config.disk.as_ref())?;
-    let identity = identity.ok_or_else(|| StorageError::NoFolder { path: folder.to_owned() })?;
+    let identity = NodeIdentity::read(directory, config.disk.as_ref())?;
+    let identity = identity.ok_or_else(|| StorageError::NoFolder { path: directory.to_owned() })?;
     let open = |config: Config| {
-        Opened::open(DataFolder::open(folder, config.disk.as_ref())?, config, identity, false)
+        Opened::open(DataDirectory::open(directory, config.disk.as_ref())?, config, identity, false)
     };
     match open(config.clone()) {
         Err(error) if matches!(error.key_error(), Some(KeyError::NotEncrypted)) => {}
@@ -42,18 +42,18 @@ pub fn encrypt(folder: &Path, config: &Config) -> Result<bool, StorageError> {
     let plain = open(Config { disk: with_keys(Arc::clone(&config.disk), None), ..config.clone() })?;
     let converted = convert(&plain, &config.disk);
     plain.close();
-    converted.and(conversion::settle(folder, config.disk.as_ref()))?;
+    converted.and(conversion::settle(directory, config.disk.as_ref()))?;
     // Opening deletes the plain state file.
-    Opened::open(plain.folder, config.clone(), identity, false)?.close();
+    Opened::open(plain.directory, config.clone(), identity, false)?.close();
     Ok(true)
 }
 
-fn convert(Opened { store, log, folder, .. }: &Opened, disk: &Arc<dyn Disk>) -> Result<(), StorageError> {
+fn convert(Opened { store, log, directory, .. }: &Opened, disk: &Arc<dyn Disk>) -> Result<(), StorageError> {
     if store.groups()?.iter().any(|group| group.phase == Phase::Installing) {
         let reason = "the node was installing a snapshot; start it without a key until it has caught up";
         return Err(StorageError::Refused { reason: reason.into() });
     }
-    let [log_copy, state_copy] = [LOG_COPY, STATE_COPY].map(|name| folder.path().join(name));
+    let [log_copy, state_copy] = [LOG_COPY, STATE_COPY].map(|name| directory.path().join(name));
     for path in [&log_copy, &state_copy] {
         disk.create_dir(path).map_err(|error| StorageError::io("create", path, error))?;
     }
@@ -61,7 +61,7 @@ fn convert(Opened { store, log, folder, .. }: &Opened, disk: &Arc<dyn Disk>) -> 
     let mut rewrite = Rewrite::begin(&state_copy, Arc::clone(disk))?;
     rewrite.catch_up(&store.view()?, &|| Ok(()))?;
     rewrite.publish(&state_copy.join(NEXT))?;
-    conversion::commit(folder.path(), disk.as_ref())?;
+    conversion::commit(directory.path(), disk.as_ref())?;
     store.pages().retire();
     Ok(())
 }

@@ -56,7 +56,7 @@ fn a_driver_that_has_just_begun_takes_nobody_for_dead() {
 }
 
 #[test]
-fn what_joins_with_another_data_folder_has_lost_its_replicas() {
+fn what_joins_with_another_data_directory_has_lost_its_replicas() {
     let mut bench = three(vec![range(2, &[1, 2, 3])]);
     bench.run(2, &[]);
     let now = Timestamp(bench.now);
@@ -105,23 +105,23 @@ fn a_node_that_holds_replicas_is_not_removed() {
 #[test]
 fn a_node_gives_up_only_what_the_others_can_do_without() {
     let needed = |node| Err(PlacementError::Needed { node: NodeId(node), range: R });
-    let ask = |bench: &mut Bench, node| bench.driver.give_up(NodeId(node), Timestamp(bench.now));
+    let send = |bench: &mut Bench, node| bench.driver.give_up(NodeId(node), Timestamp(bench.now));
     // Two more nodes are there, without a replica.
     let mut bench = three(vec![range(2, &[1])]);
     bench.run(10, &[]);
-    assert_eq!(ask(&mut bench, 2), Err(PlacementError::JustBegun), "who knows what the driver before did");
+    assert_eq!(send(&mut bench, 2), Err(PlacementError::JustBegun), "who knows what the driver before did");
     bench.run(1, &[]);
-    assert_eq!(ask(&mut bench, 1), needed(1));
-    assert_eq!(ask(&mut bench, 2), Ok(()), "it has nothing");
+    assert_eq!(send(&mut bench, 1), needed(1));
+    assert_eq!(send(&mut bench, 2), Ok(()), "it has nothing");
     bench.now += 10_000;
-    assert_eq!(ask(&mut bench, 2), Err(PlacementError::NoLeader { range: R }), "who knows");
+    assert_eq!(send(&mut bench, 2), Err(PlacementError::NoLeader { range: R }), "who knows");
 
     let mut bench = three(vec![range(2, &[1, 2, 3])]);
     bench.run(11, &[3]);
-    assert_eq!(ask(&mut bench, 2), needed(2), "node 3 is silent");
-    assert_eq!(ask(&mut bench, 3), Ok(()), "though it never reported");
+    assert_eq!(send(&mut bench, 2), needed(2), "node 3 is silent");
+    assert_eq!(send(&mut bench, 3), Ok(()), "though it never reported");
     bench.run(1, &[]);
-    assert_eq!(ask(&mut bench, 2), needed(2), "what node 3 reports now may be from before");
+    assert_eq!(send(&mut bench, 2), needed(2), "what node 3 reports now may be from before");
     let healthy = |bench: &Bench| bench.driver.status(Timestamp(bench.now)).ranges[0].healthy;
     assert_eq!(healthy(&bench), 2);
     bench.run(10, &[]);
@@ -131,11 +131,11 @@ fn a_node_gives_up_only_what_the_others_can_do_without() {
     let mut bench = three(vec![range(2, &[1, 2, 3])]);
     bench.range(R).outgoing = nodes([1]);
     bench.run(11, &[]);
-    assert_eq!(ask(&mut bench, 1), needed(1));
+    assert_eq!(send(&mut bench, 1), needed(1));
     bench.range(R).outgoing = nodes([]);
     bench.range(R).changing = true;
     bench.run(1, &[]);
-    assert_eq!(ask(&mut bench, 3), needed(3));
+    assert_eq!(send(&mut bench, 3), needed(3));
 }
 
 /// HEAL-4: the driver does not wait for `missing_after`.

@@ -24,7 +24,7 @@ pub(crate) struct Freshness(Mutex<Contacts>);
 #[derive(Debug, Default)]
 struct Contacts {
     /// The newest contact whose committed entries are all applied.
-    reached: Option<Contact>,
+    newest_applied: Option<Contact>,
     /// Newer contacts, oldest first.
     ahead: VecDeque<Contact>,
 }
@@ -34,7 +34,11 @@ impl Freshness {
     pub(crate) fn contact(&self, confirmed: Confirmed, clock: &dyn Clock) {
         let mut contacts = self.0.lock();
         // The leader repeats a confirmation in every message until the next heartbeat.
-        if contacts.ahead.back().or(contacts.reached.as_ref()).is_some_and(|last| last.confirmed == confirmed)
+        if contacts
+            .ahead
+            .back()
+            .or(contacts.newest_applied.as_ref())
+            .is_some_and(|last| last.confirmed == confirmed)
         {
             return;
         }
@@ -55,10 +59,10 @@ impl Freshness {
         while let Some(contact) = contacts.ahead.front().copied()
             && contact.confirmed.committed <= applied
         {
-            contacts.reached = Some(contact);
+            contacts.newest_applied = Some(contact);
             contacts.ahead.pop_front();
         }
-        let contact = contacts.reached?;
+        let contact = contacts.newest_applied?;
         let by_wall = Duration::from_millis(clock.wall().0.saturating_sub(contact.confirmed.at.0));
         Some(by_wall.max(clock.now().saturating_sub(contact.received)))
     }

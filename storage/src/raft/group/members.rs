@@ -115,7 +115,7 @@ impl Group {
             .iter()
             .filter(|(node, _)| **node != self.shared.node.0)
             .map(|(node, matched)| {
-                let answered = heartbeat.and_then(|heartbeat| heartbeat.get(node).cloned().flatten());
+                let replied = heartbeat.and_then(|heartbeat| heartbeat.get(node).cloned().flatten());
                 let before = self.activity.progress_before_sleep(NodeId(*node));
                 let progress = Progress {
                     matched: matched
@@ -123,7 +123,7 @@ impl Group {
                         .map(|id| id.index())
                         .or(before.map(|before| before.matched))
                         .unwrap_or(0),
-                    silent: answered
+                    silent: replied
                         .map(|at| at.into_inner().elapsed())
                         .or(before.and_then(|before| before.silent)),
                 };

@@ -64,15 +64,15 @@ impl Group {
             }
             RaftRequest::Append { confirmed, request } => self.append(confirmed, request).await,
             RaftRequest::Vote(request) => self
-                .answer(self.raft.vote(request))
+                .wait_for_reply(self.raft.vote(request))
                 .await
                 .map_or_else(|error| refuse(&error), RaftReply::Vote),
             RaftRequest::PreVote(request) => self
-                .answer(self.raft.pre_vote(request))
+                .wait_for_reply(self.raft.pre_vote(request))
                 .await
                 .map_or_else(|error| refuse(&error), RaftReply::Vote),
             RaftRequest::Transfer(request) => {
-                match self.answer(self.raft.handle_transfer_leader(request)).await {
+                match self.wait_for_reply(self.raft.handle_transfer_leader(request)).await {
                     Ok(Ok(())) => RaftReply::Transferred(Ok(())),
                     Ok(Err(error)) => RaftReply::Transferred(Err(error.to_string())),
                     Err(error) => refuse(&error),
@@ -118,7 +118,7 @@ impl Group {
              range {} is applied up to {applied}, and its leader has {other}",
             self.range
         );
-        Err(StorageError::old_copy(self.shared.health.folder(), reason))
+        Err(StorageError::old_copy(self.shared.health.directory(), reason))
     }
 
     async fn append(
@@ -138,7 +138,7 @@ impl Group {
         {
             return refuse(&error);
         }
-        match self.answer(self.raft.append_entries(request)).await {
+        match self.wait_for_reply(self.raft.append_entries(request)).await {
             Ok(response) => {
                 if response.is_success()
                     && let Some(confirmed) = confirmed
@@ -249,7 +249,7 @@ impl Group {
         };
         let snapshot = RaftSnapshot { meta, snapshot: SnapshotData::Incoming(incoming) };
         let raft = self.raft.clone();
-        let response = self.answer(async move { raft.install_full_snapshot(vote, snapshot).await });
+        let response = self.wait_for_reply(async move { raft.install_full_snapshot(vote, snapshot).await });
         let installed = async move {
             let response = response.await.map_err(|error| error.to_string())?;
             tracing::info!(%range, ?applied, "a snapshot was installed");

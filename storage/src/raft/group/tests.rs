@@ -12,10 +12,10 @@ use openraft::raft::VoteRequest;
 
 use super::*;
 use crate::{
-    data_folder::DataFolder,
+    data_directory::DataDirectory,
     kv::KeyRange,
     log_id::LogId,
-    network::{CallError, NoTransport, Played},
+    network::{CallError, MockTransport, NoTransport},
     node::{Node, NodeIdentity, Opened},
     raft::{
         membership::encode_membership,
@@ -28,16 +28,18 @@ use crate::{
 };
 
 /// The answer of a played replica, or the reason for which there is none.
-type Answer = BoxFuture<'static, Result<RaftReply, CallError>>;
+type ReplyFuture = BoxFuture<'static, Result<RaftReply, CallError>>;
 
 /// Returns a transport to replicas that a test plays.
-fn played(answer: impl Fn(NodeId, RaftRequest) -> Answer + Send + Sync + 'static) -> Arc<dyn Transport> {
-    Arc::new(Played(move |to, _, request, timeout| {
+fn mock_transport(
+    respond: impl Fn(NodeId, RaftRequest) -> ReplyFuture + Send + Sync + 'static,
+) -> Arc<dyn Transport> {
+    Arc::new(MockTransport(move |to, _, request, timeout| {
         let (_, request) = RaftRequest::decode(request).unwrap();
-        let answer = Runtime::timeout(timeout, answer(to, request));
+        let result = Runtime::timeout(timeout, respond(to, request));
         Box::pin(async move {
-            let answer = answer.await.unwrap_or_else(|_| Err(lost(to)));
-            answer.map(|reply| reply.encode())
+            let result = result.await.unwrap_or_else(|_| Err(lost(to)));
+            result.map(|reply| reply.encode())
         }) as BoxFuture<'static, _>
     }))
 }
@@ -57,10 +59,10 @@ async fn start(
     transport: Arc<dyn Transport>,
 ) -> (Arc<Node>, Arc<Group>) {
     let disk = SimulatedDisk::new();
-    let folder = DataFolder::open(Path::new("/data"), &disk).unwrap();
+    let directory = DataDirectory::open(Path::new("/data"), &disk).unwrap();
     let config = Config { cache_bytes: 1 << 20, disk: Arc::new(disk), raft, ..Config::default() };
     let who = NodeIdentity { node: NodeId(4), cluster: 9, incarnation: 1 };
-    let opened = Opened::open(folder, config, who, false).unwrap();
+    let opened = Opened::open(directory, config, who, false).unwrap();
     let node = Node::start(opened, transport).await.unwrap();
     node.shared.applier.run(move |store| store.create_group(&made)).await.unwrap();
     node.start_group(RangeId(7)).await.unwrap();
@@ -98,11 +100,11 @@ async fn an_empty_replica_does_not_vote_and_takes_no_snapshot_from_before_it_was
 }
 
 #[tokio::test]
-async fn a_request_that_a_stopped_raft_never_answers_fails() {
+async fn a_request_that_a_stopped_raft_never_replies_to_fails() {
     let made = state::Group::empty(&descriptor(), 9);
     let (node, group) = start(made, RaftConfig::default(), Arc::new(NoTransport)).await;
     group.raft.shutdown().await.unwrap();
-    let lost = group.answer(future::pending::<Result<(), Fatal<TypeConfig>>>());
+    let lost = group.wait_for_reply(future::pending::<Result<(), Fatal<TypeConfig>>>());
     assert_eq!(Runtime::timeout(genomdb_test_support::PATIENCE, lost).await.ok(), Some(Err(Fatal::Stopped)));
     node.stop().await.unwrap();
 }

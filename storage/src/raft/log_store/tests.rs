@@ -29,14 +29,14 @@ pub(in crate::raft) struct Worked {
 impl Worked {
     pub(in crate::raft) fn new() -> Self {
         let options = LogOptions {
-            folder: PathBuf::from("/log"),
+            directory: PathBuf::from("/log"),
             disk: Arc::new(SimulatedDisk::new()),
             segment_bytes: 4 << 10,
             spare_segments_max: 1,
             batch_bytes_max: 4 << 10,
             // The cache is so small that most entries are read from the disk.
             cache_bytes_max: 100,
-            segments_kept: 2,
+            retained_segments: 2,
             reserve_bytes: 0,
             salt: 1,
             clock: Arc::new(crate::clock::SystemClock::new()),

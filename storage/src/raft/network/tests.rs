@@ -9,7 +9,7 @@ use crate::{
     config::Config,
     kv::{Timestamp, Transaction, check_limits},
     log_id::LogId,
-    network::{NetworkOptions, Played},
+    network::{MockTransport, NetworkOptions},
     raft::types::{Command, RaftEntry, RaftLeaderId, RaftPayload, to_raft_log_id},
 };
 
@@ -40,7 +40,7 @@ fn whatever_batch_is_permitted_fits_a_message() {
     let request = RaftRequest::Append { confirmed: None, request: append(Some(proposal)) };
     let bytes = request.encode(RangeId(2)).len();
     assert!(bytes > config.batch_bytes_max as usize, "{bytes}");
-    assert!(bytes <= NetworkOptions::of(&config).message_bytes_max, "{bytes}");
+    assert!(bytes <= NetworkOptions::from_config(&config).message_bytes_max, "{bytes}");
 }
 
 #[test]
@@ -49,10 +49,10 @@ fn long_entries_have_the_time_that_they_take_and_hold_up_no_heartbeat() {
     // Lane and timeout of each request; every request succeeds.
     let sent = Arc::new(Mutex::new(Vec::new()));
     let noted = Arc::clone(&sent);
-    let transport = Played(move |_, lane, _, timeout| {
+    let transport = MockTransport(move |_, lane, _, timeout| {
         noted.lock().push((lane, timeout));
-        let answer = RaftReply::Append(AppendEntriesResponse::Success).encode();
-        Box::pin(std::future::ready(Ok(answer))) as BoxFuture<'static, _>
+        let reply = RaftReply::Append(AppendEntriesResponse::Success).encode();
+        Box::pin(std::future::ready(Ok(reply))) as BoxFuture<'static, _>
     });
     let mut network = Network {
         fence: Arc::default(),

@@ -20,7 +20,7 @@ use crate::{
     rpc::ReadMode,
     runtime::Runtime,
     simulation::{records::Ended, world::World},
-    testing::history::bank::{BankAction, BankAnswer},
+    testing::history::bank::{BankAction, BankResponse},
 };
 
 /// Balances at the beginning.
@@ -64,14 +64,14 @@ async fn run(world: Arc<World>, process: u64, stop: Arc<AtomicBool>) {
             BankAction::Transfer { from, to, amount: random.random_range(1..=30) }
         };
         let id = world.records.begin_bank(process, action.clone());
-        let answer = match seat.call(perform(&seat.client, &action)).await {
+        let response = match seat.call(perform(&seat.client, &action)).await {
             Some(Ok(None)) => Ended::Failed,
-            Some(Ok(Some(answer))) => Ended::Ok(answer),
+            Some(Ok(Some(response))) => Ended::Ok(response),
             Some(Err(error)) => ended(Some(Err(error)), world.options.duplicates > 0.0),
             None => Ended::Unknown,
         };
-        world.trace.event(format_args!("process {process}: bank {} {action:?} → {answer:?}", id.0));
-        world.records.end_bank(process, id, answer);
+        world.trace.event(format_args!("process {process}: bank {} {action:?} → {response:?}", id.0));
+        world.records.end_bank(process, id, response);
     }
 }
 
@@ -92,30 +92,30 @@ async fn balances(client: &Client) -> Result<Vec<(Key, Value, i64)>, StorageErro
 }
 
 /// Performs an action; returns `None` if other transfers came between.
-async fn perform(client: &Client, action: &BankAction) -> Result<Option<BankAnswer>, StorageError> {
+async fn perform(client: &Client, action: &BankAction) -> Result<Option<BankResponse>, StorageError> {
     let found = balances(client).await?;
     let mut transaction = Transaction::default();
-    let answer = match *action {
+    let response = match *action {
         BankAction::Read => {
             for (key, value, _) in &found {
                 transaction.conditions.push(Condition::Equals(key.clone(), value.clone()));
             }
-            BankAnswer::Balances(found.iter().map(|(.., balance)| *balance).collect())
+            BankResponse::Balances(found.iter().map(|(.., balance)| *balance).collect())
         }
         BankAction::Transfer { from, to, amount: sum } => {
             let (Some(from), Some(to)) = (found.get(from), found.get(to)) else { return Ok(None) };
             if from.2 < sum {
-                return Ok(Some(BankAnswer::Refused));
+                return Ok(Some(BankResponse::Refused));
             }
             for ((key, value, balance), change) in [(from, -sum), (to, sum)] {
                 transaction.conditions.push(Condition::Equals(key.clone(), value.clone()));
                 transaction.batch.put(key.clone(), amount(balance + change));
             }
-            BankAnswer::Transferred
+            BankResponse::Transferred
         }
     };
     Ok(match client.transact(Space::User, transaction).await? {
-        Transacted::Committed(_) => Some(answer),
+        Transacted::Committed(_) => Some(response),
         Transacted::ConditionFailed { .. } => None,
     })
 }

@@ -29,7 +29,7 @@ use crate::{
         world::World,
     },
     testing::history::{
-        Action, Answer, Consistency, Request,
+        Action, Consistency, Request, Response,
         workload::{Mix, Workload},
     },
 };
@@ -76,25 +76,31 @@ async fn run(world: Arc<World>, workload: Arc<Mutex<Workload>>, process: u64, st
         let Some(seat) = home.seat(&world) else { continue };
         let request = workload.lock().next(process, &mut random);
         let follower = random.random_bool(0.3);
-        let answer = call(&world, &seat, process, request.clone(), follower).await;
-        if let Some(answer) = answer {
-            workload.lock().observe(&request, &answer);
+        let response = call(&world, &seat, process, request.clone(), follower).await;
+        if let Some(response) = response {
+            workload.lock().observe(&request, &response);
         }
     }
 }
 
 /// Makes a call and notes its outcome.
-async fn call(world: &World, seat: &Seat, process: u64, request: Request, follower: bool) -> Option<Answer> {
+async fn call(
+    world: &World,
+    seat: &Seat,
+    process: u64,
+    request: Request,
+    follower: bool,
+) -> Option<Response> {
     let id = world.records.begin(process, request.clone());
     let copies = world.options.duplicates > 0.0;
-    let answer = ended(seat.call(perform(&seat.client, &request, follower)).await, copies);
-    world.trace.event(format_args!("process {process}: call {} {:?} → {answer:?}", id.0, request));
-    let answered = match &answer {
-        Ended::Ok(answer) => Some(answer.clone()),
+    let response = ended(seat.call(perform(&seat.client, &request, follower)).await, copies);
+    world.trace.event(format_args!("process {process}: call {} {:?} → {response:?}", id.0, request));
+    let replied = match &response {
+        Ended::Ok(response) => Some(response.clone()),
         Ended::Failed | Ended::Unknown => None,
     };
-    world.records.end(process, id, answer);
-    answered
+    world.records.end(process, id, response);
+    replied
 }
 
 fn other(what: &str) -> StorageError {
@@ -102,7 +108,7 @@ fn other(what: &str) -> StorageError {
 }
 
 /// Sends a request to the store.
-async fn perform(client: &Client, request: &Request, follower: bool) -> Result<Answer, StorageError> {
+async fn perform(client: &Client, request: &Request, follower: bool) -> Result<Response, StorageError> {
     let key = request.key.clone();
     let mut batch = WriteBatch::new();
     let mut conditions = Vec::new();
@@ -114,15 +120,15 @@ async fn perform(client: &Client, request: &Request, follower: bool) -> Result<A
                 Consistency::BoundedStale(_) => ReadMode::Stale(STALE_BOUND),
             };
             let value = client.batch_get(Space::User, mode, vec![key]).await?.pop().flatten();
-            return Ok(Answer::Value(value));
+            return Ok(Response::Value(value));
         }
         Action::Put(value) => {
             batch.put(key, value.clone());
-            return client.write(Space::User, batch).await.map(|()| Answer::Done);
+            return client.write(Space::User, batch).await.map(|()| Response::Done);
         }
         Action::Delete => {
             batch.delete(key);
-            return client.write(Space::User, batch).await.map(|()| Answer::Done);
+            return client.write(Space::User, batch).await.map(|()| Response::Done);
         }
         Action::CompareAndSet { expected, new } => {
             conditions.push(match expected {
@@ -137,12 +143,12 @@ async fn perform(client: &Client, request: &Request, follower: bool) -> Result<A
     }
     let swap = !conditions.is_empty();
     match client.transact(Space::User, Transaction { conditions, batch }).await? {
-        Transacted::ConditionFailed { .. } => Ok(Answer::Swapped(false)),
-        Transacted::Committed(_) if swap => Ok(Answer::Swapped(true)),
+        Transacted::ConditionFailed { .. } => Ok(Response::Swapped(false)),
+        Transacted::Committed(_) if swap => Ok(Response::Swapped(true)),
         Transacted::Committed(mut results) => match results.pop() {
-            Some(OperationResult::Counter(sum)) => Ok(Answer::Counter(sum)),
-            Some(OperationResult::Length(length)) => Ok(Answer::Length(length)),
-            Some(OperationResult::Element(element)) => Ok(Answer::Value(element)),
+            Some(OperationResult::Counter(sum)) => Ok(Response::Counter(sum)),
+            Some(OperationResult::Length(length)) => Ok(Response::Length(length)),
+            Some(OperationResult::Element(element)) => Ok(Response::Value(element)),
             None => Err(other("an operation without a result")),
         },
     }
@@ -162,7 +168,7 @@ pub(in crate::simulation) async fn read_all(world: &World) -> Result<LastRead, S
         }
         let request = Request { key: key.clone(), action: Action::Get(Consistency::Linearizable) };
         match call(world, &seat, 99, request, false).await {
-            Some(Answer::Value(value)) => _ = last.values.insert(key, value),
+            Some(Response::Value(value)) => _ = last.values.insert(key, value),
             other => return Err(format!("the last read of {key:?} fails: {other:?}")),
         }
     }

@@ -48,7 +48,7 @@ async fn run(world: Arc<World>, mut positions: Vec<Position>, stop: Arc<AtomicBo
     const EMPTY_MAX: u32 = 4;
     let client = world.outside(50);
     let mut empty = 0;
-    let mut place = 0;
+    let mut index = 0;
     while empty < EMPTY_MAX {
         let stopped = stop.load(Ordering::Relaxed);
         match client.watch(positions.clone(), Duration::from_millis(300)).await {
@@ -56,14 +56,14 @@ async fn run(world: Arc<World>, mut positions: Vec<Position>, stop: Arc<AtomicBo
                 let mut watched = world.records.watched.lock();
                 empty = if stopped && page.events.is_empty() { empty + 1 } else { 0 };
                 for event in page.events {
-                    place += 1;
+                    index += 1;
                     let (key, value) = match event {
                         WatchEvent::Put { key, value } => (key, value),
                         WatchEvent::Deleted { key } => (key, None),
                         _ => continue,
                     };
                     world.trace.event(format_args!("the watcher sees {key:?} {value:?}"));
-                    watched.0.push(Change { position: place, key, value });
+                    watched.0.push(Change { position: index, key, value });
                 }
                 positions = page.positions;
             }

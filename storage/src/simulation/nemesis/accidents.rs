@@ -25,7 +25,7 @@ use crate::{
 
 /// The machine that is no member.
 const SPARE: NodeId = NodeId(9);
-const PATIENCE: Duration = Duration::from_secs(90);
+const TIMEOUT: Duration = Duration::from_secs(90);
 
 impl Nemesis {
     /// Causes an accident in a cluster that is well, and returns when it is well again.
@@ -57,7 +57,7 @@ impl Nemesis {
     }
 
     async fn until(&self, what: &str, is_so: impl Fn() -> bool) -> Result<(), String> {
-        let end = now() + PATIENCE;
+        let end = now() + TIMEOUT;
         while !is_so() {
             self.world.check_broken()?;
             if now() > end {
@@ -70,7 +70,7 @@ impl Nemesis {
 
     async fn settle(&mut self) -> Result<(), String> {
         self.undo().await;
-        wait_well(&self.world, PATIENCE).await?;
+        wait_well(&self.world, TIMEOUT).await?;
         self.until("every range is whole", || self.world.every_range_is_whole()).await
     }
 
@@ -236,7 +236,7 @@ impl Nemesis {
         let remove = Admin::Remove { node: machine.node, force: true };
         while self
             .world
-            .ask(remove.clone(), PATIENCE)
+            .request(remove.clone(), TIMEOUT)
             .await
             .is_err_and(|error| !error.contains("was removed"))
         {

@@ -15,16 +15,16 @@ use crate::{
 };
 
 /// Time that an operator waits for an answer.
-const PATIENCE: Duration = Duration::from_secs(2);
+const ADMIN_TIMEOUT: Duration = Duration::from_secs(2);
 /// Largest number of ranges: each costs time.
 const RANGES_MAX: usize = 7;
 
 /// Returns whether the driver has accepted the request.
-async fn ask(world: &World, admin: Admin) -> bool {
+async fn request(world: &World, admin: Admin) -> bool {
     let text = format!("{admin:?}");
-    let asked = world.ask(admin, PATIENCE).await;
-    world.trace.event(format_args!("operator: {text}: {asked:?}"));
-    asked.is_ok()
+    let result = world.request(admin, ADMIN_TIMEOUT).await;
+    world.trace.event(format_args!("operator: {text}: {result:?}"));
+    result.is_ok()
 }
 
 impl Nemesis {
@@ -34,11 +34,11 @@ impl Nemesis {
     }
 
     pub(super) fn split(&mut self) -> bool {
-        const PLACES: [&str; 12] =
+        const SPLIT_KEYS: [&str; 12] =
             ["b-r1", "c", "c-account\0", "g", "i", "k-", "k-r1", "k-z", "o", "s-c", "t", "w"];
         let ranges = self.world.descriptors();
-        let place = self.world.draw(|random| PLACES.choose(random).copied()).unwrap_or("k-");
-        let at = Key::from(place);
+        let split_key = self.world.draw(|random| SPLIT_KEYS.choose(random).copied()).unwrap_or("k-");
+        let at = Key::from(split_key);
         let fits = |range: &&RangeDescriptor| {
             range.space == Space::User && range.keys.contains(&at) && range.keys.start != at
         };
@@ -47,7 +47,7 @@ impl Nemesis {
             return false;
         }
         let world = Arc::clone(&self.world);
-        self.spawn(async move { _ = ask(&world, Admin::Split { range, at: Some(at) }).await });
+        self.spawn(async move { _ = request(&world, Admin::Split { range, at: Some(at) }).await });
         true
     }
 
@@ -61,7 +61,7 @@ impl Nemesis {
         self.spawn(async move {
             // The driver refuses while a replica is unwell.
             for _ in 0..8 {
-                if ask(&world, Admin::Merge { range }).await {
+                if request(&world, Admin::Merge { range }).await {
                     return world.count("merge begun");
                 }
                 Runtime::sleep(Duration::from_millis(400)).await;
@@ -96,7 +96,7 @@ impl Nemesis {
     pub(super) fn transfer(&mut self) -> bool {
         let (Some(range), to) = (self.any_range(), self.any_node()) else { return false };
         let world = Arc::clone(&self.world);
-        self.spawn(async move { _ = ask(&world, Admin::TransferLeader { range, to }).await });
+        self.spawn(async move { _ = request(&world, Admin::TransferLeader { range, to }).await });
         true
     }
 
@@ -104,7 +104,7 @@ impl Nemesis {
         let world = Arc::clone(&self.world);
         let last = world.machines.last().filter(|_| world.options.has_read_replica);
         let Some(node) = last.and_then(|machine| machine.id()) else { return false };
-        self.spawn(async move { _ = ask(&world, Admin::Promote { node }).await });
+        self.spawn(async move { _ = request(&world, Admin::Promote { node }).await });
         true
     }
 
@@ -120,9 +120,9 @@ impl Nemesis {
         let world = Arc::clone(&self.world);
         let others = world.draw(|random| random.random_range(0..3_u32));
         self.spawn(async move {
-            ask(&world, Admin::Drain { node, on: true }).await;
+            request(&world, Admin::Drain { node, on: true }).await;
             Runtime::sleep(until * (others + 1) / 2).await;
-            ask(&world, Admin::Drain { node, on: false }).await;
+            request(&world, Admin::Drain { node, on: false }).await;
         });
         true
     }

@@ -9,14 +9,14 @@ use super::Nemesis;
 use crate::{
     runtime::Runtime,
     simulation::{
-        network::{OUTSIDE, Place, Rules},
+        network::{EndpointId, OUTSIDE, Rules},
         trace::now,
     },
 };
 
 impl Nemesis {
     /// Cuts connections, and mends them later.
-    fn cut(&mut self, ways: Vec<(Place, Place)>) -> bool {
+    fn cut(&mut self, ways: Vec<(EndpointId, EndpointId)>) -> bool {
         let network = Arc::clone(&self.world.network);
         let until = self.time(300, 6000);
         network.change(|rules| rules.cut.extend(ways.iter().copied()));
@@ -27,7 +27,7 @@ impl Nemesis {
         true
     }
 
-    fn places(&self) -> Vec<Place> {
+    fn endpoints(&self) -> Vec<EndpointId> {
         self.world.machines.iter().map(|machine| machine.node.0).collect()
     }
 
@@ -35,17 +35,17 @@ impl Nemesis {
         let node = self.any_node().0;
         let outside = OUTSIDE..OUTSIDE + 1000;
         let with_outside = self.world.draw(|random| random.random_bool(0.5));
-        let others = self.places().into_iter().chain(outside.filter(|_| with_outside));
+        let others = self.endpoints().into_iter().chain(outside.filter(|_| with_outside));
         let ways = others.filter(|other| *other != node).flat_map(|other| [(node, other), (other, node)]);
         let ways = ways.collect();
         self.cut(ways)
     }
 
     pub(super) fn partition(&mut self) -> bool {
-        let places = self.places();
+        let endpoints = self.endpoints();
         let sides: Vec<bool> =
-            places.iter().map(|_| self.world.draw(|random| random.random_bool(0.5))).collect();
-        let sides: Vec<(Place, bool)> = places.into_iter().zip(sides).collect();
+            endpoints.iter().map(|_| self.world.draw(|random| random.random_bool(0.5))).collect();
+        let sides: Vec<(EndpointId, bool)> = endpoints.into_iter().zip(sides).collect();
         let mut ways = Vec::new();
         for (from, side) in &sides {
             ways.extend(sides.iter().filter(|(_, other)| other != side).map(|(to, _)| (*from, *to)));

@@ -141,7 +141,7 @@ fn check_power_cut(new_disk: fn() -> SimulatedDisk) {
                 let keys = KeyRange { start: k("m"), end: None };
                 let view = store.view().unwrap();
                 let left = view.scan_keys(Space::User, &keys, ScanLimit::default(), Timestamp(0)).unwrap();
-                assert_eq!((left.found.entries, left.locks), (vec![], vec![]), "crash at {number}");
+                assert_eq!((left.result.entries, left.locks), (vec![], vec![]), "crash at {number}");
             }
         }
         let found = fingerprint(&store);

@@ -41,7 +41,7 @@ fn filled() -> SimulatedDisk {
 }
 
 fn read(store: &Store, number: u64) -> Result<Option<Value>, crate::StorageError> {
-    Ok(store.view()?.batch_get(Space::User, &[key(number)], Timestamp(0))?.found.remove(0))
+    Ok(store.view()?.batch_get(Space::User, &[key(number)], Timestamp(0))?.result.remove(0))
 }
 
 /// Damages pages, and repairs them if the damage is confined; returns the number of lost ranges.
@@ -94,7 +94,7 @@ fn shrink(store: Store, loss: &Loss, seed: u64) {
 
 /// HEAL-4: a range that stays has all its keys.
 #[test]
-fn a_damaged_leaf_costs_only_the_ranges_that_reach_into_it() {
+fn a_damaged_leaf_costs_only_the_ranges_that_overlap_it() {
     let disk = filled();
     let bytes = disk.open(Path::new(PATH), false).unwrap().len().unwrap();
     let lost: BTreeMap<u64, usize> =

@@ -25,7 +25,7 @@ fn freeze(bench: &Bench) -> FrozenRange {
 
 #[test]
 fn a_merge_carries_rows_and_sessions_whatever_the_node_has_of_the_right_range() {
-    let (current, behind, absent) = (expecting(), expecting(), expecting());
+    let (current, outdated, absent) = (expecting(), expecting(), expecting());
     let (session, push) =
         (Some(Session { client: 7, sequence: 2 }), Operation::Push(k("q"), crate::End::Back, k("1")));
     let pushed = write(&current, RIGHT, session, push.clone());
@@ -34,7 +34,7 @@ fn a_merge_carries_rows_and_sessions_whatever_the_node_has_of_the_right_range() 
     assert!(matches!(write(&current, RIGHT, None, put("y", "late")), Response::Refused(Refusal::Version(_))));
     assert!(current.store.view().unwrap().check(RIGHT, frozen.descriptor.version).unwrap().is_err());
     absent.store.remove_group(RIGHT).unwrap();
-    for bench in [&current, &behind, &absent] {
+    for bench in [&current, &outdated, &absent] {
         write(bench, USER, Some(Session { client: 7, sequence: 1 }), put("b", "earlier"));
         assert_eq!(bench.act(Action::Merge(frozen.clone())), Response::Merged);
         // The replica of the right range owns nothing any more.
@@ -69,7 +69,7 @@ fn a_range_is_absorbed_once_also_if_its_boundary_comes_back() {
 }
 
 #[test]
-fn a_replica_that_is_behind_gives_way_to_a_later_range() {
+fn a_replica_that_lags_gives_way_to_a_later_range() {
     let (frozen, bench) = (freeze(&expecting()), expecting());
     bench.store.remove_group(RIGHT).unwrap();
     let mut later = group(RangeId(9), Space::User);

@@ -263,19 +263,19 @@ fn read(store: &Store, now: u64) -> (BTreeMap<Key, Value>, BTreeMap<Key, Vec<Val
     while let Some(keys) = rest {
         let page = view.scan_entries(Space::User, &keys, limit, now).unwrap();
         assert_eq!(page.locks, []);
-        values.extend(page.found.entries);
-        rest = page.found.next;
+        values.extend(page.result.entries);
+        rest = page.result.next;
     }
     let keys: Vec<Key> = values.keys().cloned().collect();
     let found = view.scan_keys(Space::User, &KeyRange::all(), ScanLimit::default(), now).unwrap();
-    assert_eq!(found.found.entries, keys);
-    let got = view.batch_get(Space::User, &keys, now).unwrap().found;
+    assert_eq!(found.result.entries, keys);
+    let got = view.batch_get(Space::User, &keys, now).unwrap().result;
     assert!(got.into_iter().eq(values.values().cloned().map(Some)));
     let mut deques = BTreeMap::new();
     for key in all_keys() {
-        let page = view.deque(Space::User, &key, 0, ScanLimit::default()).unwrap().found;
+        let page = view.deque(Space::User, &key, 0, ScanLimit::default()).unwrap().result;
         if page.length > 0 {
-            let second = view.deque(Space::User, &key, 1, ScanLimit { entries: 1, bytes: 9 }).unwrap().found;
+            let second = view.deque(Space::User, &key, 1, ScanLimit { entries: 1, bytes: 9 }).unwrap().result;
             assert!(second.elements.iter().eq(page.elements.iter().skip(1).take(1)));
             deques.insert(key, page.elements);
         }
@@ -286,10 +286,10 @@ fn read(store: &Store, now: u64) -> (BTreeMap<Key, Value>, BTreeMap<Key, Vec<Val
 }
 
 fn all_keys() -> Vec<Key> {
-    let letters = || [b'a', b'b', b'c'].into_iter();
-    let one: Vec<Vec<u8>> = letters().map(|a| vec![a]).collect();
+    let alphabet = || [b'a', b'b', b'c'].into_iter();
+    let one: Vec<Vec<u8>> = alphabet().map(|a| vec![a]).collect();
     let longer = |keys: &[Vec<u8>]| -> Vec<Vec<u8>> {
-        keys.iter().flat_map(|key| letters().map(|b| [key.as_slice(), &[b]].concat())).collect()
+        keys.iter().flat_map(|key| alphabet().map(|b| [key.as_slice(), &[b]].concat())).collect()
     };
     let (two, three) = (longer(&one), longer(&longer(&one)));
     [one, two, three].concat().into_iter().map(Key::from).collect()

@@ -30,7 +30,7 @@ fn a_request_that_comes_again_counts_once() {
 }
 
 #[test]
-fn sessions_long_unused_are_dropped_and_others_kept() {
+fn sessions_long_unused_are_dropped_and_others_retained() {
     let mut bench = Bench::new();
     let count = || Action::Transact(transaction([], [add("n", 1)]));
     for client in 0..40 {
@@ -96,7 +96,7 @@ fn the_spaces_have_nothing_in_common() {
     bench.send(RangeId::PLACEMENT, None, write("2"));
     bench.act(Action::Transact(transaction([], [Operation::DeleteRange(KeyRange::all())])));
     let view = bench.store.view().unwrap();
-    let get = |space| view.batch_get(space, &[k("a")], Timestamp(0)).unwrap().found;
+    let get = |space| view.batch_get(space, &[k("a")], Timestamp(0)).unwrap().result;
     assert_eq!((get(Space::User), get(Space::Placement)), (vec![None], vec![Some("2".into())]));
     let split = Action::Split { at: k("m"), child: RangeId(9) };
     let refused = bench.send(RangeId::PLACEMENT, None, split);
@@ -117,7 +117,7 @@ fn a_split_makes_two_of_one() {
     let bench = Bench::new();
     bench.write(('a'..='z').map(|key| put(&key.to_string(), "value")));
     let count = || Action::Transact(transaction([], [add("zz", 5)]));
-    let answer = bench.send(USER, session(7, 1), count());
+    let reply = bench.send(USER, session(7, 1), count());
     let middle = bench.store.view().unwrap().middle_key(USER).unwrap();
     assert_eq!(middle, Some(k("o")));
     let split = Action::Split { at: k("n"), child: RangeId(9) };
@@ -128,7 +128,7 @@ fn a_split_makes_two_of_one() {
     assert_eq!((&born.descriptor, born.applied, born.membership.id), (&child, LogId::BIRTH, LogId::BIRTH));
     assert_eq!(born.membership.bytes, "node 1");
     // A request that the parent answered comes again, to the child.
-    assert_eq!(bench.send(RangeId(9), session(7, 1), count()), answer);
+    assert_eq!(bench.send(RangeId(9), session(7, 1), count()), reply);
     // RANGE-1: a request for the old version is refused.
     let stale = Proposal { version: 1, session: None, now: Timestamp(0), action: split };
     let refused = Response::Refused(Refusal::Version(parent));
@@ -142,7 +142,7 @@ fn a_split_makes_two_of_one() {
 }
 
 #[test]
-fn watchers_are_told_in_order_or_that_they_are_late() {
+fn watchers_get_events_in_order_or_learn_that_they_are_late() {
     let bench = Bench::new();
     let start = LogId::BIRTH.index;
     bench.write([put("a", "1"), Operation::Delete(k("b")), add("c", 1)]);
@@ -164,9 +164,9 @@ fn watchers_are_told_in_order_or_that_they_are_late() {
     let rest = bench.store.events_since(USER, start + 1).unwrap().unwrap();
     assert_eq!(rest.events, all.events[3..]);
     bench.act(Action::Split { at: k("b"), child: RangeId(9) });
-    let told = bench.store.events_since(USER, start + 2).unwrap().unwrap().events;
+    let events = bench.store.events_since(USER, start + 2).unwrap().unwrap().events;
     let born = bench.store.events_since(RangeId(9), start - 1).unwrap().unwrap().events;
-    assert_eq!((&told[0].change, told[0].index), (&born[0].change, start + 3));
+    assert_eq!((&events[0].change, events[0].index), (&born[0].change, start + 3));
     // More events than the ring takes.
     bench.write((0..5000).map(|number| put(&format!("a{number:04}"), "")));
     let late = bench.store.events_since(USER, start + 3).unwrap();

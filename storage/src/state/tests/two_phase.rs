@@ -44,10 +44,10 @@ fn locks(bench: &Bench) -> Vec<String> {
 }
 
 #[test]
-fn a_commit_does_what_was_prepared_and_told() {
+fn a_commit_does_what_was_prepared_and_emits_events() {
     let bench = Bench::new();
     bench.write([put("n", "40"), Operation::Push(k("d"), End::Back, k("first")), put("gone", "1")]);
-    let told = bench.act(prepare([
+    let events = bench.act(prepare([
         put("p", "1"),
         Operation::Add(k("n"), 1),
         Operation::Add(k("n"), 1),
@@ -61,7 +61,7 @@ fn a_commit_does_what_was_prepared_and_told() {
         OperationResult::Length(2),
         OperationResult::Element(Some(k("first"))),
     ];
-    assert_eq!(told, Response::Done(results.to_vec()));
+    assert_eq!(events, Response::Done(results.to_vec()));
     assert_eq!(locks(&bench), ["d", "gone", "n", "p"]);
     // Before the decision, all values are as before.
     assert_eq!((bench.get("n"), bench.get("gone"), bench.get("p")), (Some(k("40")), Some(k("1")), None));
@@ -126,15 +126,15 @@ fn a_lock_keeps_others_out() {
     assert_eq!(bench.write([put("c", "1")]), DONE);
     let view = bench.store.view().unwrap();
     let read = view.batch_get(Space::User, &[k("x"), k("c"), k("b")], Timestamp(0)).unwrap();
-    assert_eq!(read.found, [None, Some(k("1")), Some(k("1"))]);
+    assert_eq!(read.result, [None, Some(k("1")), Some(k("1"))]);
     let met: Vec<_> = read.locks.iter().map(|lock| (&lock.key, lock.id)).collect();
     assert_eq!(met, [(&k("b"), ID), (&k("x"), ID)]);
     let limit = ScanLimit { entries: 1, bytes: 100 };
     let page = view.scan_keys(Space::User, &KeyRange::all(), limit, Timestamp(0)).unwrap();
     // A lock behind the end of the page belongs to the next page.
-    assert_eq!((page.found.entries, page.locks.len()), (vec![k("b")], 1));
-    let next = view.scan_keys(Space::User, &page.found.next.unwrap(), limit, Timestamp(0)).unwrap();
-    assert_eq!((next.found.entries, next.locks.len()), (vec![k("c")], 2));
+    assert_eq!((page.result.entries, page.locks.len()), (vec![k("b")], 1));
+    let next = view.scan_keys(Space::User, &page.result.next.unwrap(), limit, Timestamp(0)).unwrap();
+    assert_eq!((next.result.entries, next.locks.len()), (vec![k("c")], 2));
     assert_eq!(view.lock(Space::User, &k("x")).unwrap().unwrap().primary, "p");
 }
 
@@ -182,7 +182,7 @@ fn a_prepare_after_its_deadline_is_refused() {
 }
 
 #[test]
-fn a_decision_stands() {
+fn a_decision_is_final() {
     let bench = Bench::new();
     bench.act(prepare([put("p", "1")]));
     assert_eq!(bench.act(decide(true)), decided(true));
@@ -219,7 +219,7 @@ fn a_forgotten_commit_cannot_be_prepared_again() {
 }
 
 #[test]
-fn needless_decisions_are_swept_and_commits_kept() {
+fn needless_decisions_are_swept_and_commits_retained() {
     let mut bench = Bench::new();
     bench.act(prepare([put("p", "1")]));
     bench.act(decide(true));

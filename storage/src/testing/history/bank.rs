@@ -4,9 +4,11 @@ use super::{
     Call, CallId, History,
     subset::{Changes, adds_up},
 };
+#[allow(deprecated)]
+pub use crate::compat::testing::BankAnswer;
 
 /// A history of a bank.
-pub type BankHistory = History<BankAction, BankAnswer>;
+pub type BankHistory = History<BankAction, BankResponse>;
 
 /// An action on a bank.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -26,7 +28,7 @@ pub enum BankAction {
 
 /// The answer of a bank.
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub enum BankAnswer {
+pub enum BankResponse {
     /// The money was moved.
     Transferred,
     /// The account had too little money; none was moved.
@@ -100,7 +102,7 @@ pub fn check(history: &BankHistory, initial: &[i64], steps_max: u64) -> Result<B
     let overdraft = initial.iter().any(|balance| *balance < 0);
     let mut report = BankReport::default();
     for (id, call) in history.iter() {
-        let Some((_, BankAnswer::Balances(balances))) = call.answer() else { continue };
+        let Some((_, BankResponse::Balances(balances))) = call.response() else { continue };
         report.reads += 1;
         let balances = balances.clone();
         if balances.len() != initial.len() {
@@ -113,15 +115,15 @@ pub fn check(history: &BankHistory, initial: &[i64], steps_max: u64) -> Result<B
             return Err(BankError::Overdrawn { call: id, balances });
         }
         let (certain, possible) = transfers_before(history, call);
-        let mut wanted: Vec<i64> =
+        let mut target: Vec<i64> =
             balances.iter().zip(initial).map(|(now, then)| now.wrapping_sub(*then)).collect();
         for (number, amount) in certain.iter().flatten() {
-            if let Some(wanted) = wanted.get_mut(*number) {
-                *wanted = wanted.wrapping_sub(*amount);
+            if let Some(target) = target.get_mut(*number) {
+                *target = target.wrapping_sub(*amount);
             }
         }
         let counts = (certain.len(), possible.len());
-        match adds_up(possible, &wanted, steps_max) {
+        match adds_up(possible, &target, steps_max) {
             Some(true) => {}
             Some(false) => {
                 let (certain, possible) = counts;
@@ -136,12 +138,12 @@ pub fn check(history: &BankHistory, initial: &[i64], steps_max: u64) -> Result<B
 /// Returns the transfers that a read must see, and those that it may see.
 fn transfers_before(
     history: &BankHistory,
-    read: &Call<BankAction, BankAnswer>,
+    read: &Call<BankAction, BankResponse>,
 ) -> (Vec<Changes>, Vec<Changes>) {
     let (mut certain, mut possible) = (Vec::new(), Vec::new());
     for call in history.calls() {
         let BankAction::Transfer { from, to, amount } = call.action else { continue };
-        let refused = matches!(call.answer(), Some((_, BankAnswer::Refused)));
+        let refused = matches!(call.response(), Some((_, BankResponse::Refused)));
         let too_late = read.ends().is_some_and(|end| call.invoked > end);
         if refused || !call.possible() || too_late || from == to {
             continue;

@@ -6,9 +6,7 @@
 
 use serde_json::{Map, Value as Json, json};
 
-use super::{
-    Action, Answer, Call, Completion, Consistency, KeyHistory, Request, Shown, preparation::answers,
-};
+use super::{Action, Call, Completion, Consistency, KeyHistory, Request, Response, Shown, preparation::fits};
 use crate::kv::{End, Value};
 
 /// Text that is not a history.
@@ -48,7 +46,7 @@ pub fn import(text: &str) -> Result<KeyHistory, JsonError> {
         .collect()
 }
 
-fn call_to_json(call: &Call<Request, Answer>) -> Map<String, Json> {
+fn call_to_json(call: &Call<Request, Response>) -> Map<String, Json> {
     let mut json = Map::new();
     let mut put = |field: &str, value: Json| json.insert(field.to_owned(), value);
     put("process", call.process.into());
@@ -86,11 +84,11 @@ fn call_to_json(call: &Call<Request, Answer>) -> Map<String, Json> {
         Completion::Ok { at, result } => {
             put("completed", (*at).into());
             match result {
-                Answer::Done => None,
-                Answer::Value(value) => put("found", option_to_json(value.as_ref())),
-                Answer::Swapped(swapped) => put("swapped", (*swapped).into()),
-                Answer::Counter(number) => put("number", (*number).into()),
-                Answer::Length(length) => put("length", (*length).into()),
+                Response::Done => None,
+                Response::Value(value) => put("found", option_to_json(value.as_ref())),
+                Response::Swapped(swapped) => put("swapped", (*swapped).into()),
+                Response::Counter(number) => put("number", (*number).into()),
+                Response::Length(length) => put("length", (*length).into()),
             };
         }
         Completion::Failed { at } => {
@@ -102,7 +100,7 @@ fn call_to_json(call: &Call<Request, Answer>) -> Map<String, Json> {
     json
 }
 
-fn call_from_json(json: &Json) -> Result<Call<Request, Answer>, &'static str> {
+fn call_from_json(json: &Json) -> Result<Call<Request, Response>, &'static str> {
     let number = |field: &'static str| json.get(field).and_then(Json::as_u64).ok_or(field);
     let text = json.get("action").and_then(Json::as_str).ok_or("action")?;
     let value = || bytes_from_json(json.get("value")).ok_or("value");
@@ -130,7 +128,7 @@ fn call_from_json(json: &Json) -> Result<Call<Request, Answer>, &'static str> {
             match json.get("failed") {
                 Some(failed) if *failed == json!(true) => Completion::Failed { at },
                 Some(_) => return Err("failed"),
-                None => Completion::Ok { at, result: answer_from_json(json, &action)? },
+                None => Completion::Ok { at, result: response_from_json(json, &action)? },
             }
         }
     };
@@ -138,16 +136,16 @@ fn call_from_json(json: &Json) -> Result<Call<Request, Answer>, &'static str> {
     Ok(Call { process: number("process")?, invoked, action: Request { key, action }, completion })
 }
 
-fn answer_from_json(json: &Json, action: &Action) -> Result<Answer, &'static str> {
-    let answer = match (json.get("found"), json.get("swapped"), json.get("number"), json.get("length")) {
-        (None, None, None, None) => Answer::Done,
-        (found @ Some(_), None, None, None) => Answer::Value(option_from_json(found).ok_or("found")?),
-        (None, Some(swapped), None, None) => Answer::Swapped(swapped.as_bool().ok_or("swapped")?),
-        (None, None, Some(number), None) => Answer::Counter(number.as_i64().ok_or("number")?),
-        (None, None, None, Some(length)) => Answer::Length(length.as_u64().ok_or("length")?),
+fn response_from_json(json: &Json, action: &Action) -> Result<Response, &'static str> {
+    let response = match (json.get("found"), json.get("swapped"), json.get("number"), json.get("length")) {
+        (None, None, None, None) => Response::Done,
+        (found @ Some(_), None, None, None) => Response::Value(option_from_json(found).ok_or("found")?),
+        (None, Some(swapped), None, None) => Response::Swapped(swapped.as_bool().ok_or("swapped")?),
+        (None, None, Some(number), None) => Response::Counter(number.as_i64().ok_or("number")?),
+        (None, None, None, Some(length)) => Response::Length(length.as_u64().ok_or("length")?),
         _ => return Err("answer"),
     };
-    if answers(action, &answer) { Ok(answer) } else { Err("answer") }
+    if fits(action, &response) { Ok(response) } else { Err("answer") }
 }
 
 fn bytes_to_json(bytes: &[u8]) -> Json {

@@ -5,8 +5,8 @@
 use std::{cell::Cell, collections::BTreeMap, fmt};
 
 use super::{
-    Answer, Call, CallId, Completion, KeyCalls, KeyHistory, Request, Shown, preparation,
-    search::{Found, Options, search},
+    Call, CallId, Completion, KeyCalls, KeyHistory, Request, Response, Shown, preparation,
+    search::{Options, SearchResult, search},
 };
 use crate::kv::Key;
 
@@ -46,7 +46,7 @@ pub struct Violation {
     pub state: Option<String>,
     /// The calls that had to come next, and cannot have been answered as they were.
     pub stuck: Vec<CallId>,
-    calls: BTreeMap<CallId, Call<Request, Answer>>,
+    calls: BTreeMap<CallId, Call<Request, Response>>,
 }
 
 impl Budget<'_> {
@@ -89,21 +89,21 @@ pub fn check(history: &KeyHistory, budget: Budget<'_>) -> Verdict {
     let mut undecided = Vec::new();
     for (key, calls) in keys {
         match find(&calls, budget, true) {
-            Found::Order(_) => {}
-            Found::Undecided => undecided.push(key.clone()),
-            Found::Nothing(_) => return Verdict::Violated(Box::new(explain(key, &calls, budget))),
+            SearchResult::Order(_) => {}
+            SearchResult::Undecided => undecided.push(key.clone()),
+            SearchResult::Nothing(_) => return Verdict::Violated(Box::new(explain(key, &calls, budget))),
         }
     }
     if undecided.is_empty() { Verdict::Linearizable } else { Verdict::Undecided(undecided) }
 }
 
-fn find(calls: &KeyCalls<'_>, budget: Budget<'_>, look_ahead: bool) -> Found {
+fn find(calls: &KeyCalls<'_>, budget: Budget<'_>, look_ahead: bool) -> SearchResult {
     let prepared = preparation::prepare(calls.iter().copied());
     let steps = Cell::new(0_u64);
     let mut go_on = || {
         steps.set(steps.get() + 1);
-        let asked = steps.get().is_multiple_of(4_096);
-        steps.get() <= budget.steps_max && !(asked && budget.stop.is_some_and(|stop| stop()))
+        let should_poll = steps.get().is_multiple_of(4_096);
+        steps.get() <= budget.steps_max && !(should_poll && budget.stop.is_some_and(|stop| stop()))
     };
     search(&prepared, Options { go_on: &mut go_on, look_ahead })
 }
@@ -119,7 +119,7 @@ fn explain(key: &Key, calls: &KeyCalls<'_>, budget: Budget<'_>) -> Violation {
     // Calls that cannot be explained stay so when more is known; so a binary search finds the first moment.
     let wrong_until = |end: &u64| {
         let known = known_until(calls, *end);
-        matches!(find(&borrowed(&known), budget, true), Found::Nothing(_))
+        matches!(find(&borrowed(&known), budget, true), SearchResult::Nothing(_))
     };
     let first = ends.partition_point(|end| !wrong_until(end));
     let at = ends.get(first).copied().unwrap_or(u64::MAX);
@@ -128,11 +128,11 @@ fn explain(key: &Key, calls: &KeyCalls<'_>, budget: Budget<'_>) -> Violation {
     let prepared = preparation::prepare(known.iter().copied());
     let plain = Budget { steps_max: budget.steps_max.min(PLAIN_STEPS_MAX), ..budget };
     let dead_end = match find(&known, plain, false) {
-        Found::Nothing(dead_end) => Some(dead_end),
+        SearchResult::Nothing(dead_end) => Some(dead_end),
         // Without looking ahead the search may take too long; then a dead end found by looking ahead must do.
-        Found::Undecided | Found::Order(_) => match find(&known, budget, true) {
-            Found::Nothing(dead_end) => Some(dead_end),
-            Found::Undecided | Found::Order(_) => None,
+        SearchResult::Undecided | SearchResult::Order(_) => match find(&known, budget, true) {
+            SearchResult::Nothing(dead_end) => Some(dead_end),
+            SearchResult::Undecided | SearchResult::Order(_) => None,
         },
     };
     let ids = |indices: &[usize]| -> Vec<CallId> {
@@ -150,7 +150,7 @@ fn explain(key: &Key, calls: &KeyCalls<'_>, budget: Budget<'_>) -> Violation {
 }
 
 /// Returns the calls that had begun by a moment, with the answers that had come by then.
-fn known_until(calls: &KeyCalls<'_>, until: u64) -> Vec<(CallId, Call<Request, Answer>)> {
+fn known_until(calls: &KeyCalls<'_>, until: u64) -> Vec<(CallId, Call<Request, Response>)> {
     let begun = calls.iter().filter(|(_, call)| call.invoked <= until);
     begun
         .map(|(id, call)| {
@@ -163,7 +163,7 @@ fn known_until(calls: &KeyCalls<'_>, until: u64) -> Vec<(CallId, Call<Request, A
         .collect()
 }
 
-fn borrowed(calls: &[(CallId, Call<Request, Answer>)]) -> KeyCalls<'_> {
+fn borrowed(calls: &[(CallId, Call<Request, Response>)]) -> KeyCalls<'_> {
     calls.iter().map(|(id, call)| (*id, call)).collect()
 }
 

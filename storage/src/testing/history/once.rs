@@ -2,7 +2,7 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use super::{Action, Answer, Call, KeyHistory, Request, Shown, subset::adds_up};
+use super::{Action, Call, KeyHistory, Request, Response, Shown, subset::adds_up};
 use crate::kv::{Key, Value};
 
 /// A request that took effect too often or not at all.
@@ -60,7 +60,7 @@ pub fn check_counter(history: &KeyHistory, key: &Key, found: i64, steps_max: u64
     let (mut known, mut unknown) = (Vec::new(), Vec::new());
     for call in calls_of(history, key) {
         let Action::Add(change) = call.action.action else { continue };
-        let changes = if call.answer().is_some() { &mut known } else { &mut unknown };
+        let changes = if call.response().is_some() { &mut known } else { &mut unknown };
         changes.push(change);
     }
     let missing = i128::from(found) - known.iter().map(|change| i128::from(*change)).sum::<i128>();
@@ -77,13 +77,13 @@ pub fn check_deque(history: &KeyHistory, key: &Key, remaining: &[Value]) -> Resu
     let mut found: BTreeMap<&Value, u64> = BTreeMap::new();
     let mut unknown_pops = 0;
     for call in calls_of(history, key) {
-        match (&call.action.action, call.answer()) {
-            (Action::Push(_, element), answer) => {
+        match (&call.action.action, call.response()) {
+            (Action::Push(_, element), response) => {
                 let (certain, possible) = pushed.entry(element).or_default();
-                *certain += u64::from(answer.is_some());
+                *certain += u64::from(response.is_some());
                 *possible += 1;
             }
-            (Action::Pop(_), Some((_, Answer::Value(Some(element))))) => {
+            (Action::Pop(_), Some((_, Response::Value(Some(element))))) => {
                 *found.entry(element).or_default() += 1
             }
             (Action::Pop(_), None) => unknown_pops += 1,
@@ -110,6 +110,6 @@ pub fn check_deque(history: &KeyHistory, key: &Key, remaining: &[Value]) -> Resu
     Ok(())
 }
 
-fn calls_of<'a>(history: &'a KeyHistory, key: &'a Key) -> impl Iterator<Item = &'a Call<Request, Answer>> {
+fn calls_of<'a>(history: &'a KeyHistory, key: &'a Key) -> impl Iterator<Item = &'a Call<Request, Response>> {
     history.calls().iter().filter(move |call| call.action.key == *key && call.possible())
 }

@@ -3,7 +3,7 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use super::{
-    Action, Answer, Call, CallId, Completion, Consistency, Request,
+    Action, Call, CallId, Completion, Consistency, Request, Response,
     model::{Effect, State, Symbol, is_front, number},
     shown,
 };
@@ -19,7 +19,7 @@ pub(super) struct Prepared {
     pub(super) only_rises: bool,
     slots: BTreeMap<Slot, u32>,
     /// The numbered values, in the order of their numbers.
-    texts: Vec<Value>,
+    strings: Vec<Value>,
 }
 
 /// A call that may have taken effect.
@@ -101,7 +101,7 @@ impl Prepared {
     pub(super) fn show(&self, state: &State) -> String {
         let show = |symbol: &Symbol| match symbol {
             Symbol::Number(number) => format!("`{number}`"),
-            Symbol::Text(number) => shown(self.texts.get(*number as usize)),
+            Symbol::Text(number) => shown(self.strings.get(*number as usize)),
             Symbol::Unseen => "a value that nobody saw".to_owned(),
         };
         match state {
@@ -124,9 +124,9 @@ impl Prepared {
 /// # Panics
 ///
 /// If an answer is not of the kind of its action: the recorder is wrong.
-pub(super) fn prepare<'a>(calls: impl Iterator<Item = (CallId, &'a Call<Request, Answer>)>) -> Prepared {
+pub(super) fn prepare<'a>(calls: impl Iterator<Item = (CallId, &'a Call<Request, Response>)>) -> Prepared {
     let calls: Vec<_> = calls.filter(|(_, call)| matters(call)).collect();
-    let symbols = Symbols::of(&calls);
+    let symbols = Symbols::new(&calls);
     let mut operations: Vec<Operation> = calls
         .iter()
         .map(|(id, call)| Operation {
@@ -143,9 +143,9 @@ pub(super) fn prepare<'a>(calls: impl Iterator<Item = (CallId, &'a Call<Request,
 
     let effects: BTreeSet<Effect> = operations.iter().map(|operation| operation.effect).collect();
     let classes: BTreeMap<Effect, u32> = effects.into_iter().zip(0..).collect();
-    let mut texts: Vec<(u32, Value)> =
+    let mut strings: Vec<(u32, Value)> =
         symbols.seen.iter().map(|(value, number)| (*number, (*value).clone())).collect();
-    texts.sort_unstable();
+    strings.sort_unstable();
     let mut prepared = Prepared {
         operations,
         classes: classes.len(),
@@ -155,7 +155,7 @@ pub(super) fn prepare<'a>(calls: impl Iterator<Item = (CallId, &'a Call<Request,
             _ => false,
         }),
         slots: BTreeMap::new(),
-        texts: texts.into_iter().map(|(_, value)| value).collect(),
+        strings: strings.into_iter().map(|(_, value)| value).collect(),
     };
     // The result of an unknown addition cannot be known beforehand, so no slots are used then.
     let tracked = !classes.keys().any(|effect| matches!(effect, Effect::Add { sum: None, .. }));
@@ -172,13 +172,13 @@ pub(super) fn prepare<'a>(calls: impl Iterator<Item = (CallId, &'a Call<Request,
 }
 
 /// Returns whether a call can matter: it may have taken effect, and is not a read without an answer.
-fn matters(call: &Call<Request, Answer>) -> bool {
-    let unread = matches!(call.action.action, Action::Get(_)) && call.answer().is_none();
+fn matters(call: &Call<Request, Response>) -> bool {
+    let unread = matches!(call.action.action, Action::Get(_)) && call.response().is_none();
     call.possible() && !unread
 }
 
 /// Returns the first moment at which a call can have taken effect: a read that may be stale looks back.
-fn begins(call: &Call<Request, Answer>) -> u64 {
+fn begins(call: &Call<Request, Response>) -> u64 {
     match call.action.action {
         Action::Get(Consistency::BoundedStale(bound)) => call.invoked.saturating_sub(bound),
         _ => call.invoked,
@@ -248,7 +248,7 @@ struct Symbols<'a> {
 }
 
 impl<'a> Symbols<'a> {
-    fn of(calls: &[(CallId, &'a Call<Request, Answer>)]) -> Self {
+    fn new(calls: &[(CallId, &'a Call<Request, Response>)]) -> Self {
         let mut seen = BTreeMap::new();
         let mut numbers = false;
         for (_, call) in calls {
@@ -259,7 +259,7 @@ impl<'a> Symbols<'a> {
                 }
             };
             match (&call.action.action, &call.completion) {
-                (_, Completion::Ok { result: Answer::Value(value), .. }) => see(value),
+                (_, Completion::Ok { result: Response::Value(value), .. }) => see(value),
                 (Action::CompareAndSet { expected, .. }, _) => see(expected),
                 (Action::Add(_), _) => numbers = true,
                 _ => {}
@@ -276,45 +276,45 @@ impl<'a> Symbols<'a> {
         }
     }
 
-    fn effect(&self, call: &Call<Request, Answer>) -> Effect {
+    fn effect(&self, call: &Call<Request, Response>) -> Effect {
         let optional = |value: &Option<Value>| value.as_ref().map(|value| self.symbol(value));
-        let answer = call.answer().map(|(_, answer)| answer);
-        match (&call.action.action, answer) {
-            (Action::Get(_), Some(Answer::Value(found))) => Effect::Get(optional(found)),
-            (Action::Put(value), None | Some(Answer::Done)) => Effect::Put(self.symbol(value)),
-            (Action::Delete, None | Some(Answer::Done)) => Effect::Delete,
-            (Action::CompareAndSet { expected, new }, None | Some(Answer::Swapped(_))) => Effect::Swap {
+        let response = call.response().map(|(_, response)| response);
+        match (&call.action.action, response) {
+            (Action::Get(_), Some(Response::Value(found))) => Effect::Get(optional(found)),
+            (Action::Put(value), None | Some(Response::Done)) => Effect::Put(self.symbol(value)),
+            (Action::Delete, None | Some(Response::Done)) => Effect::Delete,
+            (Action::CompareAndSet { expected, new }, None | Some(Response::Swapped(_))) => Effect::Swap {
                 expected: optional(expected),
                 new: self.symbol(new),
-                swapped: answer.map(|answer| *answer == Answer::Swapped(true)),
+                swapped: response.map(|response| *response == Response::Swapped(true)),
             },
             (Action::Add(change), None) => Effect::Add { change: *change, sum: None },
-            (Action::Add(change), Some(Answer::Counter(sum))) => {
+            (Action::Add(change), Some(Response::Counter(sum))) => {
                 Effect::Add { change: *change, sum: Some(*sum) }
             }
             (Action::Push(end, element), None) => {
                 Effect::Push { front: is_front(*end), element: self.symbol(element), length: None }
             }
-            (Action::Push(end, element), Some(Answer::Length(length))) => {
+            (Action::Push(end, element), Some(Response::Length(length))) => {
                 Effect::Push { front: is_front(*end), element: self.symbol(element), length: Some(*length) }
             }
             (Action::Pop(end), None) => Effect::Pop { front: is_front(*end), element: None },
-            (Action::Pop(end), Some(Answer::Value(element))) => {
+            (Action::Pop(end), Some(Response::Value(element))) => {
                 Effect::Pop { front: is_front(*end), element: Some(optional(element)) }
             }
-            (action, answer) => panic!("`{action}` is not answered by {answer:?}"),
+            (action, response) => panic!("`{action}` is not answered by {response:?}"),
         }
     }
 }
 
 /// Returns whether an answer is of the kind that belongs to an action.
-pub(super) const fn answers(action: &Action, answer: &Answer) -> bool {
+pub(super) const fn fits(action: &Action, response: &Response) -> bool {
     matches!(
-        (action, answer),
-        (Action::Get(_) | Action::Pop(_), Answer::Value(_))
-            | (Action::Put(_) | Action::Delete, Answer::Done)
-            | (Action::CompareAndSet { .. }, Answer::Swapped(_))
-            | (Action::Add(_), Answer::Counter(_))
-            | (Action::Push(..), Answer::Length(_))
+        (action, response),
+        (Action::Get(_) | Action::Pop(_), Response::Value(_))
+            | (Action::Put(_) | Action::Delete, Response::Done)
+            | (Action::CompareAndSet { .. }, Response::Swapped(_))
+            | (Action::Add(_), Response::Counter(_))
+            | (Action::Push(..), Response::Length(_))
     )
 }

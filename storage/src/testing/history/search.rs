@@ -6,7 +6,7 @@
 //! - An answered operation that fits and changes nothing is taken at once and for good.
 //! - Of operations of equal effect, only the one that ends first is tried.
 //! - An unknown operation is not taken if it changes nothing, nor right before a blind write.
-//! - An operation is not taken if it makes a later answer impossible; see [`Outlook`].
+//! - An operation is not taken if it makes a later answer impossible; see [`Lookahead`].
 //!
 //! None of this loses an answer: of all orders that explain the history, look at those with the fewest
 //! unknown operations. In these no unknown one changes nothing or comes right before a blind write, for
@@ -23,11 +23,11 @@ use std::{
 
 use xxhash_rust::xxh3::xxh3_128;
 
-use super::{model::State, outlook::Outlook, preparation::Prepared};
+use super::{lookahead::Lookahead, model::State, preparation::Prepared};
 
 /// The result of a search.
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub(super) enum Found {
+pub(super) enum SearchResult {
     /// An order that explains everything: indices of operations.
     Order(Vec<usize>),
     /// No order explains everything.
@@ -55,25 +55,25 @@ pub(super) struct Options<'a> {
 }
 
 /// Searches for an order.
-pub(super) fn search(prepared: &Prepared, options: Options<'_>) -> Found {
+pub(super) fn search(prepared: &Prepared, options: Options<'_>) -> SearchResult {
     let mut search = Search::new(prepared, options.look_ahead);
     if options.look_ahead && prepared.reads_what_is_gone() {
-        return Found::Nothing(search.deepest);
+        return SearchResult::Nothing(search.deepest);
     }
     search.push_frame(None);
     loop {
-        if search.answered_left == 0 {
-            return Found::Order(search.order());
+        if search.completed_left == 0 {
+            return SearchResult::Order(search.order());
         }
         if !(options.go_on)() {
-            return Found::Undecided;
+            return SearchResult::Undecided;
         }
         if search.advance() {
             continue;
         }
         search.note_dead_end();
         if !search.retreat() {
-            return Found::Nothing(search.deepest);
+            return SearchResult::Nothing(search.deepest);
         }
     }
 }
@@ -104,7 +104,7 @@ struct Frame {
 
 struct Search<'a> {
     prepared: &'a Prepared,
-    outlook: Option<Outlook<'a>>,
+    lookahead: Option<Lookahead<'a>>,
     list: List,
     state: State,
     /// Hash of the set of operations taken: with 128 bits, two different sets of a run practically never have
@@ -114,12 +114,12 @@ struct Search<'a> {
     tried: HashSet<u128, BuildHasherDefault<Identity>>,
     frames: Vec<Frame>,
     candidates: Vec<usize>,
-    answered_left: usize,
+    completed_left: usize,
     /// For each class, the frame count and the step at which it was last met.
     met: Vec<u64>,
     round: u64,
     deepest: DeadEnd,
-    deepest_answered: Option<usize>,
+    deepest_completed: Option<usize>,
 }
 
 impl<'a> Search<'a> {
@@ -127,7 +127,7 @@ impl<'a> Search<'a> {
         let count = prepared.operations.len();
         Self {
             prepared,
-            outlook: look_ahead.then(|| Outlook::new(prepared)),
+            lookahead: look_ahead.then(|| Lookahead::new(prepared)),
             list: List::new(prepared),
             state: State::Absent,
             taken: 0,
@@ -135,7 +135,7 @@ impl<'a> Search<'a> {
             tried: HashSet::default(),
             frames: Vec::new(),
             candidates: Vec::new(),
-            answered_left: prepared
+            completed_left: prepared
                 .operations
                 .iter()
                 .filter(|operation| operation.completed.is_some())
@@ -143,7 +143,7 @@ impl<'a> Search<'a> {
             met: vec![0; prepared.classes],
             round: 0,
             deepest: DeadEnd { order: Vec::new(), state: State::Absent, stuck: Vec::new() },
-            deepest_answered: None,
+            deepest_completed: None,
         }
     }
 
@@ -162,8 +162,9 @@ impl<'a> Search<'a> {
             }
             let before = std::mem::replace(&mut self.state, after);
             self.lift(index);
-            let hopeless = |outlook: &Outlook<'_>| outlook.is_hopeless(operation, &before, &self.state);
-            if (changed && self.outlook.as_ref().is_some_and(hopeless)) || !self.tried.insert(self.position())
+            let hopeless = |lookahead: &Lookahead<'_>| lookahead.is_hopeless(operation, &before, &self.state);
+            if (changed && self.lookahead.as_ref().is_some_and(hopeless))
+                || !self.tried.insert(self.position())
             {
                 self.unlift(index, before);
                 continue;
@@ -192,9 +193,9 @@ impl<'a> Search<'a> {
         let operation = &self.prepared.operations[index];
         self.list.lift(index);
         self.taken ^= self.keys[index];
-        self.answered_left -= usize::from(operation.completed.is_some());
-        if let Some(outlook) = &mut self.outlook {
-            outlook.take(operation);
+        self.completed_left -= usize::from(operation.completed.is_some());
+        if let Some(lookahead) = &mut self.lookahead {
+            lookahead.take(operation);
         }
     }
 
@@ -202,9 +203,9 @@ impl<'a> Search<'a> {
         let operation = &self.prepared.operations[index];
         self.list.unlift(index);
         self.taken ^= self.keys[index];
-        self.answered_left += usize::from(operation.completed.is_some());
-        if let Some(outlook) = &mut self.outlook {
-            outlook.give_back(operation);
+        self.completed_left += usize::from(operation.completed.is_some());
+        if let Some(lookahead) = &mut self.lookahead {
+            lookahead.give_back(operation);
         }
         self.state = before;
     }
@@ -249,16 +250,16 @@ impl<'a> Search<'a> {
             )
         });
         self.round += 1;
-        let mut kept = start;
+        let mut retained = start;
         for position in start..self.candidates.len() {
             let index = self.candidates[position];
             let met = &mut self.met[operations[index].class as usize];
             if std::mem::replace(met, self.round) != self.round {
-                self.candidates[kept] = index;
-                kept += 1;
+                self.candidates[retained] = index;
+                retained += 1;
             }
         }
-        self.candidates.truncate(kept);
+        self.candidates.truncate(retained);
     }
 
     fn order(&self) -> Vec<usize> {
@@ -267,11 +268,11 @@ impl<'a> Search<'a> {
 
     /// Stores the present position as the dead end, if the search never explained as many answers before.
     fn note_dead_end(&mut self) {
-        let answered = self.prepared.operations.len() - self.answered_left;
-        if self.deepest_answered.is_some_and(|deepest| answered <= deepest) {
+        let replied = self.prepared.operations.len() - self.completed_left;
+        if self.deepest_completed.is_some_and(|deepest| replied <= deepest) {
             return;
         }
-        self.deepest_answered = Some(answered);
+        self.deepest_completed = Some(replied);
         let operations = &self.prepared.operations;
         let stuck = self.list.enabled().filter(|index| operations[*index].completed.is_some()).collect();
         self.deepest = DeadEnd { order: self.order(), state: self.state.clone(), stuck };

@@ -5,7 +5,7 @@
 
 use std::collections::BTreeMap;
 
-use super::{Action, Answer, Call, CallId, KeyCalls, KeyHistory, Request, Shown};
+use super::{Action, Call, CallId, KeyCalls, KeyHistory, Request, Response, Shown};
 use crate::kv::{Key, Value};
 
 /// A process that went back in time.
@@ -64,7 +64,7 @@ pub fn check(history: &KeyHistory) -> Result<(), SessionError> {
         keys.entry(&call.action.key).or_default().push((id, call));
     }
     for (key, calls) in keys {
-        let register = |call: &Call<Request, Answer>| {
+        let register = |call: &Call<Request, Response>| {
             !matches!(call.action.action, Action::Add(_) | Action::Push(..) | Action::Pop(_))
         };
         if calls.iter().all(|(_, call)| register(call)) {
@@ -74,7 +74,7 @@ pub fn check(history: &KeyHistory) -> Result<(), SessionError> {
     Ok(())
 }
 
-fn check_register(key: &Key, calls: &[(CallId, &Call<Request, Answer>)]) -> Result<(), SessionError> {
+fn check_register(key: &Key, calls: &[(CallId, &Call<Request, Response>)]) -> Result<(), SessionError> {
     let mut writes: BTreeMap<Option<&Value>, Sources> =
         BTreeMap::from([(None, vec![(Write::INITIAL, true)])]);
     for (_, call) in calls {
@@ -88,9 +88,9 @@ fn check_register(key: &Key, calls: &[(CallId, &Call<Request, Answer>)]) -> Resu
     let mut calls = calls.to_vec();
     calls.sort_by_key(|(id, call)| (call.invoked, *id));
     for (id, call) in calls {
-        let Some((ended, answer)) = call.answer() else { continue };
+        let Some((ended, response)) = call.response() else { continue };
         let process = known.entry(call.process).or_default();
-        if let (Action::Get(_), Answer::Value(found)) = (&call.action.action, answer) {
+        if let (Action::Get(_), Response::Value(found)) = (&call.action.action, response) {
             let sources: Sources = writes
                 .get(&found.as_ref())
                 .into_iter()
@@ -141,16 +141,16 @@ impl Known {
     }
 }
 
-fn write_of(call: &Call<Request, Answer>) -> Write {
+fn write_of(call: &Call<Request, Response>) -> Write {
     Write { begun: call.invoked, ended: call.ends() }
 }
 
 /// Returns the value that a call wrote or may have written; the inner `Option` is `None` for a removal.
-fn written(call: &Call<Request, Answer>) -> Option<Option<&Value>> {
-    match (&call.action.action, call.answer()) {
+fn written(call: &Call<Request, Response>) -> Option<Option<&Value>> {
+    match (&call.action.action, call.response()) {
         (Action::Put(value), _) => Some(Some(value)),
         (Action::Delete, _) => Some(None),
-        (Action::CompareAndSet { .. }, Some((_, Answer::Swapped(false)))) => None,
+        (Action::CompareAndSet { .. }, Some((_, Response::Swapped(false)))) => None,
         (Action::CompareAndSet { new, .. }, _) => Some(Some(new)),
         _ => None,
     }

@@ -5,7 +5,7 @@ use std::collections::{BTreeMap, VecDeque};
 use rand::{Rng as _, SeedableRng as _, rngs::SmallRng};
 
 use super::{
-    Action, Answer, CallId, Consistency, KeyHistory, Request,
+    Action, CallId, Consistency, KeyHistory, Request, Response,
     workload::{Mix, Workload},
 };
 use crate::kv::{End, Key, Value};
@@ -52,7 +52,7 @@ struct Run {
     queue: BTreeMap<(u64, u64), Event>,
     events: u64,
     cells: BTreeMap<Key, Cell>,
-    answers: BTreeMap<CallId, Answer>,
+    responses: BTreeMap<CallId, Response>,
 }
 
 /// Makes a linearizable history, and returns it with the content of the keys at the end: values of registers
@@ -66,7 +66,7 @@ pub fn simulate(options: &Simulation, seed: u64) -> (KeyHistory, BTreeMap<Key, V
         queue: BTreeMap::new(),
         events: 0,
         cells: BTreeMap::new(),
-        answers: BTreeMap::new(),
+        responses: BTreeMap::new(),
     };
     for process in 0..options.processes {
         run.push(process % 3, Event::Invoke { process });
@@ -90,8 +90,8 @@ impl Run {
             Event::Invoke { process } => self.invoke(now, process),
             Event::Apply { call } => {
                 if let Some(request) = self.history.call(call).map(|call| call.action.clone()) {
-                    let answer = self.apply(now, call, &request);
-                    self.answers.insert(call, answer);
+                    let response = self.apply(now, call, &request);
+                    self.responses.insert(call, response);
                 }
             }
             Event::Complete { call } => {
@@ -99,10 +99,10 @@ impl Run {
                 else {
                     return;
                 };
-                match self.answers.get(&call).cloned() {
-                    Some(answer) => {
-                        self.workload.observe(&request, &answer);
-                        self.history.ok(call, now, answer);
+                match self.responses.get(&call).cloned() {
+                    Some(response) => {
+                        self.workload.observe(&request, &response);
+                        self.history.ok(call, now, response);
                     }
                     None => self.history.failed(call, now),
                 }
@@ -136,46 +136,46 @@ impl Run {
         }
     }
 
-    fn apply(&mut self, now: u64, call: CallId, request: &Request) -> Answer {
+    fn apply(&mut self, now: u64, call: CallId, request: &Request) -> Response {
         let cell = self.cells.entry(request.key.clone()).or_default();
         match &request.action {
-            Action::Get(Consistency::Linearizable) => Answer::Value(cell.value.clone()),
+            Action::Get(Consistency::Linearizable) => Response::Value(cell.value.clone()),
             Action::Get(Consistency::BoundedStale(bound)) => {
                 let invoked = self.history.call(call).map_or(now, |call| call.invoked);
                 let when = self.random.random_range(invoked.saturating_sub(*bound)..=now);
                 let was = cell.past.iter().rev().find(|(since, _)| *since <= when);
-                Answer::Value(was.and_then(|(_, value)| value.clone()))
+                Response::Value(was.and_then(|(_, value)| value.clone()))
             }
             Action::Put(value) => {
                 cell.set(now, Some(value.clone()));
-                Answer::Done
+                Response::Done
             }
             Action::Delete => {
                 cell.set(now, None);
-                Answer::Done
+                Response::Done
             }
             Action::CompareAndSet { expected, new } => {
                 let swaps = cell.value == *expected;
                 if swaps {
                     cell.set(now, Some(new.clone()));
                 }
-                Answer::Swapped(swaps)
+                Response::Swapped(swaps)
             }
             Action::Add(change) => {
                 let text = cell.value.as_ref().map(|value| String::from_utf8_lossy(value).into_owned());
                 let number = text.and_then(|text| text.parse::<i64>().ok()).unwrap_or_default() + change;
                 cell.set(now, Some(Value::from(number.to_string())));
-                Answer::Counter(number)
+                Response::Counter(number)
             }
             Action::Push(end, element) => {
                 match end {
                     End::Front => cell.elements.push_front(element.clone()),
                     End::Back => cell.elements.push_back(element.clone()),
                 }
-                Answer::Length(cell.elements.len() as u64)
+                Response::Length(cell.elements.len() as u64)
             }
-            Action::Pop(End::Front) => Answer::Value(cell.elements.pop_front()),
-            Action::Pop(End::Back) => Answer::Value(cell.elements.pop_back()),
+            Action::Pop(End::Front) => Response::Value(cell.elements.pop_front()),
+            Action::Pop(End::Back) => Response::Value(cell.elements.pop_back()),
         }
     }
 }

@@ -3,13 +3,13 @@
 /// A change of several numbers at once: the index and the amount for each.
 pub(super) type Changes = Vec<(usize, i64)>;
 
-/// Returns whether a subset of `changes` adds up to `wanted`; `None` if `steps_max` did not suffice to tell.
-pub(super) fn adds_up(mut changes: Vec<Changes>, wanted: &[i64], steps_max: u64) -> Option<bool> {
+/// Returns whether a subset of `changes` adds up to `target`; `None` if `steps_max` did not suffice to tell.
+pub(super) fn adds_up(mut changes: Vec<Changes>, target: &[i64], steps_max: u64) -> Option<bool> {
     changes.retain(|change| change.iter().any(|(_, amount)| *amount != 0));
     // Changes of the same numbers lie together, so that the remainder of these numbers is soon known.
     changes.sort();
     // For each change, the least and the most that it and all later ones can add to each number.
-    let mut bounds = vec![vec![(0_i128, 0_i128); wanted.len()]; changes.len() + 1];
+    let mut bounds = vec![vec![(0_i128, 0_i128); target.len()]; changes.len() + 1];
     for (at, change) in changes.iter().enumerate().rev() {
         let mut bound = bounds.get(at + 1).cloned().unwrap_or_default();
         for (number, amount) in change {
@@ -18,13 +18,13 @@ pub(super) fn adds_up(mut changes: Vec<Changes>, wanted: &[i64], steps_max: u64)
                 *most += i128::from(*amount).max(0);
             }
         }
-        if let Some(place) = bounds.get_mut(at) {
-            *place = bound;
+        if let Some(slot) = bounds.get_mut(at) {
+            *slot = bound;
         }
     }
     // Depth first; of equal changes the later ones are taken only after the earlier ones.
     let mut left: Vec<(usize, Vec<i128>, bool)> =
-        vec![(0, wanted.iter().map(|number| i128::from(*number)).collect(), true)];
+        vec![(0, target.iter().map(|number| i128::from(*number)).collect(), true)];
     let mut steps = 0;
     while let Some((at, missing, previous_taken)) = left.pop() {
         steps += 1;

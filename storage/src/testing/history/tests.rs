@@ -5,15 +5,15 @@ mod brute_force;
 mod others;
 mod random;
 
-use super::{Action, Answer, Call, Completion, Consistency, KeyHistory, Request};
+use super::{Action, Call, Completion, Consistency, KeyHistory, Request, Response};
 use crate::kv::{End, Key, Value};
 
 fn value(text: &str) -> Value {
     Value::from(text.to_owned())
 }
 
-fn found(text: &str) -> Answer {
-    Answer::Value((!text.is_empty()).then(|| value(text)))
+fn read_value(text: &str) -> Response {
+    Response::Value((!text.is_empty()).then(|| value(text)))
 }
 
 const GET: Action = Action::Get(Consistency::Linearizable);
@@ -31,26 +31,26 @@ fn push(text: &str) -> Action {
 }
 
 /// Returns an answered call of a process of its own.
-fn ok(invoked: u64, at: u64, action: Action, result: Answer) -> Call<Request, Answer> {
+fn ok(invoked: u64, at: u64, action: Action, result: Response) -> Call<Request, Response> {
     with(invoked, action, Completion::Ok { at, result })
 }
 
-fn failed(invoked: u64, at: u64, action: Action) -> Call<Request, Answer> {
+fn failed(invoked: u64, at: u64, action: Action) -> Call<Request, Response> {
     with(invoked, action, Completion::Failed { at })
 }
 
-fn unknown(invoked: u64, action: Action) -> Call<Request, Answer> {
+fn unknown(invoked: u64, action: Action) -> Call<Request, Response> {
     with(invoked, action, Completion::Unknown)
 }
 
-fn with(invoked: u64, action: Action, completion: Completion<Answer>) -> Call<Request, Answer> {
+fn with(invoked: u64, action: Action, completion: Completion<Response>) -> Call<Request, Response> {
     Call { process: invoked, invoked, action: Request { key: Key::from_static(b"k"), action }, completion }
 }
 
-fn by(process: u64, call: Call<Request, Answer>) -> Call<Request, Answer> {
+fn by(process: u64, call: Call<Request, Response>) -> Call<Request, Response> {
     Call { process, ..call }
 }
 
-fn history(calls: Vec<Call<Request, Answer>>) -> KeyHistory {
+fn history(calls: Vec<Call<Request, Response>>) -> KeyHistory {
     calls.into_iter().collect()
 }

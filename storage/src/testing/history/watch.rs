@@ -2,7 +2,9 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use super::{Action, Answer, Completion, KeyHistory, Shown};
+use super::{Action, Completion, KeyHistory, Response, Shown};
+#[expect(deprecated)]
+pub use crate::compat::testing::Stretch;
 use crate::kv::{Key, KeyRange, Value};
 
 /// A change of a key, as a watcher is told, or as a log has it.
@@ -18,7 +20,7 @@ pub struct Change {
 
 /// The changes that a watcher saw between two interruptions.
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub struct Stretch {
+pub struct WatchInterval {
     /// Position after which the watcher asked for changes.
     pub after: u64,
     /// The changes that it saw.
@@ -86,14 +88,14 @@ pub enum WatchError {
 pub fn check_against_log(
     log: &[Change],
     range: &KeyRange,
-    stretches: &[Stretch],
+    intervals: &[WatchInterval],
     until: u64,
 ) -> Result<(), WatchError> {
-    check_positions(stretches)?;
-    let Some(first) = stretches.first() else { return Ok(()) };
+    check_positions(intervals)?;
+    let Some(first) = intervals.first() else { return Ok(()) };
     let due = |change: &&Change| first.after < change.position && change.position <= until;
     let mut expected = log.iter().filter(due).filter(|change| range.contains(&change.key));
-    let mut seen = stretches.iter().flat_map(|stretch| &stretch.changes);
+    let mut seen = intervals.iter().flat_map(|interval| &interval.changes);
     loop {
         match (expected.next(), seen.next()) {
             (None, None) => return Ok(()),
@@ -107,19 +109,19 @@ pub fn check_against_log(
 }
 
 /// Positions never go back, no key changes twice at one position, and stretches follow each other.
-fn check_positions(stretches: &[Stretch]) -> Result<(), WatchError> {
-    let Some(mut was) = stretches.first().map(|stretch| stretch.after) else { return Ok(()) };
-    for stretch in stretches {
-        if stretch.after != was {
-            return Err(WatchError::ResumedElsewhere { was, after: stretch.after });
+fn check_positions(intervals: &[WatchInterval]) -> Result<(), WatchError> {
+    let Some(mut was) = intervals.first().map(|interval| interval.after) else { return Ok(()) };
+    for interval in intervals {
+        if interval.after != was {
+            return Err(WatchError::ResumedElsewhere { was, after: interval.after });
         }
         let mut keys = BTreeSet::new();
-        for change in &stretch.changes {
+        for change in &interval.changes {
             if change.position > was {
                 keys.clear();
             }
             let repeated = !keys.insert(&change.key);
-            if change.position < was || change.position <= stretch.after || repeated {
+            if change.position < was || change.position <= interval.after || repeated {
                 return Err(WatchError::NotAfter { after: was, found: change.clone() });
             }
             was = change.position;
@@ -138,9 +140,9 @@ fn check_positions(stretches: &[Stretch]) -> Result<(), WatchError> {
 pub fn check_against_history(
     history: &KeyHistory,
     range: &KeyRange,
-    stretches: &[Stretch],
+    intervals: &[WatchInterval],
 ) -> Result<(), WatchError> {
-    check_positions(stretches)?;
+    check_positions(intervals)?;
     let mut writes: BTreeMap<(&Key, &Value), (u64, Option<u64>)> = BTreeMap::new();
     let mut left_out = BTreeSet::new();
     for call in history.calls().iter().filter(|call| range.contains(&call.action.key)) {
@@ -150,7 +152,7 @@ pub fn check_against_history(
                 left_out.insert(key);
                 continue;
             }
-            (Action::CompareAndSet { .. }, Completion::Ok { result: Answer::Swapped(false), .. })
+            (Action::CompareAndSet { .. }, Completion::Ok { result: Response::Swapped(false), .. })
             | (_, Completion::Failed { .. }) => continue,
             (Action::CompareAndSet { new, .. }, _) => new,
             (Action::Put(value), _) => value,
@@ -160,7 +162,7 @@ pub fn check_against_history(
     }
     // For each key, the latest beginning of the writes seen so far.
     let mut latest: BTreeMap<&Key, u64> = BTreeMap::new();
-    for change in stretches.iter().flat_map(|stretch| &stretch.changes) {
+    for change in intervals.iter().flat_map(|interval| &interval.changes) {
         let (key, Some(value)) = (&change.key, &change.value) else { continue };
         if left_out.contains(key) {
             continue;

@@ -2,7 +2,7 @@
 
 use rand::{Rng as _, rngs::SmallRng};
 
-use super::{Action, Answer, Consistency, Request};
+use super::{Action, Consistency, Request, Response};
 use crate::kv::{End, Key, Value};
 
 /// The frequency of each kind of request, in proportion to the others.
@@ -154,11 +154,11 @@ impl Workload {
     }
 
     /// Takes note of an answer.
-    pub fn observe(&mut self, request: &Request, answer: &Answer) {
-        let value = match (&request.action, answer) {
-            (Action::Get(_), Answer::Value(value)) => value.clone(),
+    pub fn observe(&mut self, request: &Request, response: &Response) {
+        let value = match (&request.action, response) {
+            (Action::Get(_), Response::Value(value)) => value.clone(),
             (Action::Put(value), _) => Some(value.clone()),
-            (Action::CompareAndSet { new, .. }, Answer::Swapped(true)) => Some(new.clone()),
+            (Action::CompareAndSet { new, .. }, Response::Swapped(true)) => Some(new.clone()),
             (Action::Delete, _) => None,
             _ => return,
         };

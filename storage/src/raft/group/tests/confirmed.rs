@@ -8,7 +8,7 @@ use super::*;
 
 /// Starts node 4, which asks to lead five voters.
 async fn candidate(
-    voters: impl Fn(NodeId, RaftRequest) -> Answer + Send + Sync + 'static,
+    voters: impl Fn(NodeId, RaftRequest) -> ReplyFuture + Send + Sync + 'static,
 ) -> (Arc<Node>, Arc<Group>) {
     let members = RaftMembership::new_with_defaults(vec![[1, 2, 3, 4, 5].into()], []);
     let membership = state::Membership { id: LogId::BIRTH, bytes: encode_membership(&members) };
@@ -20,7 +20,7 @@ async fn candidate(
         election_timeout: Duration::from_millis(50),
         ..RaftConfig::default()
     };
-    let (node, group) = start(born, raft, played(voters)).await;
+    let (node, group) = start(born, raft, mock_transport(voters)).await;
     group.elect(false).await;
     (node, group)
 }
@@ -28,7 +28,7 @@ async fn candidate(
 /// A caller that is told that the old leader leads would ask it for ever.
 #[tokio::test]
 async fn a_leader_that_was_taken_out_does_not_name_itself() {
-    let voters = |_, request| -> Answer {
+    let voters = |_, request| -> ReplyFuture {
         let reply = match request {
             RaftRequest::Vote(request) => {
                 RaftReply::Vote(VoteResponse::new(request.vote, request.last_log_id, true))
@@ -51,13 +51,13 @@ async fn a_leader_that_was_taken_out_does_not_name_itself() {
 
 /// Otherwise the follower that the leader still reaches would take its own state for new, however old it is.
 #[tokio::test]
-async fn a_leader_that_is_cut_off_from_the_quorum_does_not_say_that_it_leads_now() {
+async fn a_leader_that_is_cut_off_from_the_quorum_does_not_confirm_its_leadership() {
     // Voters that agree to everything, until all but node 1 are out of reach.
     let is_cut_off = Arc::new(AtomicBool::new(false));
-    let (told, mut heard) = mpsc::unbounded_channel();
-    let out_of_reach = Arc::clone(&is_cut_off);
-    let voters = move |to, request| -> Answer {
-        if out_of_reach.load(Ordering::Relaxed) && to != NodeId(1) {
+    let (sender, mut heard) = mpsc::unbounded_channel();
+    let is_unreachable = Arc::clone(&is_cut_off);
+    let voters = move |to, request| -> ReplyFuture {
+        if is_unreachable.load(Ordering::Relaxed) && to != NodeId(1) {
             return Box::pin(future::ready(Err(lost(to))));
         }
         let reply = match request {
@@ -67,7 +67,7 @@ async fn a_leader_that_is_cut_off_from_the_quorum_does_not_say_that_it_leads_now
             RaftRequest::Append { confirmed, .. } => {
                 if to == NodeId(1) {
                     // The test may be over.
-                    let _gone = told.send(confirmed);
+                    let _gone = sender.send(confirmed);
                 }
                 RaftReply::Append(AppendEntriesResponse::Success)
             }

@@ -42,12 +42,12 @@ async fn a_snapshot_is_installed_once_however_long_that_takes() {
     let (node, group) = start(made, raft, Arc::new(NoTransport)).await;
 
     // The leader's transport to the replica. The second question whether the snapshot is installed gets lost.
-    let (asked, mut questions) = mpsc::unbounded_channel();
+    let (sender, mut requests) = mpsc::unbounded_channel();
     let (receiver, count) = (Arc::clone(&group), std::sync::atomic::AtomicU64::new(0));
-    let way = move |to, request: RaftRequest| -> Answer {
+    let way = move |to, request: RaftRequest| -> ReplyFuture {
         if matches!(request, RaftRequest::SnapshotEnd { .. }) {
             let number = count.fetch_add(1, std::sync::atomic::Ordering::Relaxed) + 1;
-            asked.send(number).unwrap();
+            sender.send(number).unwrap();
             if number == 2 {
                 return Box::pin(future::ready(Err(lost(to))));
             }
@@ -59,7 +59,7 @@ async fn a_snapshot_is_installed_once_however_long_that_takes() {
     let mut network = Network {
         fence: Default::default(),
         range: RangeId(7),
-        transport: played(way),
+        transport: mock_transport(way),
         confirmed: Arc::default(),
         receivers: receivers.clone(),
         append_timeout: TIMEOUT,
@@ -80,7 +80,7 @@ async fn a_snapshot_is_installed_once_however_long_that_takes() {
         sent.await.unwrap()
     };
     let meanwhile = async {
-        while questions.recv().await.unwrap() < 3 {}
+        while requests.recv().await.unwrap() < 3 {}
         // The replica answers no heartbeats while it installs, and needs the log behind the snapshot.
         assert!(receivers.is_heard(NodeId(4), TIMEOUT * 10));
         // Another leader would begin a new snapshot, and so would this one if it had given up.

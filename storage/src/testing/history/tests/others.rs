@@ -3,10 +3,10 @@
 use rand::{Rng as _, SeedableRng as _, rngs::SmallRng};
 
 use super::super::{
-    Action, Answer, CallId, KeyHistory,
-    bank::{BankAction, BankAnswer, BankError, BankHistory, check},
+    Action, CallId, KeyHistory, Response,
+    bank::{BankAction, BankError, BankHistory, BankResponse, check},
     simulated::{Simulation, simulate},
-    watch::{Change, Stretch, WatchError, check_against_history, check_against_log},
+    watch::{Change, WatchError, WatchInterval, check_against_history, check_against_log},
     workload::Mix,
 };
 use super::{failed, history, ok, put, swap, unknown, value};
@@ -30,7 +30,7 @@ fn simulate_bank(seed: u64) -> (BankHistory, Vec<i64>) {
         };
         if random.random_bool(0.3) {
             let call = history.invoke(0, now, BankAction::Read);
-            history.ok(call, now + 2, BankAnswer::Balances(balances.clone()));
+            history.ok(call, now + 2, BankResponse::Balances(balances.clone()));
             continue;
         }
         let (from, to) = (random.random_range(0..4), random.random_range(0..4));
@@ -41,8 +41,8 @@ fn simulate_bank(seed: u64) -> (BankHistory, Vec<i64>) {
             1 => history.failed(call, now + 2),
             _ => {
                 let moved = move_money(&mut balances, from, to, amount);
-                let answer = if moved { BankAnswer::Transferred } else { BankAnswer::Refused };
-                history.ok(call, now + 2, answer);
+                let response = if moved { BankResponse::Transferred } else { BankResponse::Refused };
+                history.ok(call, now + 2, response);
             }
         }
         if !late.is_empty() && random.random_bool(0.1) {
@@ -51,7 +51,7 @@ fn simulate_bank(seed: u64) -> (BankHistory, Vec<i64>) {
         }
     }
     let call = history.invoke(0, 500, BankAction::Read);
-    history.ok(call, 501, BankAnswer::Balances(balances.clone()));
+    history.ok(call, 501, BankResponse::Balances(balances.clone()));
     (history, balances)
 }
 
@@ -63,7 +63,7 @@ fn a_right_bank_passes_and_a_wrong_balance_does_not() {
         assert!(report.reads > 1 && report.undecided == 0, "seed {seed}: {report:?}");
         let with_end = |balances: Vec<i64>| {
             let mut wrong = history.clone();
-            wrong.ok(CallId(history.calls().len() - 1), 501, BankAnswer::Balances(balances));
+            wrong.ok(CallId(history.calls().len() - 1), 501, BankResponse::Balances(balances));
             check(&wrong, &[100; 4], 1_000_000)
         };
         let mut lost = balances.clone();
@@ -79,19 +79,19 @@ fn balances_follow_from_transfers() {
     let transfer = |amount| BankAction::Transfer { from: 0, to: 1, amount };
     let mut history = BankHistory::new();
     let certain = history.invoke(0, 0, transfer(10));
-    history.ok(certain, 1, BankAnswer::Transferred);
+    history.ok(certain, 1, BankResponse::Transferred);
     history.invoke(1, 0, transfer(3));
     let failed = history.invoke(2, 0, transfer(5));
     history.failed(failed, 1);
     let refused = history.invoke(2, 2, transfer(7));
-    history.ok(refused, 3, BankAnswer::Refused);
+    history.ok(refused, 3, BankResponse::Refused);
     let read = history.invoke(3, 10, BankAction::Read);
     let late = history.invoke(4, 21, transfer(20));
-    history.ok(late, 22, BankAnswer::Transferred);
+    history.ok(late, 22, BankResponse::Transferred);
     for (moved, right) in
         [(10, true), (13, true), (0, false), (3, false), (15, false), (17, false), (20, false), (30, false)]
     {
-        history.ok(read, 20, BankAnswer::Balances(vec![100 - moved, moved]));
+        history.ok(read, 20, BankResponse::Balances(vec![100 - moved, moved]));
         assert_eq!(check(&history, &[100, 0], 1_000).is_ok(), right, "{moved}");
     }
 }
@@ -112,15 +112,15 @@ fn a_watcher_sees_the_log() {
         change(6, "b", "6"),
     ];
     let range = KeyRange::new("a", "c");
-    let see = |stretches: Vec<(u64, Vec<usize>)>, until| {
-        let stretches: Vec<_> = stretches
+    let see = |intervals: Vec<(u64, Vec<usize>)>, until| {
+        let intervals: Vec<_> = intervals
             .into_iter()
-            .map(|(after, seen)| Stretch {
+            .map(|(after, seen)| WatchInterval {
                 after,
                 changes: seen.into_iter().map(|at| log[at].clone()).collect(),
             })
             .collect();
-        check_against_log(&log, &range, &stretches, until)
+        check_against_log(&log, &range, &intervals, until)
     };
     assert_eq!(see(vec![(0, vec![0, 2, 3, 4, 5])], 6), Ok(()));
     assert_eq!(see(vec![(0, vec![0, 2, 3]), (3, vec![]), (3, vec![4, 5])], 6), Ok(()));
@@ -143,16 +143,16 @@ fn a_watcher_sees_the_log() {
 #[test]
 fn a_watcher_sees_the_writes_of_a_history() {
     let calls = history(vec![
-        ok(0, 1, put("a"), Answer::Done),
-        ok(2, 5, put("b"), Answer::Done),
-        ok(3, 5, put("c"), Answer::Done),
+        ok(0, 1, put("a"), Response::Done),
+        ok(2, 5, put("b"), Response::Done),
+        ok(3, 5, put("c"), Response::Done),
         unknown(6, put("d")),
         failed(6, 7, put("e")),
-        ok(8, 9, swap("z", "f"), Answer::Swapped(false)),
+        ok(8, 9, swap("z", "f"), Response::Swapped(false)),
     ]);
     let see = |seen: &[&str]| {
         let changes = (1..).zip(seen).map(|(position, text)| change(position, "k", text)).collect();
-        check_against_history(&calls, &KeyRange::all(), &[Stretch { after: 0, changes }])
+        check_against_history(&calls, &KeyRange::all(), &[WatchInterval { after: 0, changes }])
     };
     assert_eq!(see(&["a", "b", "c"]), Ok(()));
     assert_eq!(see(&["a", "c", "b", "d"]), Ok(()));

@@ -4,7 +4,7 @@ use proptest::{prelude::*, test_runner::Config};
 use rand::{Rng as _, SeedableRng as _, rngs::SmallRng};
 
 use super::super::{
-    Action, Answer, Call, Completion, Consistency, KeyHistory, Request, json,
+    Action, Call, Completion, Consistency, KeyHistory, Request, Response, json,
     linearizable::{Budget, Verdict, check},
     once, session,
     simulated::{Simulation, simulate},
@@ -85,17 +85,17 @@ fn bytes_that_are_no_text_survive_json() {
 }
 
 /// Changes one answer to one that a store must not give; false if there is none to change.
-fn spoil(calls: &mut [Call<Request, Answer>], random: &mut SmallRng) -> bool {
+fn spoil(calls: &mut [Call<Request, Response>], random: &mut SmallRng) -> bool {
     let start = random.random_range(0..calls.len());
     for index in (start..calls.len()).chain(0..start) {
         let call = &mut calls[index];
         let Completion::Ok { result, .. } = &mut call.completion else { continue };
         match (&call.action.action, result) {
-            (Action::Get(_) | Action::Pop(_), Answer::Value(found)) => {
+            (Action::Get(_) | Action::Pop(_), Response::Value(found)) => {
                 *found = Some(value("nobody wrote this"))
             }
-            (Action::Add(_), Answer::Counter(sum)) => *sum += 1_000_000,
-            (Action::Push(..), Answer::Length(length)) => *length += 1_000_000,
+            (Action::Add(_), Response::Counter(sum)) => *sum += 1_000_000,
+            (Action::Push(..), Response::Length(length)) => *length += 1_000_000,
             _ => continue,
         }
         return true;
@@ -104,7 +104,7 @@ fn spoil(calls: &mut [Call<Request, Answer>], random: &mut SmallRng) -> bool {
 }
 
 #[test]
-fn one_wrong_answer_among_many_is_found() {
+fn one_wrong_response_among_many_is_detected() {
     for seed in 0..24 {
         let mix = MIXES[seed as usize % 4];
         let simulation = Simulation {
@@ -126,7 +126,7 @@ fn one_wrong_answer_among_many_is_found() {
 
 /// A read answers a value from long before.
 #[test]
-fn an_old_value_among_many_is_found() {
+fn an_old_value_among_many_is_detected() {
     let mix = Mix { get: 50, put: 50, delete: 0, compare_and_set: 0, ..Mix::REGISTERS };
     for seed in 0..genomdb_test_support::sized(3, 10) {
         let simulation = Simulation {
@@ -140,11 +140,11 @@ fn an_old_value_among_many_is_found() {
         };
         let mut calls = simulate(&simulation, seed).0.calls().to_vec();
         let reads: Vec<usize> = (0..calls.len())
-            .filter(|index| matches!(calls[*index].answer(), Some((_, Answer::Value(Some(_))))))
+            .filter(|index| matches!(calls[*index].response(), Some((_, Response::Value(Some(_))))))
             .collect();
         let (early, late) = (reads[reads.len() / 4], reads[reads.len() * 3 / 4]);
         assert_eq!(calls[late].action.action, Action::Get(Consistency::Linearizable));
-        let old = calls[early].answer().unwrap().1.clone();
+        let old = calls[early].response().unwrap().1.clone();
         let at = calls[late].ends().unwrap();
         calls[late].completion = Completion::Ok { at, result: old };
         let Verdict::Violated(violation) = check(&calls.into_iter().collect(), Budget::default()) else {

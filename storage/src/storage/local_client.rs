@@ -9,11 +9,11 @@ use std::{
 use bytes::Bytes;
 use futures_util::future::BoxFuture;
 
-use super::shared::SharedFolder;
+use super::shared::SharedDirectory;
 use crate::{
     client::Client,
     config::Config,
-    data_folder::socket::Way,
+    data_directory::socket::SocketPath,
     error::StorageError,
     network::{AddressBook, CallError, Identity, Lane, NetworkOptions, TcpTransport, Transport},
     node::NodeIdentity,
@@ -26,33 +26,34 @@ use crate::{
 const BACKOFF_MAX: Duration = Duration::from_millis(100);
 
 /// The way to the holder of a folder.
-pub(super) struct Guest {
+pub(super) struct LocalClient {
     client: Arc<Client>,
     threads: Threads,
     /// The path to the socket, which is valid as long as this value lives.
-    _way: Way,
+    _socket_path: SocketPath,
 }
 
-impl Guest {
+impl LocalClient {
     pub(super) fn new(
-        folder: &Arc<SharedFolder>,
+        directory: &Arc<SharedDirectory>,
         path: &Path,
         config: &Config,
     ) -> Result<Self, StorageError> {
         let identity = NodeIdentity::read(path, config.disk.as_ref())?;
         let identity =
             identity.ok_or_else(|| StorageError::corrupt(path.join("NODE"), 0, "the file is missing"))?;
-        let way = Way::to(path).map_err(|error| StorageError::io("connect to", path, error))?;
+        let socket_path =
+            SocketPath::to(path).map_err(|error| StorageError::io("connect to", path, error))?;
         let threads = Threads::start("storage")?;
         let book = AddressBook::new();
-        book.set(identity.node, &format!("unix:{}", way.socket().display()));
-        let options = NetworkOptions { backoff_max: BACKOFF_MAX, ..NetworkOptions::of(config) };
+        book.set(identity.node, &format!("unix:{}", socket_path.socket().display()));
+        let options = NetworkOptions { backoff_max: BACKOFF_MAX, ..NetworkOptions::from_config(config) };
         let stranger = Identity::new(NodeId(0), identity.cluster);
         let socket = TcpTransport::new(book, stranger, options, threads.handle());
-        let transport = HolderTransport { socket, holder: identity.node, folder: Arc::downgrade(folder) };
+        let transport = OwnerTransport { socket, owner: identity.node, directory: Arc::downgrade(directory) };
         let client = Client::new(None, Arc::new(transport), Vec::new(), config.clone());
         client.suppose_all_at(identity.node);
-        Ok(Self { client: Arc::new(client), threads, _way: way })
+        Ok(Self { client: Arc::new(client), threads, _socket_path: socket_path })
     }
 
     pub(super) fn client(&self) -> (Arc<Client>, Timers) {
@@ -61,14 +62,14 @@ impl Guest {
 }
 
 /// Calls the holder by its socket, whichever process that is, and other nodes of its cluster by address.
-struct HolderTransport {
+struct OwnerTransport {
     socket: TcpTransport,
     /// The node that the folder belongs to.
-    holder: NodeId,
-    folder: Weak<SharedFolder>,
+    owner: NodeId,
+    directory: Weak<SharedDirectory>,
 }
 
-impl Transport for HolderTransport {
+impl Transport for OwnerTransport {
     fn call(
         &self,
         to: NodeId,
@@ -76,20 +77,20 @@ impl Transport for HolderTransport {
         request: Bytes,
         timeout: Duration,
     ) -> BoxFuture<'static, Result<Bytes, CallError>> {
-        let answer = self.socket.call(to, lane, request, timeout);
-        if to != self.holder {
-            return answer;
+        let reply = self.socket.call(to, lane, request, timeout);
+        if to != self.owner {
+            return reply;
         }
-        let folder = self.folder.clone();
+        let directory = self.directory.clone();
         Box::pin(async move {
-            let answer = answer.await;
-            if matches!(answer, Err(CallError::Unreachable { .. }))
-                && let Some(folder) = folder.upgrade()
+            let reply = reply.await;
+            if matches!(reply, Err(CallError::Unreachable { .. }))
+                && let Some(directory) = directory.upgrade()
             {
                 // The caller tries again: by then this process may be the one that answers.
-                folder.look_for_holder().await;
+                directory.find_owner().await;
             }
-            answer
+            reply
         })
     }
 
@@ -109,7 +110,7 @@ impl Transport for HolderTransport {
 
     fn learn(&self, peers: &[Peer]) {
         // The holder is called by its socket alone: its address may be behind a firewall, or gone.
-        let others: Vec<Peer> = peers.iter().filter(|peer| peer.node != self.holder).cloned().collect();
+        let others: Vec<Peer> = peers.iter().filter(|peer| peer.node != self.owner).cloned().collect();
         self.socket.learn(&others);
     }
 }

@@ -9,7 +9,7 @@ use super::{
     own_files::{is_cache_file, is_recovered},
     write_format,
 };
-use crate::{disk::Disk, error::StorageError, set_aside::remove_quarantined};
+use crate::{disk::Disk, error::StorageError, quarantine::remove_quarantined};
 
 /// The folder with the copy of the log, which is one segment. `wal/` may be a file system of its own.
 pub(crate) const LOG_COPY: &str = "wal/encrypted";
@@ -17,44 +17,44 @@ pub(crate) const LOG_COPY: &str = "wal/encrypted";
 pub(crate) const STATE_COPY: &str = "state/encrypted";
 
 /// Makes the folder an encrypted one; the copies are complete and durable.
-pub(crate) fn commit(folder: &Path, disk: &dyn Disk) -> Result<(), StorageError> {
-    remove_quarantined(folder, disk)?;
+pub(crate) fn commit(directory: &Path, disk: &dyn Disk) -> Result<(), StorageError> {
+    remove_quarantined(directory, disk)?;
     for (name, is_own) in [("cache", is_cache_file as fn(&str) -> bool), ("recovered", is_recovered)] {
-        let path = folder.join(name);
-        remove_folder(&path, is_own, disk).map_err(|error| StorageError::io("remove", path, error))?;
+        let path = directory.join(name);
+        remove_directory(&path, is_own, disk).map_err(|error| StorageError::io("remove", path, error))?;
     }
-    keys::list_only_current(folder, disk)?;
-    write_format(folder, Format { is_encrypted: true, ..check_format(folder, disk)? }, disk)
+    keys::list_only_current(directory, disk)?;
+    write_format(directory, Format { is_encrypted: true, ..check_format(directory, disk)? }, disk)
 }
 
 /// Finishes or undoes a conversion, if there is one. Can be repeated after a crash.
-pub(crate) fn settle(folder: &Path, disk: &dyn Disk) -> Result<(), StorageError> {
-    let failed = |error| StorageError::io("finish the encryption of", folder, error);
-    if check_format(folder, disk)?.is_encrypted {
-        replace_log(folder, disk).and_then(|()| replace_state(folder, disk)).map_err(failed)?;
-    } else if disk.open(&folder.join(keys::NAME), false).is_ok() {
-        disk.remove(&folder.join(keys::NAME)).map_err(failed)?;
+pub(crate) fn settle(directory: &Path, disk: &dyn Disk) -> Result<(), StorageError> {
+    let failed = |error| StorageError::io("finish the encryption of", directory, error);
+    if check_format(directory, disk)?.is_encrypted {
+        replace_log(directory, disk).and_then(|()| replace_state(directory, disk)).map_err(failed)?;
+    } else if disk.open(&directory.join(keys::NAME), false).is_ok() {
+        disk.remove(&directory.join(keys::NAME)).map_err(failed)?;
     }
     [LOG_COPY, STATE_COPY]
         .iter()
-        .try_for_each(|name| remove_folder(&folder.join(name), |_| true, disk))
+        .try_for_each(|name| remove_directory(&directory.join(name), |_| true, disk))
         .map_err(failed)
 }
 
 /// Refuses a folder whose encrypted copies are not in place yet, for a process that cannot move them.
-pub(super) fn expect_settled(folder: &Path, disk: &dyn Disk) -> Result<(), StorageError> {
-    if disk.keys().is_some() && disk.read_dir(&folder.join(STATE_COPY)).is_ok() {
+pub(super) fn expect_settled(directory: &Path, disk: &dyn Disk) -> Result<(), StorageError> {
+    if disk.keys().is_some() && disk.read_dir(&directory.join(STATE_COPY)).is_ok() {
         let reason = "its encryption is not finished; a process that may write to it has to open it";
-        return Err(StorageError::io("open", folder, io::Error::other(reason)));
+        return Err(StorageError::io("open", directory, io::Error::other(reason)));
     }
     Ok(())
 }
 
-fn replace_log(folder: &Path, disk: &dyn Disk) -> io::Result<()> {
-    let (copy, wal) = (folder.join(LOG_COPY), folder.join("wal"));
+fn replace_log(directory: &Path, disk: &dyn Disk) -> io::Result<()> {
+    let (copy, wal) = (directory.join(LOG_COPY), directory.join("wal"));
     let Some(segment) = list(&copy, disk)?.unwrap_or_default().pop() else { return Ok(()) };
     // After a kill, the new `FORMAT` may be visible and not durable.
-    disk.sync_dir(folder)?;
+    disk.sync_dir(directory)?;
     for name in disk.read_dir(&wal)?.iter().filter(|name| name.ends_with(".log") || name.ends_with(".spare"))
     {
         disk.remove(&wal.join(name))?;
@@ -63,8 +63,8 @@ fn replace_log(folder: &Path, disk: &dyn Disk) -> io::Result<()> {
     move_file(&segment, &copy, &wal, disk)
 }
 
-fn replace_state(folder: &Path, disk: &dyn Disk) -> io::Result<()> {
-    let (copy, state) = (folder.join(STATE_COPY), folder.join("state"));
+fn replace_state(directory: &Path, disk: &dyn Disk) -> io::Result<()> {
+    let (copy, state) = (directory.join(STATE_COPY), directory.join("state"));
     list(&copy, disk)?.iter().flatten().try_for_each(|name| move_file(name, &copy, &state, disk))
 }
 
@@ -74,11 +74,11 @@ fn move_file(name: &str, from: &Path, to: &Path, disk: &dyn Disk) -> io::Result<
     disk.sync_dir(from)
 }
 
-fn remove_folder(path: &Path, is_own: fn(&str) -> bool, disk: &dyn Disk) -> io::Result<()> {
+fn remove_directory(path: &Path, is_own: fn(&str) -> bool, disk: &dyn Disk) -> io::Result<()> {
     let Some(names) = list(path, disk)? else { return Ok(()) };
     names.iter().filter(|name| is_own(name)).try_for_each(|name| disk.remove(&path.join(name)))?;
     // An empty folder does no harm, and may be a mount point.
-    let _kept = disk.remove_dir(path);
+    let _ignored = disk.remove_dir(path);
     Ok(())
 }
 

@@ -6,7 +6,7 @@ use super::Node;
 
 /// Figures that a node has of itself.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
-pub struct Figures {
+pub struct NodeMetrics {
     /// Replicas that it has.
     pub replicas: usize,
     /// Ranges that it leads.
@@ -24,14 +24,14 @@ pub struct Figures {
 }
 
 impl Node {
-    pub(crate) fn figures(&self) -> Figures {
+    pub(crate) fn metrics(&self) -> NodeMetrics {
         let groups = self.groups();
         let leads: Vec<_> = groups.iter().filter_map(|group| group.lead()).collect();
         let lags = leads.iter().flat_map(|lead| {
             lead.followers.iter().map(|(_, progress)| lead.last_index.saturating_sub(progress.matched))
         });
         let (log_syncs, log_sync_time) = self.shared.log.syncs();
-        Figures {
+        NodeMetrics {
             replicas: groups.len() + self.sleepers(|_| true).len(),
             led: leads.len() + self.sleepers(|sleeper| sleeper.lead.is_some()).len(),
             follower_lag: lags.max().unwrap_or(0),

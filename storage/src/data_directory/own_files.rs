@@ -37,8 +37,8 @@ pub(crate) fn is_quarantine(name: &str) -> bool {
 }
 
 /// Refuses to make a data folder of one whose `LOCK` or `KEYS` another program wrote.
-pub(super) fn expect_no_foreign_files(folder: &Path, disk: &dyn Disk) -> Result<(), StorageError> {
-    let names = disk.read_dir(folder).unwrap_or_default();
+pub(super) fn expect_no_foreign_files(directory: &Path, disk: &dyn Disk) -> Result<(), StorageError> {
+    let names = disk.read_dir(directory).unwrap_or_default();
     if names.iter().any(|name| name == "FORMAT") {
         return Ok(());
     }
@@ -49,10 +49,10 @@ pub(super) fn expect_no_foreign_files(folder: &Path, disk: &dyn Disk) -> Result<
     };
     for name in names.iter().filter(|name| ["LOCK", keys::NAME].contains(&name.as_str())) {
         // A crash may leave zeros, or a part.
-        let text = read_if_present(&folder.join(name), disk)?.unwrap_or_default();
+        let text = read_if_present(&directory.join(name), disk)?.unwrap_or_default();
         if text.ends_with('\n') && !text.contains('\0') && !is_own(name, &text) {
             let reason = format!("it has a file `{name}` of another program; use an empty directory");
-            return Err(StorageError::io("make a data directory of", folder, io::Error::other(reason)));
+            return Err(StorageError::io("make a data directory of", directory, io::Error::other(reason)));
         }
     }
     Ok(())

@@ -13,16 +13,16 @@ use crate::{disk::Disk, error::StorageError};
 pub(super) const NAME: &str = "KEYS";
 
 /// Checks that the disk has all keys of a folder, and none if it is not encrypted; returns their ids.
-pub(crate) fn check(folder: &Path, disk: &dyn Disk) -> Result<Vec<KeyId>, StorageError> {
-    let checked = match (check_format(folder, disk)?.is_encrypted, disk.keys()) {
+pub(crate) fn check(directory: &Path, disk: &dyn Disk) -> Result<Vec<KeyId>, StorageError> {
+    let checked = match (check_format(directory, disk)?.is_encrypted, disk.keys()) {
         (false, None) => Ok(Vec::new()),
         (false, Some(_)) => Err(KeyError::NotEncrypted),
         (true, None) => Err(KeyError::Missing),
         (true, Some(keys)) => {
-            read(folder, disk)?.into_iter().map(|id| keys.require(id).map(|()| id)).collect()
+            read(directory, disk)?.into_iter().map(|id| keys.require(id).map(|()| id)).collect()
         }
     };
-    checked.map_err(|error| StorageError::from_key_error(folder, error))
+    checked.map_err(|error| StorageError::from_key_error(directory, error))
 }
 
 /// Returns the ids of the encryption keys that the files of a data directory may need.
@@ -30,34 +30,34 @@ pub(crate) fn check(folder: &Path, disk: &dyn Disk) -> Result<Vec<KeyId>, Storag
 /// # Errors
 ///
 /// If the directory cannot be read with this configuration.
-pub fn keys_of_directory(folder: &Path, config: &crate::Config) -> Result<Vec<KeyId>, StorageError> {
-    check(folder, &*config.disk)
+pub fn keys_of_directory(directory: &Path, config: &crate::Config) -> Result<Vec<KeyId>, StorageError> {
+    check(directory, &*config.disk)
 }
 
 /// As [`check`], for a process that may write: adds its current key to the list.
-pub(super) fn admit(folder: &Path, disk: &dyn Disk) -> Result<(), StorageError> {
-    let mut ids = check(folder, disk)?;
+pub(super) fn admit(directory: &Path, disk: &dyn Disk) -> Result<(), StorageError> {
+    let mut ids = check(directory, disk)?;
     let Some(keys) = disk.keys().filter(|keys| !ids.contains(&keys.current())) else { return Ok(()) };
     ids.push(keys.current());
-    write(folder, &ids, disk)
+    write(directory, &ids, disk)
 }
 
 /// Lists only the current key, if there is one: no file has data under another.
-pub(crate) fn list_only_current(folder: &Path, disk: &dyn Disk) -> Result<(), StorageError> {
-    disk.keys().map_or(Ok(()), |keys| write(folder, &[keys.current()], disk))
+pub(crate) fn list_only_current(directory: &Path, disk: &dyn Disk) -> Result<(), StorageError> {
+    disk.keys().map_or(Ok(()), |keys| write(directory, &[keys.current()], disk))
 }
 
 /// Decides whether a folder without `FORMAT` is encrypted: a new one is if the disk has keys.
-pub(super) fn initialize(folder: &Path, disk: &dyn Disk) -> Result<bool, StorageError> {
-    let has = |name| read_if_present(&folder.join(name), disk).map(|text| text.is_some());
+pub(super) fn initialize(directory: &Path, disk: &dyn Disk) -> Result<bool, StorageError> {
+    let has = |name| read_if_present(&directory.join(name), disk).map(|text| text.is_some());
     if !has(NAME)? && !has("NODE")? {
-        list_only_current(folder, disk)?;
+        list_only_current(directory, disk)?;
     }
     has(NAME)
 }
 
-fn read(folder: &Path, disk: &dyn Disk) -> Result<Vec<KeyId>, StorageError> {
-    let path = folder.join(NAME);
+fn read(directory: &Path, disk: &dyn Disk) -> Result<Vec<KeyId>, StorageError> {
+    let path = directory.join(NAME);
     let text = read_if_present(&path, disk)?.unwrap_or_default();
     let ids: Option<Vec<_>> = text.lines().map(|id| id.parse().ok()).collect();
     ids.filter(|ids| !ids.is_empty()).ok_or_else(|| {
@@ -68,7 +68,7 @@ fn read(folder: &Path, disk: &dyn Disk) -> Result<Vec<KeyId>, StorageError> {
     })
 }
 
-fn write(folder: &Path, ids: &[KeyId], disk: &dyn Disk) -> Result<(), StorageError> {
+fn write(directory: &Path, ids: &[KeyId], disk: &dyn Disk) -> Result<(), StorageError> {
     let lines: Vec<_> = ids.iter().map(|id| format!("{id}\n")).collect();
-    write_text(folder, NAME, &lines.concat(), disk)
+    write_text(directory, NAME, &lines.concat(), disk)
 }

@@ -13,10 +13,10 @@ use std::{
     time::{SystemTime, UNIX_EPOCH},
 };
 
-use self::socket::Entrance;
+use self::socket::OwnerSocket;
 use crate::{
     disk::{Disk, DiskFile, ReadOnlyDisk},
-    error::{CREATE_FOLDER, StorageError},
+    error::{CREATE_DIRECTORY, StorageError},
 };
 
 /// Format of the folders that this version creates.
@@ -34,9 +34,9 @@ const TEXT_BYTES_MAX: u64 = 64 << 10;
 
 /// An open data folder; no other process has it.
 #[derive(Debug)]
-pub(crate) struct DataFolder {
+pub(crate) struct DataDirectory {
     path: PathBuf,
-    entrance: Option<Arc<Entrance>>,
+    owner_socket: Option<Arc<OwnerSocket>>,
     _lock: Lock,
 }
 
@@ -62,18 +62,19 @@ impl Drop for Lock {
     }
 }
 
-impl DataFolder {
+impl DataDirectory {
     /// Locks the folder, creating it if absent, and checks its format and its keys.
     pub(crate) fn open(path: &Path, disk: &dyn Disk) -> Result<Self, StorageError> {
         own_files::expect_no_foreign_files(path, disk)?;
-        for folder in [path, &path.join("wal"), &path.join("state"), &path.join("incoming")] {
-            disk.create_dir(folder).map_err(|error| StorageError::io(CREATE_FOLDER, folder, error))?;
+        for directory in [path, &path.join("wal"), &path.join("state"), &path.join("incoming")] {
+            disk.create_dir(directory)
+                .map_err(|error| StorageError::io(CREATE_DIRECTORY, directory, error))?;
         }
         let lock = lock(path, disk)?;
         keys::admit(path, disk)?;
         conversion::settle(path, disk)?;
         crate::recovery::finish(path, disk)?;
-        Ok(Self { path: path.to_owned(), entrance: None, _lock: lock })
+        Ok(Self { path: path.to_owned(), owner_socket: None, _lock: lock })
     }
 
     /// Whether `path` is a data folder, even one that was not finished.
@@ -91,13 +92,13 @@ impl DataFolder {
         let lock = Lock::new(ReadOnlyDisk.open(&file, false).map_err(failed)?);
         // On a file system without locks nobody writes, as writers need the lock.
         let is_free = lock.file.try_lock().unwrap_or(true);
-        Ok((Self { path: path.to_owned(), entrance: None, _lock: lock }, is_free))
+        Ok((Self { path: path.to_owned(), owner_socket: None, _lock: lock }, is_free))
     }
 
     /// Returns the entrance for other processes of the same user, which is still to be opened; it is shut
     /// when the folder is released.
-    pub(crate) fn entrance(&mut self) -> Arc<Entrance> {
-        Arc::clone(self.entrance.get_or_insert_with(|| Arc::new(Entrance::of(&self.path))))
+    pub(crate) fn owner_socket(&mut self) -> Arc<OwnerSocket> {
+        Arc::clone(self.owner_socket.get_or_insert_with(|| Arc::new(OwnerSocket::new(&self.path))))
     }
 
     /// Returns the path of the folder.
@@ -121,11 +122,11 @@ impl DataFolder {
         disk: &dyn Disk,
         keep: impl Fn(&str) -> bool,
     ) -> Result<(), StorageError> {
-        let folder = self.incoming();
-        let failed = |error| StorageError::io("clear", &folder, error);
-        let names = disk.read_dir(&folder).map_err(failed)?;
+        let directory = self.incoming();
+        let failed = |error| StorageError::io("clear", &directory, error);
+        let names = disk.read_dir(&directory).map_err(failed)?;
         for name in names.into_iter().filter(|name| own_files::is_snapshot(name) && !keep(name)) {
-            disk.remove(&folder.join(name)).map_err(failed)?;
+            disk.remove(&directory.join(name)).map_err(failed)?;
         }
         Ok(())
     }
@@ -150,11 +151,11 @@ impl DataFolder {
     }
 }
 
-impl Drop for DataFolder {
+impl Drop for DataDirectory {
     fn drop(&mut self) {
         // Shut before the lock is released: the next holder has an entrance of its own.
-        if let Some(entrance) = &self.entrance {
-            entrance.shut();
+        if let Some(owner_socket) = &self.owner_socket {
+            owner_socket.shut();
         }
     }
 }
@@ -162,37 +163,37 @@ impl Drop for DataFolder {
 /// Takes the lock; the error names the process that has it.
 ///
 /// The lock is the operating system's, so it ends with its process; the text in `LOCK` only names it.
-fn lock(folder: &Path, disk: &dyn Disk) -> Result<Lock, StorageError> {
-    let path = folder.join("LOCK");
+fn lock(directory: &Path, disk: &dyn Disk) -> Result<Lock, StorageError> {
+    let path = directory.join("LOCK");
     let failed = |error| StorageError::io("lock", &path, error);
     let file = disk.open(&path, true).map_err(failed)?;
     if !file.try_lock().map_err(failed)? {
-        let Holder { pid, since, program, host } = Holder::read(file.as_ref());
+        let LockOwner { pid, since, program, host } = LockOwner::read(file.as_ref());
         // A container of this machine has another name, but its socket answers.
-        if host::is_other(&host) && socket::knock(folder).is_err() {
+        if host::is_other(&host) && socket::probe(directory).is_err() {
             return Err(host::refusal(
-                folder,
+                directory,
                 &format!("process {pid} (`{program}`) on host `{host}` has it open"),
             ));
         }
-        return Err(StorageError::InUse { path: folder.to_owned(), pid, program, since });
+        return Err(StorageError::InUse { path: directory.to_owned(), pid, program, since });
     }
     let lock = Lock::new(file);
     if !cfg!(simulation) {
-        host::claim(folder)?;
+        host::claim(directory)?;
     }
     // The text only informs other processes, so a full disk does not keep the folder from being read.
-    let _told = lock.file.set_len(0).and_then(|()| lock.file.write_all_at(holder().as_bytes(), 0));
+    let _ignored = lock.file.set_len(0).and_then(|()| lock.file.write_all_at(lock_line().as_bytes(), 0));
     Ok(lock)
 }
 
 /// Returns the text that names the last holder of a folder; empty if there is none.
-pub(crate) fn lock_text(folder: &Path, disk: &dyn Disk) -> String {
-    read_if_present(&folder.join("LOCK"), disk).ok().flatten().unwrap_or_default()
+pub(crate) fn lock_text(directory: &Path, disk: &dyn Disk) -> String {
+    read_if_present(&directory.join("LOCK"), disk).ok().flatten().unwrap_or_default()
 }
 
 /// The process that holds a folder, as `LOCK` names it.
-pub(crate) struct Holder {
+pub(crate) struct LockOwner {
     /// The number of the process; 0 if `LOCK` does not have it.
     pub(crate) pid: u32,
     /// The time at which it opened the folder, in seconds since 1970.
@@ -202,10 +203,10 @@ pub(crate) struct Holder {
     host: String,
 }
 
-impl Holder {
-    /// Reads the process that holds this folder, or held it last.
-    pub(crate) fn of(folder: &Path) -> Self {
-        match ReadOnlyDisk.open(&folder.join("LOCK"), false) {
+impl LockOwner {
+    /// Reads the process that holds this directory, or held it last.
+    pub(crate) fn from_directory(directory: &Path) -> Self {
+        match ReadOnlyDisk.open(&directory.join("LOCK"), false) {
             Ok(file) => Self::read(file.as_ref()),
             Err(_) => Self::parse(""),
         }
@@ -229,7 +230,7 @@ impl Holder {
 }
 
 /// Returns the text for `LOCK`, which names this process; in a simulation it is always the same.
-fn holder() -> String {
+fn lock_line() -> String {
     if cfg!(simulation) {
         return "0\n0\nsimulation\n".to_owned();
     }
@@ -242,18 +243,22 @@ fn holder() -> String {
 }
 
 /// Marks a folder as one that versions without merges cannot open.
-pub(crate) fn allow_merges(folder: &Path, disk: &dyn Disk) -> Result<(), StorageError> {
-    raise_format(folder, MERGES_VERSION, disk)
+pub(crate) fn allow_merges(directory: &Path, disk: &dyn Disk) -> Result<(), StorageError> {
+    raise_format(directory, MERGES_VERSION, disk)
 }
 
 /// Returns whether [`allow_merges`] has marked a folder.
-pub(crate) fn allows_merges(folder: &Path, disk: &dyn Disk) -> bool {
-    check_format(folder, disk).is_ok_and(|format| format.version >= MERGES_VERSION)
+pub(crate) fn allows_merges(directory: &Path, disk: &dyn Disk) -> bool {
+    check_format(directory, disk).is_ok_and(|format| format.version >= MERGES_VERSION)
 }
 
-fn raise_format(folder: &Path, version: u32, disk: &dyn Disk) -> Result<(), StorageError> {
-    let format = check_format(folder, disk)?;
-    if format.version < version { write_format(folder, Format { version, ..format }, disk) } else { Ok(()) }
+fn raise_format(directory: &Path, version: u32, disk: &dyn Disk) -> Result<(), StorageError> {
+    let format = check_format(directory, disk)?;
+    if format.version < version {
+        write_format(directory, Format { version, ..format }, disk)
+    } else {
+        Ok(())
+    }
 }
 
 /// The content of `FORMAT`.
@@ -265,11 +270,11 @@ struct Format {
 }
 
 /// Reads `FORMAT`, or writes it if the folder is new.
-fn check_format(folder: &Path, disk: &dyn Disk) -> Result<Format, StorageError> {
-    let path = folder.join("FORMAT");
+fn check_format(directory: &Path, disk: &dyn Disk) -> Result<Format, StorageError> {
+    let path = directory.join("FORMAT");
     let Some(text) = read_if_present(&path, disk)? else {
-        let format = Format { version: FORMAT_VERSION, is_encrypted: keys::initialize(folder, disk)? };
-        return write_format(folder, format, disk).map(|()| format);
+        let format = Format { version: FORMAT_VERSION, is_encrypted: keys::initialize(directory, disk)? };
+        return write_format(directory, format, disk).map(|()| format);
     };
     let version = text.strip_prefix("genomdb data folder, format ").map(str::trim_end);
     match version.map(str::parse::<u32>) {
@@ -285,21 +290,26 @@ fn check_format(folder: &Path, disk: &dyn Disk) -> Result<Format, StorageError> 
     }
 }
 
-fn write_format(folder: &Path, format: Format, disk: &dyn Disk) -> Result<(), StorageError> {
+fn write_format(directory: &Path, format: Format, disk: &dyn Disk) -> Result<(), StorageError> {
     let version = format.version + if format.is_encrypted { ENCRYPTED_STEP } else { 0 };
-    write_text(folder, "FORMAT", &format!("genomdb data folder, format {version}\n"), disk)
+    write_text(directory, "FORMAT", &format!("genomdb data folder, format {version}\n"), disk)
 }
 
 /// Replaces a file durably; a crash leaves the old text or the new one.
-pub(crate) fn write_text(folder: &Path, name: &str, text: &str, disk: &dyn Disk) -> Result<(), StorageError> {
-    let (path, draft) = (folder.join(name), folder.join(name).with_extension("new"));
+pub(crate) fn write_text(
+    directory: &Path,
+    name: &str,
+    text: &str,
+    disk: &dyn Disk,
+) -> Result<(), StorageError> {
+    let (path, draft) = (directory.join(name), directory.join(name).with_extension("new"));
     let written = (|| {
         let file = disk.open(&draft, true)?;
         file.set_len(0)?;
         file.write_all_at(text.as_bytes(), 0)?;
         file.sync_data()?;
         disk.rename(&draft, &path)?;
-        disk.sync_dir(folder)
+        disk.sync_dir(directory)
     })();
     written.map_err(|error| StorageError::io("write", &path, error))
 }
@@ -326,12 +336,12 @@ mod tests {
     fn only_its_process_ends_a_lock_whose_file_stays_open() {
         let disk = crate::Config::default().disk;
         for is_fork in [false, true] {
-            let folder = tempfile::tempdir().unwrap();
-            let mut first = lock(folder.path(), disk.as_ref()).unwrap();
+            let directory = tempfile::tempdir().unwrap();
+            let mut first = lock(directory.path(), disk.as_ref()).unwrap();
             first.process += u32::from(is_fork);
             let _inherited = Arc::clone(&first.file);
             drop(first);
-            assert_eq!(lock(folder.path(), disk.as_ref()).is_err(), is_fork);
+            assert_eq!(lock(directory.path(), disk.as_ref()).is_err(), is_fork);
         }
     }
 }

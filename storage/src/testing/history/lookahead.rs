@@ -15,7 +15,7 @@ use super::{
 };
 
 /// The slots that the operations which are not taken yet need and bring about.
-pub(super) struct Outlook<'a> {
+pub(super) struct Lookahead<'a> {
     prepared: &'a Prepared,
     /// For each slot, the number of answers that need it, and of operations that can bring it about.
     demand: Vec<u32>,
@@ -36,20 +36,20 @@ struct Pops {
     unknown_left: usize,
 }
 
-impl<'a> Outlook<'a> {
+impl<'a> Lookahead<'a> {
     pub(super) fn new(prepared: &'a Prepared) -> Self {
-        let mut outlook = Self {
+        let mut lookahead = Self {
             prepared,
             demand: vec![0; prepared.slots()],
             supply: vec![0; prepared.slots()],
             numbers: BTreeMap::new(),
-            pops: Pops::of(prepared),
+            pops: Pops::new(prepared),
         };
-        prepared.operations.iter().for_each(|operation| outlook.give_back(operation));
-        if let Some(pops) = &mut outlook.pops {
+        prepared.operations.iter().for_each(|operation| lookahead.give_back(operation));
+        if let Some(pops) = &mut lookahead.pops {
             pops.unknown_left = pops.unknown.len();
         }
-        outlook
+        lookahead
     }
 
     /// Notes that an operation is taken.
@@ -131,7 +131,7 @@ impl<'a> Outlook<'a> {
 }
 
 impl Pops {
-    fn of(prepared: &Prepared) -> Option<Self> {
+    fn new(prepared: &Prepared) -> Option<Self> {
         let (mut of, mut unknown, mut pushes) = (BTreeMap::new(), Vec::new(), BTreeMap::<_, u32>::new());
         let mut twice = Vec::new();
         for operation in &prepared.operations {

@@ -11,7 +11,7 @@ use futures_util::future::BoxFuture;
 use super::embedded::Embedded;
 use crate::{
     config::Config,
-    data_folder::{DataFolder, socket::Entrance},
+    data_directory::{DataDirectory, socket::OwnerSocket},
     error::StorageError,
     network::{Handler, Identity, Lane, NetworkOptions, Server},
     node::{NodeHandler, NodeIdentity},
@@ -20,26 +20,26 @@ use crate::{
 };
 
 /// A folder of this process, and the threads that answer guests.
-pub(super) struct Holder {
+pub(super) struct Owner {
     embedded: Arc<Embedded>,
     /// None where guests cannot connect: not every file system has sockets.
-    guests: Option<Threads>,
+    clients: Option<Threads>,
 }
 
-impl Holder {
+impl Owner {
     /// Opens a folder, and lets guests in when its log is applied.
     pub(super) fn open(path: &Path, config: &Config) -> Result<Self, StorageError> {
-        let mut folder = DataFolder::open(path, config.disk.as_ref())?;
-        let entrance = folder.entrance();
-        let (embedded, is_replayed) = Embedded::within(folder, config.clone())?;
+        let mut directory = DataDirectory::open(path, config.disk.as_ref())?;
+        let owner_socket = directory.owner_socket();
+        let (embedded, is_replayed) = Embedded::within(directory, config.clone())?;
         let embedded = Arc::new(embedded);
         if is_replayed && let Err(error) = embedded.checkpoint() {
             tracing::warn!(%error, "what a crash left in the log stays there");
         }
-        let guests = answer_guests(&embedded, &entrance, path, config);
-        let guests =
-            guests.inspect_err(|error| tracing::debug!(%error, "other processes cannot connect")).ok();
-        Ok(Self { embedded, guests })
+        let clients = serve_clients(&embedded, &owner_socket, path, config);
+        let clients =
+            clients.inspect_err(|error| tracing::debug!(%error, "other processes cannot connect")).ok();
+        Ok(Self { embedded, clients })
     }
 
     pub(super) const fn embedded(&self) -> &Arc<Embedded> {
@@ -49,14 +49,14 @@ impl Holder {
     /// Releases the folder; guests are answered until then. Blocks.
     pub(super) fn close(&self) -> Result<(), StorageError> {
         let closed = self.embedded.close();
-        if let Some(threads) = &self.guests {
+        if let Some(threads) = &self.clients {
             threads.stop();
         }
         closed
     }
 }
 
-impl Drop for Holder {
+impl Drop for Owner {
     fn drop(&mut self) {
         if let Err(error) = self.close() {
             tracing::warn!(%error, "the store was not closed cleanly; the log has what is missing");
@@ -64,9 +64,9 @@ impl Drop for Holder {
     }
 }
 
-fn answer_guests(
+fn serve_clients(
     embedded: &Arc<Embedded>,
-    entrance: &Entrance,
+    owner_socket: &OwnerSocket,
     path: &Path,
     config: &Config,
 ) -> Result<Threads, StorageError> {
@@ -74,12 +74,12 @@ fn answer_guests(
     let identity =
         identity.ok_or_else(|| StorageError::corrupt(path.join("NODE"), 0, "the file is missing"))?;
     let threads = Threads::start("guests")?;
-    let listener = entrance.open().map_err(|error| StorageError::io("listen in", path, error))?;
+    let listener = owner_socket.open().map_err(|error| StorageError::io("listen in", path, error))?;
     let server = {
         let _entered = threads.handle().enter();
-        let handler = Arc::new(GuestHandler(Arc::downgrade(embedded)));
+        let handler = Arc::new(LocalHandler(Arc::downgrade(embedded)));
         let identity = Identity::new(identity.node, identity.cluster);
-        Server::local(listener, handler, identity, NetworkOptions::of(config))
+        Server::local(listener, handler, identity, NetworkOptions::from_config(config))
     };
     let server = server.map_err(|error| StorageError::io("listen in", path, error))?;
     drop(threads.handle().spawn(async move {
@@ -92,9 +92,9 @@ fn answer_guests(
 }
 
 /// Answers guests; the node begins to run with their first request.
-struct GuestHandler(Weak<Embedded>);
+struct LocalHandler(Weak<Embedded>);
 
-impl Handler for GuestHandler {
+impl Handler for LocalHandler {
     fn handle(&self, lane: Lane, request: Bytes) -> BoxFuture<'static, Bytes> {
         let embedded = self.0.upgrade();
         Box::pin(async move {

@@ -11,7 +11,7 @@ use crate::{
 
 /// The answer of a node to a request.
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub(crate) enum Answer {
+pub(crate) enum Reply {
     /// The request was carried out, and has no result.
     Done,
     Identity(Identity),
@@ -81,7 +81,7 @@ fn write_next<E>(writer: &mut Writer, page: &ScanPage<E>) {
     writer.option(page.next.as_ref(), write_key_range);
 }
 
-impl Answer {
+impl Reply {
     /// Returns about how many bytes the answer takes.
     pub(super) fn size_hint(&self) -> usize {
         const OTHERS: usize = 64;

@@ -15,7 +15,7 @@ use std::{
 };
 
 use crate::{
-    data_folder::own_files::is_quarantine, data_folder::write_text, disk::Disk, error::StorageError,
+    data_directory::own_files::is_quarantine, data_directory::write_text, disk::Disk, error::StorageError,
     kv::Timestamp, node::NodeIdentity,
 };
 
@@ -25,25 +25,25 @@ const PREFIX: &str = "damaged-";
 
 /// Damage that is being set aside.
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub(crate) struct SetAside {
+pub(crate) struct Quarantine {
     /// The time at which setting aside began, in ms since 1970.
     since: u64,
 }
 
-impl SetAside {
+impl Quarantine {
     /// Notes durably that log and state are to be set aside; the next opening moves them.
-    pub(crate) fn begin(folder: &Path, now: Timestamp, disk: &dyn Disk) -> Result<Self, StorageError> {
+    pub(crate) fn begin(directory: &Path, now: Timestamp, disk: &dyn Disk) -> Result<Self, StorageError> {
         let begun = Self { since: now.0 };
-        let names = disk.read_dir(folder).map_err(|error| StorageError::io("list", folder, error))?;
+        let names = disk.read_dir(directory).map_err(|error| StorageError::io("list", directory, error))?;
         if let Some(earlier) = names.iter().find(|name| name.starts_with(PREFIX)) {
-            tracing::warn!(earlier, folder = %folder.display(), "quarantined files are using disk space");
+            tracing::warn!(earlier, folder = %directory.display(), "quarantined files are using disk space");
         }
-        write_text(folder, "ASIDE", &format!("{PREFIX}{}\n", begun.since), disk).map(|()| begun)
+        write_text(directory, "ASIDE", &format!("{PREFIX}{}\n", begun.since), disk).map(|()| begun)
     }
 
     /// Reads `ASIDE`, which is there while setting aside is not finished.
-    pub(crate) fn begun(folder: &Path, disk: &dyn Disk) -> Result<Option<Self>, StorageError> {
-        let path = folder.join("ASIDE");
+    pub(crate) fn begun(directory: &Path, disk: &dyn Disk) -> Result<Option<Self>, StorageError> {
+        let path = directory.join("ASIDE");
         let failed = |error| StorageError::io("read", &path, error);
         let file = match disk.open(&path, false) {
             Ok(file) => file,
@@ -60,22 +60,22 @@ impl SetAside {
     }
 
     /// Returns the folder that gets the damaged files.
-    pub(crate) fn target(&self, folder: &Path) -> PathBuf {
-        folder.join(format!("{PREFIX}{}", self.since))
+    pub(crate) fn target(&self, directory: &Path) -> PathBuf {
+        directory.join(format!("{PREFIX}{}", self.since))
     }
 
     /// Moves the files, and gives the node a higher incarnation. Can be repeated after a crash.
     pub(crate) fn carry_out(
         &self,
-        folder: &Path,
+        directory: &Path,
         identity: NodeIdentity,
         disk: &dyn Disk,
     ) -> Result<NodeIdentity, StorageError> {
-        self.move_files(folder, disk)?;
+        self.move_files(directory, disk)?;
         // HEAL-1: the votes are gone with the log, so the state must be too.
         let incarnation = identity.incarnation.saturating_add(1).max(self.since);
         let identity = NodeIdentity { incarnation, ..identity };
-        identity.write(folder, disk)?;
+        identity.write(directory, disk)?;
         Ok(identity)
     }
 
@@ -85,10 +85,10 @@ impl SetAside {
     }
 
     /// Moves the log and the state. Can be repeated after a crash.
-    pub(crate) fn move_files(&self, folder: &Path, disk: &dyn Disk) -> Result<(), StorageError> {
-        let target = self.target(folder);
+    pub(crate) fn move_files(&self, directory: &Path, disk: &dyn Disk) -> Result<(), StorageError> {
+        let target = self.target(directory);
         let moved = ["wal", "state"].iter().try_for_each(|part| {
-            let (from, to) = (folder.join(part), target.join(part));
+            let (from, to) = (directory.join(part), target.join(part));
             disk.create_dir(&to)?;
             let there = disk.read_dir(&to)?;
             for name in disk.read_dir(&from)? {
@@ -104,17 +104,17 @@ impl SetAside {
     }
 
     /// Removes `ASIDE`, durably: the node has its empty state.
-    pub(crate) fn finish(self, folder: &Path, disk: &dyn Disk) -> Result<(), StorageError> {
-        let path = folder.join("ASIDE");
-        let removed = disk.remove(&path).and_then(|()| disk.sync_dir(folder));
+    pub(crate) fn finish(self, directory: &Path, disk: &dyn Disk) -> Result<(), StorageError> {
+        let path = directory.join("ASIDE");
+        let removed = disk.remove(&path).and_then(|()| disk.sync_dir(directory));
         removed.map_err(|error| StorageError::io("remove", &path, error))
     }
 }
 
 /// Deletes all quarantined files of a data folder.
-pub(crate) fn remove_quarantined(folder: &Path, disk: &dyn Disk) -> Result<(), StorageError> {
-    let names = disk.read_dir(folder).map_err(|error| StorageError::io("list", folder, error))?;
-    for target in names.iter().filter(|name| is_quarantine(name)).map(|name| folder.join(name)) {
+pub(crate) fn remove_quarantined(directory: &Path, disk: &dyn Disk) -> Result<(), StorageError> {
+    let names = disk.read_dir(directory).map_err(|error| StorageError::io("list", directory, error))?;
+    for target in names.iter().filter(|name| is_quarantine(name)).map(|name| directory.join(name)) {
         let removed = (|| {
             for part in disk.read_dir(&target)?.iter().map(|part| target.join(part)) {
                 disk.read_dir(&part)?.iter().try_for_each(|name| disk.remove(&part.join(name)))?;
@@ -134,19 +134,19 @@ mod tests {
     use super::*;
     use crate::{
         config::Config,
-        data_folder::DataFolder,
+        data_directory::DataDirectory,
         node::Opened,
         range::NodeId,
         testing::{Fault, SimulatedDisk},
     };
 
-    const FOLDER: &str = "/data";
+    const DIRECTORY: &str = "/data";
     const NOW: Timestamp = Timestamp(1_000);
 
     fn open(disk: &SimulatedDisk, founds: bool) -> Result<Opened, StorageError> {
         let config = Config { cache_bytes: 1 << 20, disk: Arc::new(disk.clone()), ..Config::default() };
         let new = NodeIdentity { node: NodeId(4), cluster: 9, incarnation: 2_000 };
-        Opened::open(DataFolder::open(Path::new(FOLDER), disk)?, config, new, founds)
+        Opened::open(DataDirectory::open(Path::new(DIRECTORY), disk)?, config, new, founds)
     }
 
     /// A disk with a node whose state is damaged.
@@ -154,12 +154,12 @@ mod tests {
         let disk = SimulatedDisk::new();
         open(&disk, true).unwrap().close();
         let disk = disk.after_kill();
-        assert!(disk.flip(&Path::new(FOLDER).join("state/0.redb"), 64 + 9, 1));
+        assert!(disk.flip(&Path::new(DIRECTORY).join("state/0.redb"), 64 + 9, 1));
         disk.after_kill()
     }
 
-    fn kept(disk: &SimulatedDisk, name: &str) -> bool {
-        let path = Path::new(FOLDER).join("damaged-1000").join(name);
+    fn is_quarantined(disk: &SimulatedDisk, name: &str) -> bool {
+        let path = Path::new(DIRECTORY).join("damaged-1000").join(name);
         disk.files().iter().any(|(file, _)| *file == path)
     }
 
@@ -171,7 +171,7 @@ mod tests {
         for number in 0.. {
             let disk = damaged();
             disk.inject(Fault::Crash(number));
-            let begun = SetAside::begin(Path::new(FOLDER), NOW, &disk).and_then(|_| open(&disk, false));
+            let begun = Quarantine::begin(Path::new(DIRECTORY), NOW, &disk).and_then(|_| open(&disk, false));
             let opened = begun.map(|opened| opened.close()).is_ok();
             let disk = disk.after_power_cut(number);
             match open(&disk, false) {
@@ -179,7 +179,10 @@ mod tests {
                     assert_eq!(opened.store.groups().unwrap(), []);
                     assert!(opened.identity.incarnation > 2_000);
                     assert_eq!((opened.identity.node, opened.identity.cluster), (NodeId(4), 9));
-                    assert!(kept(&disk, "state/0.redb") && kept(&disk, "state/0.sums"), "crash at {number}");
+                    assert!(
+                        is_quarantined(&disk, "state/0.redb") && is_quarantined(&disk, "state/0.sums"),
+                        "crash at {number}"
+                    );
                 }
                 Err(error) => assert!(error.is_damage() && !opened, "crash at {number}: {error}"),
             }
@@ -192,15 +195,15 @@ mod tests {
     }
 
     #[test]
-    fn a_folder_that_lost_its_state_is_damaged() {
+    fn a_directory_that_lost_its_state_is_damaged() {
         let disk = SimulatedDisk::new();
         open(&disk, true).unwrap().close();
-        disk.remove(&Path::new(FOLDER).join("state/0.redb")).unwrap();
+        disk.remove(&Path::new(DIRECTORY).join("state/0.redb")).unwrap();
         for founds in [true, false] {
             let error = open(&disk.after_kill(), founds).map(|_| ()).unwrap_err();
             assert!(error.is_damage(), "{error}");
         }
-        SetAside::begin(Path::new(FOLDER), NOW, &disk).unwrap();
+        Quarantine::begin(Path::new(DIRECTORY), NOW, &disk).unwrap();
         let error = open(&disk.after_kill(), true).map(|_| ()).unwrap_err();
         assert!(matches!(error, StorageError::Member { .. }), "{error}");
         assert_eq!(open(&disk.after_kill(), false).unwrap().store.groups().unwrap(), []);

@@ -6,37 +6,37 @@ use parking_lot::Mutex;
 
 use crate::{
     config::Config,
-    data_folder::{Holder, socket},
+    data_directory::{LockOwner, socket},
     error::StorageError,
     node::Opened,
     state::{Store, View},
 };
 
 /// The time for which a reader tries to be quicker than the writers.
-const PATIENCE: Duration = Duration::from_secs(10);
+const READ_TIMEOUT: Duration = Duration::from_secs(10);
 const PAUSE: Duration = Duration::from_millis(5);
 
 /// A folder that is read as it was when its state was last made durable: within a second of now.
 #[derive(Debug)]
-pub(super) struct Onlooker {
-    folder: PathBuf,
+pub(super) struct ReadOnlyClient {
+    directory: PathBuf,
     config: Config,
     /// The state as of the last look.
     seen: Mutex<Option<Arc<Store>>>,
 }
 
-impl Onlooker {
+impl ReadOnlyClient {
     /// Looks at a folder for the first time.
-    pub(super) fn open(folder: PathBuf, config: Config) -> Result<Self, StorageError> {
-        let onlooker = Self { folder, config, seen: Mutex::new(None) };
-        onlooker.read(|_| Ok(()))?;
-        Ok(onlooker)
+    pub(super) fn open(directory: PathBuf, config: Config) -> Result<Self, StorageError> {
+        let read_only = Self { directory, config, seen: Mutex::new(None) };
+        read_only.read(|_| Ok(()))?;
+        Ok(read_only)
     }
 
     /// Reads a moment of the state. Blocks, and reads again if the folder was changed meanwhile.
     pub(super) fn read<T>(&self, read: impl Fn(&View) -> Result<T, StorageError>) -> Result<T, StorageError> {
         let clock = &self.config.clock;
-        let deadline = clock.now() + PATIENCE;
+        let deadline = clock.now() + READ_TIMEOUT;
         loop {
             let is_late = clock.now() >= deadline;
             let done = match self.store(is_late) {
@@ -69,10 +69,10 @@ impl Onlooker {
             return Ok(Arc::clone(store));
         }
         *seen = None;
-        let was_open = socket::is_open(&self.folder);
-        let (store, is_free) = Opened::look(&self.folder, &self.config)?;
+        let was_open = socket::is_open(&self.directory);
+        let (store, is_free) = Opened::look(&self.directory, &self.config)?;
         // A holder that lets nobody in yet may still have to apply the log of a crash.
-        let is_whole = was_open && socket::is_open(&self.folder) && !store.pages().is_outdated();
+        let is_whole = was_open && socket::is_open(&self.directory) && !store.pages().is_outdated();
         if !is_free && !is_whole && !at_last {
             return Err(self.in_use());
         }
@@ -80,8 +80,8 @@ impl Onlooker {
     }
 
     fn in_use(&self) -> StorageError {
-        let Holder { pid, since, program, .. } = Holder::of(&self.folder);
-        StorageError::InUse { path: self.folder.clone(), pid, program, since }
+        let LockOwner { pid, since, program, .. } = LockOwner::from_directory(&self.directory);
+        StorageError::InUse { path: self.directory.clone(), pid, program, since }
     }
 }
 
@@ -108,10 +108,10 @@ mod tests {
     }
 
     /// Returns the number that all keys have, if the state has them; those of one batch are of one moment.
-    fn read(onlooker: &Onlooker) -> Option<u32> {
+    fn read(read_only: &ReadOnlyClient) -> Option<u32> {
         let keys: Vec<Key> = (0..KEYS).map(|key| format!("key{key:03}").into()).collect();
-        let now = onlooker.config.clock.wall();
-        let found = onlooker.read(|view| view.batch_get(Space::User, &keys, now)).unwrap().found;
+        let now = read_only.config.clock.wall();
+        let found = read_only.read(|view| view.batch_get(Space::User, &keys, now)).unwrap().result;
         let number = |value: &Option<Value>| Some(u32::from_le_bytes(*value.as_ref()?.first_chunk()?));
         let numbers: Vec<_> = found.iter().map(number).collect();
         assert!(numbers.iter().all(|number| *number == numbers[0]), "of several moments: {numbers:?}");
@@ -120,30 +120,30 @@ mod tests {
 
     /// STATE-3: beside a writer that makes a checkpoint after every few writes, each read is of one moment.
     #[test]
-    fn what_is_read_beside_a_writer_is_of_one_moment() {
-        check_beside_a_writer(Config::default());
-        check_beside_a_writer(
+    fn what_is_read_during_writes_is_of_one_moment() {
+        check_concurrent_reads(Config::default());
+        check_concurrent_reads(
             Config::default().with_encryption(crate::Keyring::parse(&"a".repeat(64)).unwrap()),
         );
     }
 
-    fn check_beside_a_writer(config: Config) {
+    fn check_concurrent_reads(config: Config) {
         const LAST: u32 = 300;
-        let folder = tempfile::tempdir().unwrap();
+        let directory = tempfile::tempdir().unwrap();
         let config = Config { checkpoint_bytes: 1 << 20, cache_bytes: 1 << 20, ..config };
-        let storage = Storage::share(folder.path(), config.clone()).unwrap();
+        let storage = Storage::share(directory.path(), config.clone()).unwrap();
         storage.write_blocking(batch(0)).unwrap();
         let began = Instant::now();
         thread::scope(|scope| {
             let writer =
                 scope.spawn(|| (1..=LAST).for_each(|number| storage.write_blocking(batch(number)).unwrap()));
-            let open = || Onlooker::open(folder.path().to_owned(), config.clone()).unwrap();
-            let mut onlooker = open();
+            let open = || ReadOnlyClient::open(directory.path().to_owned(), config.clone()).unwrap();
+            let mut read_only = open();
             let (mut last, mut changes) = (0, 0);
             while last < LAST {
                 // The file may change while it is opened, too.
-                onlooker = if last % 2 == 0 { open() } else { onlooker };
-                let number = read(&onlooker).unwrap_or(0);
+                read_only = if last % 2 == 0 { open() } else { read_only };
+                let number = read(&read_only).unwrap_or(0);
                 assert!(last <= number, "{number} after {last}");
                 changes += u32::from(last != number);
                 last = number;
@@ -156,8 +156,8 @@ mod tests {
 
     #[test]
     fn what_a_crash_left_in_the_log_is_read_and_stays_there() {
-        let folder = tempfile::tempdir().unwrap();
-        let (data, copy) = (folder.path().join("data"), folder.path().join("copy"));
+        let directory = tempfile::tempdir().unwrap();
+        let (data, copy) = (directory.path().join("data"), directory.path().join("copy"));
         let config = Config { checkpoint_interval: Duration::from_secs(3600), ..Config::default() };
         let storage = Storage::share(&data, config.clone()).unwrap();
         storage.write_blocking(batch(7)).unwrap();
@@ -171,8 +171,8 @@ mod tests {
             }
         }
         for _ in 0..2 {
-            let onlooker = Onlooker::open(copy.clone(), config.clone()).unwrap();
-            assert_eq!(read(&onlooker), Some(7));
+            let read_only = ReadOnlyClient::open(copy.clone(), config.clone()).unwrap();
+            assert_eq!(read(&read_only), Some(7));
         }
     }
 }

@@ -31,13 +31,13 @@ pub(super) fn is_other(host: &str) -> bool {
 }
 
 /// Returns the error of a process that would write beside another host.
-pub(super) fn refusal(folder: &Path, cause: &str) -> StorageError {
+pub(super) fn refusal(directory: &Path, cause: &str) -> StorageError {
     let reason = format!(
         "{cause}. Only one host writes to a data directory: run `genomdb serve` there and use --host, or `genomdb pack` \
          here and `genomdb adopt` there"
     );
     let source = Arc::new(io::Error::new(io::ErrorKind::ResourceBusy, reason));
-    StorageError::Io { operation: "write to", path: folder.to_owned(), source }
+    StorageError::Io { operation: "write to", path: directory.to_owned(), source }
 }
 
 /// Whether an error is a [`refusal`].
@@ -46,16 +46,16 @@ pub(crate) fn is_refusal(error: &StorageError) -> bool {
 }
 
 /// Claims a folder for this host, if the locks of its file system do not reach the others.
-pub(super) fn claim(folder: &Path) -> Result<(), StorageError> {
+pub(super) fn claim(directory: &Path) -> Result<(), StorageError> {
     let mounts = || fs::read_to_string("/proc/self/mounts").unwrap_or_default();
-    match folder.canonicalize().is_ok_and(|path| has_local_locks(&mounts(), &path)) {
-        true => claim_for(folder, host_name()),
+    match directory.canonicalize().is_ok_and(|path| has_local_locks(&mounts(), &path)) {
+        true => claim_for(directory, host_name()),
         false => Ok(()),
     }
 }
 
-fn claim_for(folder: &Path, host: &str) -> Result<(), StorageError> {
-    let path = folder.join(CLAIM);
+fn claim_for(directory: &Path, host: &str) -> Result<(), StorageError> {
+    let path = directory.join(CLAIM);
     let owner = match fs::File::create_new(&path) {
         Ok(mut file) => writeln!(file, "{host}").and_then(|()| file.sync_all()).map(|()| host.to_owned()),
         Err(error) if error.kind() == io::ErrorKind::AlreadyExists => fs::read_to_string(&path),
@@ -64,7 +64,7 @@ fn claim_for(folder: &Path, host: &str) -> Result<(), StorageError> {
     match owner.map_err(|error| StorageError::io("write", &path, error))?.trim() {
         owner if owner == host => Ok(()),
         owner => Err(refusal(
-            folder,
+            directory,
             &format!(
                 "it belongs to host `{owner}`, since the locks of its file system do not reach other hosts; delete its \
                  file {CLAIM} if that host no longer uses it"
@@ -82,7 +82,7 @@ fn has_local_locks(mounts: &str, path: &Path) -> bool {
     let innermost =
         mounts.filter(|(point, ..)| path.starts_with(point)).max_by_key(|(point, ..)| point.len());
     innermost.is_some_and(|(_, kind, options)| {
-        let has = |wanted: &[&str]| options.split(',').any(|option| wanted.contains(&option));
+        let has = |names: &[&str]| options.split(',').any(|option| names.contains(&option));
         match kind {
             "nfs" | "nfs4" => has(&["nolock", "local_lock=all", "local_lock=flock"]),
             "lustre" => has(&["localflock"]),
@@ -108,10 +108,10 @@ mod tests {
     }
 
     #[test]
-    fn the_first_host_keeps_the_folder() {
-        let folder = tempfile::tempdir().unwrap();
-        claim_for(folder.path(), "node1").and_then(|()| claim_for(folder.path(), "node1")).unwrap();
-        let error = claim_for(folder.path(), "node2").unwrap_err();
+    fn the_first_host_keeps_the_directory() {
+        let directory = tempfile::tempdir().unwrap();
+        claim_for(directory.path(), "node1").and_then(|()| claim_for(directory.path(), "node1")).unwrap();
+        let error = claim_for(directory.path(), "node2").unwrap_err();
         let StorageError::Io { source, .. } = &error else { panic!("{error}") };
         assert!(is_refusal(&error) && source.to_string().contains("host `node1`"), "{source}");
     }

@@ -6,7 +6,7 @@ use super::{Opened, has_all_alone, log_options, replay};
 use crate::{
     clock::ClusterClock,
     config::Config,
-    data_folder::DataFolder,
+    data_directory::DataDirectory,
     disk::{ReadOnlyDisk, with_keys},
     error::StorageError,
     health::Health,
@@ -17,14 +17,15 @@ use crate::{
 
 impl Opened {
     /// Returns the state of a locked folder with all entries of its log, committed or not. They are applied in memory.
-    pub(crate) fn survivor(folder: &DataFolder, config: &Config) -> Result<Arc<Store>, StorageError> {
+    pub(crate) fn survivor(directory: &DataDirectory, config: &Config) -> Result<Arc<Store>, StorageError> {
         let disk = with_keys(Arc::new(ReadOnlyDisk), config.disk.keys().cloned());
         let config = Config { disk: disk.clone(), ..config.clone() };
-        let store = Store::open(folder.state(), disk, config.cache_bytes)?;
-        let store = store.ok_or_else(|| StorageError::corrupt(folder.state(), 0, "the file is missing"))?;
+        let store = Store::open(directory.state(), disk, config.cache_bytes)?;
+        let store =
+            store.ok_or_else(|| StorageError::corrupt(directory.state(), 0, "the file is missing"))?;
         let live = store.groups()?.into_iter().filter(|group| group.phase == Phase::Live);
         let applied = live.map(|group| (group.descriptor.id, group.applied)).collect();
-        let (log, _worker) = Log::open(log_options(folder, &config), &applied)?;
+        let (log, _worker) = Log::open(log_options(directory, &config), &applied)?;
         replay(&store, &log)?;
         Ok(Arc::new(store))
     }
@@ -39,10 +40,10 @@ impl Opened {
     pub(crate) fn look(path: &Path, config: &Config) -> Result<(Arc<Store>, bool), StorageError> {
         let disk = with_keys(Arc::new(ReadOnlyDisk), config.disk.keys().cloned());
         let config = Config { disk: disk.clone(), ..config.clone() };
-        let (folder, is_free) = DataFolder::look(path, disk.as_ref())?;
+        let (directory, is_free) = DataDirectory::look(path, disk.as_ref())?;
         let missing = |file: &str| StorageError::corrupt(path.join(file), 0, "the file is missing");
         let identity = NodeIdentity::read(path, &ReadOnlyDisk)?.ok_or_else(|| missing("NODE"))?;
-        let store = Store::open(folder.state(), disk.clone(), config.cache_bytes)?;
+        let store = Store::open(directory.state(), disk.clone(), config.cache_bytes)?;
         let store = Arc::new(store.ok_or_else(|| missing("state"))?);
         if store.old_format()?.is_some() {
             let reason = "an older version wrote the folder: whoever may write to it has to open it once";
@@ -55,11 +56,11 @@ impl Opened {
         if is_free {
             let applied: BTreeMap<_, _> =
                 store.groups()?.iter().map(|group| (group.descriptor.id, group.applied)).collect();
-            let (log, log_worker) = Log::open(log_options(&folder, &config), &applied)?;
+            let (log, log_worker) = Log::open(log_options(&directory, &config), &applied)?;
             let health = Arc::new(Health::new(path.to_owned(), disk, 0));
-            let clock = Arc::new(ClusterClock::of_node(Arc::clone(&config.clock)));
+            let clock = Arc::new(ClusterClock::for_node(Arc::clone(&config.clock)));
             let store = Arc::clone(&store);
-            let opened = Self { identity, config, clock, store, log, health, log_worker, folder };
+            let opened = Self { identity, config, clock, store, log, health, log_worker, directory };
             if !opened.is_alone()? {
                 return Err(member());
             }

@@ -21,18 +21,18 @@ const PATH_BYTES_MAX: usize = 100;
 
 /// The entrance of a folder that this process holds: a socket, while it is open.
 #[derive(Debug)]
-pub(crate) struct Entrance {
-    folder: PathBuf,
+pub(crate) struct OwnerSocket {
+    directory: PathBuf,
     /// Whether the entrance is shut for good: the socket in the folder is then another process's.
     is_shut: Mutex<bool>,
 }
 
-impl Entrance {
+impl OwnerSocket {
     /// Returns the entrance of a folder whose lock this process has; removes the socket of a dead process.
-    pub(super) fn of(folder: &Path) -> Self {
-        let entrance = Self { folder: folder.to_owned(), is_shut: Mutex::new(false) };
-        entrance.remove(NAME);
-        entrance
+    pub(super) fn new(directory: &Path) -> Self {
+        let owner_socket = Self { directory: directory.to_owned(), is_shut: Mutex::new(false) };
+        owner_socket.remove(NAME);
+        owner_socket
     }
 
     /// Listens; only processes of the same user may connect. To be called when the folder has been opened:
@@ -43,9 +43,9 @@ impl Entrance {
             return Err(io::ErrorKind::NotConnected.into());
         }
         self.remove(DRAFT);
-        let way = Way::to(&self.folder)?;
-        let listener = UnixListener::bind(way.folder.join(DRAFT))?;
-        let (draft, name) = (self.folder.join(DRAFT), self.folder.join(NAME));
+        let path = SocketPath::to(&self.directory)?;
+        let listener = UnixListener::bind(path.directory.join(DRAFT))?;
+        let (draft, name) = (self.directory.join(DRAFT), self.directory.join(NAME));
         let named = fs::set_permissions(&draft, fs::Permissions::from_mode(0o600))
             .and_then(|()| fs::rename(&draft, &name));
         named.inspect_err(|_| self.remove(DRAFT))?;
@@ -61,50 +61,50 @@ impl Entrance {
 
     fn remove(&self, name: &str) {
         // A socket that stays behind leads to no process, and is replaced.
-        let _stays = fs::remove_file(self.folder.join(name));
+        let _stays = fs::remove_file(self.directory.join(name));
     }
 }
 
 /// Whether the folder has a socket, also one that a dead process left.
-pub(crate) fn is_open(folder: &Path) -> bool {
-    folder.join(NAME).try_exists().unwrap_or(false)
+pub(crate) fn is_open(directory: &Path) -> bool {
+    directory.join(NAME).try_exists().unwrap_or(false)
 }
 
 /// Checks whether a process listens in a folder, and lets this one connect.
-pub(crate) fn knock(folder: &Path) -> io::Result<()> {
-    UnixStream::connect(Way::to(folder)?.socket()).map(drop)
+pub(crate) fn probe(directory: &Path) -> io::Result<()> {
+    UnixStream::connect(SocketPath::to(directory)?.socket()).map(drop)
 }
 
 /// A path to a folder that is UTF-8, and short enough for the address of a socket.
 #[derive(Debug)]
-pub(crate) struct Way {
-    folder: PathBuf,
+pub(crate) struct SocketPath {
+    directory: PathBuf,
     /// Whether the path is a link, which is removed with this value.
     is_link: bool,
 }
 
-impl Way {
-    pub(crate) fn to(folder: &Path) -> io::Result<Self> {
-        let folder = folder.canonicalize()?;
+impl SocketPath {
+    pub(crate) fn to(directory: &Path) -> io::Result<Self> {
+        let directory = directory.canonicalize()?;
         let is_short = |path: &OsStr| path.as_bytes().len() + 1 + DRAFT.len() <= PATH_BYTES_MAX;
-        if is_short(folder.as_os_str()) && folder.to_str().is_some() {
-            return Ok(Self { folder, is_link: false });
+        if is_short(directory.as_os_str()) && directory.to_str().is_some() {
+            return Ok(Self { directory, is_link: false });
         }
         let link = std::env::temp_dir().join(format!("genomdb-{:016x}", crate::runtime::random()));
-        symlink(&folder, &link)?;
-        Ok(Self { folder: link, is_link: true })
+        symlink(&directory, &link)?;
+        Ok(Self { directory: link, is_link: true })
     }
 
     /// The path of the socket in the folder.
     pub(crate) fn socket(&self) -> PathBuf {
-        self.folder.join(NAME)
+        self.directory.join(NAME)
     }
 }
 
-impl Drop for Way {
+impl Drop for SocketPath {
     fn drop(&mut self) {
         if self.is_link {
-            let _stays = fs::remove_file(&self.folder);
+            let _stays = fs::remove_file(&self.directory);
         }
     }
 }
@@ -114,26 +114,26 @@ mod tests {
     use super::*;
 
     #[test]
-    fn a_path_of_any_length_is_reached_and_others_are_kept_out() {
+    fn a_path_of_any_length_connects_and_others_are_refused() {
         let temporary = tempfile::tempdir().unwrap();
         for name in ["short".to_owned(), "long".repeat(50)] {
-            let folder = temporary.path().join(name);
-            fs::create_dir(&folder).unwrap();
-            assert!(knock(&folder).is_err());
-            let dead = Entrance::of(&folder);
+            let directory = temporary.path().join(name);
+            fs::create_dir(&directory).unwrap();
+            assert!(probe(&directory).is_err());
+            let dead = OwnerSocket::new(&directory);
             let listener = dead.open().unwrap();
-            knock(&folder).unwrap();
-            let mode = fs::metadata(folder.join(NAME)).unwrap().permissions().mode();
+            probe(&directory).unwrap();
+            let mode = fs::metadata(directory.join(NAME)).unwrap().permissions().mode();
             assert_eq!(mode & 0o777, 0o600);
             drop(listener);
-            assert!(is_open(&folder) && knock(&folder).is_err());
-            let entrance = Entrance::of(&folder);
-            assert!(!is_open(&folder));
-            let _listener = entrance.open().unwrap();
-            knock(&folder).unwrap();
-            entrance.shut();
-            assert!(entrance.open().is_err());
-            assert_eq!(fs::read_dir(&folder).unwrap().count(), 0);
+            assert!(is_open(&directory) && probe(&directory).is_err());
+            let owner_socket = OwnerSocket::new(&directory);
+            assert!(!is_open(&directory));
+            let _listener = owner_socket.open().unwrap();
+            probe(&directory).unwrap();
+            owner_socket.shut();
+            assert!(owner_socket.open().is_err());
+            assert_eq!(fs::read_dir(&directory).unwrap().count(), 0);
         }
     }
 }

@@ -9,9 +9,9 @@ use super::{CallError, Lane, Transport};
 use crate::{range::NodeId, rpc::Peer};
 
 /// Answers each request by a function, which also gets the time that the caller waits.
-pub(crate) struct Played<F>(pub(crate) F);
+pub(crate) struct MockTransport<F>(pub(crate) F);
 
-impl<F> Transport for Played<F>
+impl<F> Transport for MockTransport<F>
 where
     F: Fn(NodeId, Lane, Bytes, Duration) -> BoxFuture<'static, Result<Bytes, CallError>>
         + Send
