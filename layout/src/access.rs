@@ -125,10 +125,10 @@ impl Policy {
     }
 
     /// Whether a holder's own grants let it change a table.
-    pub fn may_write(&self, holder: &Grantee, dataset: &str, table: &str) -> bool {
+    pub fn may_write(&self, grantee: &Grantee, dataset: &str, table: &str) -> bool {
         self.grants
             .iter()
-            .any(|grant| grant.may_write && grant.is_held_by(holder) && grant.on.covers(dataset, table))
+            .any(|grant| grant.may_write && grant.is_held_by(grantee) && grant.on.covers(dataset, table))
     }
 
     /// Whether only layout 16 and later ones can hold this policy.
@@ -169,9 +169,9 @@ impl Securable {
 
 impl Catalog {
     /// Returns the bytes of the tables that a holder's own grants let it change.
-    pub fn bytes_stored_by(&self, holder: &Grantee) -> u64 {
+    pub fn bytes_stored_by(&self, grantee: &Grantee) -> u64 {
         let grants = self.lifecycle.policy.grants.iter();
-        let own: Vec<_> = grants.filter(|grant| grant.may_write && grant.is_held_by(holder)).collect();
+        let own: Vec<_> = grants.filter(|grant| grant.may_write && grant.is_held_by(grantee)).collect();
         let tables = self.tables.iter();
         let tables =
             tables.filter(|table| own.iter().any(|grant| grant.on.covers(&table.dataset, &table.name)));

@@ -7,9 +7,10 @@
 mod bounds;
 mod build;
 mod build_genotypes;
-mod build_texts;
+mod build_text_rows;
 mod build_variants;
 mod column;
+mod coordinates;
 mod decode;
 mod decode_tags;
 mod directory;
@@ -19,7 +20,6 @@ mod genotypes;
 mod long_fields;
 mod part_rows;
 pub(crate) mod pieces;
-mod places;
 mod reader;
 mod records;
 mod rows;
@@ -30,7 +30,7 @@ mod values;
 
 pub(crate) use bounds::Bounds;
 pub use build::{AlignmentBlockBuilder, BlockConfig, EncodedBlock};
-pub use build_texts::TextBlockBuilder;
+pub use build_text_rows::TextBlockBuilder;
 pub use build_variants::{SampleParts, VariantBlockBuilder};
 pub use column::{Column, ColumnGroup, NamedColumn, TagColumn};
 pub(crate) use decode_tags::tag_column;

@@ -416,14 +416,14 @@ impl TableEntry {
 
     /// Adds a type of a tag behind those that are known.
     fn add_tag(&mut self, key: TagKey, kind: TagType) {
-        let place = match self.tags.binary_search_by_key(&key, |(known, _)| *known) {
-            Ok(place) => place,
-            Err(place) => {
-                self.tags.insert(place, (key, Vec::new()));
-                place
+        let index = match self.tags.binary_search_by_key(&key, |(known, _)| *known) {
+            Ok(index) => index,
+            Err(index) => {
+                self.tags.insert(index, (key, Vec::new()));
+                index
             }
         };
-        if let Some((_, kinds)) = self.tags.get_mut(place)
+        if let Some((_, kinds)) = self.tags.get_mut(index)
             && !kinds.contains(&kind)
         {
             kinds.push(kind);

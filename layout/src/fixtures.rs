@@ -43,29 +43,29 @@ type Values = BTreeMap<Vec<u8>, Bytes>;
 fn records() -> Records {
     let mut records = Records::default();
     let mut state = 7_u32;
-    let mut chance = |below: u32| {
+    let mut random = |below: u32| {
         state = state.wrapping_mul(1_664_525).wrapping_add(1_013_904_223);
         (state >> 8) % below
     };
     for row in 0..900_u32 {
         let contig = [Some(ContigId(0)), Some(ContigId(1)), None].get(row as usize / 400).copied().flatten();
         let start = if contig.is_none() || row % 400 == 0 { -1 } else { i64::from(row % 400) * 3 };
-        let text = [&b"20M"[..], b"3S10M2I5M", b"12M500N8M", b"*"][(chance(8) % 4) as usize];
+        let text = [&b"20M"[..], b"3S10M2I5M", b"12M500N8M", b"*"][(random(8) % 4) as usize];
         let mut cigar = Vec::new();
         CigarOperation::parse_into(if contig.is_some() { text } else { b"*" }, &mut cigar).unwrap();
         let base_count = if row % 97 == 0 { 0 } else { 20 };
         let bases: Vec<u8> = (0..base_count / 2)
             .map(|pair| {
                 let code =
-                    |place: u32| [1_u8, 2, 4, 8][((start.max(0) as u32 + place) * 7 % 11 % 4) as usize];
-                if chance(90) == 0 { 0xf1 } else { code(pair * 2) << 4 | code(pair * 2 + 1) }
+                    |index: u32| [1_u8, 2, 4, 8][((start.max(0) as u32 + index) * 7 % 11 % 4) as usize];
+                if random(90) == 0 { 0xf1 } else { code(pair * 2) << 4 | code(pair * 2 + 1) }
             })
             .collect();
         let scores: Vec<u8> = (0..if row % 31 == 0 { 0 } else { base_count })
-            .map(|_| [37, 37, 25, 11][chance(4) as usize])
+            .map(|_| [37, 37, 25, 11][random(4) as usize])
             .collect();
-        let name = format!("A00:7:FLOW:{}:{}:{}", 1 + chance(2), 1101 + chance(40), (row % 300) * 5);
-        let mut tags = [&b"NMC"[..], &[chance(4) as u8], b"RGZgroup\0"].concat();
+        let name = format!("A00:7:FLOW:{}:{}:{}", 1 + random(2), 1101 + random(40), (row % 300) * 5);
+        let mut tags = [&b"NMC"[..], &[random(4) as u8], b"RGZgroup\0"].concat();
         match row % 50 {
             0 => tags.extend_from_slice(b"XFf\0\0\xc0\x7fMLBC\x02\0\0\0\x01\xff"),
             1 => tags.extend_from_slice(b"NMi\xff\xff\xff\xffCRZone\0CRZtwo\0XAA!XHH1AFF\0XEBs\0\0\0\0"),
@@ -73,13 +73,13 @@ fn records() -> Records {
             _ => {}
         }
         records.push(&Record {
-            flag: [99, 147, 83, 1024, 4][chance(5) as usize],
+            flag: [99, 147, 83, 1024, 4][random(5) as usize],
             contig,
             start,
-            mapping_quality: [60, 0, 255][chance(3) as usize],
-            mate_contig: [contig, Some(ContigId(1)), None][chance(3) as usize],
-            mate_start: i64::from(chance(2_000)) - 1,
-            template_length: i64::from(chance(700)) - 350,
+            mapping_quality: [60, 0, 255][random(3) as usize],
+            mate_contig: [contig, Some(ContigId(1)), None][random(3) as usize],
+            mate_start: i64::from(random(2_000)) - 1,
+            template_length: i64::from(random(700)) - 350,
             name: if row % 211 == 0 { b"" } else { name.as_bytes() },
             cigar: Cigar::from_bytes(&cigar),
             base_count,
@@ -191,14 +191,14 @@ fn rows() -> [RecordBatch; 2] {
     let text = |row: i64| (row % 7 != 0).then(|| format!("sample {}", row % 5));
     let batch = |rows: std::ops::Range<i64>| {
         let numbers = Int64Array::from_iter(rows.clone().map(|row| (row % 3 != 0).then_some(row * row)));
-        let texts = StringArray::from_iter(rows.clone().map(text));
-        let keys: DictionaryArray<Int32Type> = texts.iter().collect();
+        let strings = StringArray::from_iter(rows.clone().map(text));
+        let keys: DictionaryArray<Int32Type> = strings.iter().collect();
         let items = ListArray::from_iter_primitive::<Float64Type, _, _>(
             rows.map(|row| (row % 4 != 0).then(|| (0..row % 4).map(move |n| Some((row * n) as f64 / 8.0)))),
         );
         let arrays: [(&str, ArrayRef); 4] = [
             ("number", Arc::new(numbers)),
-            ("text", Arc::new(texts)),
+            ("text", Arc::new(strings)),
             ("key", Arc::new(keys)),
             ("items", Arc::new(items)),
         ];
@@ -238,7 +238,7 @@ fn read_rows(values: &Values) -> Vec<RecordBatch> {
         let reader = reader(values, table.id, summary, entry);
         let rows = RowRanges::all(reader.rows());
         let columns = (0..).zip(table.schema.fields());
-        let columns = columns.map(|(place, field)| reader.value(place, field, &rows).unwrap()).collect();
+        let columns = columns.map(|(number, field)| reader.value(number, field, &rows).unwrap()).collect();
         RecordBatch::try_new(table.schema.clone(), columns).unwrap()
     });
     batches.collect()
@@ -267,12 +267,12 @@ fn write_source(
 /// The texts of features: a short one, none, and one that takes so much room that its column lies apart.
 fn features() -> Vec<[String; 3]> {
     let mut state = 7_u64;
-    let mut chance = || {
+    let mut random = || {
         state = state.wrapping_mul(6_364_136_223_846_793_005).wrapping_add(1);
         state >> 16
     };
-    let texts = |row| [format!("gene {row}"), String::new(), format!("{:012x}{:012x}", chance(), chance())];
-    (0..1_200).map(texts).collect()
+    let strings = |row| [format!("gene {row}"), String::new(), format!("{:012x}{:012x}", random(), random())];
+    (0..1_200).map(strings).collect()
 }
 
 /// Writes a table of features, of which row n lies from 9n to 10n.
@@ -281,9 +281,9 @@ fn write_features(catalog: &mut Catalog, put: &mut dyn FnMut(Key, Bytes)) {
     let table = catalog.add_table("main", "features", TableKind::Features);
     table.contigs = Contigs::new([Contig { name: "chr1".into(), length: None, md5: None }]).unwrap();
     let mut builder = TextBlockBuilder::new(3);
-    for (row, texts) in (0_i64..).zip(features()) {
-        let texts = texts.each_ref().map(|text| text.as_bytes());
-        builder.push((Some(ContigId(0)), row * 9, row * 10), row.unsigned_abs(), &texts).unwrap();
+    for (row, strings) in (0_i64..).zip(features()) {
+        let strings = strings.each_ref().map(|text| text.as_bytes());
+        builder.push((Some(ContigId(0)), row * 9, row * 10), row.unsigned_abs(), &strings).unwrap();
     }
     let block = builder.finish(0);
     assert_eq!(block.groups.len(), 3);
@@ -300,12 +300,12 @@ fn read_features(values: &Values) -> Vec<[String; 3]> {
     let reader = reader(values, table.id, summary, page.entry(0).unwrap());
     let rows = RowRanges::all(reader.rows());
     let (starts, ends) = (reader.start(&rows).unwrap(), reader.end(&rows).unwrap());
-    for (row, place) in (0..).zip(starts.iter().zip(&ends)) {
-        assert_eq!(place, (Some(row * 9), Some(row * 10)));
+    for (row, index) in (0..).zip(starts.iter().zip(&ends)) {
+        assert_eq!(index, (Some(row * 9), Some(row * 10)));
     }
-    let texts = [0, 1, 2].map(|place| reader.text(place, &rows).unwrap());
+    let strings = [0, 1, 2].map(|index| reader.text(index, &rows).unwrap());
     let rows = (0..rows.len()).map(|row| {
-        texts.each_ref().map(|texts| texts.iter().nth(row).flatten().unwrap_or_default().to_owned())
+        strings.each_ref().map(|strings| strings.iter().nth(row).flatten().unwrap_or_default().to_owned())
     });
     rows.collect()
 }

@@ -142,13 +142,13 @@ impl HistoryEntry {
             before.tables.iter().map(|table| (table.id, table)).collect();
         for new in &after.tables {
             match old.remove(&new.id) {
-                None => entry.changes.push(Change::of_table(Action::CreateTable, new, &new.sources, &[])),
+                None => entry.changes.push(Change::for_table(Action::CreateTable, new, &new.sources, &[])),
                 Some(old) if old != new => entry.edit(old, new, &mut retired),
                 Some(_) => {}
             }
         }
         for gone in before.tables.iter().filter(|table| old.contains_key(&table.id)) {
-            entry.changes.push(Change::of_table(Action::DropTable, gone, &[], &gone.sources));
+            entry.changes.push(Change::for_table(Action::DropTable, gone, &[], &gone.sources));
             retired.add(gone, gone.sources.clone());
         }
         entry.describe_others(after);
@@ -172,7 +172,7 @@ impl HistoryEntry {
             }
             _ => Action::Replace,
         };
-        self.changes.push(Change::of_table(action, new, &added, &removed));
+        self.changes.push(Change::for_table(action, new, &added, &removed));
         let head = Some(old.without_sources()).filter(|head| *head != new.without_sources());
         self.edits.push(TableEdit { id: old.id, head, sources });
         retired.add(old, removed);
@@ -274,7 +274,7 @@ impl Change {
         }
     }
 
-    fn of_table(
+    fn for_table(
         action: Action,
         table: &TableEntry,
         added: &[SourceSummary],
@@ -318,12 +318,12 @@ impl Retired {
         }
     }
 
-    /// Keeps the sources for which `is_kept` holds, and returns the others.
-    pub fn split_off(&mut self, mut is_kept: impl FnMut(&TableEntry, &SourceSummary) -> bool) -> Self {
+    /// Keeps the sources for which `retain` holds, and returns the others.
+    pub fn split_off(&mut self, mut retain: impl FnMut(&TableEntry, &SourceSummary) -> bool) -> Self {
         let mut others = Self::default();
         for table in std::mem::take(&mut self.0) {
-            let (kept, rest) = table.sources.iter().cloned().partition(|source| is_kept(&table, source));
-            self.add(&table, kept);
+            let (retained, rest) = table.sources.iter().cloned().partition(|source| retain(&table, source));
+            self.add(&table, retained);
             others.add(&table, rest);
         }
         others

@@ -195,13 +195,13 @@ impl Key {
                 out.extend_from_slice(&piece.to_be_bytes());
             }
             Self::IndexPage(key) => {
-                put_place(&mut out, INDEX_PAGE, key.table, key.contig, key.start);
+                put_position(&mut out, INDEX_PAGE, key.table, key.contig, key.start);
                 out.extend_from_slice(&key.source.0.to_be_bytes());
                 out.extend_from_slice(&key.page.to_be_bytes());
                 out.extend_from_slice(&key.piece.to_be_bytes());
             }
             Self::Block(key) => {
-                put_place(&mut out, BLOCK, key.table, key.contig, key.start);
+                put_position(&mut out, BLOCK, key.table, key.contig, key.start);
                 out.extend_from_slice(&key.source.0.to_be_bytes());
                 out.extend_from_slice(&key.block.to_be_bytes());
                 out.extend_from_slice(&key.group.0.to_be_bytes());
@@ -405,7 +405,7 @@ fn put_head(out: &mut Vec<u8>, kind: u8, table: TableId, source: SourceId) {
     out.extend_from_slice(&source.0.to_be_bytes());
 }
 
-fn put_place(out: &mut Vec<u8>, kind: u8, table: TableId, contig: u32, start: u64) {
+fn put_position(out: &mut Vec<u8>, kind: u8, table: TableId, contig: u32, start: u64) {
     out.push(kind);
     out.extend_from_slice(&table.0.to_be_bytes());
     out.extend_from_slice(&contig.to_be_bytes());

@@ -13,6 +13,8 @@
 pub mod access;
 pub mod block;
 pub mod catalog;
+#[deprecated(note = "only programs of earlier releases use this")]
+mod compat;
 mod cursor;
 mod envelope;
 pub mod erasure;

@@ -19,7 +19,7 @@ mod writer;
 use std::{collections::HashMap, ops::Range};
 
 pub use archive::{ArchiveEntry, ArchiveState};
-pub use backup::{Backup, BackupManifest, ClientItem, Standing, source_identity};
+pub use backup::{Backup, BackupLineage, BackupManifest, ClientItem, source_identity};
 use bytes::Bytes;
 pub use publication::Publication;
 #[doc(hidden)]
@@ -27,6 +27,8 @@ pub use publisher::Publisher;
 pub use writer::{Location, Writer};
 use xxhash_rust::xxh3::{xxh3_64, xxh3_128};
 
+#[allow(deprecated)]
+pub use crate::compat::Standing;
 use crate::{
     LayoutError,
     catalog::codec::{put_list, read_list},
@@ -186,8 +188,9 @@ impl PackSummary {
         }
         let part = |range: &Range<u64>| file.slice(range.start as usize..range.end as usize);
         let values = self.footer(&part(&self.footer_range()))?.0.into_iter();
-        let values =
-            values.map(|(key, place)| Ok((key.of_source(table, source), place.check(part(&place.range))?)));
+        let values = values.map(|(key, location)| {
+            Ok((key.of_source(table, source), location.check(part(&location.range))?))
+        });
         let mut values = values.collect::<Result<Vec<_>, LayoutError>>()?;
         values.sort_unstable_by_key(|(key, _)| *key);
         Ok(values)

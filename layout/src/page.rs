@@ -11,7 +11,7 @@ pub(crate) mod names;
 pub(crate) mod quality_scores;
 pub(crate) mod ranked;
 pub(crate) mod rans;
-pub(crate) mod texts;
+pub(crate) mod strings;
 
 use xxhash_rust::xxh3::xxh3_64;
 
@@ -33,7 +33,7 @@ impl Uncompressed {
         Self(())
     }
 
-    fn is_wanted() -> bool {
+    fn is_enabled() -> bool {
         IS_UNCOMPRESSED.get()
     }
 }
@@ -55,8 +55,8 @@ pub(crate) const COLUMN_BYTES_MAX: usize = 1 << 30;
 pub(crate) enum Encoding {
     /// [`integers`].
     Integers = 1,
-    /// [`texts`].
-    Texts = 2,
+    /// [`strings`].
+    Strings = 2,
     /// [`bases`].
     Bases = 3,
     /// [`quality_scores`].
@@ -79,7 +79,7 @@ impl Encoding {
     fn from_code(code: u8) -> Option<Self> {
         const ALL: [Encoding; 10] = [
             Encoding::Integers,
-            Encoding::Texts,
+            Encoding::Strings,
             Encoding::Bases,
             Encoding::QualityScores,
             Encoding::Names,

@@ -231,7 +231,7 @@ pub(crate) mod tests {
     }
 
     #[test]
-    fn values_are_found_in_all_segments() {
+    fn lookups_cover_all_segments() {
         let own = |block: u32| vec![0, hash(&(block % 5_000).to_le_bytes()), u32::MAX];
         let all = Vec::from_iter(0..2 * SEGMENT_BLOCKS as u32 + 1);
         let values = built(&Vec::from_iter(all.iter().copied().map(own)));

@@ -2,7 +2,7 @@
 
 use xxhash_rust::xxh3::Xxh3;
 
-use super::codec::put_texts;
+use super::codec::put_strings;
 use crate::{
     LayoutError,
     catalog::codec::{put_list, read_list, read_text},
@@ -67,8 +67,8 @@ impl AuditEntry {
         for text in [&self.user, &self.request, &self.outcome, &self.error] {
             put_bytes(out, text.as_bytes());
         }
-        put_texts(out, &self.read);
-        put_texts(out, &self.changed);
+        put_strings(out, &self.read);
+        put_strings(out, &self.changed);
         put_varint(out, self.rows);
     }
 
@@ -128,7 +128,7 @@ impl AuditRecord {
             record.entry.put(out);
             put_bytes(out, record.token.as_bytes());
             put_bytes(out, record.address.as_bytes());
-            put_texts(out, &record.parameters);
+            put_strings(out, &record.parameters);
             put_varint(out, record.sample_set);
         });
         envelope::seal_as(envelope::WITH_IDENTITIES, &out)
@@ -243,7 +243,7 @@ impl SampleSet {
         self.names.chunks(Self::PART_NAMES).zip(0_u32..).map(move |(names, part)| {
             let mut out = Vec::new();
             put_varint(&mut out, self.id);
-            put_texts(&mut out, names);
+            put_strings(&mut out, names);
             let key = [&Self::day_prefix(time_ms)[..], &self.id.to_be_bytes(), &part.to_be_bytes()].concat();
             (key, envelope::seal_as(envelope::WITH_IDENTITIES, &out))
         })

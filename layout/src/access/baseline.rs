@@ -40,7 +40,7 @@ impl ViewBaseline {
     /// Returns the key for a view. Each text has its own, so that an uncommitted view does not touch the stored one's.
     pub fn key(view: &ViewEntry) -> Vec<u8> {
         let mut whole = Vec::new();
-        put_texts(&mut whole, [&view.dataset, &view.name, &view.text]);
+        put_strings(&mut whole, [&view.dataset, &view.name, &view.text]);
         [&PREFIX[..], &xxh3_128(&whole).to_be_bytes()].concat()
     }
 
@@ -63,13 +63,15 @@ impl ViewBaseline {
     pub fn to_bytes(&self) -> Vec<u8> {
         let mut out = Vec::new();
         put_list(&mut out, &self.tables, |out, table| {
-            put_texts(out, [&table.dataset, &table.name]);
+            put_strings(out, [&table.dataset, &table.name]);
             out.push(TableKind::ALL.iter().position(|kind| *kind == table.kind).map_or(0, |code| code as u8));
             if table.kind == TableKind::Rows {
                 put_schema(out, &table.schema);
             }
         });
-        put_list(&mut out, &self.views, |out, view| put_texts(out, [&view.dataset, &view.name, &view.text]));
+        put_list(&mut out, &self.views, |out, view| {
+            put_strings(out, [&view.dataset, &view.name, &view.text])
+        });
         envelope::seal_as(envelope::WITH_PUBLICATIONS, &out)
     }
 
@@ -102,8 +104,8 @@ impl ViewBaseline {
     }
 }
 
-fn put_texts<const N: usize>(out: &mut Vec<u8>, texts: [&String; N]) {
-    texts.into_iter().for_each(|text| put_bytes(out, text.as_bytes()));
+fn put_strings<const N: usize>(out: &mut Vec<u8>, strings: [&String; N]) {
+    strings.into_iter().for_each(|text| put_bytes(out, text.as_bytes()));
 }
 
 #[cfg(test)]

@@ -8,8 +8,8 @@ use crate::{
     envelope,
 };
 
-pub(super) fn put_texts<'a>(out: &mut Vec<u8>, texts: impl IntoIterator<Item = &'a String>) {
-    put_list(out, &Vec::from_iter(texts), |out, text| put_bytes(out, text.as_bytes()));
+pub(super) fn put_strings<'a>(out: &mut Vec<u8>, strings: impl IntoIterator<Item = &'a String>) {
+    put_list(out, &Vec::from_iter(strings), |out, text| put_bytes(out, text.as_bytes()));
 }
 
 impl Policy {
@@ -19,15 +19,15 @@ impl Policy {
     }
 
     pub(crate) fn put(&self, out: &mut Vec<u8>, version: u16) {
-        put_texts(out, &self.tenants);
+        put_strings(out, &self.tenants);
         put_list(out, &Vec::from_iter(&self.users), |out, (name, tenant)| {
             put_bytes(out, name.as_bytes());
-            put_texts(out, *tenant);
+            put_strings(out, *tenant);
         });
-        put_texts(out, &self.dropped_users);
+        put_strings(out, &self.dropped_users);
         put_list(out, &self.grants, |out, grant| grant.put(out));
-        put_list(out, &Vec::from_iter(&self.quotas), |out, (holder, quotas)| {
-            holder.put(out);
+        put_list(out, &Vec::from_iter(&self.quotas), |out, (grantee, quotas)| {
+            grantee.put(out);
             quotas.put(out);
         });
         put_list(out, &Vec::from_iter(&self.key_ttls), |out, (prefix, ttl_ms)| {

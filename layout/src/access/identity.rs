@@ -7,7 +7,7 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use xxhash_rust::xxh3::xxh3_64;
 
-use super::{Grant, Grantee, Policy, codec::put_texts};
+use super::{Grant, Grantee, Policy, codec::put_strings};
 use crate::{
     LayoutError,
     catalog::codec::{put_list, read_list, read_text},
@@ -101,46 +101,46 @@ impl Identities {
         put_list(out, &Vec::from_iter(&self.profiles), |out, (name, profile)| {
             put_bytes(out, name.as_bytes());
             put_list(out, profile.id.as_slice(), |out, id| put_varint(out, *id));
-            put_texts(out, &profile.groups);
-            put_texts(out, &profile.role);
+            put_strings(out, &profile.groups);
+            put_strings(out, &profile.role);
             put_list(out, profile.login.as_slice(), |out, login| {
                 put_bytes(out, login.issuer.as_bytes());
                 put_bytes(out, login.subject.as_bytes());
-                put_texts(out, &login.claims);
+                put_strings(out, &login.claims);
                 put_varint(out, login.issued_s);
             });
         });
         put_list(out, &Vec::from_iter(&self.groups), |out, (name, group)| {
             put_bytes(out, name.as_bytes());
-            put_texts(out, &group.claim);
-            put_texts(out, &group.role);
+            put_strings(out, &group.claim);
+            put_strings(out, &group.role);
         });
-        put_texts(out, &self.dropped_subjects);
+        put_strings(out, &self.dropped_subjects);
     }
 
     pub(super) fn read(cursor: &mut Cursor<'_>) -> Result<Self, LayoutError> {
-        let texts = |cursor: &mut Cursor<'_>| read_list(cursor, read_text);
+        let strings = |cursor: &mut Cursor<'_>| read_list(cursor, read_text);
         let login = |cursor: &mut Cursor<'_>| {
             let (issuer, subject) = (read_text(cursor)?, read_text(cursor)?);
             Ok(Login {
                 issuer,
                 subject,
-                claims: texts(cursor)?.into_iter().collect(),
+                claims: strings(cursor)?.into_iter().collect(),
                 issued_s: cursor.varint()?,
             })
         };
         let profile = |cursor: &mut Cursor<'_>| {
             let (name, id) = (read_text(cursor)?, read_list(cursor, Cursor::varint)?.pop());
-            let (groups, role) = (texts(cursor)?.into_iter().collect(), texts(cursor)?.pop());
+            let (groups, role) = (strings(cursor)?.into_iter().collect(), strings(cursor)?.pop());
             Ok((name, Profile { id, groups, role, login: read_list(cursor, login)?.pop() }))
         };
         let group = |cursor: &mut Cursor<'_>| {
-            Ok((read_text(cursor)?, Group { claim: texts(cursor)?.pop(), role: texts(cursor)?.pop() }))
+            Ok((read_text(cursor)?, Group { claim: strings(cursor)?.pop(), role: strings(cursor)?.pop() }))
         };
         Ok(Self {
             profiles: read_list(cursor, profile)?.into_iter().collect(),
             groups: read_list(cursor, group)?.into_iter().collect(),
-            dropped_subjects: texts(cursor)?.into_iter().collect(),
+            dropped_subjects: strings(cursor)?.into_iter().collect(),
         })
     }
 }
@@ -165,32 +165,32 @@ impl Grantee {
 
 impl Grant {
     /// Returns the holder, and the time in ms since 1970 from which it no longer has the grant.
-    pub fn holder(&self) -> (Grantee, Option<u64>) {
+    pub fn grantee(&self) -> (Grantee, Option<u64>) {
         let expiring = || {
-            let (end_ms, holder) = self.expiring()?.split_once(' ')?;
-            let holder = match holder.split_once(' ') {
+            let (end_ms, grantee) = self.expiring()?.split_once(' ')?;
+            let grantee = match grantee.split_once(' ') {
                 Some(("user", name)) => Grantee::User(name.to_owned()),
                 Some(("tenant", name)) => Grantee::Tenant(name.to_owned()),
-                None if holder == "public" => Grantee::Public,
-                _ => Grantee::Tenant(holder.to_owned()),
+                None if grantee == "public" => Grantee::Public,
+                _ => Grantee::Tenant(grantee.to_owned()),
             };
-            Some((holder, Some(end_ms.parse().ok()?)))
+            Some((grantee, Some(end_ms.parse().ok()?)))
         };
         expiring().unwrap_or_else(|| (self.to.clone(), None))
     }
 
     /// Whether the grant is that of a holder, expired or not.
-    pub fn is_held_by(&self, holder: &Grantee) -> bool {
-        self.to == *holder || self.expiring().is_some() && self.holder().0 == *holder
+    pub fn is_held_by(&self, grantee: &Grantee) -> bool {
+        self.to == *grantee || self.expiring().is_some() && self.grantee().0 == *grantee
     }
 
     /// Whether one of some holders has the grant at a time.
-    pub fn applies_to(&self, holders: &[Grantee], now_ms: u64) -> bool {
+    pub fn applies_to(&self, grantees: &[Grantee], now_ms: u64) -> bool {
         if self.expiring().is_none() {
-            return holders.contains(&self.to);
+            return grantees.contains(&self.to);
         }
-        let (holder, end_ms) = self.holder();
-        Some(now_ms) < end_ms && holders.contains(&holder)
+        let (grantee, end_ms) = self.grantee();
+        Some(now_ms) < end_ms && grantees.contains(&grantee)
     }
 
     fn expiring(&self) -> Option<&str> {
@@ -204,16 +204,16 @@ mod tests {
     use crate::access::Securable;
 
     #[test]
-    fn a_grant_applies_to_its_holder_until_its_end() {
+    fn a_grant_applies_to_its_grantee_until_its_end() {
         let all =
             [Grantee::Public, Grantee::User("a".into()), Grantee::Tenant("a".into()), Grantee::group("a")];
-        for holder in &all {
-            let to = holder.clone().until(Some(9));
+        for grantee in &all {
+            let to = grantee.clone().until(Some(9));
             let grant = Grant { to, on: Securable::Keys(String::new()), may_write: false, since: 0 };
-            assert_eq!(grant.holder(), (holder.clone(), Some(9)));
+            assert_eq!(grant.grantee(), (grantee.clone(), Some(9)));
             for other in &all {
                 let applies = [8, 9].map(|now_ms| grant.applies_to(std::slice::from_ref(other), now_ms));
-                assert_eq!(applies, [other == holder, false], "{holder}, {other}");
+                assert_eq!(applies, [other == grantee, false], "{grantee}, {other}");
             }
         }
     }

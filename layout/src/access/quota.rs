@@ -83,9 +83,9 @@ pub struct QuotaUse {
 
 impl QuotaUse {
     /// Returns the key of a holder's record.
-    pub fn key(holder: &Grantee) -> Vec<u8> {
+    pub fn key(grantee: &Grantee) -> Vec<u8> {
         let mut key = vec![KEY_KIND];
-        holder.put(&mut key);
+        grantee.put(&mut key);
         key
     }
 

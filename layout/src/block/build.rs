@@ -11,8 +11,8 @@ use genomdb_genome::{
 };
 
 use super::{
-    BlockEntry, Bounds, Column, ColumnGroup, PageDirectory, Piece, Selection, long_fields, pieces,
-    places::Page, tags::Tags,
+    BlockEntry, Bounds, Column, ColumnGroup, PageDirectory, Piece, Selection, coordinates::Page, long_fields,
+    pieces, tags::Tags,
 };
 use crate::{
     LayoutError,
@@ -22,7 +22,7 @@ use crate::{
         bases::BaseRows,
         integers::{self, Order},
         names, quality_scores,
-        texts::{self, Scratch, Strings},
+        strings::{self, Scratch, Strings},
     },
     rows::Zone,
 };
@@ -123,7 +123,7 @@ pub struct AlignmentBlockBuilder {
     /// Whether the encodings of layout 15 may be used.
     has_wide_codes: bool,
     /// The keys of the selected tags, if these are few, and a buffer for them.
-    kept_tags: Option<(Vec<TagKey>, Vec<u8>)>,
+    selected_tags: Option<(Vec<TagKey>, Vec<u8>)>,
     contig: Option<ContigId>,
     end: i64,
     bytes: usize,
@@ -157,16 +157,16 @@ impl AlignmentBlockBuilder {
             records_max: config.records_max.clamp(1, ROWS_MAX),
             bytes_max: config.bytes_max.clamp(1, 128 << 20),
         };
-        let texts = [Column::Qname, Column::Cigar, Column::Seq, Column::Qual, Column::TagLists];
+        let strings = [Column::Qname, Column::Cigar, Column::Seq, Column::Qual, Column::TagLists];
         Self {
             config,
-            collects: texts.map(|column| selection.has(column)),
+            collects: strings.map(|column| selection.has(column)),
             collects_numbers: [Column::BaseCount, Column::MateContig].map(|column| selection.has(column)),
             long_fields: (selection.is_for_one_query() && selection.has(long_fields::COLUMN))
                 .then(Default::default),
             has_fast_codes: true,
             has_wide_codes: !selection.is_for_one_query(),
-            kept_tags: selection.few_tags().map(|keys| (keys, Vec::new())),
+            selected_tags: selection.few_tags().map(|keys| (keys, Vec::new())),
             tags: Tags::new(selection.prefers_raw_tags()),
             selection,
             contig: None,
@@ -277,12 +277,12 @@ impl AlignmentBlockBuilder {
         if quality_scores {
             self.quality_scores.extend_from_slice(record.quality_scores);
         }
-        match &mut self.kept_tags {
+        match &mut self.selected_tags {
             _ if !tags => {}
-            Some((keys, kept)) => {
-                kept.clear();
-                genomdb_genome::alignment::tag::keep(record.tags, keys, kept);
-                self.tags.push(kept);
+            Some((keys, buffer)) => {
+                buffer.clear();
+                genomdb_genome::alignment::tag::keep(record.tags, keys, buffer);
+                self.tags.push(buffer);
             }
             None => self.tags.push(record.tags),
         }
@@ -326,7 +326,7 @@ impl AlignmentBlockBuilder {
             let tlens = rows.map(|((tlen, distance), contig)| {
                 tlen.wrapping_add(if *contig == 1 { *distance } else { 0 })
             });
-            zones.extend(self.tags.zones().chain([(Column::Tlen, Bounds::of_integers(tlens))]));
+            zones.extend(self.tags.zones().chain([(Column::Tlen, Bounds::from_integers(tlens))]));
         }
         let (mut directory, groups) = assembled(self.encode_pages());
         directory.set_zones(zones);
@@ -361,7 +361,7 @@ impl AlignmentBlockBuilder {
             }
         }
         pages.extend(
-            self.long_fields.as_mut().map(|long| (long_fields::COLUMN, ColumnGroup::TEXTS, long.finish())),
+            self.long_fields.as_mut().map(|long| (long_fields::COLUMN, ColumnGroup::STRINGS, long.finish())),
         );
         if !self.selection.has(Column::TagLists) {
             return pages;
@@ -397,8 +397,8 @@ impl AlignmentBlockBuilder {
             Column::MateContig => mostly_alike(&self.mate_contigs, out),
             Column::MateStart => numbers(&self.mate_starts, Order::None, out),
             Column::Tlen => mostly_alike(&self.tlens, out),
-            Column::Cigar => page::write(out, Encoding::Texts, rows, |out| {
-                texts::encode(&self.cigars, ZSTD_LEVEL, scratch, out);
+            Column::Cigar => page::write(out, Encoding::Strings, rows, |out| {
+                strings::encode(&self.cigars, ZSTD_LEVEL, scratch, out);
             }),
             Column::Qname => page::write(out, Encoding::Names, rows, |out| match is_fast {
                 true => names::encode_fast(&self.names, scratch, out),

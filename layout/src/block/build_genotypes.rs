@@ -9,7 +9,7 @@ use super::{
 use crate::page::{
     self, Encoding,
     genotypes::{encode_codes, encode_counts},
-    texts::{Scratch, Strings},
+    strings::{Scratch, Strings},
 };
 
 /// The genotypes of a block.

@@ -13,13 +13,13 @@ use super::field_page::{FieldPage, base_of};
 use super::genotypes::WIDE_PARTS;
 use super::{
     Column, ColumnGroup, EncodedBlock, NamedColumn, Selection, build::assembled,
-    build_genotypes::GenotypesBuilder, pieces, places::Places,
+    build_genotypes::GenotypesBuilder, coordinates::Coordinates, pieces,
 };
 use crate::{
     LayoutError,
     page::{
         self,
-        texts::{self, Scratch, Strings},
+        strings::{self, Scratch, Strings},
     },
 };
 
@@ -93,9 +93,9 @@ impl SampleParts {
 /// Its buffers are reused from block to block.
 #[derive(Debug)]
 pub struct VariantBlockBuilder {
-    places: Places,
+    coordinates: Coordinates,
     parts: SampleParts,
-    texts: Vec<Strings>,
+    strings: Vec<Strings>,
     fields: Vec<Field>,
     /// The place in `fields` of each field of INFO.
     info: HashMap<Vec<u8>, usize>,
@@ -129,16 +129,16 @@ struct Field {
 
 impl VariantBlockBuilder {
     /// Creates a builder for variants of so many fixed texts and samples.
-    pub fn new(texts: usize, samples: usize) -> Self {
-        Self::with_selection((texts, samples), Selection::default())
+    pub fn new(strings: usize, samples: usize) -> Self {
+        Self::with_selection((strings, samples), Selection::default())
     }
 
     /// Creates a builder for variants of so many fixed texts and samples, of which only selected columns are encoded.
-    pub fn with_selection((texts, samples): (usize, usize), selection: Selection) -> Self {
+    pub fn with_selection((strings, samples): (usize, usize), selection: Selection) -> Self {
         Self {
-            places: Places::default(),
+            coordinates: Coordinates::default(),
             parts: SampleParts::new(samples),
-            texts: vec![Strings::default(); texts],
+            strings: vec![Strings::default(); strings],
             fields: Vec::new(),
             info: HashMap::default(),
             next_info: 0,
@@ -170,7 +170,7 @@ impl VariantBlockBuilder {
         Self { has_ranked_lists: false, ..self }
     }
 
-    /// Appends a variant; `ordinal` is its number in its file, and `place` its contig, start and end. Its fields
+    /// Appends a variant; `ordinal` is its number in its file, and `index` its contig, start and end. Its fields
     /// follow with [`Self::info`], [`Self::format`] and [`Self::call`].
     ///
     /// # Errors
@@ -182,47 +182,47 @@ impl VariantBlockBuilder {
     /// If the variant is of another contig than the last one, or starts before it.
     pub fn push(
         &mut self,
-        place: (Option<ContigId>, i64, i64),
+        interval: (Option<ContigId>, i64, i64),
         ordinal: u64,
-        texts: &[&[u8]],
+        strings: &[&[u8]],
     ) -> Result<(), LayoutError> {
         self.genotypes
             .iter_mut()
-            .for_each(|genotypes| genotypes.end_rows(self.places.rows(), self.parts.samples));
-        self.places.push_texts(place, ordinal, (&mut self.texts, texts))
+            .for_each(|genotypes| genotypes.end_rows(self.coordinates.rows(), self.parts.samples));
+        self.coordinates.push_strings(interval, ordinal, (&mut self.strings, strings))
     }
 
     /// Sets the value of a field of INFO of the last variant. Of several with one name, the first counts.
     #[inline]
     pub fn info(&mut self, id: &[u8], value: &[u8]) {
-        let row = self.places.rows() - 1;
+        let row = self.coordinates.rows() - 1;
         // Most variants have their fields in one order.
         let is_next =
-            |field: &Field| field.section == Section::Info && texts::is_same(field.id.as_bytes(), id);
-        let place = if self.fields.get(self.next_info).is_some_and(is_next) {
+            |field: &Field| field.section == Section::Info && strings::is_same(field.id.as_bytes(), id);
+        let index = if self.fields.get(self.next_info).is_some_and(is_next) {
             self.next_info
         } else {
-            self.place(Section::Info, id)
+            self.field_index(Section::Info, id)
         };
-        self.next_info = place + 1;
-        self.fields.get_mut(place).into_iter().for_each(|field| field.set(row, value));
+        self.next_info = index + 1;
+        self.fields.get_mut(index).into_iter().for_each(|field| field.set(row, value));
     }
 
     /// Sets FORMAT of the last variant, whose fields `ids` are.
     pub fn format<'a>(&mut self, format: &[u8], ids: impl Iterator<Item = &'a [u8]>) {
         if self.format.0 != format {
-            let places = ids.map(|id| self.place(Section::Format, id)).collect();
-            self.format = (format.to_vec(), places);
+            let coordinates = ids.map(|id| self.field_index(Section::Format, id)).collect();
+            self.format = (format.to_vec(), coordinates);
         }
     }
 
     /// Sets the value of a call of the last variant: of a sample, and of a field by its place in FORMAT.
     #[inline]
     pub fn call(&mut self, sample: usize, field: usize, value: &[u8]) {
-        let row = (self.places.rows() - 1) * self.parts.samples + sample;
+        let row = (self.coordinates.rows() - 1) * self.parts.samples + sample;
         // A call beyond the last sample has no place.
-        let place = self.format.1.get(field).filter(|_| sample < self.parts.samples);
-        match (place.and_then(|&field| self.fields.get_mut(field)), &mut self.genotypes) {
+        let index = self.format.1.get(field).filter(|_| sample < self.parts.samples);
+        match (index.and_then(|&field| self.fields.get_mut(field)), &mut self.genotypes) {
             (Some(Field { is_packed: true, .. }), Some(genotypes)) => genotypes.last.set(sample, value),
             (field, _) => field.into_iter().for_each(|field| field.set(row, value)),
         }
@@ -259,13 +259,13 @@ impl VariantBlockBuilder {
     }
 
     /// Finds a field, or adds it.
-    fn place(&mut self, section: Section, id: &[u8]) -> usize {
+    fn field_index(&mut self, section: Section, id: &[u8]) -> usize {
         let known = match section {
             Section::Info => &mut self.info,
             Section::Format => &mut self.calls,
         };
-        if let Some(&place) = known.get(id) {
-            return place;
+        if let Some(&index) = known.get(id) {
+            return index;
         }
         known.insert(id.to_vec(), self.fields.len());
         let id = String::from_utf8_lossy(id).into_owned();
@@ -288,23 +288,23 @@ impl VariantBlockBuilder {
     /// If no variant was pushed.
     pub fn finish(&mut self, number: u32) -> EncodedBlock {
         let _uncompressed = self.selection.is_for_one_query().then(page::Uncompressed::begin);
-        let rows = self.places.rows();
-        let mut pages = self.places.pages();
+        let rows = self.coordinates.rows();
+        let mut pages = self.coordinates.pages();
         if self.parts != SampleParts::new(self.parts.samples) {
             let mut mark = Vec::new();
-            page::write(&mut mark, page::Encoding::Texts, 0, |_| ());
-            pages.push((WIDE_PARTS, ColumnGroup::TEXTS, mark));
+            page::write(&mut mark, page::Encoding::Strings, 0, |_| ());
+            pages.push((WIDE_PARTS, ColumnGroup::STRINGS, mark));
         }
         // The texts and INFO lie in one group, and each field of FORMAT in others, which one value holds: the calls of
         // one sample are read with few others.
-        let mut last = ColumnGroup::TEXTS;
+        let mut last = ColumnGroup::STRINGS;
         let (has_zones, mut zones) = (self.selection.has_zones(rows), Vec::new());
-        let texts = (0..).zip(&self.texts).filter(|(place, _)| self.selection.has(Column::Value(*place)));
-        for (place, column) in texts {
+        let strings = (0..).zip(&self.strings).filter(|(index, _)| self.selection.has(Column::Value(*index)));
+        for (index, column) in strings {
             let FieldPage { bytes: page, bounds, .. } =
-                FieldPage::of(column, None, has_zones, &mut self.scratch);
-            pages.push((Column::Value(place), ColumnGroup::TEXTS, page));
-            zones.extend(has_zones.then_some((Column::Value(place), bounds)));
+                FieldPage::encode(column, None, has_zones, &mut self.scratch);
+            pages.push((Column::Value(index), ColumnGroup::STRINGS, page));
+            zones.extend(has_zones.then_some((Column::Value(index), bounds)));
         }
         let mut fields_seen = Vec::new();
         self.genotypes.iter_mut().for_each(|genotypes| genotypes.end_rows(rows, self.parts.samples));
@@ -321,10 +321,10 @@ impl VariantBlockBuilder {
                     last.0 = last.0.saturating_add(1);
                     pages.push((column, last, page));
                 }
-                FieldPage::of(&distinct, None, false, &mut scratch).shape
+                FieldPage::encode(&distinct, None, false, &mut scratch).shape
             } else if field.section == Section::Info {
-                let page = FieldPage::of(&field.values, None, has_zones, &mut scratch);
-                pages.push((Column::Named(field.column), ColumnGroup::TEXTS, page.bytes));
+                let page = FieldPage::encode(&field.values, None, has_zones, &mut scratch);
+                pages.push((Column::Named(field.column), ColumnGroup::STRINGS, page.bytes));
                 zones.extend(has_zones.then_some((Column::Named(field.column), page.bounds)));
                 page.shape
             } else {
@@ -341,8 +341,8 @@ impl VariantBlockBuilder {
         self.fields.iter_mut().for_each(|field| field.values.clear());
         let (mut directory, groups) = assembled(pages);
         directory.set_zones(zones);
-        let entry = self.places.take_entry(number, directory);
-        self.texts.iter_mut().for_each(Strings::clear);
+        let entry = self.coordinates.take_entry(number, directory);
+        self.strings.iter_mut().for_each(Strings::clear);
         EncodedBlock { entry, groups, tags_seen: Vec::new(), fields_seen, zones: Vec::new() }
     }
 
@@ -350,7 +350,7 @@ impl VariantBlockBuilder {
     fn encode_parts(
         &self,
         field: &Field,
-        (pages, last): (&mut Vec<super::places::Page>, &mut ColumnGroup),
+        (pages, last): (&mut Vec<super::coordinates::Page>, &mut ColumnGroup),
         scratch: &mut Scratch,
     ) -> Option<Shape> {
         let base = base_of(field.column.name).filter(|_| self.has_ranked_lists);
@@ -369,7 +369,7 @@ impl VariantBlockBuilder {
                 bases.extend_columns(&base.values, self.parts.samples, self.parts.samples(part))
             });
             bases.pad(own.len());
-            let page = FieldPage::of(&own, base.map(|(_, base)| (base, &bases)), false, scratch);
+            let page = FieldPage::encode(&own, base.map(|(_, base)| (base, &bases)), false, scratch);
             shapes.extend(page.shape);
             bytes += page.bytes.len();
             if bytes > GROUP_BYTES_MAX {

@@ -123,7 +123,7 @@ impl Column {
             Self::Qual => ColumnGroup::QUAL,
             Self::TagLists | Self::RawTags | Self::Tag(_) => ColumnGroup::TAGS,
             Self::Value(_) => ColumnGroup::CHUNK,
-            Self::Named(_) => ColumnGroup::TEXTS,
+            Self::Named(_) => ColumnGroup::STRINGS,
         }
     }
 }
@@ -147,7 +147,7 @@ impl fmt::Display for Column {
             Self::TagLists => "tag lists",
             Self::RawTags => "raw tags",
             Self::Tag(tag) => return tag.fmt(f),
-            Self::Value(place) => return write!(f, "number {}", u32::from(*place) + 1),
+            Self::Value(index) => return write!(f, "number {}", u32::from(*index) + 1),
             Self::Named(field) => return write!(f, "{:016x}, part {}", field.name, field.part),
         })
     }
@@ -187,7 +187,7 @@ impl ColumnGroup {
     /// The first of the groups that hold one big tag each.
     pub(crate) const FIRST_TAG: u16 = 7;
     /// Small texts of features and variants; large ones, and the calls of variants, have groups behind this one.
-    pub(crate) const TEXTS: Self = Self(0x4000);
+    pub(crate) const STRINGS: Self = Self(0x4000);
     /// Every column of a table of rows. Its pieces have shorter keys, without a place.
     pub const CHUNK: Self = Self(u16::MAX);
 }
@@ -198,7 +198,7 @@ impl fmt::Display for ColumnGroup {
         match names.get(usize::from(self.0)) {
             Some(name) => f.write_str(name),
             None if *self == Self::CHUNK => f.write_str("rows"),
-            None if *self >= Self::TEXTS => write!(f, "text {}", self.0 - Self::TEXTS.0),
+            None if *self >= Self::STRINGS => write!(f, "text {}", self.0 - Self::STRINGS.0),
             None => write!(f, "tag {}", self.0 - Self::FIRST_TAG),
         }
     }

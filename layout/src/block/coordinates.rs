@@ -8,7 +8,7 @@ use crate::{
     page::{
         self, Encoding,
         integers::{self, Order},
-        texts::Strings,
+        strings::Strings,
     },
 };
 
@@ -17,7 +17,7 @@ pub(super) type Page = (Column, ColumnGroup, Vec<u8>);
 
 /// The places of rows, and their numbers in their file.
 #[derive(Debug)]
-pub(super) struct Places {
+pub(super) struct Coordinates {
     contig: Option<ContigId>,
     end: i64,
     starts: Vec<i64>,
@@ -25,13 +25,13 @@ pub(super) struct Places {
     ordinals: Vec<i64>,
 }
 
-impl Default for Places {
+impl Default for Coordinates {
     fn default() -> Self {
         Self { contig: None, end: i64::MIN, starts: Vec::new(), spans: Vec::new(), ordinals: Vec::new() }
     }
 }
 
-impl Places {
+impl Coordinates {
     #[inline]
     pub(super) fn rows(&self) -> usize {
         self.starts.len()
@@ -54,18 +54,18 @@ impl Places {
     }
 
     /// Appends a row with the texts of its columns; fails if they hold more than 256 MiB.
-    pub(super) fn push_texts(
+    pub(super) fn push_strings(
         &mut self,
-        place: (Option<ContigId>, i64, i64),
+        interval: (Option<ContigId>, i64, i64),
         ordinal: u64,
-        (columns, texts): (&mut [Strings], &[&[u8]]),
+        (columns, strings): (&mut [Strings], &[&[u8]]),
     ) -> Result<(), LayoutError> {
-        let bytes = texts.iter().map(|text| text.len()).sum::<usize>();
+        let bytes = strings.iter().map(|text| text.len()).sum::<usize>();
         if bytes > RECORD_BYTES_MAX {
             return Err(LayoutError::RecordTooLarge { bytes, max: RECORD_BYTES_MAX });
         }
-        self.push(place, ordinal);
-        columns.iter_mut().zip(texts).for_each(|(column, text)| column.push(text));
+        self.push(interval, ordinal);
+        columns.iter_mut().zip(strings).for_each(|(column, text)| column.push(text));
         Ok(())
     }
 
@@ -90,8 +90,8 @@ impl Places {
     /// Returns the index's entry for the block, and is ready for the next one.
     pub(super) fn take_entry(&mut self, number: u32, directory: PageDirectory) -> BlockEntry {
         let start = self.starts.first().copied().unwrap_or(-1);
-        let place = (self.contig, start, self.end);
-        let entry = BlockEntry::without_zones(place, number, self.rows() as u32, directory);
+        let interval = (self.contig, start, self.end);
+        let entry = BlockEntry::without_zones(interval, number, self.rows() as u32, directory);
         [&mut self.starts, &mut self.spans, &mut self.ordinals].into_iter().for_each(Vec::clear);
         self.end = i64::MIN;
         entry

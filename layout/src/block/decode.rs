@@ -16,7 +16,7 @@ use crate::{
         integers,
         names::Names,
         quality_scores::QualityScores,
-        texts::StringRows,
+        strings::StringRows,
     },
 };
 
@@ -89,53 +89,53 @@ impl BlockReader {
     /// Returns QNAME, NULL for `*`.
     pub fn qname(&self, rows: &RowRanges) -> Result<StringArray, LayoutError> {
         let names = self.names()?;
-        let mut texts = Texts::with_capacity(rows.len(), rows.len() * 48);
+        let mut strings = StringsBuilder::with_capacity(rows.len(), rows.len() * 48);
         // The second mate copies the name that was put together for the first.
         let mut written = vec![0..0; self.rows()];
         for row in rows.iter() {
-            let before = texts.bytes.len();
+            let before = strings.bytes.len();
             match names.owner(row).and_then(|owner| written.get_mut(owner)) {
-                Some(place) if place.start < place.end => texts.bytes.extend_from_within(place.clone()),
-                Some(place) => {
-                    names.put(row, &mut texts.bytes);
-                    *place = before..texts.bytes.len();
+                Some(range) if range.start < range.end => strings.bytes.extend_from_within(range.clone()),
+                Some(range) => {
+                    names.put(row, &mut strings.bytes);
+                    *range = before..strings.bytes.len();
                 }
                 None => {}
             }
-            let valid = texts.bytes.len() > before;
-            texts.end_row(valid);
+            let valid = strings.bytes.len() > before;
+            strings.end_row(valid);
         }
-        texts.finish(self, Column::Qname)
+        strings.finish(self, Column::Qname)
     }
 
     /// Returns CIGAR as text, NULL for `*`.
     pub fn cigar(&self, rows: &RowRanges) -> Result<StringArray, LayoutError> {
         let cigars = self.cigars()?;
-        let mut texts = Texts::with_capacity(rows.len(), rows.len() * 6);
+        let mut strings = StringsBuilder::with_capacity(rows.len(), rows.len() * 6);
         if cigars.is_dictionary() {
-            let mut known = Texts::with_capacity(cigars.distinct(), cigars.distinct() * 8);
+            let mut known = StringsBuilder::with_capacity(cigars.distinct(), cigars.distinct() * 8);
             (0..cigars.distinct()).for_each(|number| known.push_cigar(cigars.string(number)));
-            known.bytes.extend(crate::page::texts::PADDING);
+            known.bytes.extend(crate::page::strings::PADDING);
             for range in rows.ranges() {
-                texts.extend_from(&known, range.clone().map(|row| cigars.number(row)));
+                strings.extend_from(&known, range.clone().map(|row| cigars.number(row)));
             }
         } else {
-            rows.iter().for_each(|row| texts.push_cigar(cigars.get(row)));
+            rows.iter().for_each(|row| strings.push_cigar(cigars.get(row)));
         }
-        texts.finish(self, Column::Cigar)
+        strings.finish(self, Column::Cigar)
     }
 
     /// Returns SEQ, NULL for `*`.
     pub fn seq(&self, rows: &RowRanges) -> Result<StringArray, LayoutError> {
         let offsets = self.base_offsets()?;
         self.with_bases(&self.cigars()?, |bases| {
-            let mut texts = Texts::with_capacity(rows.len(), selected_bytes(rows, offsets));
+            let mut strings = StringsBuilder::with_capacity(rows.len(), selected_bytes(rows, offsets));
             for row in rows.iter() {
                 let (start, end) = span_of(offsets, row);
-                bases.letters(row, &mut texts.bytes);
-                texts.end_row(start < end);
+                bases.append_bases(row, &mut strings.bytes);
+                strings.end_row(start < end);
             }
-            texts.finish(self, Column::Seq)
+            strings.finish(self, Column::Seq)
         })
     }
 
@@ -152,20 +152,20 @@ impl BlockReader {
     /// Returns QUAL as SAM writes it, NULL for `*`.
     pub fn qual(&self, rows: &RowRanges) -> Result<StringArray, LayoutError> {
         // SAM can write 33 to 126; a codec lets no other score in.
-        let letter = |score: u8| score.min(93) + 33;
+        let to_char = |score: u8| score.min(93) + 33;
         let (offsets, scores) = self.quality_scores(rows)?;
-        let mut texts = if rows.is_all() {
-            Texts::from_rows(scores.into_scores(), &offsets)
+        let mut strings = if rows.is_all() {
+            StringsBuilder::from_rows(scores.into_scores(), &offsets)
         } else {
-            let mut texts = Texts::with_capacity(rows.len(), selected_bytes(rows, &offsets));
+            let mut strings = StringsBuilder::with_capacity(rows.len(), selected_bytes(rows, &offsets));
             for (start, end) in rows.iter().map(|row| span_of(&offsets, row)) {
-                texts.bytes.extend_from_slice(scores.get(start as usize, end as usize));
-                texts.end_row(start < end);
+                strings.bytes.extend_from_slice(scores.get(start as usize, end as usize));
+                strings.end_row(start < end);
             }
-            texts
+            strings
         };
-        texts.bytes.iter_mut().for_each(|score| *score = letter(*score));
-        texts.finish(self, Column::Qual)
+        strings.bytes.iter_mut().for_each(|score| *score = to_char(*score));
+        strings.finish(self, Column::Qual)
     }
 
     pub(super) fn names(&self) -> Result<Names, LayoutError> {
@@ -199,7 +199,7 @@ impl BlockReader {
     /// Returns the offsets of each row's scores, and all scores.
     pub(super) fn quality_scores(
         &self,
-        wanted: &RowRanges,
+        selected: &RowRanges,
     ) -> Result<(Vec<u64>, QualityScores), LayoutError> {
         let bases = self.base_offsets()?;
         let rows = self.rows();
@@ -221,14 +221,14 @@ impl BlockReader {
                 return Err(cursor.corrupt("its scores are too many"));
             }
             let span = |range: &Range<usize>| {
-                let place = |row| offsets.get(row).map_or(0, |&place| place as usize);
-                place(range.start)..place(range.end)
+                let offset = |row| offsets.get(row).map_or(0, |&offset| offset as usize);
+                offset(range.start)..offset(range.end)
             };
             let scores = QualityScores::decode_reads(
                 cursor,
                 &offsets,
                 || self.integers(Column::Flag),
-                wanted.ranges().iter().map(span),
+                selected.ranges().iter().map(span),
             )?;
             Ok((offsets, scores))
         })
@@ -261,7 +261,7 @@ pub(super) fn strings(
     cursor: &mut Cursor<'_>,
 ) -> Result<StringRows, LayoutError> {
     match encoding {
-        Encoding::Texts => StringRows::decode(cursor, rows),
+        Encoding::Strings => StringRows::decode(cursor, rows),
         _ => Err(cursor.corrupt("its encoding is not that of strings")),
     }
 }
@@ -306,13 +306,13 @@ pub(super) fn arrow_offsets(ends: &[usize]) -> Option<OffsetBuffer<i32>> {
 
 /// The texts of an Arrow array, being appended.
 #[derive(Debug)]
-pub(super) struct Texts {
+pub(super) struct StringsBuilder {
     pub(super) bytes: Vec<u8>,
     ends: Vec<usize>,
     valid: Vec<bool>,
 }
 
-impl Texts {
+impl StringsBuilder {
     pub(super) fn with_capacity(rows: usize, bytes: usize) -> Self {
         let mut ends = Vec::with_capacity(rows + 1);
         ends.push(0);
@@ -363,8 +363,8 @@ impl Texts {
             .then(|| NullBuffer::from(&self.valid[..]));
         if !self.bytes.is_ascii() && str::from_utf8(&self.bytes).is_err() {
             let text = |row| String::from_utf8_lossy(self.get(row));
-            let texts = self.valid.iter().enumerate().map(|(row, valid)| valid.then(|| text(row)));
-            return Ok(texts.collect());
+            let strings = self.valid.iter().enumerate().map(|(row, valid)| valid.then(|| text(row)));
+            return Ok(strings.collect());
         }
         let offsets = arrow_offsets(&self.ends)
             .ok_or_else(|| reader.corrupt(column, "its strings are longer than 2 GiB"))?;

@@ -14,14 +14,14 @@ use genomdb_genome::{
 
 use super::{
     BlockReader, Column, RowRanges, TagColumn,
-    decode::{Texts, arrow_offsets, nulls, strings},
+    decode::{StringsBuilder, arrow_offsets, nulls, strings},
     reader::{get_or_try, offsets},
     tags::{LIST_LENGTH_MAX, number},
 };
 use crate::{
     LayoutError,
     cursor::Cursor,
-    page::{Encoding, integers, texts::StringRows},
+    page::{Encoding, integers, strings::StringRows},
 };
 
 /// The list of tags of each row.
@@ -37,7 +37,7 @@ pub(super) struct TagLists {
 #[derive(Debug)]
 pub(super) enum TagValues {
     Numbers(Vec<i64>),
-    Texts(StringRows),
+    Strings(StringRows),
     Arrays { offsets: Vec<u64>, elements: Vec<i64> },
 }
 
@@ -99,7 +99,7 @@ impl TagValues {
     pub(super) fn get(&self, index: usize) -> Option<TagValue<'_>> {
         match self {
             Self::Numbers(numbers) => numbers.get(index).copied().map(TagValue::Number),
-            Self::Texts(texts) => (index < texts.rows()).then(|| TagValue::Text(texts.get(index))),
+            Self::Strings(strings) => (index < strings.rows()).then(|| TagValue::Text(strings.get(index))),
             Self::Arrays { offsets, elements } => {
                 let (&start, &end) = (offsets.get(index)?, offsets.get(index + 1)?);
                 elements.get(start as usize..end as usize).map(TagValue::Array)
@@ -210,17 +210,17 @@ impl BlockReader {
             })
             .collect();
         let mut raw_rows = 0..;
-        let mut wanted = rows.iter().peekable();
+        let mut selected = rows.iter().peekable();
         for (row, list) in lists.rows.iter().enumerate() {
-            let is_wanted = wanted.next_if_eq(&row).is_some();
+            let is_selected = selected.next_if_eq(&row).is_some();
             let Some(held) = held.get(*list as usize) else {
                 let bytes = raw.as_ref().zip(raw_rows.next()).map_or(&[][..], |(raw, row)| raw.get(row));
-                if is_wanted {
+                if is_selected {
                     visit_raw(bytes, key, &fits, &mut visit);
                 }
                 continue;
             };
-            if is_wanted {
+            if is_selected {
                 let held = || held.iter().filter_map(|&column| columns.get(column));
                 let first = held().find(|column| fits(column.kind)).or_else(|| held().next());
                 let value =
@@ -252,7 +252,7 @@ impl BlockReader {
         let values =
             self.decode_page(Column::Tag(column), |encoding, rows, cursor| match (column.kind, encoding) {
                 (TagType::Single(b'Z' | b'H'), encoding) => {
-                    strings(encoding, rows, cursor).map(TagValues::Texts)
+                    strings(encoding, rows, cursor).map(TagValues::Strings)
                 }
                 (TagType::Single(_), Encoding::Integers) => {
                     integers::decode(cursor, rows).map(TagValues::Numbers)
@@ -304,7 +304,7 @@ fn visit_raw(
 enum Sink {
     Integers(Vec<i64>, Vec<bool>),
     Floats(Vec<f32>, Vec<bool>),
-    Texts(Texts),
+    Strings(StringsBuilder),
     IntegerLists(Vec<i64>, Vec<usize>, Vec<bool>),
     FloatLists(Vec<f32>, Vec<usize>, Vec<bool>),
 }
@@ -315,7 +315,7 @@ impl Sink {
         match shape {
             TagShape::Integer => Self::Integers(Vec::with_capacity(rows), valid),
             TagShape::Float => Self::Floats(Vec::with_capacity(rows), valid),
-            TagShape::Text => Self::Texts(Texts::with_capacity(rows, rows * 8)),
+            TagShape::Text => Self::Strings(StringsBuilder::with_capacity(rows, rows * 8)),
             TagShape::Integers => Self::IntegerLists(Vec::new(), vec![0], valid),
             TagShape::Floats => Self::FloatLists(Vec::new(), vec![0], valid),
         }
@@ -342,13 +342,13 @@ impl Sink {
                 values.push(float(number()));
                 valid.push(value.is_some());
             }
-            Self::Texts(texts) => {
+            Self::Strings(strings) => {
                 match value {
-                    Some((_, TagValue::Text(text))) => genomdb_kernels::append(text, &mut texts.bytes),
-                    Some((_, TagValue::Number(letter))) => texts.bytes.push(letter as u8),
+                    Some((_, TagValue::Text(text))) => genomdb_kernels::append(text, &mut strings.bytes),
+                    Some((_, TagValue::Number(character))) => strings.bytes.push(character as u8),
                     Some((_, TagValue::Array(_))) | None => {}
                 }
-                texts.end_row(value.is_some());
+                strings.end_row(value.is_some());
             }
             Self::IntegerLists(values, ends, valid) => {
                 values.extend_from_slice(elements());
@@ -381,7 +381,7 @@ impl Sink {
             Self::Floats(values, valid) => {
                 Ok(Arc::new(Float32Array::new(values.into(), nulls(valid.into_iter()))))
             }
-            Self::Texts(texts) => texts.finish_shared(reader, Column::TagLists),
+            Self::Strings(strings) => strings.finish_shared(reader, Column::TagLists),
             Self::IntegerLists(values, ends, valid) => {
                 list(Arc::new(Int64Array::from(values)), DataType::Int64, ends, valid)
             }

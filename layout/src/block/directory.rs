@@ -59,7 +59,7 @@ impl PageDirectory {
         let is_own = |column: Column| match (field, column) {
             (Field::Tlen, Column::Tlen) | (Field::Tag(_), Column::RawTags) => true,
             (Field::Tag(key), Column::Tag(tag)) => tag.key == key,
-            (Field::Value(own), Column::Value(place)) => own == place,
+            (Field::Value(own), Column::Value(number)) => own == number,
             (Field::Named(own, _), Column::Named(column)) => own == column.name,
             _ => false,
         };

@@ -149,7 +149,7 @@ impl BlockEntry {
             self.add_columns(Field::Named(base, part), columns);
         }
         match field {
-            Field::Value(place) => columns.push(Column::Value(place)),
+            Field::Value(index) => columns.push(Column::Value(index)),
             Field::Named(name, Some(part)) => columns.push(Column::Named(NamedColumn { name, part })),
             Field::Named(name, None) => columns.extend(self.directory.parts(name).map(Column::Named)),
             Field::Alleles | Field::Calls => {

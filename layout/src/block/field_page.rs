@@ -9,7 +9,7 @@ use crate::page::{
     self, Encoding,
     decimals::{Decimal, DecimalRows},
     ranked::{self, Base},
-    texts::{self, Scratch, Strings},
+    strings::{self, Scratch, Strings},
 };
 
 /// The fewest calls of a page for which its patterns pay.
@@ -41,7 +41,7 @@ pub(super) struct FieldPage {
 
 impl FieldPage {
     /// Encodes a column, whose `base` has the same calls of another field; it has bounds if it `has_zone`.
-    pub(super) fn of(
+    pub(super) fn encode(
         column: &Strings,
         base: Option<(Base, &Strings)>,
         has_zone: bool,
@@ -49,18 +49,18 @@ impl FieldPage {
     ) -> Self {
         let (rows, mut bytes) = (column.len(), Vec::new());
         let Some(lists) = DecimalRows::parse(column) else {
-            page::write(&mut bytes, Encoding::Texts, rows, |out| {
-                texts::encode_sparse(column, ZSTD_LEVEL, scratch, out)
+            page::write(&mut bytes, Encoding::Strings, rows, |out| {
+                strings::encode_sparse(column, ZSTD_LEVEL, scratch, out)
             });
             return Self {
                 bytes,
                 shape: Some(shape(column)),
-                bounds: has_zone.then(|| Bounds::of_texts(column)).flatten(),
+                bounds: has_zone.then(|| Bounds::from_strings(column)).flatten(),
             };
         };
         let mut ranked = None;
-        if let Some((base, texts)) = base.filter(|_| rows >= RANKED_FROM) {
-            let bases = bases(DecimalRows::parse(texts).as_ref(), rows);
+        if let Some((base, strings)) = base.filter(|_| rows >= RANKED_FROM) {
+            let bases = bases(DecimalRows::parse(strings).as_ref(), rows);
             page::write(&mut bytes, Encoding::Ranked, rows, |out| {
                 ranked = ranked::encode(&lists, (base, &bases), scratch, out)
             });
@@ -78,7 +78,7 @@ impl FieldPage {
         let is_list = column.bytes.contains(&b',');
         let shape = (is_list || numbers().next().is_some()).then_some(Shape { kind, is_list });
         let bounds =
-            has_zone.then(|| Bounds::of_floats(numbers().map(|number| number.float().unwrap_or(f64::NAN))));
+            has_zone.then(|| Bounds::from_floats(numbers().map(|number| number.float().unwrap_or(f64::NAN))));
         Self { bytes, shape, bounds: bounds.flatten() }
     }
 }

@@ -20,7 +20,7 @@ use crate::{
     page::{
         Encoding,
         genotypes::Counts,
-        texts::{StringRows, Strings},
+        strings::{StringRows, Strings},
     },
 };
 
@@ -62,7 +62,7 @@ impl BlockReader {
     pub fn calls(&self, samples: usize) -> Result<&LargeBinaryArray, LayoutError> {
         let calls = match (self.stored_calls()?, self.calls.get()) {
             (Some(calls), _) | (_, Some(calls)) => calls,
-            (None, None) => self.calls_of_texts(samples).map(|calls| self.calls.get_or_init(|| calls))?,
+            (None, None) => self.calls_from_strings(samples).map(|calls| self.calls.get_or_init(|| calls))?,
         };
         self.check_samples(calls, samples).map(|()| calls)
     }
@@ -96,22 +96,24 @@ impl BlockReader {
 
     /// Returns the genotypes of one part of the samples, variant by variant, if the block stores them packed. Only those
     /// of the `rows` are right.
-    pub(super) fn genotype_texts(
+    pub(super) fn genotype_strings(
         &self,
         part: u16,
         rows: &RowRanges,
     ) -> Result<Option<StringRows>, LayoutError> {
         // The blocks of a single sample have no codes.
-        let texts = if self.calls.get().is_none() && self.entry.directory.page(CODES).is_none() {
+        let strings = if self.calls.get().is_none() && self.entry.directory.page(CODES).is_none() {
             self.counts()?.map(|counts| {
                 let samples = self.parts(counts.samples).samples(part.into()).len();
                 (self.rows() * samples == rows.total()).then(|| counts.usual(samples, rows.iter()))
             })
         } else {
-            self.stored_calls()?.map(|calls| texts_of_part(calls, (self, part), rows))
+            self.stored_calls()?.map(|calls| unpack_part(calls, (self, part), rows))
         };
-        texts
-            .map(|texts| texts.ok_or_else(|| self.corrupt(COUNTS, "its samples differ from the source's")))
+        strings
+            .map(|strings| {
+                strings.ok_or_else(|| self.corrupt(COUNTS, "its samples differ from the source's"))
+            })
             .transpose()
     }
 
@@ -130,17 +132,19 @@ impl BlockReader {
         Ok(Some(self.calls.get_or_init(|| calls)))
     }
 
-    fn calls_of_texts(&self, samples: usize) -> Result<LargeBinaryArray, LayoutError> {
-        let (parts, mut texts) = (self.parts(samples), Vec::new());
+    fn calls_from_strings(&self, samples: usize) -> Result<LargeBinaryArray, LayoutError> {
+        let (parts, mut strings) = (self.parts(samples), Vec::new());
         for column in self.entry.directory.parts(GT) {
             let own = parts.samples(column.part.into());
-            texts.push((self.texts(Column::Named(column), &RowRanges::all(self.rows() * own.len()))?, own));
+            strings
+                .push((self.strings(Column::Named(column), &RowRanges::all(self.rows() * own.len()))?, own));
         }
         let (mut builder, mut packed) = (CallsBuilder::default(), Strings::default());
         for row in 0..self.rows() {
-            for (texts, own) in &texts {
-                let indexes = own.clone().zip(row * own.len()..).filter(|(_, index)| texts.is_valid(*index));
-                indexes.for_each(|(sample, index)| builder.set(sample, texts.value(index).as_bytes()));
+            for (strings, own) in &strings {
+                let indexes =
+                    own.clone().zip(row * own.len()..).filter(|(_, index)| strings.is_valid(*index));
+                indexes.for_each(|(sample, index)| builder.set(sample, strings.value(index).as_bytes()));
             }
             builder.finish(samples, &mut packed.bytes);
             packed.ends.push(packed.bytes.len());
@@ -181,7 +185,7 @@ impl BlockReader {
 }
 
 /// Unpacks the `rows` of one part of the samples; `None` if the part has another number of calls.
-fn texts_of_part(
+fn unpack_part(
     calls: &LargeBinaryArray,
     (block, part): (&BlockReader, u16),
     rows: &RowRanges,
@@ -214,5 +218,5 @@ fn texts_of_part(
             }
         });
     }
-    Some(StringRows::of_dictionary(dictionary.texts(), numbers))
+    Some(StringRows::from_dictionary(dictionary.texts(), numbers))
 }

@@ -16,7 +16,7 @@ use super::{
     decode_tags::{TagValue, TagValues},
     long_fields,
 };
-use crate::{LayoutError, page::texts::StringRows};
+use crate::{LayoutError, page::strings::StringRows};
 
 impl BlockReader {
     /// Appends the records of `rows` to `records` in row order, and their numbers in the file to `ordinals`.
@@ -82,21 +82,21 @@ impl BlockReader {
         let base_offsets = self.base_offsets()?;
         self.with_bases(&cigars, |packed| {
             let mut tags = TagBytes::read(self)?;
-            let (mut letters, mut bases) = (Vec::new(), Vec::new());
+            let (mut sequence, mut bases) = (Vec::new(), Vec::new());
             let (mut name, mut tag_bytes) = (Vec::new(), Vec::new());
-            let mut wanted = rows.iter().peekable();
+            let mut selected = rows.iter().peekable();
             for row in 0..rows.ranges().last().map_or(0, |last| last.end) {
-                let is_wanted = wanted.next_if_eq(&row).is_some();
+                let is_selected = selected.next_if_eq(&row).is_some();
                 tag_bytes.clear();
-                tags.next_row(self, row, is_wanted.then_some(&mut tag_bytes))?;
-                if !is_wanted {
+                tags.next_row(self, row, is_selected.then_some(&mut tag_bytes))?;
+                if !is_selected {
                     continue;
                 }
                 let (base_start, base_end) = span_of(base_offsets, row);
                 bases.clear();
                 name.clear();
                 names.put(row, &mut name);
-                packed.codes(row, &mut letters, &mut bases);
+                packed.codes(row, &mut sequence, &mut bases);
                 let (score_start, score_end) = span_of(&quality_offsets, row);
                 let record = Record {
                     name: &name,
@@ -128,11 +128,11 @@ impl BlockReader {
     pub fn tags(&self, rows: &RowRanges) -> Result<BinaryArray, LayoutError> {
         let mut tags = TagBytes::read(self)?;
         let (mut bytes, mut ends) = (Vec::new(), vec![0]);
-        let mut wanted = rows.iter().peekable();
+        let mut selected = rows.iter().peekable();
         for row in 0..rows.ranges().last().map_or(0, |last| last.end) {
-            let is_wanted = wanted.next_if_eq(&row).is_some();
-            tags.next_row(self, row, is_wanted.then_some(&mut bytes))?;
-            if is_wanted {
+            let is_selected = selected.next_if_eq(&row).is_some();
+            tags.next_row(self, row, is_selected.then_some(&mut bytes))?;
+            if is_selected {
                 ends.push(bytes.len());
                 if ends.len() == 64 {
                     bytes.reserve(rows.len() * (bytes.len() / 48).min(1024));
@@ -254,9 +254,9 @@ fn put_tag(column: super::TagColumn, values: &TagValues, index: usize, out: &mut
         TagValues::Numbers(numbers) => {
             put_word(numbers.get(index)? << 24 | i64::from(u32::from_le_bytes([a, b, kind, 0])), 3, out)
         }
-        TagValues::Texts(texts) if index < texts.rows() => {
+        TagValues::Strings(strings) if index < strings.rows() => {
             out.extend_from_slice(&[a, b, kind]);
-            texts.put(index, out);
+            strings.put(index, out);
             out.push(0);
         }
         _ => {

@@ -67,7 +67,7 @@ impl Selection {
         let Some(fields) = &self.fields else { return true };
         match column {
             Column::Tag(_) => self.has(Column::TagLists),
-            Column::Value(place) => fields.contains(&Field::Value(place)),
+            Column::Value(index) => fields.contains(&Field::Value(index)),
             Column::Named(NamedColumn { name, .. }) => {
                 let parts = Field::Named(name, None)..=Field::Named(name, Some(u16::MAX));
                 let is_counted =

@@ -13,7 +13,7 @@ use crate::{
     page::{
         self, Encoding,
         integers::{self, Order},
-        texts::{self, Scratch, Strings},
+        strings::{self, Scratch, Strings},
     },
 };
 
@@ -47,7 +47,7 @@ pub(super) struct Tags {
 #[derive(Debug)]
 enum Values {
     Numbers(Vec<i64>),
-    Texts(Strings),
+    Strings(Strings),
     Arrays { counts: Vec<i64>, elements: Vec<i64> },
 }
 
@@ -55,7 +55,7 @@ impl Values {
     fn len(&self) -> usize {
         match self {
             Self::Numbers(numbers) => numbers.len(),
-            Self::Texts(texts) => texts.len(),
+            Self::Strings(strings) => strings.len(),
             Self::Arrays { counts, .. } => counts.len(),
         }
     }
@@ -146,7 +146,7 @@ impl Tags {
         };
         match (values, column.kind) {
             (Values::Numbers(numbers), TagType::Single(kind)) => numbers.push(number(kind, value)),
-            (Values::Texts(texts), _) => texts.push(value),
+            (Values::Strings(strings), _) => strings.push(value),
             (Values::Arrays { counts, elements }, TagType::Array(kind)) => {
                 let width = value_width(kind).unwrap_or(1);
                 counts.push((value.len() / width) as i64);
@@ -169,8 +169,8 @@ impl Tags {
         page(Column::TagLists, out);
         if self.raw.len() > 0 {
             let mut out = Vec::new();
-            page::write(&mut out, Encoding::Texts, self.raw.len(), |out| {
-                texts::encode(&self.raw, level, scratch, out)
+            page::write(&mut out, Encoding::Strings, self.raw.len(), |out| {
+                strings::encode(&self.raw, level, scratch, out)
             });
             page(Column::RawTags, out);
         }
@@ -181,10 +181,10 @@ impl Tags {
                 Values::Numbers(numbers) => page::write(&mut out, Encoding::Integers, numbers.len(), |out| {
                     integers::encode(numbers, Order::None, out);
                 }),
-                Values::Texts(strings) => page::write(&mut out, Encoding::Texts, strings.len(), |out| {
+                Values::Strings(strings) => page::write(&mut out, Encoding::Strings, strings.len(), |out| {
                     match has_wide_codes && QUALITY_TAGS.contains(&&column.key.0) {
-                        true => texts::encode_scores(strings, level, scratch, out),
-                        false => texts::encode(strings, level, scratch, out),
+                        true => strings::encode_scores(strings, level, scratch, out),
+                        false => strings::encode(strings, level, scratch, out),
                     }
                 }),
                 Values::Arrays { counts, elements } => {
@@ -212,9 +212,9 @@ impl Tags {
             let bounds = match column.kind {
                 TagType::Single(b'A') => None,
                 TagType::Single(b'f') => {
-                    Bounds::of_floats(numbers.map(|bits| f32::from_bits(bits as u32).into()))
+                    Bounds::from_floats(numbers.map(|bits| f32::from_bits(bits as u32).into()))
                 }
-                _ => Bounds::of_integers(numbers),
+                _ => Bounds::from_integers(numbers),
             };
             Some((Column::Tag(*column), bounds))
         })
@@ -261,19 +261,19 @@ fn find_column(
     let before = current.iter().filter(|(column, _)| {
         columns.get(usize::from(*column)).is_some_and(|(known, _)| known.key == key && known.kind == kind)
     });
-    let wanted = TagColumn { key, kind, occurrence: u8::try_from(before.count()).ok()? };
-    if let Some(column) = columns.iter().position(|(known, _)| *known == wanted) {
+    let tag_column = TagColumn { key, kind, occurrence: u8::try_from(before.count()).ok()? };
+    if let Some(column) = columns.iter().position(|(known, _)| *known == tag_column) {
         return u16::try_from(column).ok();
     }
     if columns.len() == COLUMNS_MAX {
         return None;
     }
     let values = match kind {
-        TagType::Single(b'Z' | b'H') => Values::Texts(Strings::default()),
+        TagType::Single(b'Z' | b'H') => Values::Strings(Strings::default()),
         TagType::Single(_) => Values::Numbers(Vec::new()),
         TagType::Array(_) => Values::Arrays { counts: Vec::new(), elements: Vec::new() },
     };
-    columns.push((wanted, values));
+    columns.push((tag_column, values));
     u16::try_from(columns.len() - 1).ok()
 }
 

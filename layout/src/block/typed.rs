@@ -13,7 +13,7 @@ use genomdb_genome::variant::NO_VALUE;
 use super::field_page::{base_of, bases};
 use super::{
     BlockReader, Column, NamedColumn, RowRanges,
-    decode::{Texts, arrow_offsets, nulls},
+    decode::{StringsBuilder, arrow_offsets, nulls},
     genotypes::GT,
 };
 use crate::{
@@ -22,14 +22,14 @@ use crate::{
     page::{
         Encoding,
         decimals::{Decimal, DecimalRows},
-        texts::StringRows,
+        strings::StringRows,
     },
 };
 
 /// The texts of a column, each of which may be a list with commas.
 #[derive(Debug)]
 enum Stored {
-    Texts(StringRows),
+    Strings(StringRows),
     Decimals(DecimalRows),
 }
 
@@ -59,24 +59,24 @@ impl Value<'_> {
 
     /// Appends the value as a row of its own, NULL where it is missing.
     #[inline]
-    fn put(self, texts: &mut Texts) {
+    fn put(self, strings: &mut StringsBuilder) {
         let is_missing = match self {
             Self::Text(text) => text == b"." || text == NO_VALUE,
             Self::Number(number) => number.is_missing(),
         };
         match self {
             _ if is_missing => {}
-            Self::Text(text) => genomdb_kernels::append(text, &mut texts.bytes),
-            Self::Number(number) => number.put(&mut texts.bytes),
+            Self::Text(text) => genomdb_kernels::append(text, &mut strings.bytes),
+            Self::Number(number) => number.put(&mut strings.bytes),
         }
-        texts.end_row(!is_missing);
+        strings.end_row(!is_missing);
     }
 }
 
 impl Stored {
     fn decode(encoding: Encoding, rows: usize, cursor: &mut Cursor<'_>) -> Result<Self, LayoutError> {
         match encoding {
-            Encoding::Texts => StringRows::decode(cursor, rows).map(Self::Texts),
+            Encoding::Strings => StringRows::decode(cursor, rows).map(Self::Strings),
             Encoding::Decimals => DecimalRows::decode(cursor, rows).map(Self::Decimals),
             _ => Err(cursor.corrupt("its encoding is not that of strings")),
         }
@@ -84,25 +84,25 @@ impl Stored {
 
     fn is_empty(&self, row: usize) -> bool {
         match self {
-            Self::Texts(texts) => texts.get(row).is_empty(),
+            Self::Strings(strings) => strings.get(row).is_empty(),
             Self::Decimals(numbers) => numbers.get(row).is_empty(),
         }
     }
 
     fn is_dot(&self, row: usize) -> bool {
         match self {
-            Self::Texts(texts) => texts.get(row) == b".",
+            Self::Strings(strings) => strings.get(row) == b".",
             Self::Decimals(numbers) => matches!(numbers.get(row), [only] if only.is_missing()),
         }
     }
 
     /// Returns an array for the texts of some rows.
-    fn room_for(&self, rows: &RowRanges) -> Texts {
-        Texts::with_capacity(
+    fn room_for(&self, rows: &RowRanges) -> StringsBuilder {
+        StringsBuilder::with_capacity(
             rows.len(),
             match self {
-                Self::Texts(texts) => {
-                    rows.iter().map(|row| texts.get(row).len()).sum::<usize>().min(64 << 20)
+                Self::Strings(strings) => {
+                    rows.iter().map(|row| strings.get(row).len()).sum::<usize>().min(64 << 20)
                 }
                 Self::Decimals(_) => 12 * rows.len(),
             },
@@ -113,7 +113,7 @@ impl Stored {
     #[inline]
     fn only(&self, row: usize) -> Option<Value<'_>> {
         match self {
-            Self::Texts(texts) => Some(texts.get(row)).filter(|text| !text.is_empty()).map(Value::Text),
+            Self::Strings(strings) => Some(strings.get(row)).filter(|text| !text.is_empty()).map(Value::Text),
             Self::Decimals(numbers) => match numbers.get(row) {
                 [only] => Some(Value::Number(*only)),
                 _ => None,
@@ -123,9 +123,9 @@ impl Stored {
 
     fn each<'a>(&'a self, row: usize, take: impl FnMut(Value<'a>)) {
         match self {
-            Self::Texts(texts) if texts.get(row).is_empty() => {}
-            Self::Texts(texts) => {
-                genomdb_kernels::split(texts.get(row), b',').map(Value::Text).for_each(take)
+            Self::Strings(strings) if strings.get(row).is_empty() => {}
+            Self::Strings(strings) => {
+                genomdb_kernels::split(strings.get(row), b',').map(Value::Text).for_each(take)
             }
             Self::Decimals(numbers) => numbers.get(row).iter().copied().map(Value::Number).for_each(take),
         }
@@ -135,10 +135,10 @@ impl Stored {
     #[inline(always)]
     fn put_text(&self, row: usize, out: &mut Vec<u8>) {
         match self {
-            Self::Texts(texts) => texts.put(row, out),
+            Self::Strings(strings) => strings.put(row, out),
             Self::Decimals(numbers) => {
-                for (place, number) in numbers.get(row).iter().enumerate() {
-                    if place > 0 {
+                for (index, number) in numbers.get(row).iter().enumerate() {
+                    if index > 0 {
                         out.push(b',');
                     }
                     number.put(out);
@@ -167,7 +167,7 @@ impl BlockReader {
     pub fn integer_lists(&self, column: Column, rows: usize) -> Result<Option<IntegerLists>, LayoutError> {
         let lists = match self.stored(column, &RowRanges::all(rows))? {
             Some(Stored::Decimals(lists)) => lists,
-            Some(Stored::Texts(_)) => return Ok(None),
+            Some(Stored::Strings(_)) => return Ok(None),
             None => return Ok(Some(IntegerLists { numbers: Vec::new(), bounds: vec![0; rows + 1] })),
         };
         let mut all_fit = true;
@@ -186,16 +186,16 @@ impl BlockReader {
     /// # Errors
     ///
     /// If a piece is missing or damaged.
-    pub fn texts(&self, column: Column, rows: &RowRanges) -> Result<StringArray, LayoutError> {
+    pub fn strings(&self, column: Column, rows: &RowRanges) -> Result<StringArray, LayoutError> {
         let Some(stored) = self.stored(column, rows)? else { return Ok(StringArray::new_null(rows.len())) };
-        let mut texts = stored.room_for(rows);
+        let mut strings = stored.room_for(rows);
         for row in rows.iter() {
-            let before = texts.bytes.len();
-            stored.put_text(row, &mut texts.bytes);
-            let is_valid = texts.bytes.len() > before;
-            texts.end_row(is_valid);
+            let before = strings.bytes.len();
+            stored.put_text(row, &mut strings.bytes);
+            let is_valid = strings.bytes.len() > before;
+            strings.end_row(is_valid);
         }
-        texts.finish(self, column)
+        strings.finish(self, column)
     }
 
     /// Returns a column of texts as values of a type: Boolean, Int64, Float64, Utf8 or a list of them. A dot is
@@ -222,22 +222,22 @@ impl BlockReader {
             DataType::Float64 => Arc::new(numbers::<Float64Type>(rows, |row| stored.only(row)?.float())),
             DataType::List(item) => Arc::new(self.list(column, &stored, item, rows)?),
             _ => {
-                let mut texts = stored.room_for(rows);
+                let mut strings = stored.room_for(rows);
                 for row in rows.iter() {
                     match &stored {
-                        Stored::Texts(found) if found.get(row).is_empty() => texts.end_row(false),
-                        Stored::Texts(found) => Value::Text(found.get(row)).put(&mut texts),
+                        Stored::Strings(found) if found.get(row).is_empty() => strings.end_row(false),
+                        Stored::Strings(found) => Value::Text(found.get(row)).put(&mut strings),
                         Stored::Decimals(numbers) => match numbers.get(row) {
-                            [] => texts.end_row(false),
-                            [number] => Value::Number(*number).put(&mut texts),
+                            [] => strings.end_row(false),
+                            [number] => Value::Number(*number).put(&mut strings),
                             _ => {
-                                stored.put_text(row, &mut texts.bytes);
-                                texts.end_row(true);
+                                stored.put_text(row, &mut strings.bytes);
+                                strings.end_row(true);
                             }
                         },
                     }
                 }
-                Arc::new(texts.finish(self, column)?)
+                Arc::new(strings.finish(self, column)?)
             }
         })
     }
@@ -245,9 +245,9 @@ impl BlockReader {
     /// Reads the page of a column, which must have the rows of which some are wanted.
     fn stored(&self, column: Column, rows: &RowRanges) -> Result<Option<Stored>, LayoutError> {
         if let Column::Named(NamedColumn { name: GT, part }) = column
-            && let Some(texts) = self.genotype_texts(part, rows)?
+            && let Some(strings) = self.genotype_strings(part, rows)?
         {
-            return Ok(Some(Stored::Texts(texts)));
+            return Ok(Some(Stored::Strings(strings)));
         }
         self.decode_page(column, |encoding, found, cursor| {
             if found != rows.total() {
@@ -280,7 +280,7 @@ impl BlockReader {
         let mut ends = Vec::with_capacity(rows.len() + 1);
         ends.push(0);
         let (mut integers, mut floats) = (Vec::new(), Vec::new());
-        let mut texts = stored.room_for(rows);
+        let mut strings = stored.room_for(rows);
         let mut count = 0;
         for row in rows.iter() {
             if is_missing(row) {
@@ -292,7 +292,7 @@ impl BlockReader {
                 match item.data_type() {
                     DataType::Int64 => integers.push(value.integer()),
                     DataType::Float64 => floats.push(value.float()),
-                    _ => value.put(&mut texts),
+                    _ => value.put(&mut strings),
                 }
             });
             ends.push(count);
@@ -300,7 +300,7 @@ impl BlockReader {
         let values: ArrayRef = match item.data_type() {
             DataType::Int64 => Arc::new(Int64Array::from(integers)),
             DataType::Float64 => Arc::new(Float64Array::from(floats)),
-            _ => Arc::new(texts.finish(self, column)?),
+            _ => Arc::new(strings.finish(self, column)?),
         };
         let offsets = arrow_offsets(&ends);
         let offsets = offsets.ok_or_else(|| self.corrupt(column, "its lists are too long"))?;

@@ -20,8 +20,8 @@ impl BlockReader {
     /// # Errors
     ///
     /// If a piece is missing or damaged.
-    pub fn text(&self, place: u16, rows: &RowRanges) -> Result<StringArray, LayoutError> {
-        self.texts(Column::Value(place), rows)
+    pub fn text(&self, index: u16, rows: &RowRanges) -> Result<StringArray, LayoutError> {
+        self.strings(Column::Value(index), rows)
     }
 
     /// Returns letters that [`masked::put`] stored as a text.
@@ -29,20 +29,20 @@ impl BlockReader {
     /// # Errors
     ///
     /// If a piece is missing or damaged.
-    pub fn letters(&self, place: u16, rows: &RowRanges) -> Result<StringArray, LayoutError> {
-        let kept = self.text(place, rows)?;
-        let letters = kept.iter().map(|kept| masked::letters(kept.unwrap_or_default()).map(Some));
-        let letters: Option<StringArray> = letters.collect();
-        letters.ok_or_else(|| self.corrupt(Column::Value(place), "the case of its bases does not fit them"))
+    pub fn masked_bases(&self, index: u16, rows: &RowRanges) -> Result<StringArray, LayoutError> {
+        let stored = self.text(index, rows)?;
+        let bases = stored.iter().map(|stored| masked::letters(stored.unwrap_or_default()).map(Some));
+        let bases: Option<StringArray> = bases.collect();
+        bases.ok_or_else(|| self.corrupt(Column::Value(index), "the case of its bases does not fit them"))
     }
 
-    /// Returns a column of the table's schema; `place` is its place there, and `field` its field.
+    /// Returns a column of the table's schema; `index` is its place there, and `field` its field.
     ///
     /// # Errors
     ///
     /// If a piece is missing or damaged.
-    pub fn value(&self, place: u16, field: &Field, rows: &RowRanges) -> Result<ArrayRef, LayoutError> {
-        let (column, total) = (Column::Value(place), self.rows());
+    pub fn value(&self, index: u16, field: &Field, rows: &RowRanges) -> Result<ArrayRef, LayoutError> {
+        let (column, total) = (Column::Value(index), self.rows());
         let array = self.decode_column(column, |encoding, cursor| {
             if encoding != Encoding::Array {
                 return Err(cursor.corrupt("its encoding is not that of an array"));

@@ -24,7 +24,7 @@ const CONTIGS: usize = 1024;
 
 /// The place of a page, as the root names it.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub(super) struct PagePlace {
+pub(super) struct PageRef {
     /// Of the page's bytes.
     pub(super) checksum: u128,
     /// The bytes of its envelope.
@@ -33,7 +33,7 @@ pub(super) struct PagePlace {
     pub(super) table: Option<TableId>,
 }
 
-impl PagePlace {
+impl PageRef {
     pub(super) fn put(&self, out: &mut Vec<u8>) {
         out.extend_from_slice(&self.checksum.to_le_bytes());
         put_varint(out, self.bytes.into());

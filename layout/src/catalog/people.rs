@@ -85,7 +85,7 @@ impl SampleId {
 
 impl NameHash {
     /// Hashes a name.
-    pub fn of(name: &str) -> Self {
+    pub fn new(name: &str) -> Self {
         Self(xxh3_64(name.as_bytes()))
     }
 }
@@ -93,7 +93,7 @@ impl NameHash {
 impl SampleName {
     /// Returns a name with its text.
     pub fn new(text: &str, given_ms: u64) -> Self {
-        Self { hash: NameHash::of(text), text: Some(text.to_owned()), given_ms }
+        Self { hash: NameHash::new(text), text: Some(text.to_owned()), given_ms }
     }
 }
 

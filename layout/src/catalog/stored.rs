@@ -11,7 +11,7 @@ use xxhash_rust::xxh3::xxh3_128;
 use super::{
     Catalog, Lifecycle,
     codec::{put_list, read_list, read_old_root, read_old_table, read_parts},
-    page::{PagePlace, pages},
+    page::{PageRef, pages},
 };
 use crate::{
     LayoutError,
@@ -33,12 +33,12 @@ pub struct StoredCatalog {
     /// The value of [`Key::Catalog`]; `None` in a new folder.
     pub root: Option<Bytes>,
     /// The pages in their order.
-    order: Arc<[PagePlace]>,
+    order: Arc<[PageRef]>,
     pages: Arc<Pages>,
 }
 
 /// Pages by checksum, each with its place and its bytes. Two tables with the same contigs share theirs.
-type Pages = BTreeMap<u128, (PagePlace, Bytes)>;
+type Pages = BTreeMap<u128, (PageRef, Bytes)>;
 
 /// Keys with their new values.
 type Puts = Vec<(Key, Bytes)>;
@@ -52,7 +52,7 @@ pub struct CatalogReader {
     /// The pages that were got.
     new: Pages,
     /// The pages of the next get.
-    wanted: Vec<PagePlace>,
+    requested: Vec<PageRef>,
     /// The root of the last get.
     root: Option<Bytes>,
     /// Whether a page was missing under the same root.
@@ -105,7 +105,7 @@ impl StoredCatalog {
         };
         let mut root = Vec::new();
         next.put_head(&mut root);
-        put_list(&mut root, &order, |out, place| place.put(out));
+        put_list(&mut root, &order, |out, page_ref| page_ref.put(out));
         let mut version = version;
         if version > envelope::RELEASED {
             version = next.layout_version();
@@ -113,9 +113,9 @@ impl StoredCatalog {
         }
         let root = Bytes::from(envelope::seal_as(version, &root));
         puts.insert(0, (Key::Catalog, root.clone()));
-        let old = self.pages.values().map(|(place, _)| *place);
-        let gone = old.filter(|old| pages.get(&old.checksum).is_none_or(|(place, _)| place != old));
-        let deletes = gone.flat_map(PagePlace::keys).collect();
+        let old = self.pages.values().map(|(page_ref, _)| *page_ref);
+        let gone = old.filter(|old| pages.get(&old.checksum).is_none_or(|(page_ref, _)| page_ref != old));
+        let deletes = gone.flat_map(PageRef::keys).collect();
         let stored = Self { catalog: Arc::new(next), root: Some(root), order, pages };
         CatalogChange { puts, deletes, stored }
     }
@@ -126,21 +126,21 @@ impl StoredCatalog {
     }
 
     /// Cuts a catalog into pages; returns their order, all pages, and the writes of those that are new.
-    fn new_pages(&self, version: u16, next: &Catalog) -> (Arc<[PagePlace]>, Arc<Pages>, Puts) {
+    fn new_pages(&self, version: u16, next: &Catalog) -> (Arc<[PageRef]>, Arc<Pages>, Puts) {
         let (mut order, mut all, mut puts) = (Vec::new(), Pages::new(), Vec::new());
         for page in pages(next) {
             let checksum = xxh3_128(&page);
             let old = self.pages.get(&checksum).filter(|(old, _)| old.table.is_none());
-            let (place, _) = all.entry(checksum).or_insert_with(|| {
+            let (page_ref, _) = all.entry(checksum).or_insert_with(|| {
                 old.cloned().unwrap_or_else(|| {
                     let stored = Bytes::from(envelope::seal_as(version, &page));
                     let bytes = u32::try_from(stored.len()).unwrap_or(u32::MAX);
-                    let place = PagePlace { checksum, bytes, table: None };
-                    puts.extend(place.keys().zip(cut(stored)));
-                    (place, page.into())
+                    let page_ref = PageRef { checksum, bytes, table: None };
+                    puts.extend(page_ref.keys().zip(cut(stored)));
+                    (page_ref, page.into())
                 })
             });
-            order.push(*place);
+            order.push(*page_ref);
         }
         (order.into(), Arc::new(all), puts)
     }
@@ -189,7 +189,9 @@ impl CatalogReader {
     /// Returns the keys whose values to give to [`CatalogReader::take`].
     pub fn keys(&self) -> Vec<Key> {
         // The root again: its pages may have been replaced meanwhile.
-        std::iter::once(Key::Catalog).chain(self.wanted.iter().flat_map(|place| place.keys())).collect()
+        std::iter::once(Key::Catalog)
+            .chain(self.requested.iter().flat_map(|page_ref| page_ref.keys()))
+            .collect()
     }
 
     /// Takes the values of [`CatalogReader::keys`], in their order, and returns the catalog if these were all.
@@ -203,10 +205,10 @@ impl CatalogReader {
         if self.known.root.as_ref() == Some(&root) {
             return Ok(Some(self.known.clone()));
         }
-        for place in std::mem::take(&mut self.wanted) {
-            let stored: Vec<Option<Bytes>> = place.keys().map(|_| values.next().flatten()).collect();
+        for page_ref in std::mem::take(&mut self.requested) {
+            let stored: Vec<Option<Bytes>> = page_ref.keys().map(|_| values.next().flatten()).collect();
             if let Some(stored) = stored.into_iter().collect::<Option<Vec<Bytes>>>() {
-                self.new.insert(place.checksum, (place, place.open(WHAT, &stored.concat())?));
+                self.new.insert(page_ref.checksum, (page_ref, page_ref.open(WHAT, &stored.concat())?));
             }
         }
         let payload = envelope::open(WHAT, &root)?;
@@ -217,16 +219,17 @@ impl CatalogReader {
         };
         cursor.finish()?;
         let is_same = self.root.replace(root.clone()).is_some_and(|known| known == root);
-        let find = |place: &PagePlace| {
-            let found = self.new.get(&place.checksum).or_else(|| self.known.pages.get(&place.checksum))?;
-            (found.0 == *place).then(|| found.clone())
+        let find = |page_ref: &PageRef| {
+            let found =
+                self.new.get(&page_ref.checksum).or_else(|| self.known.pages.get(&page_ref.checksum))?;
+            (found.0 == *page_ref).then(|| found.clone())
         };
-        let pages: Vec<Option<_>> = head.places.iter().map(find).collect();
+        let pages: Vec<Option<_>> = head.page_refs.iter().map(find).collect();
         if let Some(pages) = pages.iter().cloned().collect() {
             return head.complete(root, pages).map(Some);
         }
-        let missing = head.places.iter().zip(&pages).filter(|(_, page)| page.is_none());
-        self.wanted = missing.map(|(place, _)| *place).collect();
+        let missing = head.page_refs.iter().zip(&pages).filter(|(_, page)| page.is_none());
+        self.requested = missing.map(|(page_ref, _)| *page_ref).collect();
         // The root may have been read just before it changed, and its pages just after; but not twice.
         if is_same && std::mem::replace(&mut self.is_torn, true) {
             return Err(cursor.corrupt("a page is missing"));
@@ -239,36 +242,36 @@ impl CatalogReader {
 /// The content of a root.
 struct Root {
     catalog: Catalog,
-    places: Vec<PagePlace>,
+    page_refs: Vec<PageRef>,
     /// The places among all tables that the pages of layout 3 have.
     old: Vec<usize>,
 }
 
 impl Root {
     fn read(cursor: &mut Cursor<'_>, version: u16) -> Result<Self, LayoutError> {
-        let (mut catalog, places) = (Catalog::read_head(cursor)?, read_list(cursor, PagePlace::read)?);
+        let (mut catalog, page_refs) = (Catalog::read_head(cursor)?, read_list(cursor, PageRef::read)?);
         // Before layout 10, the root ends here.
         if !cursor.is_empty() {
             catalog.lifecycle = Lifecycle::read(cursor, version)?;
         }
-        Ok(Self { catalog, places, old: Vec::new() })
+        Ok(Self { catalog, page_refs, old: Vec::new() })
     }
 
     /// Reads a root of layout 1 to 3; from 3 on, large tables lay apart.
     fn read_old(cursor: &mut Cursor<'_>) -> Result<Self, LayoutError> {
         let catalog = read_old_root(cursor)?;
         let apart = |cursor: &mut Cursor<'_>| {
-            let place = cursor.number(usize::MAX)?;
+            let page_ref = cursor.number(usize::MAX)?;
             let table = Some(TableId(cursor.number(u32::MAX)?));
-            Ok((place, PagePlace { table, ..PagePlace::read(cursor)? }))
+            Ok((page_ref, PageRef { table, ..PageRef::read(cursor)? }))
         };
         let apart = if cursor.is_empty() { Vec::new() } else { read_list(cursor, apart)? };
-        let (old, places) = apart.into_iter().unzip();
-        Ok(Self { catalog, places, old })
+        let (old, page_refs) = apart.into_iter().unzip();
+        Ok(Self { catalog, page_refs, old })
     }
 
     /// Adds the content of the pages, which stand in the order of their places.
-    fn complete(self, root: Bytes, pages: Vec<(PagePlace, Bytes)>) -> Result<StoredCatalog, LayoutError> {
+    fn complete(self, root: Bytes, pages: Vec<(PageRef, Bytes)>) -> Result<StoredCatalog, LayoutError> {
         let (mut catalog, mut old) = (self.catalog, self.old.into_iter());
         for (_, page) in &pages {
             let mut cursor = Cursor::new(WHAT, page);
@@ -281,8 +284,8 @@ impl Root {
             }
             cursor.finish()?;
         }
-        let order = pages.iter().map(|(place, _)| *place).collect();
-        let pages = pages.into_iter().map(|(place, page)| (place.checksum, (place, page))).collect();
+        let order = pages.iter().map(|(page_ref, _)| *page_ref).collect();
+        let pages = pages.into_iter().map(|(page_ref, page)| (page_ref.checksum, (page_ref, page))).collect();
         Ok(StoredCatalog { catalog: Arc::new(catalog), root: Some(root), order, pages: Arc::new(pages) })
     }
 }

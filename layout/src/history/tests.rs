@@ -22,7 +22,7 @@ fn change(catalog: &mut Catalog, (kind, first, second): (u8, usize, usize)) {
             catalog.views.extend((second % 2 == 0).then_some(view));
         }
         _ => match catalog.datasets.iter().position(|known| *known == name) {
-            Some(place) => drop(catalog.datasets.remove(place)),
+            Some(index) => drop(catalog.datasets.remove(index)),
             None => catalog.datasets.push(name),
         },
     }

@@ -396,9 +396,9 @@ fn put_page_column(out: &mut Vec<u8>, column: Column, last: Option<Column>) {
             out.push(u8::MAX);
             put_tag_column(out, tag);
         }
-        Column::Value(place) => {
+        Column::Value(index) => {
             out.push(VALUE);
-            put_varint(out, place.into());
+            put_varint(out, index.into());
         }
         fixed => out.push(fixed.code()),
     }

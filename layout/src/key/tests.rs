@@ -86,7 +86,7 @@ proptest! {
 
 proptest! {
     #[test]
-    fn clients_keys_lie_apart_and_in_order(
+    fn clients_keys_are_apart_and_in_order(
         table in keys(),
         left in prop::collection::vec(any::<u8>(), 0..12),
         right in prop::collection::vec(any::<u8>(), 0..12),

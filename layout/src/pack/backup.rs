@@ -26,7 +26,7 @@ pub struct Backup {
     /// The name under which it was written; `None` before layout 14, which added all that follows.
     pub name: Option<String>,
     /// The relation of its database to the earlier backups of the target.
-    pub standing: Standing,
+    pub standing: BackupLineage,
     /// The data directory that wrote it; `None` for a cluster.
     pub location: Option<Location>,
     /// The catalogs of the snapshots, in the order in which the catalog lists them.
@@ -42,7 +42,7 @@ pub struct Backup {
 /// The relation of a backup's database to the earlier backups of its target.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 #[non_exhaustive]
-pub enum Standing {
+pub enum BackupLineage {
     /// The database continues them.
     Sole,
     /// Another directory has written some of them.
@@ -110,7 +110,7 @@ impl Backup {
         Self {
             manifest,
             name: None,
-            standing: Standing::Sole,
+            standing: BackupLineage::Sole,
             location: None,
             snapshots: Vec::new(),
             packs: BTreeMap::new(),
@@ -158,7 +158,7 @@ impl Backup {
                 return Ok(Self::new(manifest));
             }
             let name = Some(read_text(cursor)?);
-            let standings = [Standing::Sole, Standing::Shared, Standing::TakenOver];
+            let standings = [BackupLineage::Sole, BackupLineage::Shared, BackupLineage::TakenOver];
             let standing = standings.get(usize::from(cursor.u8()?)).copied();
             Ok(Self {
                 manifest,

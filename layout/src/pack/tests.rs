@@ -18,7 +18,7 @@ fn pack(blocks: Range<u32>) -> (PackSummary, Bytes) {
 }
 
 #[test]
-fn values_lie_by_column_group_and_are_found_under_any_source() {
+fn values_are_stored_by_column_group_and_are_read_under_any_source() {
     let ((first, _), (second, file)) = (pack(0..2), pack(2..5));
     assert!(file.starts_with(b"020304121314"));
     let manifest = PackManifest::from_bytes(&PackManifest(vec![first, second]).to_bytes()).unwrap();
@@ -33,10 +33,10 @@ fn values_lie_by_column_group_and_are_found_under_any_source() {
 fn every_damaged_byte_is_an_error() {
     let (summary, file) = pack(0..3);
     let is_refused = |bytes: Vec<u8>| summary.values(&bytes.into(), TableId(1), SourceId(1)).is_err();
-    for place in 0..file.len() {
+    for index in 0..file.len() {
         let mut damaged = file.to_vec();
-        damaged[place] ^= 4;
-        assert!(is_refused(damaged) && is_refused(file[..place].to_vec()), "byte {place}");
+        damaged[index] ^= 4;
+        assert!(is_refused(damaged) && is_refused(file[..index].to_vec()), "byte {index}");
     }
     assert!(is_refused(pack(3..6).1.to_vec()));
 }

@@ -13,11 +13,11 @@ pub(crate) use encode::BaseRows;
 use genomdb_genome::alignment::{Cigar, CigarKind};
 use genomdb_kernels::unpack_two_bits;
 
-use super::{COLUMN_BYTES_MAX, blob, integers, texts::StringRows};
+use super::{COLUMN_BYTES_MAX, blob, integers, strings::StringRows};
 use crate::{LayoutError, cursor::Cursor};
 
 /// The letters of SEQ by their 4-bit codes.
-pub(crate) const LETTERS: &[u8; 16] = b"=ACMGRSVTWYHKDBN";
+pub(crate) const BASE_CHARS: &[u8; 16] = b"=ACMGRSVTWYHKDBN";
 /// The letters of two bits.
 const ACGT: &[u8; 4] = b"ACGT";
 /// The two bits of a code that is none of A, C, G and T.
@@ -39,7 +39,7 @@ struct Lengths {
 }
 
 impl Lengths {
-    fn of(cigar: Cigar<'_>) -> Self {
+    fn from_cigar(cigar: Cigar<'_>) -> Self {
         let mut lengths = Self { reference: cigar.reference_length(), ..Self::default() };
         walk(cigar, |offset, length| {
             lengths.query += length as u64;
@@ -54,7 +54,7 @@ impl Window {
     /// read.
     ///
     /// Writer and reader must agree: the rule is part of the stored form.
-    fn place(self, start: i64, base_count: u64, lengths: Lengths) -> Option<usize> {
+    fn offset(self, start: i64, base_count: u64, lengths: Lengths) -> Option<usize> {
         let offset = u64::try_from(start.checked_sub(self.start)?).ok().filter(|_| start >= 0)?;
         let end = offset.checked_add(lengths.reference)?;
         let fits = end <= self.length && lengths.query == base_count && lengths.reference > 0;
@@ -107,7 +107,7 @@ pub(crate) struct Bases<'a> {
 #[derive(Clone, Copy, Debug)]
 struct Row {
     /// Its place in the window; `None` where every base is literal.
-    place: Option<usize>,
+    offset: Option<usize>,
     literal: u64,
     first_difference: usize,
     differences: usize,
@@ -142,7 +142,7 @@ impl<'a> Bases<'a> {
         }
         let gaps: Vec<u32> = integers::decode(cursor, total as usize)?;
         let changes: Vec<u8> = integers::decode(cursor, total as usize)?;
-        let (rows, literal_count) = place_rows(cursor, window, alignments, &counts, &runs)?;
+        let (rows, literal_count) = locate_rows(cursor, window, alignments, &counts, &runs)?;
         check_differences(cursor, alignments, &rows, &gaps)?;
         let literals = blob::decode(cursor, literal_count.div_ceil(4) as usize)?;
         if literals.len() as u64 != literal_count.div_ceil(4) {
@@ -152,21 +152,21 @@ impl<'a> Bases<'a> {
     }
 
     /// Appends the letters of a row.
-    pub(crate) fn letters(&self, row: usize, out: &mut Vec<u8>) {
+    pub(crate) fn append_bases(&self, row: usize, out: &mut Vec<u8>) {
         let bound = |row: usize| self.alignments.base_offsets.get(row).copied().unwrap_or(0);
         let (start, end) = (bound(row), bound(row + 1));
-        let Some(places) = self.rows.get(row).filter(|_| start < end) else {
+        let Some(parts) = self.rows.get(row).filter(|_| start < end) else {
             return;
         };
         let from = out.len();
-        let mut literal = places.literal as usize;
-        match places.place {
+        let mut literal = parts.literal as usize;
+        match parts.offset {
             None => unpack_two_bits(&self.literals, literal..literal + (end - start) as usize, out),
-            Some(place) => {
+            Some(window_offset) => {
                 walk(Cigar::from_bytes(self.alignments.cigars.get(row)), |offset, length| match offset {
                     Some(offset) => {
-                        let first = place + offset as usize;
-                        // The range lies inside the window: `Window::place` checked it.
+                        let first = window_offset + offset as usize;
+                        // The range lies inside the window: `Window::offset` checked it.
                         unpack_two_bits(&self.consensus, first..first + length, out);
                     }
                     None => {
@@ -177,19 +177,19 @@ impl<'a> Bases<'a> {
             }
         }
         let (_, bases) = out.split_at_mut(from);
-        if places.differences > 0 {
-            self.change(places, bases);
+        if parts.differences > 0 {
+            self.change(parts, bases);
         }
-        if places.has_runs {
+        if parts.has_runs {
             self.put_runs(start, end, bases);
         }
     }
 
     /// Appends the 4-bit codes of a row, two a byte.
-    pub(crate) fn codes(&self, row: usize, letters: &mut Vec<u8>, out: &mut Vec<u8>) {
-        letters.clear();
-        self.letters(row, letters);
-        genomdb_kernels::pack_bases(letters, out);
+    pub(crate) fn codes(&self, row: usize, append_bases: &mut Vec<u8>, out: &mut Vec<u8>) {
+        append_bases.clear();
+        self.append_bases(row, append_bases);
+        genomdb_kernels::pack_bases(append_bases, out);
     }
 
     fn change(&self, row: &Row, bases: &mut [u8]) {
@@ -199,7 +199,7 @@ impl<'a> Bases<'a> {
         for (gap, change) in differences.zip(self.changes.get(range).into_iter().flatten()) {
             position += *gap as usize;
             if let Some(base) = bases.get_mut(position) {
-                let code = ACGT.iter().position(|letter| letter == base).unwrap_or(0);
+                let code = ACGT.iter().position(|known| known == base).unwrap_or(0);
                 *base = ACGT.get((code + 1 + usize::from(*change)) % 4).copied().unwrap_or(b'N');
             }
         }
@@ -209,8 +209,8 @@ impl<'a> Bases<'a> {
         let first = self.runs.partition_point(|run| run.end <= start);
         for run in self.runs.iter().skip(first).take_while(|run| run.start < end) {
             let range = (run.start.max(start) - start) as usize..(run.end.min(end) - start) as usize;
-            let letter = LETTERS.get(usize::from(run.code)).copied().unwrap_or(b'N');
-            bases.get_mut(range).into_iter().for_each(|bases| bases.fill(letter));
+            let known = BASE_CHARS.get(usize::from(run.code)).copied().unwrap_or(b'N');
+            bases.get_mut(range).into_iter().for_each(|bases| bases.fill(known));
         }
     }
 }
@@ -234,14 +234,14 @@ fn read_runs(cursor: &mut Cursor<'_>, base_count: u64) -> Result<Vec<Run>, Layou
 }
 
 /// Returns the places of each row's parts, and the number of literal bases in all rows.
-fn place_rows(
+fn locate_rows(
     cursor: &Cursor<'_>,
     window: Window,
     alignments: Alignments<'_>,
     counts: &[u32],
     mut runs: &[Run],
 ) -> Result<(Vec<Row>, u64), LayoutError> {
-    let lengths = |number| Lengths::of(Cigar::from_bytes(alignments.cigars.string(number)));
+    let lengths = |number| Lengths::from_cigar(Cigar::from_bytes(alignments.cigars.string(number)));
     let known: Vec<Lengths> = (0..alignments.cigars.distinct()).map(lengths).collect();
     let mut rows = Vec::with_capacity(counts.len());
     let (mut literal, mut difference) = (0_u64, 0_usize);
@@ -250,8 +250,8 @@ fn place_rows(
         alignments.starts.iter().zip(spans).zip(counts).enumerate()
     {
         let lengths = known.get(alignments.cigars.number(index)).copied().unwrap_or_default();
-        let place = window.place(start, to - from, lengths);
-        if count > 0 && place.is_none() {
+        let offset = window.offset(start, to - from, lengths);
+        if count > 0 && offset.is_none() {
             return Err(cursor.corrupt("a row without a prediction differs from it"));
         }
         while let [first, rest @ ..] = runs
@@ -261,13 +261,13 @@ fn place_rows(
         }
         let has_runs = runs.first().is_some_and(|run| run.start < to);
         rows.push(Row {
-            place,
+            offset,
             literal,
             first_difference: difference,
             differences: count as usize,
             has_runs,
         });
-        literal += if place.is_some() { lengths.inserted } else { to - from };
+        literal += if offset.is_some() { lengths.inserted } else { to - from };
         difference += count as usize;
     }
     Ok((rows, literal))

@@ -23,7 +23,7 @@ thread_local! {
 /// Appends `bytes`, compressed at `level` where it helps.
 pub(crate) fn encode(bytes: &[u8], level: i32, out: &mut Vec<u8>) {
     if bytes.len() >= ZSTD_FROM
-        && !super::Uncompressed::is_wanted()
+        && !super::Uncompressed::is_enabled()
         && let Some(compressed) = compress(bytes, level)
         && compressed.len() < bytes.len()
     {

@@ -4,7 +4,7 @@ use genomdb_genome::{put_decimal, put_integer};
 
 use super::{
     integers::{self, Order},
-    texts::Strings,
+    strings::Strings,
 };
 use crate::{LayoutError, cursor::Cursor};
 
@@ -30,7 +30,7 @@ const MISSING: u8 = u8::MAX;
 impl Decimal {
     pub(crate) const DOT: Self = Self { style: MISSING, digits: 0, exponent: 0 };
 
-    pub(crate) const fn of(digits: i64) -> Self {
+    pub(crate) const fn from_integer(digits: i64) -> Self {
         Self { style: 0, digits, exponent: 0 }
     }
 
@@ -43,7 +43,7 @@ impl Decimal {
         let unsigned = text.strip_prefix(b"-");
         let (is_negative, text) = (unsigned.is_some(), unsigned.unwrap_or(text));
         let (mut digits, mut count, mut decimals, mut exponent) = (0_i64, 0, None, None);
-        for (place, &byte) in text.iter().enumerate() {
+        for (index, &byte) in text.iter().enumerate() {
             match (byte, &mut decimals) {
                 (b'0'..=b'9', decimals) if count < DIGITS_MAX => {
                     digits = digits * 10 + i64::from(byte - b'0');
@@ -52,7 +52,7 @@ impl Decimal {
                 }
                 (b'.', None) if count > 0 => decimals = Some(0_u8),
                 (b'e', _) => {
-                    exponent = Some(parse_exponent(text.get(place + 1..)?)?);
+                    exponent = Some(parse_exponent(text.get(index + 1..)?)?);
                     break;
                 }
                 _ => return None,
@@ -194,7 +194,7 @@ impl DecimalRows {
                 let (rest, left) = (strings.bytes.get(next..)?, end - next);
                 let (number, length) = match short_integer(rest, left) {
                     Some((number, length)) if (length == left) | (rest.get(length) == Some(&b',')) => {
-                        (Decimal::of(number), length)
+                        (Decimal::from_integer(number), length)
                     }
                     _ => {
                         let text = rest.get(..left)?.split(|byte| *byte == b',').next()?;
@@ -236,8 +236,8 @@ impl DecimalRows {
         let fractions = if has_fractions { &mut numbers[..] } else { &mut [] };
         let exponents: Vec<i16> =
             integers::decode(cursor, fractions.iter().filter(|number| number.has_exponent()).count())?;
-        let places = fractions.iter_mut().filter(|number| number.has_exponent());
-        places.zip(exponents).for_each(|(number, exponent)| number.exponent = exponent);
+        let fractional = fractions.iter_mut().filter(|number| number.has_exponent());
+        fractional.zip(exponents).for_each(|(number, exponent)| number.exponent = exponent);
         let is_possible = |number: &Decimal| {
             usize::from(number.decimals()) < DIGITS_MAX && number.exponent.unsigned_abs() <= EXPONENT_MAX
         };
@@ -274,22 +274,22 @@ mod tests {
     use super::*;
     use proptest::prelude::*;
 
-    fn encoded(texts: &[&str]) -> Option<Vec<u8>> {
-        let (mut strings, mut out) = (Strings::default(), Vec::new());
-        texts.iter().for_each(|text| strings.push(text.as_bytes()));
-        DecimalRows::parse(&strings)?.encode(&mut out);
+    fn encoded(strings: &[&str]) -> Option<Vec<u8>> {
+        let (mut column, mut out) = (Strings::default(), Vec::new());
+        strings.iter().for_each(|text| column.push(text.as_bytes()));
+        DecimalRows::parse(&column)?.encode(&mut out);
         Some(out)
     }
 
-    fn check(texts: &[&str]) {
-        let bytes = encoded(texts).unwrap_or_else(|| panic!("{texts:?} are numbers"));
+    fn check(strings: &[&str]) {
+        let bytes = encoded(strings).unwrap_or_else(|| panic!("{strings:?} are numbers"));
         let mut cursor = Cursor::new("test", &bytes);
-        let rows = DecimalRows::decode(&mut cursor, texts.len()).unwrap();
+        let rows = DecimalRows::decode(&mut cursor, strings.len()).unwrap();
         cursor.finish().unwrap();
-        for (row, text) in texts.iter().enumerate() {
+        for (row, text) in strings.iter().enumerate() {
             let mut again = Vec::new();
-            for (place, number) in rows.get(row).iter().enumerate() {
-                if place > 0 {
+            for (index, number) in rows.get(row).iter().enumerate() {
+                if index > 0 {
                     again.push(b',');
                 }
                 number.put(&mut again);
@@ -333,20 +333,20 @@ mod tests {
     proptest! {
         #[test]
         fn any_number_comes_back(
-            texts in prop::collection::vec("-?(0|[1-9][0-9]{0,9})(\\.[0-9]{1,6})?(e[+-][0-9]{2})?", 1..60),
+            strings in prop::collection::vec("-?(0|[1-9][0-9]{0,9})(\\.[0-9]{1,6})?(e[+-][0-9]{2})?", 1..60),
             flips in prop::collection::vec((any::<prop::sample::Index>(), any::<u8>()), 1..6),
         ) {
-            for text in &texts {
+            for text in &strings {
                 if encoded(&[text]).is_some() {
                     check(&[text]);
                 }
             }
-            let texts: Vec<&str> = texts.iter().map(String::as_str).filter(|text| encoded(&[text]).is_some()).collect();
-            check(&texts);
-            let mut bytes = encoded(&texts).unwrap();
-            flips.iter().for_each(|(place, byte)| *place.get_mut(&mut bytes) = *byte);
+            let strings: Vec<&str> = strings.iter().map(String::as_str).filter(|text| encoded(&[text]).is_some()).collect();
+            check(&strings);
+            let mut bytes = encoded(&strings).unwrap();
+            flips.iter().for_each(|(index, byte)| *index.get_mut(&mut bytes) = *byte);
             // Whatever the bytes are, numbers can be written.
-            if let Ok(rows) = DecimalRows::decode(&mut Cursor::new("test", &bytes), texts.len()) {
+            if let Ok(rows) = DecimalRows::decode(&mut Cursor::new("test", &bytes), strings.len()) {
                 let mut out = Vec::new();
                 rows.numbers.iter().for_each(|number| {
                     number.put(&mut out);

@@ -10,7 +10,7 @@ use arrow_buffer::OffsetBuffer;
 pub(crate) use encode::{encode_codes, encode_counts};
 use genomdb_genome::variant::{Calls, CallsForm};
 
-use super::{COLUMN_BYTES_MAX, blob, integers, texts::StringRows};
+use super::{COLUMN_BYTES_MAX, blob, integers, strings::StringRows};
 use crate::{LayoutError, cursor::Cursor};
 
 /// The first byte of a stored palette.
@@ -89,20 +89,20 @@ impl Counts {
         streams.words.finish().map(|()| packed)
     }
 
-    /// Returns the genotype of each variant's code 0, as the calls of so many `samples`. Only the `wanted` are right.
-    pub(crate) fn usual(&self, samples: usize, wanted: impl Iterator<Item = usize>) -> StringRows {
-        let texts = (0..self.palettes.distinct()).map(|number| {
+    /// Returns the genotype of each variant's code 0, as the calls of so many `samples`. Only the `selected` are right.
+    pub(crate) fn usual(&self, samples: usize, selected: impl Iterator<Item = usize>) -> StringRows {
+        let strings = (0..self.palettes.distinct()).map(|number| {
             let palette = self.palettes.string(number).get(1..).unwrap_or_default();
             Calls::texts_of(palette).next().unwrap_or_default()
         });
         let mut numbers = vec![0; self.palettes.rows() * samples];
-        for call in wanted {
+        for call in selected {
             numbers
                 .get_mut(call)
                 .into_iter()
                 .for_each(|number| *number = self.palettes.number(call / samples) as u32);
         }
-        StringRows::of_dictionary(texts, numbers)
+        StringRows::from_dictionary(strings, numbers)
     }
 
     fn packed(&self, mut codes: Option<&mut Codes<'_>>) -> Result<LargeBinaryArray, LayoutError> {

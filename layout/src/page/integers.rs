@@ -57,7 +57,7 @@ pub(crate) fn encode(values: &[i64], order: Order, out: &mut Vec<u8>) {
         }
         return;
     }
-    if super::Uncompressed::is_wanted() {
+    if super::Uncompressed::is_enabled() {
         out.push(WORDS);
         return out.extend(values.iter().flat_map(|value| value.to_le_bytes()));
     }

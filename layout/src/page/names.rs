@@ -10,13 +10,13 @@ pub(crate) use encode::{encode, encode_fast};
 
 use genomdb_genome::put_decimal;
 
-use super::{integers, texts::StringRows};
+use super::{integers, strings::StringRows};
 use crate::{LayoutError, cursor::Cursor};
 
 /// The most fields of a name; a name of more fields lies apart.
 const FIELDS_MAX: usize = 32;
 const NUMBERS: u8 = 0;
-const TEXTS: u8 = 1;
+const STRINGS: u8 = 1;
 
 /// The names of a block read back.
 #[derive(Debug)]
@@ -37,7 +37,7 @@ pub(crate) struct Names {
 #[derive(Debug)]
 enum Column {
     Numbers(Vec<i64>),
-    Texts(StringRows),
+    Strings(StringRows),
 }
 
 impl Names {
@@ -72,7 +72,7 @@ impl Names {
         let count = stored as usize - apart_count;
         let field = |cursor: &mut Cursor<'_>| match cursor.u8()? {
             NUMBERS => integers::decode(cursor, count).map(Column::Numbers),
-            TEXTS => StringRows::decode(cursor, count).map(Column::Texts),
+            STRINGS => StringRows::decode(cursor, count).map(Column::Strings),
             _ => Err(cursor.corrupt("its mode of a field is unknown")),
         };
         let mut fields = (0..=delimiters.len()).map(|_| field(cursor)).collect::<Result<Vec<_>, _>>()?;
@@ -116,7 +116,7 @@ impl Column {
     fn is_constant(&self, count: usize) -> bool {
         match self {
             Self::Numbers(numbers) => numbers.array_windows().all(|[left, right]| left == right),
-            Self::Texts(texts) => (1..count).all(|index| texts.number(index) == texts.number(0)),
+            Self::Strings(strings) => (1..count).all(|index| strings.number(index) == strings.number(0)),
         }
     }
 
@@ -126,7 +126,7 @@ impl Column {
             Self::Numbers(numbers) => {
                 put_decimal(numbers.get(index).map_or(0, |number| number.unsigned_abs()), out)
             }
-            Self::Texts(texts) => out.extend_from_slice(texts.get(index)),
+            Self::Strings(strings) => out.extend_from_slice(strings.get(index)),
         }
     }
 }
@@ -134,7 +134,7 @@ impl Column {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::page::texts::{Scratch, Strings};
+    use crate::page::strings::{Scratch, Strings};
     use proptest::prelude::*;
 
     fn check(names: &[Vec<u8>]) -> Vec<u8> {
@@ -194,7 +194,7 @@ mod tests {
         ) {
             let names: Vec<Vec<u8>> = names.into_iter().map(String::into_bytes).collect();
             let mut bytes = check(&names);
-            flips.iter().for_each(|(place, byte)| *place.get_mut(&mut bytes) = *byte);
+            flips.iter().for_each(|(index, byte)| *index.get_mut(&mut bytes) = *byte);
             if let Ok(read) = Names::decode(&mut Cursor::new("test", &bytes), names.len()) {
                 (0..names.len()).for_each(|row| read.put(row, &mut Vec::new()));
             }

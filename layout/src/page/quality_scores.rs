@@ -135,22 +135,22 @@ impl QualityScores {
         cursor: &mut Cursor<'_>,
         offsets: &[u64],
         flags: impl FnOnce() -> Result<Vec<i64>, LayoutError>,
-        wanted: impl Iterator<Item = Range<usize>>,
+        selected: impl Iterator<Item = Range<usize>>,
     ) -> Result<Self, LayoutError> {
         if cursor.clone().u8()? != WIDE {
-            return Self::decode(cursor, offsets.last().map_or(0, |end| *end as usize), wanted);
+            return Self::decode(cursor, offsets.last().map_or(0, |end| *end as usize), selected);
         }
         cursor.u8()?;
-        let mut scores = wide::decode(cursor, offsets, wanted)?;
+        let mut scores = wide::decode(cursor, offsets, selected)?;
         reverse_reads(&mut scores, offsets, &flags()?);
         Ok(Self { scores })
     }
 
-    /// Reads `count` scores: those of the `wanted` ranges, which ascend, and the others of their chunks.
+    /// Reads `count` scores: those of the `selected` ranges, which ascend, and the others of their chunks.
     pub(crate) fn decode(
         cursor: &mut Cursor<'_>,
         count: usize,
-        wanted: impl Iterator<Item = Range<usize>>,
+        selected: impl Iterator<Item = Range<usize>>,
     ) -> Result<Self, LayoutError> {
         match cursor.u8()? {
             BLOB => {
@@ -166,12 +166,12 @@ impl QualityScores {
                     let decode = |bytes: &mut Cursor<'_>, chunk: &mut [u8]| {
                         decoder.decode(bytes, chunk.as_chunks_mut().0)
                     };
-                    Self::decode_chunks(cursor, count.next_multiple_of(groups::SCORES), wanted, decode)?
+                    Self::decode_chunks(cursor, count.next_multiple_of(groups::SCORES), selected, decode)?
                 } else {
                     let shape = Shape::new(alphabet.len())
                         .ok_or_else(|| cursor.corrupt("its scores are too many"))?;
                     let decoder = Decoder::new(&Frequencies::read(&mut table, shape)?);
-                    Self::decode_chunks(cursor, count, wanted, |bytes, chunk| {
+                    Self::decode_chunks(cursor, count, selected, |bytes, chunk| {
                         decoder.decode(bytes, chunk).map(|()| to_scores(chunk, alphabet))
                     })?
                 };
@@ -185,7 +185,7 @@ impl QualityScores {
     fn decode_chunks(
         cursor: &mut Cursor<'_>,
         count: usize,
-        wanted: impl Iterator<Item = Range<usize>>,
+        selected: impl Iterator<Item = Range<usize>>,
         decode: impl Fn(&mut Cursor<'_>, &mut [u8]) -> Result<(), LayoutError>,
     ) -> Result<Vec<u8>, LayoutError> {
         let chunk_count = count.div_ceil(CHUNK);
@@ -195,7 +195,7 @@ impl QualityScores {
             lengths.push(cursor.number(usize::MAX)?);
         }
         let mut needed = vec![false; chunk_count];
-        for range in wanted.filter(|range| range.start < range.end) {
+        for range in selected.filter(|range| range.start < range.end) {
             let chunks = range.start / CHUNK..range.end.div_ceil(CHUNK);
             needed.get_mut(chunks).into_iter().for_each(|needed| needed.fill(true));
         }
@@ -240,7 +240,7 @@ fn to_scores(numbers: &mut [u8], alphabet: &[u8]) {
         });
     }
     let mut scores = [0; 256];
-    scores.iter_mut().zip(alphabet).for_each(|(place, score)| *place = *score);
+    scores.iter_mut().zip(alphabet).for_each(|(slot, score)| *slot = *score);
     #[expect(clippy::indexing_slicing, reason = "a byte indexes a table of 256")]
     numbers.iter_mut().for_each(|number| *number = scores[usize::from(*number)]);
 }
@@ -250,18 +250,19 @@ mod tests {
     use super::*;
     use proptest::prelude::*;
 
-    fn check(scores: &[u8], wanted: Range<usize>) -> Vec<u8> {
-        check_with(scores, false, wanted.clone());
-        check_with(scores, true, wanted)
+    fn check(scores: &[u8], selected: Range<usize>) -> Vec<u8> {
+        check_with(scores, false, selected.clone());
+        check_with(scores, true, selected)
     }
 
-    fn check_with(scores: &[u8], has_groups: bool, wanted: Range<usize>) -> Vec<u8> {
+    fn check_with(scores: &[u8], has_groups: bool, selected: Range<usize>) -> Vec<u8> {
         let mut bytes = Vec::new();
         encode(scores, has_groups, &mut bytes);
         let mut cursor = Cursor::new("test", &bytes);
-        let read = QualityScores::decode(&mut cursor, scores.len(), std::iter::once(wanted.clone())).unwrap();
+        let read =
+            QualityScores::decode(&mut cursor, scores.len(), std::iter::once(selected.clone())).unwrap();
         cursor.finish().unwrap();
-        assert_eq!(read.get(wanted.start, wanted.end), &scores[wanted]);
+        assert_eq!(read.get(selected.start, selected.end), &scores[selected]);
         bytes
     }
 
@@ -269,8 +270,8 @@ mod tests {
     fn chunks_are_read_alone() {
         let scores: Vec<u8> =
             (0..200_000_u32).map(|index| [37, 37, 25, 37, 11, 2][(index / 7 * 31 % 6) as usize]).collect();
-        for wanted in [0..200_000, 0..1, 65_535..65_537, 199_999..200_000, 5..5] {
-            check(&scores, wanted);
+        for selected in [0..200_000, 0..1, 65_535..65_537, 199_999..200_000, 5..5] {
+            check(&scores, selected);
         }
         for alphabet in [2_u32, 3, 5, 9, 17, 41, 94, 128, 200] {
             let scores: Vec<u8> = (0..3_000)
@@ -318,7 +319,7 @@ mod tests {
             let mut bytes = check_with(&scores, true, 0..scores.len());
             prop_assert_eq!(bytes[0], GROUPS);
             let length = bytes.len();
-            flips.iter().for_each(|(place, byte)| bytes[place % length] = *byte);
+            flips.iter().for_each(|(slot, byte)| bytes[slot % length] = *byte);
             let _ = QualityScores::decode(&mut Cursor::new("test", &bytes), scores.len(), std::iter::once(0..scores.len()));
         }
 
@@ -330,7 +331,7 @@ mod tests {
         ) {
             let scores: Vec<u8> = picks.iter().map(|pick| *pick.get(&alphabet)).collect();
             let mut bytes = check(&scores, 0..scores.len());
-            flips.iter().for_each(|(place, byte)| *place.get_mut(&mut bytes) = *byte);
+            flips.iter().for_each(|(slot, byte)| *slot.get_mut(&mut bytes) = *byte);
             let mut cursor = Cursor::new("test", &bytes);
             let _ = QualityScores::decode(&mut cursor, scores.len(), std::iter::once(0..scores.len()));
         }

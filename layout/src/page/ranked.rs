@@ -6,7 +6,7 @@
 use super::{
     decimals::{Decimal, DecimalRows},
     integers::{self, Order},
-    texts::{self, Scratch, StringRows, Strings},
+    strings::{self, Scratch, StringRows, Strings},
 };
 use crate::{
     LayoutError,
@@ -106,7 +106,7 @@ pub(crate) fn encode(
         }
     }
     put_signed(out, model.ratio);
-    texts::encode(&patterns, 1, scratch, out);
+    strings::encode(&patterns, 1, scratch, out);
     for stream in &streams {
         put_varint(out, stream.len() as u64);
         integers::encode(stream, Order::None, out);
@@ -145,7 +145,7 @@ pub(crate) fn decode(
             numbers.push(if rank == DOT {
                 Decimal::DOT
             } else {
-                Decimal::of(*by_rank.get(usize::from(rank))?)
+                Decimal::from_integer(*by_rank.get(usize::from(rank))?)
             });
         }
         bounds.push(numbers.len());
@@ -170,9 +170,9 @@ mod tests {
             base in prop::sample::select(&[Base::Sum, Base::LeastPositive][..]),
             (damaged, bits) in any::<(prop::sample::Index, u8)>(),
         ) {
-            let (mut texts, mut bytes) = (Strings::default(), Vec::new());
-            calls.iter().for_each(|(text, _)| texts.push(text.trim_end_matches(',').as_bytes()));
-            let (lists, bases) = (DecimalRows::parse(&texts).unwrap(), Vec::from_iter(calls.iter().map(|call| call.1)));
+            let (mut strings, mut bytes) = (Strings::default(), Vec::new());
+            calls.iter().for_each(|(text, _)| strings.push(text.trim_end_matches(',').as_bytes()));
+            let (lists, bases) = (DecimalRows::parse(&strings).unwrap(), Vec::from_iter(calls.iter().map(|call| call.1)));
             let one_by_one = calls.iter().flat_map(|(text, _)| text.split_terminator(','));
             prop_assert!(one_by_one.map(|text| Decimal::parse(text.as_bytes()).unwrap()).eq(lists.numbers.iter().copied()));
             encode(&lists, (base, &bases), &mut Scratch::default(), &mut bytes).unwrap();

@@ -146,7 +146,7 @@ pub(crate) struct Encoder {
     steps: Vec<Step>,
     words: Vec<u16>,
     /// The place of each symbol's step, of a chunk.
-    places: Vec<u16>,
+    indexes: Vec<u16>,
 }
 
 impl Encoder {
@@ -160,21 +160,21 @@ impl Encoder {
                 start += u32::from(part);
             }
         }
-        Self { shape, steps, words: Vec::new(), places: Vec::new() }
+        Self { shape, steps, words: Vec::new(), indexes: Vec::new() }
     }
 
     /// Appends a chunk.
     pub(crate) fn encode(&mut self, symbols: &[u8], out: &mut Vec<u8>) {
-        self.places.clear();
+        self.indexes.clear();
         for lane in symbols.chunks(symbols.len().div_ceil(LANES).max(1)) {
             let mut context = 0;
-            self.places.extend(lane.iter().map(|&symbol| {
-                let place = context << self.shape.bits | usize::from(symbol);
+            self.indexes.extend(lane.iter().map(|&symbol| {
+                let index = context << self.shape.bits | usize::from(symbol);
                 context = self.shape.next(context, usize::from(symbol));
-                place as u16
+                index as u16
             }));
         }
-        put_chunk::<LANES>(&self.steps, &self.places, &mut self.words, out);
+        put_chunk::<LANES>(&self.steps, &self.indexes, &mut self.words, out);
     }
 }
 
@@ -183,17 +183,17 @@ impl Encoder {
     clippy::indexing_slicing,
     reason = "a lane is below N, steps cover every place, and a symbol gives at most one word"
 )]
-fn put_chunk<const N: usize>(steps: &[Step], places: &[u16], words: &mut Vec<u16>, out: &mut Vec<u8>) {
-    let (length, mut states, mut count) = (places.len().div_ceil(N), [STATE_MIN; N], 0);
-    words.resize(places.len(), 0);
+fn put_chunk<const N: usize>(steps: &[Step], indexes: &[u16], words: &mut Vec<u16>, out: &mut Vec<u8>) {
+    let (length, mut states, mut count) = (indexes.len().div_ceil(N), [STATE_MIN; N], 0);
+    words.resize(indexes.len(), 0);
     let words = words.as_mut_slice();
     for index in (0..length).rev() {
         for lane in (0..N).rev() {
             // Only the last lanes may be short.
-            let Some(&place) = places.get(lane * length + index) else {
+            let Some(&step_index) = indexes.get(lane * length + index) else {
                 continue;
             };
-            let (step, state) = (steps[usize::from(place)], states[lane]);
+            let (step, state) = (steps[usize::from(step_index)], states[lane]);
             let is_full = state >= step.limit;
             words[count] = state as u16;
             count += usize::from(is_full);

@@ -182,7 +182,7 @@ fn put_plain(strings: &Strings, level: i32, scratch: &mut Scratch, out: &mut Vec
 fn number_rows(strings: &Strings, scratch: &mut Scratch) -> bool {
     let rows = strings.len();
     // For one query, only short strings are worth their hashes.
-    if super::Uncompressed::is_wanted() && strings.bytes.len() > 16 * rows {
+    if super::Uncompressed::is_enabled() && strings.bytes.len() > 16 * rows {
         return false;
     }
     scratch.distinct.clear(rows);
@@ -296,7 +296,7 @@ impl StringRows {
     }
 
     /// Returns rows that have these `numbers` of some `strings`.
-    pub(crate) fn of_dictionary<'a>(strings: impl Iterator<Item = &'a [u8]>, numbers: Vec<u32>) -> Self {
+    pub(crate) fn from_dictionary<'a>(strings: impl Iterator<Item = &'a [u8]>, numbers: Vec<u32>) -> Self {
         let mut all = Strings { ends: vec![0], bytes: Vec::new() };
         strings.for_each(|string| all.push(string));
         all.bytes.extend(PADDING);

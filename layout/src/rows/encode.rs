@@ -31,18 +31,18 @@ pub fn encode_rows(batch: &RecordBatch, number: u32) -> Result<EncodedBlock, Lay
     let (mut out, mut plain, mut total) = (Vec::new(), Vec::new(), 0);
     let (mut directory, mut zones) = (PageDirectory::default(), Vec::new());
     // `check_schema` lets no table have more columns than a u16 can number.
-    for (place, column) in (0..).zip(batch.columns()) {
+    for (index, column) in (0..).zip(batch.columns()) {
         plain.clear();
         array::encode(column, &mut plain)?;
         total += plain.len();
         if total > CHUNK_BYTES_MAX {
             return Err(LayoutError::RecordTooLarge { bytes: total, max: CHUNK_BYTES_MAX });
         }
-        zones.extend(zone(place, column)?);
+        zones.extend(zone(index, column)?);
         let start = out.len();
         page::write(&mut out, Encoding::Array, rows, |out| blob::encode(&plain, ZSTD_LEVEL, out));
         // A page is far below 4 GiB, as the sum of all columns before compression is.
-        directory.push(Column::Value(place), ColumnGroup::CHUNK, (out.len() - start) as u32);
+        directory.push(Column::Value(index), ColumnGroup::CHUNK, (out.len() - start) as u32);
     }
     let groups = vec![(ColumnGroup::CHUNK, block::cut(out.into()))];
     Ok(EncodedBlock {

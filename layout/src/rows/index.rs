@@ -44,8 +44,8 @@ pub fn index_from_bytes(bytes: &[u8]) -> Result<IndexPage, LayoutError> {
     for number in 0..u32::try_from(count).unwrap_or(u32::MAX) {
         let rows = cursor.number(ROWS_MAX as u32)?;
         let mut directory = PageDirectory::default();
-        for place in 0..columns {
-            directory.push(Column::Value(place), ColumnGroup::CHUNK, cursor.number(u32::MAX)?);
+        for index in 0..columns {
+            directory.push(Column::Value(index), ColumnGroup::CHUNK, cursor.number(u32::MAX)?);
         }
         blocks.push(BlockEntry::of_rows(number, rows, directory));
     }

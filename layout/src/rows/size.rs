@@ -32,8 +32,8 @@ fn column_bytes(column: &dyn Array) -> usize {
         // Arrow also counts the values of rows outside the slice.
         DataType::List(_) => {
             let list = column.as_list::<i32>();
-            let place = |offset: Option<&i32>| offset.map_or(0, |offset| *offset as usize);
-            let (from, to) = (place(list.value_offsets().first()), place(list.value_offsets().last()));
+            let at = |offset: Option<&i32>| offset.map_or(0, |offset| *offset as usize);
+            let (from, to) = (at(list.value_offsets().first()), at(list.value_offsets().last()));
             4 * column.len() + column_bytes(&list.values().slice(from, to - from))
         }
         _ => column.to_data().get_slice_memory_size().unwrap_or_else(|_| column.get_array_memory_size()),
@@ -49,11 +49,11 @@ mod tests {
     use super::*;
 
     #[test]
-    fn what_values_take_counts_wherever_they_lie() {
-        let texts: ArrayRef = Arc::new(StringViewArray::from_iter_values(vec!["x".repeat(1000); 100]));
+    fn what_values_take_counts_wherever_they_are_stored() {
+        let strings: ArrayRef = Arc::new(StringViewArray::from_iter_values(vec!["x".repeat(1000); 100]));
         let rows = (0..100).map(|_| Some(vec![Some(1); 100]));
         let lists: ArrayRef = Arc::new(ListArray::from_iter_primitive::<Int64Type, _, _>(rows));
-        for (column, about) in [(texts, 100_000), (lists, 80_000)] {
+        for (column, about) in [(strings, 100_000), (lists, 80_000)] {
             let batch = RecordBatch::try_from_iter([("column", column)]).unwrap();
             let (whole, tenth) = (rows_bytes(&batch), rows_bytes(&batch.slice(30, 10)));
             assert!((about..about * 5 / 4).contains(&whole), "{whole}");

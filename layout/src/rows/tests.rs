@@ -30,11 +30,11 @@ fn round_trip(batch: &RecordBatch) -> RecordBatch {
     let block = encode_rows(batch, 0).unwrap();
     let rows = RowRanges::all(batch.num_rows());
     let whole = reader(&block, block.entry.directory.all_pieces());
-    let columns = (0..).zip(batch.schema_ref().fields()).map(|(place, field)| {
+    let columns = (0..).zip(batch.schema_ref().fields()).map(|(index, field)| {
         // Only the pieces that the index names for a column are needed for it.
-        let alone = reader(&block, block.entry.pieces([Field::Value(place)]));
-        let column = whole.value(place, field, &rows).unwrap();
-        assert_eq!(&alone.value(place, field, &rows).unwrap(), &column);
+        let alone = reader(&block, block.entry.pieces([Field::Value(index)]));
+        let column = whole.value(index, field, &rows).unwrap();
+        assert_eq!(&alone.value(index, field, &rows).unwrap(), &column);
         column
     });
     let columns = columns.collect();
@@ -57,17 +57,17 @@ fn list(values: ArrayRef, lengths: &[usize], nulls: Option<NullBuffer>) -> Array
 
 /// Six rows of many types, some within others.
 fn columns() -> Vec<(&'static str, ArrayRef)> {
-    let texts = || StringArray::from(vec![Some("a"), None, Some(""), Some("é"), Some("a"), Some("zz")]);
+    let strings = || StringArray::from(vec![Some("a"), None, Some(""), Some("é"), Some("a"), Some("zz")]);
     let nulls = Some(NullBuffer::new(BooleanBuffer::from(vec![true, false, true, true, false, true])));
     let keys = Int8Array::from(vec![Some(2), None, Some(0), Some(2), Some(1), Some(1)]);
-    let dictionary: ArrayRef = Arc::new(DictionaryArray::<Int8Type>::new(keys, Arc::new(texts())));
+    let dictionary: ArrayRef = Arc::new(DictionaryArray::<Int8Type>::new(keys, Arc::new(strings())));
     let fields: Fields = vec![
         ArrowField::new("d", dictionary.data_type().clone(), true),
         ArrowField::new("t", DataType::Utf8, true).with_metadata(HashMap::from([("k".into(), "v".into())])),
     ]
     .into();
     let structs: ArrayRef =
-        Arc::new(StructArray::new(fields, vec![Arc::clone(&dictionary), Arc::new(texts())], nulls.clone()));
+        Arc::new(StructArray::new(fields, vec![Arc::clone(&dictionary), Arc::new(strings())], nulls.clone()));
     let mut maps = MapBuilder::new(None, StringBuilder::new(), Int64Builder::new());
     let mut views = ListViewBuilder::new(Int64Builder::new());
     for row in 0..6_i64 {
@@ -90,7 +90,7 @@ fn columns() -> Vec<(&'static str, ArrayRef)> {
             [ArrowField::new("i", DataType::Int64, true), ArrowField::new("t", DataType::Utf8, true)];
         let children: Vec<ArrayRef> = vec![
             Arc::new(Int64Array::from_iter_values(0..length)),
-            texts().slice(0, length as usize).into_data_ref(),
+            strings().slice(0, length as usize).into_data_ref(),
         ];
         Arc::new(
             UnionArray::try_new(UnionFields::try_new([0, 5], fields).unwrap(), ids, offsets, children)
@@ -107,7 +107,7 @@ fn columns() -> Vec<(&'static str, ArrayRef)> {
         ),
         ("int", Arc::new(Int64Array::from(vec![i64::MIN, -1, 0, 1, 2, i64::MAX]))),
         ("float", Arc::new(Float64Array::from(vec![f64::NAN, f64::INFINITY, -0.0, 0.1, 1e300, 2.5]))),
-        ("text", Arc::new(texts())),
+        ("text", Arc::new(strings())),
         ("large", Arc::new(LargeStringArray::from(vec!["ein", "zwei", "", "vier", "5", "6"]))),
         (
             "view",
@@ -166,7 +166,7 @@ fn columns() -> Vec<(&'static str, ArrayRef)> {
         ("dictionary", Arc::clone(&dictionary)),
         ("struct", Arc::clone(&structs)),
         ("list", list(structs.clone(), &[1, 0, 2, 0, 3, 0], nulls.clone())),
-        ("lists", list(list(Arc::new(texts()), &[2, 0, 4], None), &[0, 1, 0, 2, 0, 0], None)),
+        ("lists", list(list(Arc::new(strings()), &[2, 0, 4], None), &[0, 1, 0, 2, 0, 0], None)),
         ("list_view", Arc::new(views.finish())),
         ("pair", Arc::new(FixedSizeListArray::new(item, 2, Arc::new(pairs), nulls))),
         ("map", Arc::new(maps)),
@@ -221,8 +221,8 @@ fn some_rows_of_every_type_come_back() {
     let block = encode_rows(&batch, 0).unwrap();
     let reader = reader(&block, block.entry.directory.all_pieces());
     let rows = RowRanges::from_ranges(6, [1..2, 3..5]);
-    for ((place, field), column) in (0..).zip(batch.schema_ref().fields()).zip(batch.columns()) {
-        let found = reader.value(place, field, &rows).unwrap();
+    for ((index, field), column) in (0..).zip(batch.schema_ref().fields()).zip(batch.columns()) {
+        let found = reader.value(index, field, &rows).unwrap();
         let (one, two) = (column.slice(1, 1), column.slice(3, 2));
         assert_eq!((&found.slice(0, 1), &found.slice(1, 2)), (&one, &two), "{field}");
     }
@@ -320,7 +320,7 @@ fn an_index_comes_back_and_names_pieces() {
     let block = |number, rows, pages: [u32; 4]| {
         let mut directory = PageDirectory::default();
         let pages = (0..).zip(pages);
-        pages.for_each(|(place, bytes)| directory.push(Column::Value(place), ColumnGroup::CHUNK, bytes));
+        pages.for_each(|(column, bytes)| directory.push(Column::Value(column), ColumnGroup::CHUNK, bytes));
         BlockEntry::of_rows(number, rows, directory)
     };
     let index = IndexPage::new(vec![block(0, 9, [10, 70_000, 0, 200_000]), block(1, 1 << 16, [1, 2, 3, 4])]);
@@ -329,8 +329,8 @@ fn an_index_comes_back_and_names_pieces() {
     assert_eq!(index_from_bytes(&index_to_bytes(&none)).unwrap(), none);
     assert_eq!(index.rows(), 65_545);
     let entry = index.entry(0).unwrap();
-    let pieces = |place| {
-        let pieces = entry.pieces([Field::Value(place)]).into_iter();
+    let pieces = |column| {
+        let pieces = entry.pieces([Field::Value(column)]).into_iter();
         pieces.map(|piece| piece.number).collect::<Vec<_>>()
     };
     assert_eq!([0, 1, 2, 17].map(pieces), [vec![0], vec![0, 1], vec![], vec![]]);
@@ -346,17 +346,17 @@ fn an_index_comes_back_and_names_pieces() {
 
 proptest! {
     #[test]
-    fn numbers_and_texts_come_back(
+    fn numbers_and_strings_come_back(
         rows in prop::collection::vec((any::<Option<i64>>(), any::<Option<String>>(), prop::collection::vec(any::<Option<f64>>(), 0..genomdb_test_support::sized(12, 100))), 0..genomdb_test_support::sized(70, 200)),
         cut in any::<(prop::sample::Index, prop::sample::Index)>(),
     ) {
         let numbers: ArrayRef = Arc::new(Int64Array::from_iter(rows.iter().map(|row| row.0)));
-        let texts: ArrayRef = Arc::new(StringArray::from_iter(rows.iter().map(|row| row.1.as_deref())));
+        let strings: ArrayRef = Arc::new(StringArray::from_iter(rows.iter().map(|row| row.1.as_deref())));
         let views: ArrayRef = Arc::new(StringViewArray::from_iter(rows.iter().map(|row| row.1.as_deref())));
         let keys: ArrayRef = Arc::new(rows.iter().map(|row| row.1.as_deref()).collect::<DictionaryArray<Int32Type>>());
         let items: ArrayRef = Arc::new(Float64Array::from_iter(rows.iter().flat_map(|row| row.2.iter().copied())));
         let lists = list(items, &rows.iter().map(|row| row.2.len()).collect::<Vec<_>>(), None);
-        let arrays = [("n", numbers), ("t", texts), ("v", views), ("k", keys), ("l", lists)];
+        let arrays = [("n", numbers), ("t", strings), ("v", views), ("k", keys), ("l", lists)];
         let batch = RecordBatch::try_from_iter_with_nullable(arrays.map(|(name, array)| (name, array, true))).unwrap();
         prop_assert_eq!(round_trip(&batch), batch.clone());
         if !rows.is_empty() {
@@ -377,8 +377,8 @@ proptest! {
         let (_, array) = &columns[column.index(columns.len())];
         let mut bytes = Vec::new();
         array::encode(array, &mut bytes).unwrap();
-        flips.iter().filter(|_| !bytes.is_empty()).collect::<Vec<_>>().iter().for_each(|(place, flip)| {
-            *place.get_mut(&mut bytes) ^= flip;
+        flips.iter().filter(|_| !bytes.is_empty()).collect::<Vec<_>>().iter().for_each(|(index, flip)| {
+            *index.get_mut(&mut bytes) ^= flip;
         });
         if let Ok(read) = array::decode(Cursor::new("page", &bytes), array.data_type(), 6) {
             prop_assert_eq!(read.len(), 6);
@@ -399,7 +399,7 @@ proptest! {
         let batch = batch();
         let whole = index_to_bytes(&IndexPage::new(vec![encode_rows(&batch, 0).unwrap().entry; 3]));
         let mut bytes = whole.clone();
-        flips.iter().for_each(|(place, flip)| *place.get_mut(&mut bytes) ^= flip);
+        flips.iter().for_each(|(index, flip)| *index.get_mut(&mut bytes) ^= flip);
         if mend {
             crate::envelope::mend(&mut bytes);
         }
@@ -407,7 +407,7 @@ proptest! {
         prop_assert!(mend || bytes == whole || read.is_err());
         let mut schema = Vec::new();
         put_schema(&mut schema, &batch.schema());
-        flips.iter().for_each(|(place, flip)| *place.get_mut(&mut schema) ^= flip);
+        flips.iter().for_each(|(index, flip)| *index.get_mut(&mut schema) ^= flip);
         if let Ok(read) = read_schema(&mut Cursor::new("schema", &schema)) {
             // A changed schema is one that could be written, but for the names.
             let mut again = Vec::new();
@@ -416,12 +416,12 @@ proptest! {
         }
         let mut block = encode_rows(&batch, 0).unwrap();
         let mut first = block.groups[0].1[0].to_vec();
-        flips.iter().for_each(|(place, flip)| *place.get_mut(&mut first) ^= flip);
+        flips.iter().for_each(|(index, flip)| *index.get_mut(&mut first) ^= flip);
         let changed = first != block.groups[0].1[0];
         block.groups[0].1[0] = first.into();
         let reader = reader(&block, block.entry.directory.all_pieces());
         let (schema, rows) = (batch.schema(), RowRanges::all(batch.num_rows()));
-        let columns = (0..).zip(schema.fields()).map(|(place, field)| reader.value(place, field, &rows));
+        let columns = (0..).zip(schema.fields()).map(|(index, field)| reader.value(index, field, &rows));
         prop_assert_eq!(columns.filter(Result::is_err).count() > 0, changed);
     }
 }

@@ -85,7 +85,7 @@ pub(super) fn zone(column: u16, values: &ArrayRef) -> Result<Option<Zone>, Layou
     if column >= COLUMNS_MAX || !has_order(values.data_type()) {
         return Ok(None);
     }
-    let bound = |place: usize| take(values, &UInt32Array::from(vec![place as u32]), None);
+    let bound = |index: usize| take(values, &UInt32Array::from(vec![index as u32]), None);
     let bounds = match extremes(values) {
         // The places are those of the array's own values.
         Some((smallest, largest)) => [bound(smallest), bound(largest)]
@@ -99,16 +99,16 @@ pub(super) fn zone(column: u16, values: &ArrayRef) -> Result<Option<Zone>, Layou
 /// number.
 fn extremes(values: &dyn Array) -> Option<(usize, usize)> {
     downcast_primitive_array!(
-        values => of_numbers(values),
-        DataType::Utf8 => of_texts(values.as_string::<i32>().iter()),
-        DataType::LargeUtf8 => of_texts(values.as_string::<i64>().iter()),
-        DataType::Utf8View => of_texts(values.as_string_view().iter()),
+        values => number_extremes(values),
+        DataType::Utf8 => string_extremes(values.as_string::<i32>().iter()),
+        DataType::LargeUtf8 => string_extremes(values.as_string::<i64>().iter()),
+        DataType::Utf8View => string_extremes(values.as_string_view().iter()),
         _ => None
     )
 }
 
-fn of_numbers<T: ArrowPrimitiveType>(values: &PrimitiveArray<T>) -> Option<(usize, usize)> {
-    let known = values.iter().enumerate().filter_map(|(place, value)| Some((place, value?)));
+fn number_extremes<T: ArrowPrimitiveType>(values: &PrimitiveArray<T>) -> Option<(usize, usize)> {
+    let known = values.iter().enumerate().filter_map(|(index, value)| Some((index, value?)));
     let mut found: Option<[(usize, T::Native); 2]> = None;
     for value in known {
         let [smallest, largest] = found.get_or_insert([value; 2]);
@@ -124,8 +124,8 @@ fn of_numbers<T: ArrowPrimitiveType>(values: &PrimitiveArray<T>) -> Option<(usiz
     (is_number(smallest.1) && is_number(largest.1)).then_some((smallest.0, largest.0))
 }
 
-fn of_texts<'a>(values: impl Iterator<Item = Option<&'a str>>) -> Option<(usize, usize)> {
-    let known = values.enumerate().filter_map(|(place, value)| Some((value?, place)));
+fn string_extremes<'a>(values: impl Iterator<Item = Option<&'a str>>) -> Option<(usize, usize)> {
+    let known = values.enumerate().filter_map(|(index, value)| Some((value?, index)));
     let mut found: Option<[(&str, usize); 2]> = None;
     for value in known {
         let [smallest, largest] = found.get_or_insert([value; 2]);
@@ -143,8 +143,8 @@ fn of_texts<'a>(values: impl Iterator<Item = Option<&'a str>>) -> Option<(usize,
 /// Joins the zones of blocks, which all have the same columns.
 pub(crate) fn join(blocks: &[Vec<Zone>]) -> Vec<ColumnZones> {
     let Some(first) = blocks.first() else { return Vec::new() };
-    let joined = first.iter().enumerate().filter_map(|(place, Zone { column, .. })| {
-        let zones: Vec<&Zone> = blocks.iter().filter_map(|block| block.get(place)).collect();
+    let joined = first.iter().enumerate().filter_map(|(index, Zone { column, .. })| {
+        let zones: Vec<&Zone> = blocks.iter().filter_map(|block| block.get(index)).collect();
         let bounds = |which: usize| {
             let values: Vec<&dyn Array> =
                 zones.iter().filter_map(|zone| Some(zone.bounds.get(which)?.as_ref())).collect();

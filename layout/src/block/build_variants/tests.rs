@@ -11,12 +11,12 @@ use proptest::prelude::*;
 
 use super::*;
 use crate::{
-    block::{BlockReader, Field as WantedField, RowRanges},
+    block::{BlockReader, Field as BlockField, RowRanges},
     index::{IndexPage, IndexPageBuilder},
 };
 
 /// A reader with the pieces that hold `fields`; returns their bytes as well.
-fn reader(block: &EncodedBlock, fields: &[WantedField]) -> (BlockReader, usize) {
+fn reader(block: &EncodedBlock, fields: &[BlockField]) -> (BlockReader, usize) {
     let mut reader = BlockReader::new(block.entry.clone());
     let mut bytes = 0;
     for piece in block.entry.pieces(fields.iter().copied()) {
@@ -32,9 +32,9 @@ fn named(section: Section, id: &str, part: u16) -> Column {
     Column::Named(NamedColumn { part, ..NamedColumn::of(section, id) })
 }
 
-fn wanted(column: Column) -> WantedField {
+fn select(column: Column) -> BlockField {
     match column {
-        Column::Named(NamedColumn { name, part }) => WantedField::Named(name, Some(part)),
+        Column::Named(NamedColumn { name, part }) => BlockField::Named(name, Some(part)),
         _ => panic!("it is no field"),
     }
 }
@@ -68,8 +68,8 @@ proptest! {
             let parts = SampleParts::new(samples);
             let rows = RowRanges::all(variants.len());
             let column = named(Section::Info, "X", 0);
-            let (info, _) = reader(&encoded, &[wanted(column)]);
-            let found = info.texts(column, &rows).unwrap();
+            let (info, _) = reader(&encoded, &[select(column)]);
+            let found = info.strings(column, &rows).unwrap();
             for (row, (value, _)) in variants.iter().enumerate() {
                 prop_assert_eq!(found.is_valid(row).then(|| found.value(row)), value.as_deref());
             }
@@ -77,26 +77,26 @@ proptest! {
                 let column = named(Section::Format, "GT", part as u16);
                 let width = parts.samples(part).len();
                 let rows = RowRanges::all(variants.len() * width);
-                let (calls, _) = reader(&encoded, &[wanted(column)]);
-                let found = calls.texts(column, &rows).unwrap();
+                let (calls, _) = reader(&encoded, &[select(column)]);
+                let found = calls.strings(column, &rows).unwrap();
                 for (row, (_, seed)) in variants.iter().enumerate() {
-                    for (place, sample) in parts.samples(part).enumerate() {
-                        let row = row * width + place;
+                    for (index, sample) in parts.samples(part).enumerate() {
+                        let row = row * width + index;
                         let text = if found.is_valid(row) { found.value(row) } else { "" };
                         prop_assert_eq!(text, call(*seed, sample));
                     }
                 }
             }
-            let (calls, _) = reader(&encoded, &[WantedField::Alleles]);
+            let (calls, _) = reader(&encoded, &[BlockField::Alleles]);
             let rows = RowRanges::from_ranges(variants.len(), Some(1..variants.len()));
             let counts = calls.alleles(samples, &rows).unwrap();
-            for (place, (_, seed)) in variants.iter().skip(1).enumerate() {
+            for (index, (_, seed)) in variants.iter().skip(1).enumerate() {
                 let mut expected = BTreeMap::new();
                 for allele in (0..samples).flat_map(|sample| alleles(call(*seed, sample).as_bytes())) {
                     *expected.entry(allele).or_insert(0) += 1;
                 }
-                let counts = counts.value(place);
-                let column = |place: usize| counts.column(place).as_primitive::<Int64Type>().values().to_vec();
+                let counts = counts.value(index);
+                let column = |index: usize| counts.column(index).as_primitive::<Int64Type>().values().to_vec();
                 prop_assert!(column(0).into_iter().zip(column(1)).eq(expected));
             }
             let mut page = IndexPageBuilder::default();
@@ -108,7 +108,7 @@ proptest! {
 }
 
 #[test]
-fn values_have_the_type_that_is_asked_for() {
+fn values_have_the_requested_type() {
     let mut builder = VariantBlockBuilder::new(0, 0);
     let values = ["3", ".", "", "1,.,2"];
     for (row, value) in values.iter().enumerate() {
@@ -121,7 +121,7 @@ fn values_have_the_type_that_is_asked_for() {
     assert_eq!(shape("N"), Some(Shape { kind: ValueKind::Integer, is_list: true }));
     assert_eq!(shape("F"), Some(Shape { kind: ValueKind::Flag, is_list: false }));
     let column = named(Section::Info, "N", 0);
-    let (reader, _) = reader(&block, &[wanted(column), wanted(named(Section::Info, "F", 0))]);
+    let (reader, _) = reader(&block, &[select(column), select(named(Section::Info, "F", 0))]);
     let rows = RowRanges::all(values.len());
     let numbers = Shape { kind: ValueKind::Integer, is_list: true }.data_type();
     let found = reader.typed(column, &numbers, &rows).unwrap();
@@ -131,8 +131,8 @@ fn values_have_the_type_that_is_asked_for() {
         .map(|list| Some(list?.as_primitive::<Int64Type>().iter().collect()))
         .collect();
     assert_eq!(found, [Some(vec![Some(3)]), Some(vec![None]), None, Some(vec![Some(1), None, Some(2)])]);
-    let texts = reader.typed(column, &DataType::Utf8, &rows).unwrap();
-    assert_eq!(texts.as_string::<i32>().iter().collect::<Vec<_>>(), [Some("3"), None, None, Some("1,.,2")]);
+    let strings = reader.typed(column, &DataType::Utf8, &rows).unwrap();
+    assert_eq!(strings.as_string::<i32>().iter().collect::<Vec<_>>(), [Some("3"), None, None, Some("1,.,2")]);
     let flags = reader.typed(named(Section::Info, "F", 0), &DataType::Boolean, &rows).unwrap();
     assert_eq!(flags.as_boolean().iter().collect::<Vec<_>>(), [false, true, false, false].map(Some));
     // A field that no variant of the block has.
@@ -158,7 +158,7 @@ fn the_calls_of_one_sample_take_few_bytes() {
     let all = usize::try_from(block.byte_count()).unwrap();
     // The genotypes of all samples are packed together.
     for (field, share) in [("DP", 50), ("GT", 15)] {
-        let (_, one) = reader(&block, &[wanted(named(Section::Format, field, 100))]);
+        let (_, one) = reader(&block, &[select(named(Section::Format, field, 100))]);
         assert!(one * share < all, "{field}: {one} of {all} bytes");
     }
 }

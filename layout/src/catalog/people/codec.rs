@@ -37,12 +37,12 @@ impl People {
         let read_id = |cursor: &mut Cursor<'_>| read_hash(cursor).map(SampleId);
         match cursor.u8()? {
             SOURCE => {
-                let (source, dropped) = read_holder(cursor)?;
+                let (source, dropped) = read_owner(cursor)?;
                 self.sources
                     .insert(SourceId(source), Listed { ids: read_list(cursor, read_id)?.into(), dropped });
             }
             ROSTER => {
-                let (table, dropped) = read_holder(cursor)?;
+                let (table, dropped) = read_owner(cursor)?;
                 let pairs = read_list(cursor, |cursor| Ok((NameHash(read_hash(cursor)?), read_id(cursor)?)))?;
                 self.rosters.insert(TableId(table), Listed { ids: Roster::from_iter(pairs).into(), dropped });
             }
@@ -61,11 +61,11 @@ impl PeoplePart<'_> {
         let put_id = |out: &mut Vec<u8>, id: &SampleId| out.extend(id.0.to_le_bytes());
         match self {
             Self::Source(source, Listed { ids, dropped }) => {
-                put_holder(out, SOURCE, (source.0, *dropped));
+                put_owner(out, SOURCE, (source.0, *dropped));
                 put_list(out, ids, put_id);
             }
             Self::Roster(table, Listed { ids, dropped }) => {
-                put_holder(out, ROSTER, (table.0, *dropped));
+                put_owner(out, ROSTER, (table.0, *dropped));
                 put_list(out, &Vec::from_iter(ids.iter()), |out, (name, id)| {
                     out.extend(name.0.to_le_bytes());
                     put_id(out, id);
@@ -88,13 +88,13 @@ fn read_hash(cursor: &mut Cursor<'_>) -> Result<u64, LayoutError> {
     cursor.array().map(u64::from_le_bytes)
 }
 
-fn put_holder(out: &mut Vec<u8>, kind: u8, (number, dropped): (u32, Option<u64>)) {
+fn put_owner(out: &mut Vec<u8>, kind: u8, (number, dropped): (u32, Option<u64>)) {
     out.push(kind);
     put_varint(out, number.into());
     put_varint(out, dropped.unwrap_or(0));
 }
 
-fn read_holder(cursor: &mut Cursor<'_>) -> Result<(u32, Option<u64>), LayoutError> {
+fn read_owner(cursor: &mut Cursor<'_>) -> Result<(u32, Option<u64>), LayoutError> {
     Ok((cursor.number(u32::MAX)?, Some(cursor.varint()?).filter(|version| *version > 0)))
 }
 

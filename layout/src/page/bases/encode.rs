@@ -9,7 +9,7 @@ use crate::{
     page::{
         blob,
         integers::{self, Order},
-        texts::Strings,
+        strings::Strings,
     },
 };
 
@@ -134,13 +134,13 @@ impl BaseRows {
         for (row, cigar) in rows.iter().zip(cigars.iter()) {
             let from = base;
             base += row.base_count as usize;
-            let Some(place) = window.place(row.start, row.base_count, row.lengths) else {
+            let Some(window_offset) = window.offset(row.start, row.base_count, row.lengths) else {
                 continue;
             };
             let mut query = from;
             walk(Cigar::from_bytes(cigar), |offset, length| {
                 if let Some(offset) = offset {
-                    let first = place + offset as usize;
+                    let first = window_offset + offset as usize;
                     let bases = self.consensus.get_mut(first..).unwrap_or_default();
                     let leads = self.leads.get_mut(first..).unwrap_or_default();
                     vote(length, self.codes.get(query..).unwrap_or_default(), bases, leads);
@@ -165,16 +165,16 @@ impl BaseRows {
             let bases = codes.get(base..base + row.base_count as usize).unwrap_or_default();
             base += row.base_count as usize;
             let before = gaps.len();
-            match window.place(row.start, row.base_count, row.lengths) {
+            match window.offset(row.start, row.base_count, row.lengths) {
                 None => literals.extend_from_slice(bases),
-                Some(place) => {
+                Some(window_offset) => {
                     let (mut query, mut last) = (0, 0);
                     walk(Cigar::from_bytes(cigar), |offset, length| {
                         let found = bases.get(query..query + length).unwrap_or_default();
                         match offset {
                             None => literals.extend_from_slice(found),
                             Some(offset) => {
-                                let first = place + offset as usize;
+                                let first = window_offset + offset as usize;
                                 let expected = consensus.get(first..first + length).unwrap_or_default();
                                 differences(found, expected, |offset, change| {
                                     gaps.push((query + offset - last) as i64);
@@ -242,7 +242,7 @@ fn row_lengths(starts: &[i64], base_counts: &[i64], cigars: &Strings) -> Vec<Row
     let row = |((&start, &count), cigar): ((&i64, &i64), &[u8])| RowLengths {
         start,
         base_count: count.cast_unsigned(),
-        lengths: Lengths::of(Cigar::from_bytes(cigar)),
+        lengths: Lengths::from_cigar(Cigar::from_bytes(cigar)),
     };
     rows.map(row).collect()
 }
@@ -256,9 +256,9 @@ fn window(rows: &[RowLengths]) -> Window {
         return Window::default();
     };
     let bases: u64 = rows.iter().filter(aligned).map(|row| row.lengths.query - row.lengths.inserted).sum();
-    let reach =
+    let extent =
         |row: &RowLengths| (row.start - first.start).cast_unsigned().saturating_add(row.lengths.reference);
-    let length = rows.iter().filter(aligned).map(reach).max().unwrap_or(0);
+    let length = rows.iter().filter(aligned).map(extent).max().unwrap_or(0);
     Window { start: first.start, length: length.min(bases * WINDOW_PER_BASE + WINDOW_FROM).min(WINDOW_MAX) }
 }
 

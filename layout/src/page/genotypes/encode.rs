@@ -7,7 +7,7 @@ use crate::{
     cursor::put_varint,
     page::{
         blob, integers,
-        texts::{self, Scratch, Strings},
+        strings::{self, Scratch, Strings},
     },
 };
 
@@ -28,7 +28,7 @@ pub(crate) fn encode_counts(rows: &Strings, samples: usize, scratch: &mut Scratc
         counts.extend(calls.genotypes().skip(1).map(|(_, count)| i64::from(count)));
     }
     put_varint(out, samples as u64);
-    texts::encode(&palettes, ZSTD_LEVEL, scratch, out);
+    strings::encode(&palettes, ZSTD_LEVEL, scratch, out);
     integers::encode_for_scans(&counts, out);
 }
 
@@ -50,7 +50,7 @@ pub(crate) fn encode_codes(rows: &Strings, is_small: bool, out: &mut Vec<u8>) ->
             let earlier = planes
                 .get(if is_compared { 0 } else { planes.len().saturating_sub(4) }..)
                 .unwrap_or_default();
-            let own = Summary::of(if is_small { plane } else { &[] });
+            let own = Summary::new(if is_small { plane } else { &[] });
             let found =
                 is_small.then(|| nearest(&own, earlier, calls.samples() / DIFFERING_ONE_IN)).flatten();
             unlinked = if found.is_some_and(|(_, back, _)| back > 4) { 0 } else { unlinked + 1 };
@@ -84,7 +84,7 @@ struct Summary<'a> {
 }
 
 impl<'a> Summary<'a> {
-    fn of(plane: Plane<'a>) -> Self {
+    fn new(plane: Plane<'a>) -> Self {
         let probe = |index: usize| {
             let word = plane.get(plane.len() * (2 * index + 1) / (2 * PROBES));
             word.filter(|_| plane.len() > 2 * PROBES).map_or(0, |word| u64::from_le_bytes(*word))

@@ -125,11 +125,11 @@ mod tests {
         #[test]
         fn values_come_back_and_damage_is_safe(
             values in (1..5_i64).prop_flat_map(|common| prop::collection::vec(prop_oneof![9 => 0..common, 1 => any::<i64>()], 0..900)),
-            (place, byte) in any::<(usize, u8)>(),
+            (index, byte) in any::<(usize, u8)>(),
         ) {
             let mut bytes = encoded(&values);
             let length = bytes.len();
-            bytes[place % length] = byte;
+            bytes[index % length] = byte;
             let _ = super::super::decode::<i64>(&mut Cursor::new("test", &bytes), values.len());
         }
     }

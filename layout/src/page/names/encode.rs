@@ -2,12 +2,12 @@
 
 use std::ops::Range;
 
-use super::{FIELDS_MAX, NUMBERS, TEXTS};
+use super::{FIELDS_MAX, NUMBERS, STRINGS};
 use crate::{
     cursor::{put_bytes, put_varint},
     page::{
         integers::{self, Order},
-        texts::{self, Scratch, Strings},
+        strings::{self, Scratch, Strings},
     },
 };
 
@@ -19,7 +19,7 @@ pub(crate) fn encode_fast(names: &Strings, scratch: &mut Scratch, out: &mut Vec<
     integers::encode(&vec![0; names.len()], Order::None, out);
     put_varint(out, names.len() as u64);
     integers::encode(&Vec::from_iter(0..names.len() as i64), Order::Delta, out);
-    texts::encode(names, 1, scratch, out);
+    strings::encode(names, 1, scratch, out);
     put_bytes(out, &[]);
     out.push(NUMBERS);
     integers::encode(&[], Order::None, out);
@@ -43,7 +43,7 @@ pub(crate) fn encode(names: &Strings, level: i32, scratch: &mut Scratch, out: &m
     }
     put_varint(out, cut.apart.len() as u64);
     integers::encode(&cut.apart, Order::Delta, out);
-    texts::encode(&cut.apart_names, level, scratch, out);
+    strings::encode(&cut.apart_names, level, scratch, out);
     put_bytes(out, &cut.delimiters);
     for field in 0..=cut.delimiters.len() {
         cut.encode_field(field, names, level, scratch, out);
@@ -98,14 +98,14 @@ impl Cut {
         let before = self.fields.len();
         let mut expected = self.delimiters.iter();
         let mut start = range.start;
-        for (place, &byte) in range.clone().zip(bytes.get(range.clone()).unwrap_or_default()) {
+        for (index, &byte) in range.clone().zip(bytes.get(range.clone()).unwrap_or_default()) {
             if is_delimiter(byte) {
                 if expected.next() != Some(&byte) {
                     self.fields.truncate(before);
                     return false;
                 }
-                self.fields.push(start..place);
-                start = place + 1;
+                self.fields.push(start..index);
+                start = index + 1;
             }
         }
         if expected.next().is_some() {
@@ -124,20 +124,20 @@ impl Cut {
         scratch: &mut Scratch,
         out: &mut Vec<u8>,
     ) {
-        let texts = || {
+        let values = || {
             let column = self.fields.iter().skip(field).step_by(self.delimiters.len() + 1);
             column.map(|range| slice(names, range))
         };
-        let numbers: Option<Vec<i64>> = texts().map(number).collect();
+        let numbers: Option<Vec<i64>> = values().map(number).collect();
         if let Some(numbers) = numbers {
             out.push(NUMBERS);
             integers::encode(&numbers, order(&numbers), out);
             return;
         }
         let mut strings = Strings::default();
-        texts().for_each(|text| strings.push(text));
-        out.push(TEXTS);
-        texts::encode(&strings, level, scratch, out);
+        values().for_each(|text| strings.push(text));
+        out.push(STRINGS);
+        strings::encode(&strings, level, scratch, out);
     }
 }
 

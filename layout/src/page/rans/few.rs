@@ -58,9 +58,9 @@ impl FewSymbols {
         let (state, symbols) = (run.states[lane], run.contexts[lane]);
         let context = &self.0[usize::from(symbols)];
         let part = state & (TOTAL - 1);
-        let reached = |symbol: usize| usize::from(part >= u32::from(context.starts[symbol]));
+        let is_at_least = |symbol: usize| usize::from(part >= u32::from(context.starts[symbol]));
         // A symbol beyond the alphabet starts at 4,096, which no part reaches.
-        let symbol = reached(1) + reached(2) + reached(3);
+        let symbol = is_at_least(1) + is_at_least(2) + is_at_least(3);
         let (start, width) = (context.starts[symbol % SYMBOLS_MAX], context.widths[symbol % SYMBOLS_MAX]);
         let mut state =
             u32::from(width).wrapping_mul(state >> PRECISION).wrapping_add(part).wrapping_sub(start.into());

@@ -23,7 +23,7 @@ const SEEN_MAX: usize = 512;
 pub(crate) struct Encoder {
     steps: Vec<Step>,
     /// The place of each group's step.
-    places: Vec<u16>,
+    indexes: Vec<u16>,
     /// For each context the number of its groups, and for each of these the gap from the last one and its frequency.
     table: Vec<u8>,
 }
@@ -40,14 +40,14 @@ impl Encoder {
         };
         let (whole, rest) = scores.as_chunks();
         let last = rest.last().map(|last| std::array::from_fn(|index| *rest.get(index).unwrap_or(last)));
-        let mut places: Vec<u16> = whole.iter().chain(&last).map(group).collect();
+        let mut indexes: Vec<u16> = whole.iter().chain(&last).map(group).collect();
         let mut counts = vec![0_u32; CONTEXTS * GROUPS];
-        for chunk in places.chunks_mut(chunk / SCORES) {
+        for chunk in indexes.chunks_mut(chunk / SCORES) {
             for lane in chunk.chunks_mut(chunk.len().div_ceil(LANES)) {
                 let mut context = 0;
-                for place in lane {
-                    (*place, context) = (context << (BITS * SCORES) | *place, *place % CONTEXTS as u16);
-                    counts[usize::from(*place)] += 1;
+                for slot in lane {
+                    (*slot, context) = (context << (BITS * SCORES) | *slot, *slot % CONTEXTS as u16);
+                    counts[usize::from(*slot)] += 1;
                 }
             }
         }
@@ -70,8 +70,8 @@ impl Encoder {
                 start += u32::from(part);
             }
         }
-        places.iter_mut().for_each(|place| *place = counts[usize::from(*place)] as u16);
-        Some(Self { steps, places, table })
+        indexes.iter_mut().for_each(|slot| *slot = counts[usize::from(*slot)] as u16);
+        Some(Self { steps, indexes, table })
     }
 
     /// Returns the bytes of the frequencies.
@@ -82,9 +82,9 @@ impl Encoder {
     /// Returns the bytes of each chunk of so many scores.
     pub(crate) fn chunks(&self, chunk: usize) -> impl Iterator<Item = Vec<u8>> {
         let mut words = Vec::new();
-        self.places.chunks(chunk / SCORES).map(move |places| {
+        self.indexes.chunks(chunk / SCORES).map(move |indexes| {
             let mut out = Vec::new();
-            put_chunk::<LANES>(&self.steps, places, &mut words, &mut out);
+            put_chunk::<LANES>(&self.steps, indexes, &mut words, &mut out);
             out
         })
     }
@@ -103,14 +103,14 @@ struct Entry {
 /// Decodes the chunks of one page.
 pub(crate) struct Decoder {
     /// The place of the entry of each context and part.
-    places: Vec<u16>,
+    indexes: Vec<u16>,
     entries: Vec<Entry>,
 }
 
 impl Decoder {
     /// Reads the frequencies.
     pub(crate) fn new(table: &mut Cursor<'_>, alphabet: &[u8]) -> Result<Self, LayoutError> {
-        let (mut places, mut entries) = (Vec::with_capacity(CONTEXTS << PRECISION), Vec::new());
+        let (mut indexes, mut entries) = (Vec::with_capacity(CONTEXTS << PRECISION), Vec::new());
         for context in 0..CONTEXTS {
             let (count, mut next) = (table.number(SEEN_MAX)?, 0);
             for _ in 0..count {
@@ -119,18 +119,18 @@ impl Decoder {
                 let [Some(a), Some(b), Some(c), Some(d)] = [0, 1, 2, 3].map(score) else {
                     return Err(table.corrupt("a score is not in its alphabet"));
                 };
-                let start = (places.len() % TOTAL as usize) | (group % CONTEXTS) << PRECISION;
-                places.resize(places.len() + usize::from(width), entries.len() as u16);
+                let start = (indexes.len() % TOTAL as usize) | (group % CONTEXTS) << PRECISION;
+                indexes.resize(indexes.len() + usize::from(width), entries.len() as u16);
                 entries.push(Entry { scores: [*a, *b, *c, *d], start: start as u16, width });
                 next = group + 1;
             }
-            if count > 0 && places.len() != (context + 1) << PRECISION {
+            if count > 0 && indexes.len() != (context + 1) << PRECISION {
                 return Err(table.corrupt("its frequencies do not sum up"));
             }
-            places.resize((context + 1) << PRECISION, 0);
+            indexes.resize((context + 1) << PRECISION, 0);
         }
         entries.resize(CONTEXTS * SEEN_MAX, Entry::default());
-        Ok(Self { places, entries })
+        Ok(Self { indexes, entries })
     }
 
     /// Fills the groups of a chunk.
@@ -140,7 +140,7 @@ impl Decoder {
         groups: &mut [[u8; SCORES]],
     ) -> Result<(), LayoutError> {
         read_chunk(cursor, |words, states| {
-            run((self.places.first_chunk()?, self.entries.first_chunk()?), words, states, groups)
+            run((self.indexes.first_chunk()?, self.entries.first_chunk()?), words, states, groups)
         })
     }
 }
@@ -149,7 +149,7 @@ impl Decoder {
 #[inline(never)]
 #[expect(clippy::indexing_slicing, reason = "a lane is below LANES, and the other indexes are remainders")]
 fn run(
-    (places, entries): (&[u16; CONTEXTS << PRECISION], &[Entry; CONTEXTS * SEEN_MAX]),
+    (indexes, entries): (&[u16; CONTEXTS << PRECISION], &[Entry; CONTEXTS * SEEN_MAX]),
     words: &[u16],
     mut states: [u32; LANES],
     groups: &mut [[u8; SCORES]],
@@ -161,8 +161,8 @@ fn run(
         #[inline(always)]
         |lane| {
             let (state, part) = (states[lane], states[lane] & PART);
-            let place = places[(contexts[lane] | part) as usize % places.len()];
-            let entry = &entries[usize::from(place) % entries.len()];
+            let index = indexes[(contexts[lane] | part) as usize % indexes.len()];
+            let entry = &entries[usize::from(index) % entries.len()];
             let start = u32::from(entry.start);
             let state = u32::from(entry.width)
                 .wrapping_mul(state >> PRECISION)

@@ -90,7 +90,7 @@ struct Table {
 
 impl Table {
     /// Chooses the precision: the lower one keeps the decoder's table in the cache.
-    fn of(counts: &[u32], width: u8) -> Self {
+    fn from_counts(counts: &[u32], width: u8) -> Self {
         let [coarse, fine] = [10, 12].map(|precision: u8| {
             let parts =
                 Vec::from_iter(counts.chunks(width.into()).flat_map(|counts| scaled(counts, 1 << precision)));
@@ -137,7 +137,7 @@ pub(crate) fn encode(scores: &[u8], offsets: &[u64]) -> Option<Vec<u8>> {
     let counts = Vec::from_iter(counts.iter().map(|[even, odd]| even + odd));
     let square = usize::from(width).pow(2);
     let merged = Vec::from_iter((0..square).map(|cell| counts.iter().skip(cell).step_by(square).sum()));
-    let (by_cycle, plain) = (Table::of(&counts, width), Table::of(&merged, width));
+    let (by_cycle, plain) = (Table::from_counts(&counts, width), Table::from_counts(&merged, width));
     let Table { precision, parts, .. } = if by_cycle.bits < 0.98 * plain.bits { by_cycle } else { plain };
     let (mut steps, mut table) = (Vec::new(), Vec::new());
     for parts in parts.chunks(width.into()) {
@@ -160,11 +160,11 @@ pub(crate) fn encode(scores: &[u8], offsets: &[u64]) -> Option<Vec<u8>> {
     Some(out)
 }
 
-/// Reads the scores of reads. Only those of the `wanted` ranges, which ascend, are sure to be right.
+/// Reads the scores of reads. Only those of the `selected` ranges, which ascend, are sure to be right.
 pub(crate) fn decode(
     cursor: &mut Cursor<'_>,
     offsets: &[u64],
-    wanted: impl Iterator<Item = Range<usize>>,
+    selected: impl Iterator<Item = Range<usize>>,
 ) -> Result<Vec<u8>, LayoutError> {
     let [least, width, classes, precision] = cursor.array()?;
     let (contexts, count) =
@@ -176,10 +176,10 @@ pub(crate) fn decode(
     let model =
         Model::new(&entries, precision.into(), least).ok_or_else(|| cursor.corrupt("it has no context"))?;
     let chunks = (0..count.div_ceil(CHUNK)).map(|_| cursor.bytes()).collect::<Result<Vec<_>, _>>()?;
-    let (mut scores, mut wanted) = (contexts.shifts(offsets), wanted.peekable());
+    let (mut scores, mut selected) = (contexts.shifts(offsets), selected.peekable());
     for (index, (scores, bytes)) in scores.chunks_mut(CHUNK).zip(chunks).enumerate() {
-        while wanted.next_if(|range| range.end <= index * CHUNK).is_some() {}
-        if wanted.peek().is_some_and(|range| range.start < (index + 1) * CHUNK) {
+        while selected.next_if(|range| range.end <= index * CHUNK).is_some() {}
+        if selected.peek().is_some_and(|range| range.start < (index + 1) * CHUNK) {
             let (mut bytes, mut states) = (Cursor::new("page", bytes), [0; LANES]);
             states.iter_mut().try_for_each(|state| bytes.u32().map(|stored| *state = stored))?;
             let words = bytes.count(2)?;
