@@ -23,7 +23,7 @@ pub fn keep_freed_memory() -> bool {
 mod tests {
     /// Fails if a new version of mimalloc numbers its options otherwise.
     #[test]
-    fn the_option_is_found_by_its_default() {
+    fn the_option_is_identified_by_its_default() {
         assert_eq!([super::keep_freed_memory(), super::keep_freed_memory()], [true, false]);
     }
 }

@@ -2,20 +2,20 @@
 
 use std::ops::Range;
 
-const LETTERS: [u8; 16] = *b"=ACMGRSVTWYHKDBN";
+const BASE_CHARS: [u8; 16] = *b"=ACMGRSVTWYHKDBN";
 
 /// The code of each letter, by its five lowest bits.
 const CODES: [[u8; 16]; 2] = {
     let (mut codes, mut code) = ([[15; 16]; 2], 0);
     while code < 16 {
-        codes[(LETTERS[code] >> 4 & 1) as usize][(LETTERS[code] & 15) as usize] = code as u8;
+        codes[(BASE_CHARS[code] >> 4 & 1) as usize][(BASE_CHARS[code] & 15) as usize] = code as u8;
         code += 1;
     }
     codes
 };
 
 /// The letters of each byte of four bases.
-const FOUR_LETTERS: [[u8; 4]; 256] = {
+const FOUR_BASE_CHARS: [[u8; 4]; 256] = {
     let (mut table, mut index) = ([[0; 4]; 256], 0);
     while index < 1024 {
         table[index / 4][index % 4] = b"ACGT"[(index / 4) >> (2 * (index % 4)) & 3];
@@ -37,15 +37,15 @@ pub fn unpack_bases(codes: &[u8], out: &mut Vec<u8>) {
 
 /// Appends the codes of letters, which are among `=ACMGRSVTWYHKDBN`. An unused last half is 0.
 #[inline]
-pub fn pack_bases(letters: &[u8], out: &mut Vec<u8>) {
+pub fn pack_bases(chars: &[u8], out: &mut Vec<u8>) {
     #[cfg(target_arch = "x86_64")]
-    if letters.len() >= 16 && is_x86_feature_detected!("sse4.1") {
-        let (pairs, last) = letters.split_at(letters.len() & !1);
+    if chars.len() >= 16 && is_x86_feature_detected!("sse4.1") {
+        let (pairs, last) = chars.split_at(chars.len() & !1);
         // SAFETY: the processor has the instructions.
         unsafe { vector::pack(pairs, out) };
         return scalar_pack(last, out);
     }
-    scalar_pack(letters, out);
+    scalar_pack(chars, out);
 }
 
 /// Appends `ACGT` for a range of bases of two bits, the first in the lowest of a byte; nothing if there is no such range.
@@ -61,27 +61,27 @@ pub fn unpack_two_bits(packed: &[u8], range: Range<usize>, out: &mut Vec<u8>) {
 
 /// Counts the letters `C` and `G`, in either case.
 #[inline]
-pub fn count_gc(letters: &[u8]) -> usize {
+pub fn count_gc(chars: &[u8]) -> usize {
     #[cfg(target_arch = "x86_64")]
-    if letters.len() >= 16 && is_x86_feature_detected!("popcnt") {
+    if chars.len() >= 16 && is_x86_feature_detected!("popcnt") {
         // SAFETY: the processor has the instructions.
-        return unsafe { vector::count_gc(letters) };
+        return unsafe { vector::count_gc(chars) };
     }
     // Sums of bytes make the loop a vector loop.
-    let in_chunk = |letters: &[u8]| letters.iter().map(|letter| u8::from(letter & AS_C == b'C')).sum::<u8>();
-    letters.chunks(255).map(|letters| usize::from(in_chunk(letters))).sum()
+    let in_chunk = |chars: &[u8]| chars.iter().map(|base| u8::from(base & AS_C == b'C')).sum::<u8>();
+    chars.chunks(255).map(|chars| usize::from(in_chunk(chars))).sum()
 }
 
 /// The bits in which `c`, `G` and `g` equal `C`.
 const AS_C: u8 = 0xdb;
 
 pub(crate) fn scalar_unpack_two_bits(packed: &[u8], range: Range<usize>, out: &mut Vec<u8>) {
-    by_words(packed, range, out, |word| word.to_le_bytes().map(|byte| FOUR_LETTERS[usize::from(byte)]));
+    by_words(packed, range, out, |word| word.to_le_bytes().map(|byte| FOUR_BASE_CHARS[usize::from(byte)]));
 }
 
-/// Appends the `letters` of each 32 bases.
+/// Appends the `chars` of each 32 bases.
 #[inline(always)]
-fn by_words(packed: &[u8], range: Range<usize>, out: &mut Vec<u8>, letters: impl Fn(u64) -> [[u8; 4]; 8]) {
+fn by_words(packed: &[u8], range: Range<usize>, out: &mut Vec<u8>, chars: impl Fn(u64) -> [[u8; 4]; 8]) {
     if range.end.div_ceil(4) > packed.len() {
         return;
     }
@@ -92,19 +92,21 @@ fn by_words(packed: &[u8], range: Range<usize>, out: &mut Vec<u8>, letters: impl
             Some(bytes) => u128::from_le_bytes(*bytes),
             None => rest.iter().rev().fold(0, |bits, byte| bits << 8 | u128::from(*byte)),
         };
-        out.extend_from_slice(letters((bits >> (2 * (first % 4))) as u64).as_flattened());
+        out.extend_from_slice(chars((bits >> (2 * (first % 4))) as u64).as_flattened());
     }
     out.truncate(end);
 }
 
 pub(crate) fn scalar_unpack(codes: &[u8], out: &mut Vec<u8>) {
-    out.extend(codes.iter().flat_map(|pair| [pair >> 4, pair & 15].map(|code| LETTERS[usize::from(code)])));
+    out.extend(
+        codes.iter().flat_map(|pair| [pair >> 4, pair & 15].map(|code| BASE_CHARS[usize::from(code)])),
+    );
 }
 
 #[inline]
-pub(crate) fn scalar_pack(letters: &[u8], out: &mut Vec<u8>) {
-    let code = |letter: &u8| CODES.as_flattened()[usize::from(letter & 31)];
-    out.extend(letters.chunks(2).map(|pair| code(&pair[0]) << 4 | pair.get(1).map_or(0, code)));
+pub(crate) fn scalar_pack(chars: &[u8], out: &mut Vec<u8>) {
+    let code = |base: &u8| CODES.as_flattened()[usize::from(base & 31)];
+    out.extend(chars.chunks(2).map(|pair| code(&pair[0]) << 4 | pair.get(1).map_or(0, code)));
 }
 
 /// Those that take all of a slice need at least 16 bytes; the last step overlaps the one before it.
@@ -112,7 +114,7 @@ pub(crate) fn scalar_pack(letters: &[u8], out: &mut Vec<u8>) {
 mod vector {
     use std::arch::x86_64::*;
 
-    use super::{AS_C, CODES, LETTERS, Range, by_words};
+    use super::{AS_C, BASE_CHARS, CODES, Range, by_words};
 
     #[inline]
     fn load(bytes: &[u8]) -> __m128i {
@@ -123,11 +125,11 @@ mod vector {
     #[target_feature(enable = "sse4.1")]
     pub(super) fn unpack(codes: &[u8], out: &mut Vec<u8>) {
         let before = out.len();
-        let letters = |codes| _mm_shuffle_epi8(load(&LETTERS), _mm_and_si128(codes, _mm_set1_epi8(15)));
+        let chars = |codes| _mm_shuffle_epi8(load(&BASE_CHARS), _mm_and_si128(codes, _mm_set1_epi8(15)));
         for step in 0..codes.len().div_ceil(16) {
             let start = (16 * step).min(codes.len() - 16);
             let pairs = load(&codes[start..]);
-            let (first, second) = (letters(_mm_srli_epi16::<4>(pairs)), letters(pairs));
+            let (first, second) = (chars(_mm_srli_epi16::<4>(pairs)), chars(pairs));
             let both = [_mm_unpacklo_epi8(first, second), _mm_unpackhi_epi8(first, second)];
             out.truncate(before + 2 * start);
             // SAFETY: any bits are valid bytes.
@@ -151,22 +153,22 @@ mod vector {
     }
 
     #[target_feature(enable = "sse2,popcnt")]
-    pub(super) fn count_gc(letters: &[u8]) -> usize {
-        let marks = |letters: &[u8]| {
-            let own = _mm_and_si128(load(letters), _mm_set1_epi8(AS_C.cast_signed()));
+    pub(super) fn count_gc(chars: &[u8]) -> usize {
+        let marks = |chars: &[u8]| {
+            let own = _mm_and_si128(load(chars), _mm_set1_epi8(AS_C.cast_signed()));
             _mm_movemask_epi8(_mm_cmpeq_epi8(own, _mm_set1_epi8(b'C'.cast_signed())))
         };
-        let (whole, rest) = letters.as_chunks::<16>();
-        let last = marks(&letters[letters.len() - 16..]) >> (16 - rest.len());
+        let (whole, rest) = chars.as_chunks::<16>();
+        let last = marks(&chars[chars.len() - 16..]) >> (16 - rest.len());
         whole.iter().fold(last.count_ones() as usize, |sum, own| sum + marks(own).count_ones() as usize)
     }
 
     #[target_feature(enable = "sse4.1")]
-    pub(super) fn pack(letters: &[u8], out: &mut Vec<u8>) {
+    pub(super) fn pack(chars: &[u8], out: &mut Vec<u8>) {
         let before = out.len();
-        for step in 0..letters.len().div_ceil(16) {
-            let start = (16 * step).min(letters.len() - 16);
-            let own = load(&letters[start..]);
+        for step in 0..chars.len().div_ceil(16) {
+            let start = (16 * step).min(chars.len() - 16);
+            let own = load(&chars[start..]);
             let look_up = |table| _mm_shuffle_epi8(load(table), _mm_and_si128(own, _mm_set1_epi8(15)));
             let codes = _mm_blendv_epi8(look_up(&CODES[0]), look_up(&CODES[1]), _mm_slli_epi16::<3>(own));
             let pairs = _mm_maddubs_epi16(codes, _mm_set1_epi16(0x0110));

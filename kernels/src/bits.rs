@@ -1,26 +1,26 @@
 //! Some bits of a bit plane, moved together.
 
-/// Appends the bits of `words` that are set in `kept`, as little-endian words; the last is filled up with zeros.
-pub fn extract_bits(words: &[[u8; 8]], kept: &[u64], out: &mut Vec<u8>) {
+/// Appends the bits of `words` that are set in `mask`, as little-endian words; the last is filled up with zeros.
+pub fn extract_bits(words: &[[u8; 8]], mask: &[u64], out: &mut Vec<u8>) {
     #[cfg(target_arch = "x86_64")]
     if is_x86_feature_detected!("bmi2") && is_x86_feature_detected!("popcnt") {
         // SAFETY: the processor has the instructions.
-        return unsafe { with_pext(words, kept, out) };
+        return unsafe { with_pext(words, mask, out) };
     }
-    scalar(words, kept, out);
+    scalar(words, mask, out);
 }
 
 #[cfg(target_arch = "x86_64")]
 #[target_feature(enable = "bmi2,popcnt")]
-fn with_pext(words: &[[u8; 8]], kept: &[u64], out: &mut Vec<u8>) {
-    join(words, kept, out, |word, kept| std::arch::x86_64::_pext_u64(word, kept));
+fn with_pext(words: &[[u8; 8]], mask: &[u64], out: &mut Vec<u8>) {
+    join(words, mask, out, |word, mask| std::arch::x86_64::_pext_u64(word, mask));
 }
 
-pub(crate) fn scalar(words: &[[u8; 8]], kept: &[u64], out: &mut Vec<u8>) {
-    join(words, kept, out, |word, kept| {
-        let (mut left, mut bits) = (word & kept, 0);
+pub(crate) fn scalar(words: &[[u8; 8]], mask: &[u64], out: &mut Vec<u8>) {
+    join(words, mask, out, |word, mask| {
+        let (mut left, mut bits) = (word & mask, 0);
         while left != 0 {
-            bits |= 1 << (kept & (left - 1) & !left).count_ones();
+            bits |= 1 << (mask & (left - 1) & !left).count_ones();
             left &= left - 1;
         }
         bits
@@ -28,11 +28,11 @@ pub(crate) fn scalar(words: &[[u8; 8]], kept: &[u64], out: &mut Vec<u8>) {
 }
 
 #[inline(always)]
-fn join(words: &[[u8; 8]], kept: &[u64], out: &mut Vec<u8>, extract: impl Fn(u64, u64) -> u64) {
+fn join(words: &[[u8; 8]], mask: &[u64], out: &mut Vec<u8>, extract: impl Fn(u64, u64) -> u64) {
     let (mut bits, mut count) = (0_u128, 0);
-    for (word, kept) in words.iter().zip(kept) {
-        bits |= u128::from(extract(u64::from_le_bytes(*word), *kept)) << (count % 64);
-        count += kept.count_ones();
+    for (word, mask) in words.iter().zip(mask) {
+        bits |= u128::from(extract(u64::from_le_bytes(*word), *mask)) << (count % 64);
+        count += mask.count_ones();
         if count >= 64 {
             out.extend_from_slice(&(bits as u64).to_le_bytes());
             (bits, count) = (bits >> 64, count - 64);

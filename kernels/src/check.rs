@@ -21,13 +21,13 @@ pub fn compare_with_references(input: &[u8]) {
     );
     append_equally(|out| unpack_bases(bytes, out), |out| bases::scalar_unpack(bytes, out));
     append_equally(|out| pack_bases(bytes, out), |out| bases::scalar_pack(bytes, out));
-    let letter = |index: usize| Some(b"ACGT"[usize::from(bytes.get(index / 4)? >> (2 * (index % 4)) & 3)]);
-    let letters = range.clone().map(letter).collect::<Option<Vec<_>>>().unwrap_or_default();
+    let base = |index: usize| Some(b"ACGT"[usize::from(bytes.get(index / 4)? >> (2 * (index % 4)) & 3)]);
+    let chars = range.clone().map(base).collect::<Option<Vec<_>>>().unwrap_or_default();
     for unpack in [unpack_two_bits, bases::scalar_unpack_two_bits] {
-        append_equally(|out| unpack(bytes, range.clone(), out), |out| out.extend(&letters));
+        append_equally(|out| unpack(bytes, range.clone(), out), |out| out.extend(&chars));
     }
-    for own in [bytes, &letters] {
-        assert_eq!(count_gc(own), own.iter().filter(|letter| b"CGcg".contains(letter)).count());
+    for own in [bytes, &chars] {
+        assert_eq!(count_gc(own), own.iter().filter(|base| b"CGcg".contains(base)).count());
     }
 
     let mut reversed = bytes.to_vec();
@@ -51,9 +51,9 @@ pub fn compare_with_references(input: &[u8]) {
         assert_eq!(small_varints(numbers), varints::scalar(numbers));
     }
 
-    let kept = Vec::from_iter(reversed.as_chunks().0.iter().map(|word| u64::from_le_bytes(*word)));
+    let mask = Vec::from_iter(reversed.as_chunks().0.iter().map(|word| u64::from_le_bytes(*word)));
     let words = bytes.as_chunks().0;
-    append_equally(|out| extract_bits(words, &kept, out), |out| bits::scalar(words, &kept, out));
+    append_equally(|out| extract_bits(words, &mask, out), |out| bits::scalar(words, &mask, out));
 
     let entries =
         Vec::from_iter(bytes.array_windows().map(|entry| u32::from_le_bytes(*entry) >> (other % 16)));

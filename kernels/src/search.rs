@@ -2,10 +2,10 @@
 
 /// Returns the offset of the first such byte, which is expected to be near.
 #[inline]
-pub fn find(bytes: &[u8], wanted: u8) -> Option<usize> {
+pub fn find(bytes: &[u8], needle: u8) -> Option<usize> {
     let mut start = 0;
     while start < bytes.len() {
-        match matches_from(bytes, start, [wanted]) {
+        match matches_from(bytes, start, [needle]) {
             0 => start += 16,
             bits => return Some(start + bits.trailing_zeros() as usize),
         }
@@ -13,16 +13,16 @@ pub fn find(bytes: &[u8], wanted: u8) -> Option<usize> {
     None
 }
 
-/// Iterates over the offsets of the bytes that are among the `wanted`.
+/// Iterates over the offsets of the bytes that are among the `needles`.
 #[inline]
-pub fn positions<const N: usize>(bytes: &[u8], wanted: [u8; N]) -> impl Iterator<Item = usize> + Clone {
-    Positions { bytes, wanted, end: 0, bits: 0 }
+pub fn positions<const N: usize>(bytes: &[u8], needles: [u8; N]) -> impl Iterator<Item = usize> + Clone {
+    Positions { bytes, needles, end: 0, bits: 0 }
 }
 
 #[derive(Clone)]
 struct Positions<'a, const N: usize> {
     bytes: &'a [u8],
-    wanted: [u8; N],
+    needles: [u8; N],
     /// The end of the 64 bytes that were compared last, and their matches that are left.
     end: usize,
     bits: u64,
@@ -37,9 +37,9 @@ impl<const N: usize> Iterator for Positions<'_, N> {
             let rest = self.bytes.get(self.end..).filter(|rest| !rest.is_empty())?;
             self.bits = match rest.first_chunk::<64>() {
                 Some(whole) => {
-                    whole.as_chunks().0.iter().rfold(0, |bits, own| bits << 16 | matches(own, self.wanted))
+                    whole.as_chunks().0.iter().rfold(0, |bits, own| bits << 16 | matches(own, self.needles))
                 }
-                None => last_matches(self.bytes, self.end, self.wanted),
+                None => last_matches(self.bytes, self.end, self.needles),
             };
             self.end += 64;
         }
@@ -51,10 +51,10 @@ impl<const N: usize> Iterator for Positions<'_, N> {
 
 /// Returns a bit for each of the fewer than 64 bytes from an offset on.
 #[inline]
-fn last_matches<const N: usize>(bytes: &[u8], start: usize, wanted: [u8; N]) -> u64 {
+fn last_matches<const N: usize>(bytes: &[u8], start: usize, needles: [u8; N]) -> u64 {
     [0, 16, 32, 48]
         .into_iter()
-        .fold(0, |bits, shift| bits | matches_from(bytes, start + shift, wanted) << shift)
+        .fold(0, |bits, shift| bits | matches_from(bytes, start + shift, needles) << shift)
 }
 
 /// Divides bytes at each `separator`, as [`slice::split`] does.
@@ -72,35 +72,35 @@ pub fn split(bytes: &[u8], separator: u8) -> impl Iterator<Item = &[u8]> + Clone
 
 /// Returns a bit for each of up to 16 bytes from an offset on.
 #[inline(always)]
-fn matches_from<const N: usize>(bytes: &[u8], start: usize, wanted: [u8; N]) -> u64 {
+fn matches_from<const N: usize>(bytes: &[u8], start: usize, needles: [u8; N]) -> u64 {
     let rest = bytes.get(start..).unwrap_or_default();
     match (rest.first_chunk(), bytes.last_chunk()) {
-        (Some(chunk), _) => matches(chunk, wanted),
-        (None, Some(last)) => matches(last, wanted) >> (16 - rest.len()),
-        (None, None) => scalar_matches(rest, wanted),
+        (Some(chunk), _) => matches(chunk, needles),
+        (None, Some(last)) => matches(last, needles) >> (16 - rest.len()),
+        (None, None) => scalar_matches(rest, needles),
     }
 }
 
 #[inline]
-fn scalar_matches<const N: usize>(bytes: &[u8], wanted: [u8; N]) -> u64 {
-    let is_wanted = |byte: &u8| wanted.iter().fold(false, |any, wanted| any | (wanted == byte));
-    bytes.iter().rev().fold(0, |bits, byte| bits << 1 | u64::from(is_wanted(byte)))
+fn scalar_matches<const N: usize>(bytes: &[u8], needles: [u8; N]) -> u64 {
+    let is_needle = |byte: &u8| needles.iter().fold(false, |any, needles| any | (needles == byte));
+    bytes.iter().rev().fold(0, |bits, byte| bits << 1 | u64::from(is_needle(byte)))
 }
 
 #[cfg(not(target_arch = "x86_64"))]
 #[inline(always)]
-fn matches<const N: usize>(bytes: &[u8; 16], wanted: [u8; N]) -> u64 {
-    scalar_matches(bytes, wanted)
+fn matches<const N: usize>(bytes: &[u8; 16], needles: [u8; N]) -> u64 {
+    scalar_matches(bytes, needles)
 }
 
 #[cfg(target_arch = "x86_64")]
 #[inline(always)]
-fn matches<const N: usize>(bytes: &[u8; 16], wanted: [u8; N]) -> u64 {
+fn matches<const N: usize>(bytes: &[u8; 16], needles: [u8; N]) -> u64 {
     use std::arch::x86_64::*;
     // SAFETY: every x86-64 has SSE2, and the load reads the 16 bytes of the array.
     unsafe {
         let (bytes, mut equal) = (_mm_loadu_si128(bytes.as_ptr().cast()), _mm_setzero_si128());
-        for byte in wanted {
+        for byte in needles {
             equal = _mm_or_si128(equal, _mm_cmpeq_epi8(bytes, _mm_set1_epi8(byte.cast_signed())));
         }
         _mm_movemask_epi8(equal) as u64

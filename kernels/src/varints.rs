@@ -68,8 +68,8 @@ mod vector {
             // SAFETY: the indexes have 32 bytes. `count` is at most `8 * round`, so the vector has room for eight more.
             unsafe {
                 let indexes = _mm256_loadu_si256(INDEXES[usize::from(firsts)].as_ptr().cast());
-                let kept = _mm256_permutevar8x32_epi32(values, indexes);
-                _mm256_storeu_si256(numbers.as_mut_ptr().add(count).cast(), kept);
+                let packed = _mm256_permutevar8x32_epi32(values, indexes);
+                _mm256_storeu_si256(numbers.as_mut_ptr().add(count).cast(), packed);
             }
             count += firsts.count_ones() as usize;
         }
