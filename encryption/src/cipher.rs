@@ -21,7 +21,7 @@ pub const TRAILER_BYTES: usize = 40;
 pub type Trailer = [u8; TRAILER_BYTES];
 
 impl Keyring {
-    /// Encrypts a message in place. `context` says where it belongs, and must be the same to decrypt it.
+    /// Encrypts a message in place. `context` names where it belongs, and must be the same to decrypt it.
     ///
     /// # Errors
     ///

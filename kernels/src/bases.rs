@@ -1,10 +1,10 @@
-//! Bases as the letters of SAM, as the 4-bit codes of BAM, the first of two in the high half of a byte, and in two bits.
+//! Bases as the text of SAM, as the 4-bit codes of BAM, the first of two in the high half of a byte, and in two bits.
 
 use std::ops::Range;
 
 const BASE_CHARS: [u8; 16] = *b"=ACMGRSVTWYHKDBN";
 
-/// The code of each letter, by its five lowest bits.
+/// The code of each base, by its five lowest bits.
 const CODES: [[u8; 16]; 2] = {
     let (mut codes, mut code) = ([[15; 16]; 2], 0);
     while code < 16 {
@@ -14,7 +14,7 @@ const CODES: [[u8; 16]; 2] = {
     codes
 };
 
-/// The letters of each byte of four bases.
+/// The characters of each byte of four bases.
 const FOUR_BASE_CHARS: [[u8; 4]; 256] = {
     let (mut table, mut index) = ([[0; 4]; 256], 0);
     while index < 1024 {
@@ -24,7 +24,7 @@ const FOUR_BASE_CHARS: [[u8; 4]; 256] = {
     table
 };
 
-/// Appends two letters for each byte of codes.
+/// Appends two characters for each byte of codes.
 #[inline]
 pub fn unpack_bases(codes: &[u8], out: &mut Vec<u8>) {
     #[cfg(target_arch = "x86_64")]
@@ -35,7 +35,7 @@ pub fn unpack_bases(codes: &[u8], out: &mut Vec<u8>) {
     scalar_unpack(codes, out);
 }
 
-/// Appends the codes of letters, which are among `=ACMGRSVTWYHKDBN`. An unused last half is 0.
+/// Appends the codes of bases, which are among `=ACMGRSVTWYHKDBN`. An unused last half is 0.
 #[inline]
 pub fn pack_bases(chars: &[u8], out: &mut Vec<u8>) {
     #[cfg(target_arch = "x86_64")]
@@ -59,7 +59,7 @@ pub fn unpack_two_bits(packed: &[u8], range: Range<usize>, out: &mut Vec<u8>) {
     scalar_unpack_two_bits(packed, range, out);
 }
 
-/// Counts the letters `C` and `G`, in either case.
+/// Counts the bases `C` and `G`, in either case.
 #[inline]
 pub fn count_gc(chars: &[u8]) -> usize {
     #[cfg(target_arch = "x86_64")]

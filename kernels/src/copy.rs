@@ -1,4 +1,4 @@
-//! Copies of short texts, for which a call of `memcpy` costs more than the copy.
+//! Copies of short strings, for which a call of `memcpy` costs more than the copy.
 
 use std::ops::Range;
 

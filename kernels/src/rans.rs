@@ -1,6 +1,6 @@
 //! Decodes 32 rANS states in lockstep, which share one stream of 16-bit words (Giesen, arXiv:1402.3392).
 
-/// The number of states. Each decodes its own stretch of the symbols.
+/// The number of states. Each decodes its own run of the symbols.
 pub const LANES: usize = 32;
 /// Symbols are decoded in multiples of this number.
 pub const ROUND: usize = 4 * LANES;
@@ -13,7 +13,7 @@ pub struct Model<'a> {
     /// `1 << precision` [entries](entry) for each context.
     entries: &'a [u32],
     precision: u32,
-    /// The symbol that counts as standing before each stretch.
+    /// The symbol that counts as preceding each run.
     first: u8,
 }
 
@@ -24,7 +24,7 @@ pub const fn entry(symbol: u8, parts: u32, index: u32) -> u32 {
 }
 
 impl<'a> Model<'a> {
-    /// Takes `1 << precision` entries for each of up to 256 contexts, and the symbol before each stretch.
+    /// Takes `1 << precision` entries for each of up to 256 contexts, and the symbol before each run.
     pub fn new(entries: &'a [u32], precision: u32, first: u8) -> Option<Self> {
         (precision <= 12 && (1..=256 << 12).contains(&entries.len())).then_some(Self {
             entries,

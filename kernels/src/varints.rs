@@ -1,4 +1,4 @@
-//! Numbers of one to four bytes, seven bits in each and the lowest first; the high bit of a byte says that another follows.
+//! Numbers of one to four bytes, seven bits in each and the lowest first; a byte's high bit means that another follows.
 
 /// Reads all bytes as numbers; `None` if one has more than four bytes, or lacks its last.
 pub fn small_varints(bytes: &[u8]) -> Option<Vec<u32>> {

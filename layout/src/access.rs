@@ -39,7 +39,7 @@ pub struct Policy {
     pub quotas: BTreeMap<Grantee, Quotas>,
     /// The default lifetimes of clients' values in ms, by the prefix of their keys; 0 is for ever.
     pub key_ttls: BTreeMap<String, u64>,
-    /// The time for which entries of the audit log are kept; with 0, none are written.
+    /// The time for which entries of the audit log are retained; with 0, none are written.
     pub audit_retention_ms: u64,
     /// The ids, groups and logins of the users.
     pub identities: Identities,
@@ -47,7 +47,7 @@ pub struct Policy {
     pub is_production: bool,
 }
 
-/// The holder of a grant or a quota.
+/// The user, tenant or group to which a grant or a quota applies.
 #[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord, Hash)]
 pub enum Grantee {
     /// All users.
@@ -72,11 +72,11 @@ pub enum Securable {
 /// The right to read an object, and perhaps to change it.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Grant {
-    /// The holder.
+    /// The grantee.
     pub to: Grantee,
     /// The object.
     pub on: Securable,
-    /// Whether the holder may change the object.
+    /// Whether the grantee may change the object.
     pub may_write: bool,
     /// The first catalog version that the grant shows. Before it, the name may have been that of another object.
     pub since: u64,
@@ -113,7 +113,7 @@ impl Policy {
             .any(|name| self.users.contains_key(name) || self.dropped_users.contains(name))
     }
 
-    /// Returns the holders whose grants and quotas apply to the token of this name.
+    /// Returns the grantees whose grants and quotas apply to the token of this name.
     pub fn grantees_of(&self, user: &str) -> Vec<Grantee> {
         let mut all = vec![Grantee::User(user.to_owned())];
         if let Some(tenant) = self.users.get(user) {
@@ -124,7 +124,7 @@ impl Policy {
         all
     }
 
-    /// Whether a holder's own grants let it change a table.
+    /// Whether a grantee's own grants let it change a table.
     pub fn may_write(&self, grantee: &Grantee, dataset: &str, table: &str) -> bool {
         self.grants
             .iter()
@@ -168,7 +168,7 @@ impl Securable {
 }
 
 impl Catalog {
-    /// Returns the bytes of the tables that a holder's own grants let it change.
+    /// Returns the bytes of the tables that a grantee's own grants let it change.
     pub fn bytes_stored_by(&self, grantee: &Grantee) -> u64 {
         let grants = self.lifecycle.policy.grants.iter();
         let own: Vec<_> = grants.filter(|grant| grant.may_write && grant.is_held_by(grantee)).collect();

@@ -1,8 +1,8 @@
 //! Column blocks: some thousand rows of one source and one contig, each column a page of its own.
 //!
 //! [`AlignmentBlockBuilder`] makes a block of alignment records, [`encode_rows`](crate::rows::encode_rows) one of
-//! rows without places. [`BlockReader`] reads the columns that are named from the pieces that
-//! [`BlockEntry::pieces`] asks for.
+//! rows without coordinates. [`BlockReader`] reads the columns that are named from the pieces that
+//! [`BlockEntry::pieces`] requests.
 
 mod bounds;
 mod build;

@@ -1,8 +1,8 @@
 //! What exists: datasets, tables, views and sources. Readers see one version of it for a whole query.
 //!
 //! The [`Catalog`] is written with a compare-and-set on its root ([`StoredCatalog`]). What is large and rarely
-//! read of a source (its header) lies apart, in a [`SourceEntry`]; what an unfinished load has written stands in
-//! [`JournalEntry`]s until the catalog names the source.
+//! read of a source (its header) is stored separately, in a [`SourceEntry`]; what an unfinished load has written is
+//! listed in [`JournalEntry`]s until the catalog names the source.
 
 mod attachment;
 pub(crate) mod codec;
@@ -74,7 +74,7 @@ pub struct Catalog {
     pub views: Vec<ViewEntry>,
     /// The summaries of the sources' indexes. A source may lack one; its root is then read instead.
     pub indexes: Arc<BTreeMap<SourceId, IndexSummary>>,
-    /// The history that is kept, the snapshots, and the rules for archiving and indexing.
+    /// The history that is retained, the snapshots, and the rules for archiving and indexing.
     pub lifecycle: Lifecycle,
     /// The whole catalog, if this one has only what a user may see. Only shared views read it; it is never stored.
     pub unrestricted: Option<Arc<Catalog>>,
@@ -172,9 +172,9 @@ pub struct SourceSummary {
     pub loaded_at_ms: u64,
     /// xxh3-128 of its content: the same in a table means the same file. 0 for records that a query wrote.
     pub checksum: u128,
-    /// The bytes of its index root, or of the chunk index of rows; [`SourceSummary::index_root_keys`] says where they lie.
+    /// The bytes of its index root, or of the chunk index of rows; [`SourceSummary::index_root_keys`] returns their keys.
     pub index_root_bytes: u32,
-    /// The bytes of its [`SourceEntry`]; [`SourceSummary::entry_keys`] says where they lie.
+    /// The bytes of its [`SourceEntry`]; [`SourceSummary::entry_keys`] returns their keys.
     pub entry_bytes: u32,
     /// The samples, each once, in order of the header.
     pub samples: Vec<String>,
@@ -206,7 +206,7 @@ impl SourceSummary {
 }
 
 impl Default for Catalog {
-    /// The catalog of an empty data folder: the dataset `main`.
+    /// The catalog of an empty data directory: the dataset `main`.
     fn default() -> Self {
         Self {
             version: 0,
@@ -406,7 +406,7 @@ impl TableEntry {
         before - self.sources.len()
     }
 
-    /// Adds the tags that a load saw: types that are new to the table come behind those that it knows.
+    /// Adds the tags that a load saw: types that are new to the table come after those that it knows.
     pub fn merge_tags(&mut self, seen: impl IntoIterator<Item = (TagKey, TagType)>) {
         let mut seen: Vec<_> = seen.into_iter().collect();
         // Which of a load's records came first, nobody can say of a file that is sorted.
@@ -414,7 +414,7 @@ impl TableEntry {
         seen.into_iter().for_each(|(key, kind)| self.add_tag(key, kind));
     }
 
-    /// Adds a type of a tag behind those that are known.
+    /// Adds a type of a tag after those that are known.
     fn add_tag(&mut self, key: TagKey, kind: TagType) {
         let index = match self.tags.binary_search_by_key(&key, |(known, _)| *known) {
             Ok(index) => index,
@@ -447,7 +447,7 @@ impl TableKind {
         }
     }
 
-    /// Returns the table in which records of the kind lie unless somebody names another.
+    /// Returns the table in which records of the kind are stored unless somebody names another.
     pub const fn usual_table(self) -> &'static str {
         match self {
             Self::Alignments => "reads",

@@ -126,7 +126,7 @@ impl<'a> Cursor<'a> {
         std::str::from_utf8(bytes).map_err(|_| self.corrupt("a string is not UTF-8"))
     }
 
-    /// Ends the reading: bytes that nobody asked for are an error.
+    /// Ends the reading: bytes that nobody requested are an error.
     pub(crate) fn finish(self) -> Result<(), LayoutError> {
         if self.is_empty() { Ok(()) } else { Err(self.corrupt("bytes follow the end")) }
     }

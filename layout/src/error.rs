@@ -10,7 +10,7 @@ pub enum LayoutError {
     Corrupt {
         /// The structure: an index page, the catalog, …
         what: &'static str,
-        /// The place of the damage, from the structure's first byte.
+        /// The offset of the damage, from the structure's first byte.
         offset: usize,
         /// The damage.
         reason: &'static str,

@@ -39,7 +39,7 @@ mod variants;
 
 type Values = BTreeMap<Vec<u8>, Bytes>;
 
-/// Records of two contigs and none, of every kind of field; a small linear congruence stands for chance.
+/// Records of two contigs and none, of every kind of field; a small linear congruence gives pseudo-random numbers.
 fn records() -> Records {
     let mut records = Records::default();
     let mut state = 7_u32;
@@ -264,7 +264,7 @@ fn write_source(
     table.sources.push(summary);
 }
 
-/// The texts of features: a short one, none, and one that takes so much room that its column lies apart.
+/// The strings of features: a short one, none, and one that takes so much room that its column is stored separately.
 fn features() -> Vec<[String; 3]> {
     let mut state = 7_u64;
     let mut random = || {
@@ -275,7 +275,7 @@ fn features() -> Vec<[String; 3]> {
     (0..1_200).map(strings).collect()
 }
 
-/// Writes a table of features, of which row n lies from 9n to 10n.
+/// Writes a table of features, of which row n spans 9n to 10n.
 fn write_features(catalog: &mut Catalog, put: &mut dyn FnMut(Key, Bytes)) {
     let source = catalog.take_source_id();
     let table = catalog.add_table("main", "features", TableKind::Features);
@@ -290,7 +290,7 @@ fn write_features(catalog: &mut Catalog, put: &mut dyn FnMut(Key, Bytes)) {
     write_source(table, source, (block, 1_200), put);
 }
 
-/// Reads the texts of the features back, and checks where they lie.
+/// Reads the strings of the features back, and checks where they are stored.
 fn read_features(values: &Values) -> Vec<[String; 3]> {
     let catalog = catalog(values);
     let table = catalog.table("main", "features").unwrap();

@@ -67,7 +67,7 @@ pub struct Change {
     pub removed: u64,
 }
 
-/// The kinds of changes; each stored as its place in this list.
+/// The kinds of changes; each stored as its index in this list.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Action {
     /// A table appeared.
@@ -78,9 +78,9 @@ pub enum Action {
     AddSource,
     /// A table lost sources.
     DropSource,
-    /// Sources took the place of others.
+    /// Sources replaced others.
     Replace,
-    /// One source took the place of small ones, with the same rows.
+    /// One source replaced small ones, with the same rows.
     Compact,
     /// A table changed and kept its sources.
     AlterTable,
@@ -115,7 +115,7 @@ impl Action {
     }
 }
 
-/// The sources that a version removed, whose data is kept until that version is the oldest: tables with only these.
+/// The sources that a version removed, whose data is retained until that version is the oldest: tables with only these.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub struct Retired(pub Vec<Arc<TableEntry>>);
 
@@ -258,7 +258,7 @@ impl HistoryEntry {
 }
 
 impl Change {
-    /// Tells whether this is an action on the table or view of a name.
+    /// Returns whether this is an action on the table or view of a name.
     pub fn is(&self, action: Action, dataset: &str, name: &str) -> bool {
         self.action == action && self.dataset == dataset && self.name == name
     }

@@ -2,8 +2,8 @@
 //!
 //! `kind · table · contig · start · source · block · group · piece`, each big-endian. A contig is its number
 //! in the table's dictionary, `u32::MAX` for the reads without one, which so come last. A start is stored
-//! plus one, so that a record without a position (start -1) comes first in its contig. Rows without places
-//! lie in chunks, `kind · table · source · chunk · piece`, in the order in which they came.
+//! plus one, so that a record without a position (start -1) comes first in its contig. Rows without coordinates
+//! are stored in chunks, `kind · table · source · chunk · piece`, in the order in which they came.
 //!
 //! What clients keep under keys of their own has a kind to itself ([`client_key`]), so that no key that they
 //! think of is one of the tables', the catalog's or another client's request.
@@ -25,11 +25,11 @@ pub use target::{
 
 use crate::{LayoutError, block::ColumnGroup};
 
-/// The number of a table, unique in a data folder and never given twice.
+/// The number of a table, unique in a data directory and never given twice.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash)]
 pub struct TableId(pub u32);
 
-/// The number of a source, unique in a data folder and never given twice.
+/// The number of a source, unique in a data directory and never given twice.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash)]
 pub struct SourceId(pub u32);
 
@@ -78,7 +78,7 @@ pub enum Key {
     },
     /// A piece of a chunk of a table of rows.
     Chunk(ChunkKey),
-    /// A token: who may ask. Of no table.
+    /// An authentication token. Of no table.
     Token {
         /// A hash of its name; see [`TokenEntry::key`](crate::catalog::TokenEntry::key).
         name: u128,

@@ -2,13 +2,13 @@
 //!
 //! - [`key`]: bytes whose order is genomic order.
 //! - [`block`]: a few thousand rows of one source and one contig, each column a page of its own.
-//! - [`index`]: the blocks that may hold a record overlapping a region, and the places of their pages.
-//! - [`rows`]: blocks of rows without places, whose columns are of any Arrow type.
+//! - [`index`]: the blocks that may hold a record overlapping a region, and the locations of their pages.
+//! - [`rows`]: blocks of rows without coordinates, whose columns are of any Arrow type.
 //! - [`catalog`]: datasets, tables and sources; [`history`]: their earlier versions.
 //! - [`pack`]: the values of a source in files, for backups and archives.
 //!
 //! `docs/internals/on-disk-format.md` describes the bytes; [`FORMAT_VERSION`] guards them. Bytes that are read are
-//! hostile: each decoder checks each length and answers with a [`LayoutError`] that says what is damaged.
+//! hostile: each decoder checks each length and returns a [`LayoutError`] that names the damage.
 
 pub mod access;
 pub mod block;

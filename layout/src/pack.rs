@@ -1,12 +1,12 @@
 //! Packs: the values of a source in immutable files, for backups, archives and publications.
 //!
 //! ```text
-//! pack      values of consecutive blocks, by column group, so that a scan reads few stretches; then the footer
+//! pack      values of consecutive blocks, by column group, so that a scan reads few byte ranges; then the footer
 //! footer    for each value: its key, its length, its xxh3
 //! manifest  for each pack: its size, the size and checksum of its footer, its last block
 //! ```
 //! Keys in a pack have 0 for table and source, so that a source can be restored under other numbers. The index and
-//! the header of a source lie in the last pack.
+//! the header of a source are stored in the last pack.
 
 mod archive;
 mod backup;
@@ -58,11 +58,11 @@ pub struct PackSummary {
     last_block: u32,
 }
 
-/// The places of the values of a pack.
+/// The locations of the values of a pack.
 #[derive(Debug, Default)]
 pub struct PackFooter(HashMap<Key, PackedValue>);
 
-/// The place of a value in its pack.
+/// The location of a value in its pack.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct PackedValue {
     /// The bytes of the file.
@@ -95,7 +95,7 @@ impl PackBuilder {
         self.bytes
     }
 
-    /// Tells whether the pack may end before a value: a block, and the index, lie in one pack.
+    /// Returns whether the pack may end before a value: a block, and the index, are stored in one pack.
     pub fn may_end_before(&self, key: Key) -> bool {
         self.values.last().is_some_and(|(last, _)| block_of(*last) != block_of(key))
     }
@@ -133,7 +133,7 @@ impl PackSummary {
         format!("{:032x}-{}.pack", self.checksum, self.bytes)
     }
 
-    /// Tells whether a file name is one that [`PackSummary::name`] can return.
+    /// Returns whether a file name is one that [`PackSummary::name`] can return.
     pub fn is_name(name: &str) -> bool {
         let parts = name.strip_suffix(".pack").and_then(|stem| stem.split_once('-'));
         let numbers = parts
@@ -143,7 +143,7 @@ impl PackSummary {
         })
     }
 
-    /// Returns the place of the footer in the file.
+    /// Returns the byte range of the footer in the file.
     pub fn footer_range(&self) -> Range<u64> {
         self.bytes.saturating_sub(self.footer_bytes.into())..self.bytes
     }
@@ -198,7 +198,7 @@ impl PackSummary {
 }
 
 impl PackFooter {
-    /// Returns the place of a key's value, whatever its table and source.
+    /// Returns the location of a key's value, whatever its table and source.
     pub fn find(&self, key: Key) -> Option<&PackedValue> {
         self.0.get(&anonymous(key))
     }

@@ -18,7 +18,7 @@ pub struct RequestEntry {
 /// The progress of a request.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum RequestState {
-    /// The store does the request once, as a request of this sender, and knows the answer.
+    /// The store does the request once, as a request of this sender, and knows the result.
     Sent {
         /// A random number.
         sender: u64,

@@ -2,7 +2,7 @@
 //!
 //! [`encode_rows`] makes a block of a record batch: a page for each column, one after the other. An index page,
 //! which [`index_to_bytes`] writes, has the blocks of a source, with the smallest and largest values of columns. The catalog has the names and types of the columns;
-//! [`check_schema`] tells whether a table can have them.
+//! [`check_schema`] checks whether a table can have them.
 
 mod array;
 mod encode;

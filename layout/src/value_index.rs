@@ -63,7 +63,7 @@ pub struct IndexKey<'k> {
     pub source: SourceId,
     /// The number of the index.
     pub index: u64,
-    /// The bytes behind the source.
+    /// The bytes after the source.
     rest: &'k [u8],
 }
 

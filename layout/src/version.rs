@@ -6,10 +6,10 @@
 /// |---|---|
 /// | 1 | the first |
 /// | 2 | tables of rows: the kind and its columns in the catalog, chunks and their index |
-/// | 3 | large tables lie apart from the root of the catalog |
-/// | 4 | the catalog lies in pages, of which a change writes those that it changes |
+/// | 3 | large tables are stored separately from the root of the catalog |
+/// | 4 | the catalog is stored in pages, of which a change writes those that it changes |
 /// | 5 | tables of features |
-/// | 6 | tables of variants, texts of which most are the same, texts that are numbers |
+/// | 6 | tables of variants, strings of which most are the same, strings that are numbers |
 /// | 7 | tables of sequences |
 /// | 8 | the smallest and largest values of columns in the index of tables of rows; tables that name a reference |
 /// | 9 | sources that give a VCF field another type; contigs, samples and field definitions of copied tables |

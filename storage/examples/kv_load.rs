@@ -3,12 +3,12 @@
 //! ```text
 //! kv_load run etcd|genomdb ENDPOINTS put|get CLIENTS SECONDS [VALUE_BYTES] [KEYS]
 //!     loads a cluster that runs, at endpoints as "127.0.0.1:2379,127.0.0.1:3379"; one line of JSON
-//! kv_load compare [SECONDS] [ROUNDS] [CLIENTS,CLIENTS,…] [FOLDER]
+//! kv_load compare [SECONDS] [ROUNDS] [CLIENTS,CLIENTS,…] [DIRECTORY]
 //!     starts three processes of each on loopback, loads them in turn, prints a table and JSON
-//! kv_load idle [RANGES] [SECONDS] [FOLDER]
+//! kv_load idle [RANGES] [SECONDS] [DIRECTORY]
 //!     starts three nodes, splits until there are so many ranges, prints what idle nodes cost
 //! ```
-//! `compare` and `idle` start the example `node`, which must be built and lie beside this program.
+//! `compare` and `idle` start the example `node`, which must be built in the same directory as this program.
 
 #![allow(
     clippy::unwrap_used,

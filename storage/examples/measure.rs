@@ -1,7 +1,7 @@
 //! Measures the store: bulk load, opening, single writes, reads.
 //!
-//! `measure DIRECTORY [MEGABYTES] [BATCH_MIB] [IN_FLIGHT] [compact]` fills a new folder and prints a line for each
-//! figure. `measure DIRECTORY open` only opens a folder and reads one key, as a fresh process would.
+//! `measure DIRECTORY [MEGABYTES] [BATCH_MIB] [IN_FLIGHT] [compact]` fills a new directory and prints a line for each
+//! measurement. `measure DIRECTORY open` only opens a directory and reads one key, as a fresh process would.
 
 #![allow(clippy::unwrap_used, clippy::print_stdout, reason = "a tool for measuring")]
 

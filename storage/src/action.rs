@@ -16,7 +16,7 @@ pub(crate) struct Proposal {
     pub(crate) version: u64,
     /// The session of the sender; without one, a proposal that is sent twice takes effect twice.
     pub(crate) session: Option<Session>,
-    /// The leader's time when it was proposed: no replica asks its own clock while applying.
+    /// The leader's time when it was proposed: no replica reads its own clock while applying.
     pub(crate) now: Timestamp,
     /// The action to apply.
     pub(crate) action: Action,
@@ -27,7 +27,7 @@ pub(crate) struct Proposal {
 pub struct Session {
     /// A random number.
     pub client: u64,
-    /// Number of the request; the response to the last one is kept and given again to its retries.
+    /// Number of the request; the response to the last one is stored and given again to its retries.
     pub sequence: u64,
 }
 
@@ -128,7 +128,7 @@ pub(crate) enum Refusal {
 }
 
 impl Refusal {
-    /// Whether the session keeps this refusal as the answer to its request.
+    /// Whether the session keeps this refusal as the response to its request.
     ///
     /// After any other refusal the request must be sent again with the same sequence: with a new one, a copy
     /// of the first request that is still on its way could take effect too.

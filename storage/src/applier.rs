@@ -2,7 +2,7 @@
 //!
 //! The worker is one async function: a thread of its own runs it, or a task of the simulation. While nobody
 //! else writes, a few small entries are applied on the caller's thread: handing them to the worker, and the
-//! answer back, would take longer than applying them.
+//! result back, would take longer than applying them.
 
 mod cadence;
 
@@ -287,7 +287,7 @@ impl Worker {
         while let Some(work) = self.next().await {
             let mut batch = Batch::default();
             let mut other = Some(work);
-            // All entries that wait share a transaction; order within a group is kept, as a group asks for
+            // All entries that wait share a transaction; order within a group is kept, as a group requests
             // one application at a time.
             while let Some(work) = other.take() {
                 match work {

@@ -1,6 +1,6 @@
 //! Sends requests to ranges: finds the nodes and leader of a range, and tries again when either has changed.
 //!
-//! A map tells the range of each key, and errors correct it; the registry of the placement driver is read
+//! A map gives the range of each key, and errors correct it; the registry of the placement driver is read
 //! only where the map has a hole or is in doubt. A request that may have been delivered is sent again only
 //! with a session, by which the range recognizes it: a retry counts once.
 
@@ -56,14 +56,14 @@ pub(crate) struct Client {
     /// The clock, which `config` has too.
     clock: Arc<ClusterClock>,
     routes: RwLock<Routes>,
-    /// Addresses to ask while no node is known.
+    /// Addresses to contact while no node is known.
     seeds: Vec<String>,
-    /// The node to ask for keys that the registry does not know: an embedded node writes no registry.
+    /// The node to query for keys that the registry does not know: an embedded node writes no registry.
     fallback: OnceLock<NodeId>,
     sessions: Sessions,
     /// Counts the attempts to find a node, so that they go round.
     turn: AtomicU64,
-    /// The time at which the node of this process last turned away a read that others might answer.
+    /// The time at which the node of this process last turned away a read that others might serve.
     turned_away: Mutex<Option<Instant>>,
 }
 
@@ -71,7 +71,7 @@ pub(crate) struct Client {
 #[derive(Debug, Default)]
 struct Sessions(Mutex<Vec<Session>>);
 
-/// A session in use; given back when its request is answered.
+/// A session in use; given back when its request has a response.
 struct Lease<'a> {
     sessions: &'a Sessions,
     session: Session,
@@ -90,7 +90,7 @@ impl Sessions {
 }
 
 impl Lease<'_> {
-    /// Gives the session back for the next request, as the answer came.
+    /// Gives the session back for the next request, as the response came.
     fn release(self) {
         self.sessions.0.lock().push(self.session);
     }

@@ -1,4 +1,4 @@
-//! Nodes that others can reach, and doors to clusters for processes that are no nodes.
+//! Nodes that others can reach, and connections to clusters for processes that are no nodes.
 
 mod addresses;
 mod admin;
@@ -49,17 +49,17 @@ use crate::{
 /// The settings with which a node takes part in a cluster.
 #[derive(Clone, Debug)]
 pub struct NodeConfig {
-    /// The data folder; one that was used embedded goes on as the first node of a cluster.
+    /// The data directory; one that was used embedded goes on as the first node of a cluster.
     pub folder: PathBuf,
-    /// The number of the node, if it is to have a certain one. A folder keeps its own.
+    /// The number of the node, if it is to have a certain one. A directory keeps its own.
     pub node: Option<NodeId>,
     /// The address at which the node listens, "host:port"; port 0 takes a free one.
     pub listen: String,
     /// The address at which others reach the node, if it is another one.
     pub advertise: Option<String>,
-    /// Addresses of the cluster to join; without any, the node founds one, unless its folder belongs to one.
+    /// Addresses of the cluster to join; without any, the node founds one, unless its directory belongs to one.
     pub join: Vec<String>,
-    /// Labels that tell where the node stands, such as `zone=a`.
+    /// Labels for the location of the node, such as `zone=a`.
     pub labels: BTreeMap<String, String>,
     /// The time between two reports to the placement driver.
     ///
@@ -182,7 +182,7 @@ impl ClusterConnection {
     }
 }
 
-/// Returns a door to the cluster that has a node at one of these addresses.
+/// Returns a connection to the cluster that has a node at one of these addresses.
 fn connect(
     addresses: &[String],
     config: &Config,
@@ -203,7 +203,7 @@ fn connect(
 impl Storage {
     /// Returns the store of the cluster that has a node at one of `addresses` ("host:port").
     ///
-    /// No node is asked yet: a cluster that does not answer is an error of the first request.
+    /// No node is contacted yet: a cluster that does not respond is an error of the first request.
     pub fn connect(addresses: &[String], config: Config) -> Result<Self, StorageError> {
         Self::connect_with(addresses, config, None)
     }
@@ -220,14 +220,14 @@ impl Storage {
 }
 
 impl ClusterNode {
-    /// Starts a node: joins the cluster if its folder does not belong to one yet, and serves.
+    /// Starts a node: joins the cluster if its directory does not belong to one yet, and serves.
     ///
     /// Blocks until it listens.
     ///
     /// # Errors
     ///
     /// As [`Storage::open`]; [`StorageError::Refused`] if the cluster does not take it. Damaged files are an
-    /// error only if the other nodes cannot do without them, or do not answer within
+    /// error only if the other nodes cannot do without them, or do not respond within
     /// [`Config::request_timeout`]: else the node is healed.
     pub fn start(config: NodeConfig) -> Result<Self, StorageError> {
         Self::start_with(config, NodeOptions::default())
@@ -255,7 +255,7 @@ impl ClusterNode {
     }
 
     /// Returns the number of the cluster: random, the same for all of its nodes and for ever; 0 while the
-    /// node begins again with an empty folder.
+    /// node begins again with an empty directory.
     pub fn cluster(&self) -> u64 {
         self.current.running().map_or(0, |running| running.node.identity.cluster)
     }
@@ -270,7 +270,7 @@ impl ClusterNode {
         Storage::from_connection(self.config.clone(), ClusterConnection::Node(Arc::clone(&self.current)))
     }
 
-    /// Has `extension` answer the other gRPC methods at the node's address, until the node stops.
+    /// Has `extension` serve the other gRPC methods at the node's address, until the node stops.
     pub fn extend(&self, extension: Extension) {
         *self.current.extension.write() = Some(extension);
     }
@@ -289,7 +289,7 @@ impl ClusterNode {
         damage.or_else(|| self.current.last_damage())
     }
 
-    /// Stops the node: answers open requests, makes a checkpoint, releases the folder.
+    /// Stops the node: completes open requests, makes a checkpoint, releases the directory.
     pub fn stop(&self) -> Result<(), StorageError> {
         let Some(watcher) = self.watcher.lock().take() else { return Ok(()) };
         watcher.stop();

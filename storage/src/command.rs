@@ -15,7 +15,7 @@ use crate::{
     kv::{Condition, End, KeyRange, Operation, Transaction, WriteBatch},
 };
 
-/// The most bytes that a condition or operation takes beside its key and value: tag, two lengths, a time.
+/// The most bytes that a condition or operation takes in addition to its key and value: tag, two lengths, a time.
 pub(crate) const STEP_BYTES_MAX: u64 = 17;
 
 /// Encodes a transaction.
@@ -71,7 +71,7 @@ fn encode_operation(operation: &Operation, text: &mut BytesMut) {
 ///
 /// # Errors
 ///
-/// Says what is wrong, if these bytes are not exactly one transaction.
+/// Describes the defect, if these bytes are not exactly one transaction.
 pub(crate) fn decode(payload: Bytes) -> Result<Transaction, Reason> {
     let mut rest = payload;
     let transaction = take_transaction(&mut rest)?;

@@ -38,7 +38,7 @@ pub struct Config {
     ///
     /// Default: 1,000,000. Bounds: 1..=100,000,000, and no more than on the nodes of the cluster.
     pub batch_operations_max: u64,
-    /// Bytes of writes accepted and not answered; at the bound a writer waits.
+    /// Bytes of writes accepted and not acknowledged; at the bound a writer waits.
     ///
     /// Default: 64 MiB. Bounds: 64 KiB..=4 GiB.
     pub write_bytes_in_flight_max: u64,
@@ -50,7 +50,7 @@ pub struct Config {
     ///
     /// Default: 32 MiB. Bounds: 4 KiB..=4 GiB.
     pub segment_bytes: u64,
-    /// Log segments kept for use again; their blocks are already allocated, which makes fsync cheaper.
+    /// Log segments retained for reuse; their blocks are already allocated, which makes fsync cheaper.
     ///
     /// Default: 2. Bounds: 0..=16.
     pub spare_segments_max: u64,
@@ -70,7 +70,7 @@ pub struct Config {
     ///
     /// Default: 30 s. Bounds: 1 ms..=1 h.
     pub request_timeout: Duration,
-    /// The time that one attempt waits for its answer.
+    /// The time that one attempt waits for its response.
     ///
     /// Default: 10 s. Bounds: 1 ms..=1 h.
     pub attempt_timeout: Duration,
@@ -85,7 +85,7 @@ pub struct Config {
     pub sabotage: Sabotage,
     /// The source of time.
     pub clock: Arc<dyn Clock>,
-    /// The disk that holds the data folder.
+    /// The disk that holds the data directory.
     pub disk: Arc<dyn Disk>,
 }
 
@@ -127,7 +127,7 @@ impl Default for RaftConfig {
 pub struct Sabotage {
     /// The log reports its entries as durable without an fsync.
     pub no_fsync: bool,
-    /// A leader answers reads without asking whether it still leads.
+    /// A leader serves reads without confirming whether it still leads.
     pub no_read_barrier: bool,
     /// A range takes requests that name an earlier version of it.
     pub no_version_check: bool,
@@ -162,9 +162,9 @@ impl Default for Config {
 }
 
 impl Config {
-    /// Encrypts the data folder, its archives and its backups, and from now on all temporary files of this process.
+    /// Encrypts the data directory, its archives and its backups, and from now on all temporary files of this process.
     ///
-    /// The keys are kept with [`Config::disk`], so set that first. A new folder is created encrypted; an
+    /// The keys are kept with [`Config::disk`], so set that first. A new directory is created encrypted; an
     /// unencrypted one is refused until [`encrypt`](crate::encrypt) has converted it.
     #[must_use]
     pub fn with_encryption(self, keys: Keyring) -> Self {

@@ -1,4 +1,4 @@
-//! The data folder: its lock and its format.
+//! The data directory: its lock and its format.
 
 pub(crate) mod conversion;
 pub(crate) mod host;
@@ -19,20 +19,20 @@ use crate::{
     error::{CREATE_DIRECTORY, StorageError},
 };
 
-/// Format of the folders that this version creates.
+/// Format of the directories that this version creates.
 const FORMAT_VERSION: u32 = 2;
-/// Format of a folder whose ranges may take part in merges.
+/// Format of a directory whose ranges may take part in merges.
 const MERGES_VERSION: u32 = 3;
-/// Added to the format of an encrypted folder, so that versions without encryption refuse it.
+/// Added to the format of an encrypted directory, so that versions without encryption refuse it.
 const ENCRYPTED_STEP: u32 = 2;
 const NEWEST_VERSION: u32 = MERGES_VERSION + ENCRYPTED_STEP;
-/// The oldest format that this version reads; opening such a folder upgrades it.
+/// The oldest format that this version reads; opening such a directory upgrades it.
 const OLDEST_VERSION: u32 = 1;
 
 /// The most bytes that are read of `LOCK`, `FORMAT` and `KEYS`.
 const TEXT_BYTES_MAX: u64 = 64 << 10;
 
-/// An open data folder; no other process has it.
+/// An open data directory; no other process has it.
 #[derive(Debug)]
 pub(crate) struct DataDirectory {
     path: PathBuf,
@@ -63,7 +63,7 @@ impl Drop for Lock {
 }
 
 impl DataDirectory {
-    /// Locks the folder, creating it if absent, and checks its format and its keys.
+    /// Locks the directory, creating it if absent, and checks its format and its keys.
     pub(crate) fn open(path: &Path, disk: &dyn Disk) -> Result<Self, StorageError> {
         own_files::expect_no_foreign_files(path, disk)?;
         for directory in [path, &path.join("wal"), &path.join("state"), &path.join("incoming")] {
@@ -77,12 +77,12 @@ impl DataDirectory {
         Ok(Self { path: path.to_owned(), owner_socket: None, _lock: lock })
     }
 
-    /// Whether `path` is a data folder, even one that was not finished.
+    /// Whether `path` is a data directory, even one that was not finished.
     pub(crate) fn is_made(path: &Path) -> io::Result<bool> {
         path.join("FORMAT").try_exists()
     }
 
-    /// Opens a folder without changing anything in it; the second value says whether no process can write to
+    /// Opens a directory without changing anything in it; the second value says whether no process can write to
     /// it as long as the first one lives.
     pub(crate) fn look(path: &Path, disk: &dyn Disk) -> Result<(Self, bool), StorageError> {
         keys::check(path, disk)?;
@@ -95,28 +95,28 @@ impl DataDirectory {
         Ok((Self { path: path.to_owned(), owner_socket: None, _lock: lock }, is_free))
     }
 
-    /// Returns the entrance for other processes of the same user, which is still to be opened; it is shut
-    /// when the folder is released.
+    /// Returns the socket for other processes of the same user, which is still to be opened; it is shut
+    /// when the directory is released.
     pub(crate) fn owner_socket(&mut self) -> Arc<OwnerSocket> {
         Arc::clone(self.owner_socket.get_or_insert_with(|| Arc::new(OwnerSocket::new(&self.path))))
     }
 
-    /// Returns the path of the folder.
+    /// Returns the path of the directory.
     pub(crate) fn path(&self) -> &Path {
         &self.path
     }
 
-    /// Folder of the log.
+    /// Directory of the log.
     pub(crate) fn wal(&self) -> PathBuf {
         self.path.join("wal")
     }
 
-    /// Folder of incoming snapshots.
+    /// Directory of incoming snapshots.
     pub(crate) fn incoming(&self) -> PathBuf {
         self.path.join("incoming")
     }
 
-    /// Removes all incoming snapshots but those that `keep` asks to keep.
+    /// Removes all incoming snapshots but those that `keep` selects.
     pub(crate) fn clear_incoming(
         &self,
         disk: &dyn Disk,
@@ -153,7 +153,7 @@ impl DataDirectory {
 
 impl Drop for DataDirectory {
     fn drop(&mut self) {
-        // Shut before the lock is released: the next holder has an entrance of its own.
+        // Shut before the lock is released: the next owner has a socket of its own.
         if let Some(owner_socket) = &self.owner_socket {
             owner_socket.shut();
         }
@@ -169,7 +169,7 @@ fn lock(directory: &Path, disk: &dyn Disk) -> Result<Lock, StorageError> {
     let file = disk.open(&path, true).map_err(failed)?;
     if !file.try_lock().map_err(failed)? {
         let LockOwner { pid, since, program, host } = LockOwner::read(file.as_ref());
-        // A container of this machine has another name, but its socket answers.
+        // A container of this machine has another name, but its socket responds.
         if host::is_other(&host) && socket::probe(directory).is_err() {
             return Err(host::refusal(
                 directory,
@@ -182,21 +182,21 @@ fn lock(directory: &Path, disk: &dyn Disk) -> Result<Lock, StorageError> {
     if !cfg!(simulation) {
         host::claim(directory)?;
     }
-    // The text only informs other processes, so a full disk does not keep the folder from being read.
+    // The text only informs other processes, so a full disk does not keep the directory from being read.
     let _ignored = lock.file.set_len(0).and_then(|()| lock.file.write_all_at(lock_line().as_bytes(), 0));
     Ok(lock)
 }
 
-/// Returns the text that names the last holder of a folder; empty if there is none.
+/// Returns the text that names the last owner of a directory; empty if there is none.
 pub(crate) fn lock_text(directory: &Path, disk: &dyn Disk) -> String {
     read_if_present(&directory.join("LOCK"), disk).ok().flatten().unwrap_or_default()
 }
 
-/// The process that holds a folder, as `LOCK` names it.
+/// The process that holds a directory, as `LOCK` names it.
 pub(crate) struct LockOwner {
     /// The number of the process; 0 if `LOCK` does not have it.
     pub(crate) pid: u32,
-    /// The time at which it opened the folder, in seconds since 1970.
+    /// The time at which it opened the directory, in seconds since 1970.
     pub(crate) since: String,
     pub(crate) program: String,
     /// The name of its machine; empty if `LOCK` does not have it.
@@ -242,12 +242,12 @@ fn lock_line() -> String {
     format!("{}\n{since}\n{program}\n{}\n", std::process::id(), host::host_name())
 }
 
-/// Marks a folder as one that versions without merges cannot open.
+/// Marks a directory as one that versions without merges cannot open.
 pub(crate) fn allow_merges(directory: &Path, disk: &dyn Disk) -> Result<(), StorageError> {
     raise_format(directory, MERGES_VERSION, disk)
 }
 
-/// Returns whether [`allow_merges`] has marked a folder.
+/// Returns whether [`allow_merges`] has marked a directory.
 pub(crate) fn allows_merges(directory: &Path, disk: &dyn Disk) -> bool {
     check_format(directory, disk).is_ok_and(|format| format.version >= MERGES_VERSION)
 }
@@ -269,7 +269,7 @@ struct Format {
     is_encrypted: bool,
 }
 
-/// Reads `FORMAT`, or writes it if the folder is new.
+/// Reads `FORMAT`, or writes it if the directory is new.
 fn check_format(directory: &Path, disk: &dyn Disk) -> Result<Format, StorageError> {
     let path = directory.join("FORMAT");
     let Some(text) = read_if_present(&path, disk)? else {

@@ -35,21 +35,21 @@ pub trait Disk: fmt::Debug + Send + Sync {
     fn keys(&self) -> Option<&Keyring> {
         None
     }
-    /// Creates a folder and its parents, if absent; the new names are durable when it returns.
+    /// Creates a directory and its parents, if absent; the new names are durable when it returns.
     fn create_dir(&self, path: &Path) -> io::Result<()>;
-    /// Opens a file for reading and writing; creates it if asked to and absent.
+    /// Opens a file for reading and writing; creates it if requested and absent.
     fn open(&self, path: &Path, create: bool) -> io::Result<Arc<dyn DiskFile>>;
-    /// Names of the files in a folder, in no order.
+    /// Names of the files in a directory, in no order.
     fn read_dir(&self, path: &Path) -> io::Result<Vec<String>>;
     /// Renames a file, replacing the one that had the new name.
     fn rename(&self, from: &Path, to: &Path) -> io::Result<()>;
     /// Removes a file.
     fn remove(&self, path: &Path) -> io::Result<()>;
-    /// Removes an empty folder, if this disk keeps folders apart from their files.
+    /// Removes an empty directory, if this disk keeps directories apart from their files.
     fn remove_dir(&self, _path: &Path) -> io::Result<()> {
         Ok(())
     }
-    /// Makes names created, changed or removed in a folder durable.
+    /// Makes names created, changed or removed in a directory durable.
     fn sync_dir(&self, path: &Path) -> io::Result<()>;
     /// Returns the used and the available bytes of the disk of `path`, without those that it reserves.
     fn total_bytes(&self, path: &Path) -> io::Result<u64>;

@@ -8,48 +8,48 @@ use crate::range::{NodeId, RangeId};
 
 /// An error of the store.
 ///
-/// Cloneable, since one failed fsync answers every writer that waited for it.
+/// Cloneable, since one failed fsync fails every writer that waited for it.
 #[derive(Clone, Debug, thiserror::Error)]
 pub enum StorageError {
-    /// Another process holds the data folder.
+    /// Another process holds the data directory.
     #[error("the data directory `{}` is in use by process {pid} (`{program}`, since {since})", path.display())]
     InUse {
-        /// The data folder.
+        /// The data directory.
         path: PathBuf,
         /// The process that holds it; 0 if it did not write its number yet.
         pid: u32,
         /// The program that it runs.
         program: String,
-        /// The time at which the process opened the folder, in seconds since 1970.
+        /// The time at which the process opened the directory, in seconds since 1970.
         since: String,
     },
-    /// There is no data folder.
+    /// There is no data directory.
     #[error("there is no data directory `{}`", path.display())]
     NoFolder {
-        /// The folder that is missing.
+        /// The directory that is missing.
         path: PathBuf,
     },
-    /// This process may read the data folder and not write to it.
+    /// This process may read the data directory and not write to it.
     #[error("the data directory `{}` is read-only for you: only its owner may write to it, without --read-only", path.display())]
     ReadOnly {
-        /// The data folder.
+        /// The data directory.
         path: PathBuf,
     },
-    /// The process that has the data folder open does not answer.
+    /// The process that has the data directory open does not respond.
     #[error(
         "process {pid} (`{program}`) has the data directory `{}` open and does not respond: if it was \
          stopped, resume it (`fg`), or end it",
         path.display()
     )]
     NoAnswer {
-        /// The data folder.
+        /// The data directory.
         path: PathBuf,
         /// The process.
         pid: u32,
         /// The program that it runs.
         program: String,
     },
-    /// The folder was written by a version that this one does not know.
+    /// The directory was written by a version that this one does not know.
     #[error("`{}` says format version {found}; this program reads version {known}", path.display())]
     UnknownFormat {
         /// The file that names the version.
@@ -92,7 +92,7 @@ pub enum StorageError {
         "a batch of {bytes} bytes and {operations} operations; at most {bytes_max} bytes and {operations_max} operations"
     )]
     BatchSize {
-        /// Size of the batch as it would lie in the log.
+        /// Size of the batch as it would be stored in the log.
         bytes: u64,
         /// Puts, deletes and conditions in it.
         operations: usize,
@@ -105,14 +105,14 @@ pub enum StorageError {
     /// when there is space.
     #[error("the disk of `{}` is full: {available} bytes are free, {needed} are needed to continue safely", path.display())]
     DiskFull {
-        /// The data folder.
+        /// The data directory.
         path: PathBuf,
         /// Bytes free.
         available: u64,
         /// Bytes that the write could take, with the reserve.
         needed: u64,
     },
-    /// An earlier write or fsync failed, so nothing more is written until the folder is opened again.
+    /// An earlier write or fsync failed, so nothing more is written until the directory is opened again.
     /// Reads go on. Whether this write took effect is known only after opening again.
     #[error("writing has stopped until the directory is opened again, after: {reason}")]
     Poisoned {
@@ -134,7 +134,7 @@ pub enum StorageError {
     Io {
         /// The operation that failed.
         operation: &'static str,
-        /// The file or folder.
+        /// The file or directory.
         path: PathBuf,
         /// The error of the system.
         #[source]
@@ -183,30 +183,30 @@ pub enum StorageError {
         /// The fault of the snapshot.
         reason: &'static str,
     },
-    /// The folder was not closed by the older version that wrote it.
+    /// The directory was not closed by the older version that wrote it.
     #[error("`{}` was written by an older version and not closed; open and close it with that version first", path.display())]
     NotClosed {
         /// The state file.
         path: PathBuf,
     },
-    /// The folder belongs to a node of a cluster of several: alone it cannot decide anything.
+    /// The directory belongs to a node of a cluster of several: alone it cannot decide anything.
     #[error(
         "`{}` is node {node} of a cluster: start it with `genomdb serve`, or connect to the cluster",
         path.display()
     )]
     Member {
-        /// The data folder.
+        /// The data directory.
         path: PathBuf,
         /// The number of the node.
         node: NodeId,
     },
-    /// The cluster did not answer in time; nothing was done.
+    /// The cluster did not respond in time; nothing was done.
     #[error("the cluster does not respond: {reason}")]
     Unavailable {
         /// The failure of the last attempt.
         reason: Arc<str>,
     },
-    /// The answer to a write was lost: it may have taken effect, or may still.
+    /// The response to a write was lost: it may have taken effect, or may still.
     #[error("it is not known whether the write took effect: {reason}")]
     Unknown {
         /// The reason for which the outcome is unknown.
@@ -245,7 +245,7 @@ pub enum StorageError {
     Closed,
 }
 
-/// The operation that [`StorageError::Io`] names for a data folder that cannot be made.
+/// The operation that [`StorageError::Io`] names for a data directory that cannot be made.
 pub(crate) const CREATE_DIRECTORY: &str = "create directory";
 
 /// The offset that stands for a whole directory which is an old copy.
@@ -265,7 +265,7 @@ impl StorageError {
         matches!(self, Self::Corrupt { offset: OLD_COPY, .. })
     }
 
-    /// Returns the error for a folder or file that cannot be opened because of its encryption keys.
+    /// Returns the error for a directory or file that cannot be opened because of its encryption keys.
     pub fn from_key_error(path: impl Into<PathBuf>, error: KeyError) -> Self {
         Self::io("open", path, io::Error::other(error))
     }
@@ -276,8 +276,8 @@ impl StorageError {
         source.get_ref()?.downcast_ref()
     }
 
-    /// Whether the data folder is out of reach: it is not there and cannot be made, it may not be written to, or
-    /// another process has it and does not answer.
+    /// Whether the data directory is unreachable: it is not there and cannot be made, it may not be written to, or
+    /// another process has it and does not respond.
     pub fn is_unreachable(&self) -> bool {
         match self {
             Self::NoFolder { .. }
@@ -290,12 +290,12 @@ impl StorageError {
         }
     }
 
-    /// Wraps an I/O error with the operation that failed and its file or folder.
+    /// Wraps an I/O error with the operation that failed and its file or directory.
     pub(crate) fn io(operation: &'static str, path: impl Into<PathBuf>, source: io::Error) -> Self {
         Self::Io { operation, path: path.into(), source: Arc::new(source) }
     }
 
-    /// Returns the error for an answer that does not fit its request.
+    /// Returns the error for a response that does not fit its request.
     pub(crate) fn unexpected_reply() -> Self {
         Self::Refused { reason: "an unexpected response".into() }
     }
@@ -335,7 +335,7 @@ impl StorageError {
     }
 }
 
-/// Whether the system said that there is no space left (or a quota is used up).
+/// Whether the system reported that there is no space left (or a quota is used up).
 pub(crate) fn is_disk_full(error: &io::Error) -> bool {
     matches!(error.kind(), io::ErrorKind::StorageFull | io::ErrorKind::QuotaExceeded)
 }

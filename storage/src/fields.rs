@@ -22,7 +22,7 @@ pub(crate) fn put_length(out: &mut BytesMut, length: usize) {
     out.put_u32_le(u32::try_from(length).unwrap_or(u32::MAX));
 }
 
-/// Appends bytes behind their length.
+/// Appends bytes after their length.
 pub(crate) fn put_bytes(out: &mut BytesMut, bytes: &[u8]) {
     put_length(out, bytes.len());
     out.put_slice(bytes);
@@ -81,7 +81,7 @@ pub(crate) fn take_timestamp(rest: &mut Bytes) -> Result<Timestamp, Reason> {
     take_u64(rest).map(Timestamp)
 }
 
-/// Takes bytes behind their length; they share the memory of `rest`.
+/// Takes bytes after their length; they share the memory of `rest`.
 pub(crate) fn take_bytes(rest: &mut Bytes) -> Result<Bytes, Reason> {
     let length = take_u32(rest)? as usize;
     if length > rest.len() {
@@ -109,7 +109,7 @@ pub(crate) fn take_descriptor(rest: &mut Bytes) -> Result<RangeDescriptor, Reaso
     Ok(RangeDescriptor { id, space, keys, version: take_u64(rest)? })
 }
 
-/// Refuses bytes that are left over behind the last field.
+/// Refuses bytes that are left over after the last field.
 pub(crate) fn finish<T>(rest: &Bytes, done: T) -> Result<T, Reason> {
     if rest.is_empty() { Ok(done) } else { Err("bytes left over") }
 }

@@ -23,18 +23,18 @@ pub(crate) enum Purpose {
     Delete,
 }
 
-/// The state of a node's disk and stored bytes: writers ask before they begin, and report failures.
+/// The state of a node's disk and stored bytes: writers check before they begin, and report failures.
 #[derive(Debug)]
 pub(crate) struct Health {
     pub(crate) fence: Arc<Fence>,
-    /// Whether the cluster has said that the node is no member any more.
+    /// Whether the cluster has reported that the node is no member any more.
     pub(crate) is_removed: AtomicBool,
     /// Whether the placement driver has taken a report since the start.
     pub(crate) has_reported: AtomicBool,
     directory: PathBuf,
     disk: Arc<dyn Disk>,
     reserve_bytes: u64,
-    /// Bytes in the log that no checkpoint of the state has, when that was last asked.
+    /// Bytes in the log that no checkpoint of the state has, when that was last measured.
     unflushed_bytes: AtomicU64,
     /// Bytes in the state file that were freed there and are used again, as of the last checkpoint.
     reusable_bytes: AtomicU64,
@@ -90,7 +90,7 @@ impl Health {
         self.damage.lock().clone()
     }
 
-    /// The data folder.
+    /// The data directory.
     pub(crate) fn directory(&self) -> &std::path::Path {
         &self.directory
     }
@@ -106,7 +106,7 @@ impl Health {
         })
     }
 
-    /// Whether the disk was full when it was last asked for space.
+    /// Whether the disk was full when space was last requested.
     pub(crate) fn is_full(&self) -> bool {
         self.full.load(Ordering::Relaxed)
     }
@@ -165,7 +165,7 @@ impl Health {
         checked.is_err_and(|error| error.is_full())
     }
 
-    /// Bytes that the disk has free; of one that does not say, none.
+    /// Bytes that the disk has free; of one that does not report it, none.
     pub(crate) fn free_bytes(&self) -> u64 {
         self.disk.free_bytes(&self.directory).unwrap_or(0)
     }

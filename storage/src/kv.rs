@@ -11,7 +11,7 @@ pub type Key = Bytes;
 /// A value: any bytes, up to [`Config::value_bytes_max`].
 pub type Value = Bytes;
 
-/// A span of keys: `start` is in it, `end` is not; without an end it reaches the last key.
+/// A span of keys: `start` is in it, `end` is not; without an end it extends to the last key.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct KeyRange {
     /// First key of the range, present or not; empty for the first key of all.

@@ -5,14 +5,14 @@
 //!               → redb: applied → acknowledged
 //!                 … later, one durable commit of redb; the log forgets what is before it
 //! read    keys → the range's leader, sure to lead still → one redb read transaction → bytes
-//! open    redb at its last durable commit → the log behind it
+//! open    redb at its last durable commit → the log after it
 //! ```
 //! - A batch that [`Storage::write`] acknowledged is durable, and every later read sees it.
 //! - A transaction takes effect whole or not at all, through any crash.
 //! - Damaged bytes are an error that names them, and are never returned as data.
 //! - After a failed write or fsync a node writes nothing more; reads go on.
 //!
-//! A folder that one process has alone is a cluster of one node. `docs/internals/on-disk-format.md` describes it.
+//! A directory that one process has alone is a cluster of one node. `docs/internals/on-disk-format.md` describes it.
 
 mod action;
 mod applier;

@@ -1,7 +1,7 @@
 //! The log of a node. Every acknowledged write of every group is in the log before anything else holds it.
 //!
 //! One log for all groups, cut into segments. One worker appends; one fsync serves all waiting requests.
-//! The places of all entries, and the newest entries themselves, are in memory: appended entries can be
+//! The locations of all entries, and the newest entries themselves, are in memory: appended entries can be
 //! read at once, and are acknowledged when they are durable.
 //!
 //! ```text
@@ -9,12 +9,12 @@
 //! ```
 //! - Each segment begins with the hard state of every group, so that only entries pin old segments;
 //!   the oldest segments go when no group has a live entry in them.
-//! - Each segment holds the offset at which the records of the segment before it end. Bytes behind that
+//! - Each segment holds the offset at which the records of the segment before it end. Bytes after that
 //!   offset were never acknowledged. Records before it were, so a wrong checksum there is damage.
-//! - In the last segment, bad bytes are damage if a record behind them says that they were durable when it
+//! - In the last segment, bad bytes are damage if a record after them records that they were durable when it
 //!   was written. Otherwise they are a tail that a crash cut off.
 //! - Opening never continues an old segment, and writes nothing but a tail that may not be durable yet.
-//! - In an encrypted folder the payloads of entries are encrypted; checksums are those of the stored bytes.
+//! - In an encrypted directory the payloads of entries are encrypted; checksums are those of the stored bytes.
 //! - Under [`RelaxedDurability`](crate::RelaxedDurability), some entries are acknowledged before their fsync.
 
 mod copy;
@@ -94,13 +94,13 @@ impl std::fmt::Display for LogEnd {
 /// The settings of a log.
 #[derive(Clone, Debug)]
 pub(crate) struct LogOptions {
-    /// Folder of the segments; it exists.
+    /// Directory of the segments; it exists.
     pub(crate) directory: PathBuf,
-    /// The disk that has the folder.
+    /// The disk that has the directory.
     pub(crate) disk: Arc<dyn Disk>,
     /// Size at which a segment is full.
     pub(crate) segment_bytes: u64,
-    /// Finished segments kept for use again; their blocks are already allocated.
+    /// Finished segments retained for reuse; their blocks are already allocated.
     pub(crate) spare_segments_max: usize,
     /// Bytes that one fsync makes durable at most (one append may be larger).
     pub(crate) batch_bytes_max: u64,

@@ -1,4 +1,4 @@
-//! The place of an entry in the log of a group.
+//! The position of an entry in the log of a group.
 
 use std::fmt;
 

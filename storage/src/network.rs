@@ -1,8 +1,8 @@
-//! The network between nodes, and from clients to nodes: opaque requests and their answers.
+//! The network between nodes, and from clients to nodes: opaque requests and their responses.
 //!
 //! ```text
 //! call ─► link (one per node and lane) ─► frames of packed requests ─► driver ─► Handler::handle
-//!   ◄─────────── calls, by number ◄────── frames of packed answers ◄── outbox ◄──────┘
+//!   ◄─────────── calls, by number ◄────── frames of packed replies ◄── outbox ◄──────┘
 //! ```
 //! A frame is one message of one bidirectional gRPC stream; messages that wait while one is being sent make
 //! up the next, so that under load many requests share the cost of a system call.
@@ -51,12 +51,12 @@ use crate::{range::NodeId, rpc::Peer};
 /// The one method of the one service, as gRPC names it.
 const SERVICE_PATH: &str = "/genomdb.storage.Peer/Exchange";
 
-/// A connection: TCP with or without TLS, or a socket in the folder.
+/// A connection: TCP with or without TLS, or a socket in the directory.
 trait Stream: AsyncRead + AsyncWrite + Send + Unpin {}
 
 impl<S: AsyncRead + AsyncWrite + Send + Unpin> Stream for S {}
 
-/// The kind of a request; each lane of a peer has its own connection, so that none waits behind another.
+/// The kind of a request; each lane of a peer has its own connection, so that none waits for another.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash)]
 #[repr(u8)]
 pub(crate) enum Lane {
@@ -70,11 +70,11 @@ pub(crate) enum Lane {
 
 /// Carries requests to nodes; the real one is over TCP, the one of the simulation is seeded.
 pub(crate) trait Transport: Send + Sync + 'static {
-    /// Sends `request` to a node and waits for its answer, at most `timeout`.
+    /// Sends `request` to a node and waits for its response, at most `timeout`.
     ///
     /// The request is queued by the call itself, not by the first poll of the future: requests of one
     /// caller to one node and lane arrive in the order of the calls while the connection lives.
-    /// Nothing is sent twice; whether an error leaves the request undelivered is said by
+    /// Nothing is sent twice; whether an error leaves the request undelivered is shown by
     /// [`CallError::maybe_sent`].
     fn call(
         &self,
@@ -138,9 +138,9 @@ impl Transport for NoTransport {
     fn learn(&self, _: &[Peer]) {}
 }
 
-/// Answers requests.
+/// Handles requests.
 pub(crate) trait Handler: Send + Sync + 'static {
-    /// Answers one request.
+    /// Handles one request.
     ///
     /// Called in order of arrival within a connection, and the future is polled once before the next request
     /// is taken: what it queues before its first wait stays in order. From then on the futures run side by

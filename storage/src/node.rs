@@ -1,10 +1,10 @@
 //! A node: one log, one state, and the replicas that it has of ranges.
 //!
 //! ```text
-//! open    lock the folder, state at its last checkpoint, log scanned; nothing runs yet
+//! open    lock the directory, state at its last checkpoint, log scanned; nothing runs yet
 //!         alone: all durable entries of the log are committed, so they are applied at once
 //! start   log thread, state thread, a Raft group for each replica that is awake
-//! handle  requests of clients and nodes → group → answer
+//! handle  requests of clients and nodes → group → response
 //! stop    groups, state (last checkpoint), log
 //! ```
 
@@ -107,7 +107,7 @@ pub(crate) struct Node {
 
 /// The placement driver's part of a node.
 pub(crate) trait PlacementService: Send + Sync {
-    /// Answers a request that is about the cluster and not about a range.
+    /// Handles a request that is about the cluster and not about a range.
     fn respond(
         self: Arc<Self>,
         request: crate::rpc::Request,
@@ -130,7 +130,7 @@ impl Node {
         self.placement.read().is_none()
     }
 
-    /// Whether the node was told to stop.
+    /// Whether the node was ordered to stop.
     pub(crate) fn is_stopping(&self) -> bool {
         self.stopping.load(std::sync::atomic::Ordering::Acquire)
     }
@@ -142,7 +142,7 @@ impl Node {
         node.upgrade().filter(|node| !node.is_stopping())
     }
 
-    /// Returns the entrance of the folder for other processes, until the node has stopped.
+    /// Returns the socket of the directory for other processes, until the node has stopped.
     pub(crate) fn owner_socket(&self) -> Option<Arc<OwnerSocket>> {
         self.directory.lock().as_mut().map(DataDirectory::owner_socket)
     }
@@ -221,7 +221,7 @@ impl Node {
 
     /// Returns the refusal of a request for another version of a range, with the ranges that are there now.
     pub(crate) fn other_version(&self, range: RangeId) -> Failure {
-        /// The most ranges in one refusal; the parts of a range that was split lie behind it.
+        /// The most ranges in one refusal; the parts of a range that was split come after it.
         const ROUTES_MAX: usize = 32;
         let routes = match self.routes() {
             Ok(routes) => routes,

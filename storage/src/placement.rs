@@ -1,7 +1,7 @@
 //! The placement driver: it decides where the replicas and leaders of ranges are, and when ranges split and merge.
 //!
 //! ```text
-//! node, each second → NodeReport ─▶ Driver::report ─▶ orders for that node, in the answer
+//! node, each second → NodeReport ─▶ Driver::report ─▶ orders for that node, in the response
 //! clock, each second ─────────────▶ Driver::tick   ─▶ what to do next
 //! registry, Space::Placement ◀── Driver::change, a transaction; Driver::saved when it is committed
 //! ```
@@ -123,7 +123,7 @@ impl Driver {
     ///
     /// # Errors
     ///
-    /// If the node is no member or comes with an older data folder, or if the report is older than its last.
+    /// If the node is no member or comes with an older data directory, or if the report is older than its last.
     pub fn report(&mut self, report: NodeReport, now: Timestamp) -> Result<Vec<Order>, PlacementError> {
         let update =
             Update { report, base: None, asleep: Vec::new(), removed: Vec::new(), descriptors: Vec::new() };

@@ -1,12 +1,12 @@
-//! Setting a damaged log and state aside: they are kept, and the node comes back empty.
+//! Quarantine of a damaged log and state: they are kept, and the node comes back empty.
 //!
 //! ```text
-//! ASIDE                    written first: names the target folder; the next opening finishes the move
+//! ASIDE                    written first: names the target directory; the next opening finishes the move
 //! damaged-<ms>/wal, state  the damaged log and state
 //! NODE                     gets a higher incarnation, by which the cluster knows that the old files are lost
 //! state/0.redb             a new state without ranges; then ASIDE is removed
 //! ```
-//! Log and state are of no use without each other, so both are set aside. A node that lost its votes must not
+//! Log and state are of no use without each other, so both are quarantined. A node that lost its votes must not
 //! take part in its old groups again; it does not, as it has no groups and another incarnation.
 
 use std::{
@@ -23,15 +23,15 @@ use crate::{
 const TEXT_BYTES_MAX: u64 = 1024;
 const PREFIX: &str = "damaged-";
 
-/// Damage that is being set aside.
+/// Damage that is being quarantined.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub(crate) struct Quarantine {
-    /// The time at which setting aside began, in ms since 1970.
+    /// The time at which the quarantine began, in ms since 1970.
     since: u64,
 }
 
 impl Quarantine {
-    /// Notes durably that log and state are to be set aside; the next opening moves them.
+    /// Notes durably that log and state are to be quarantined; the next opening moves them.
     pub(crate) fn begin(directory: &Path, now: Timestamp, disk: &dyn Disk) -> Result<Self, StorageError> {
         let begun = Self { since: now.0 };
         let names = disk.read_dir(directory).map_err(|error| StorageError::io("list", directory, error))?;
@@ -41,7 +41,7 @@ impl Quarantine {
         write_text(directory, "ASIDE", &format!("{PREFIX}{}\n", begun.since), disk).map(|()| begun)
     }
 
-    /// Reads `ASIDE`, which is there while setting aside is not finished.
+    /// Reads `ASIDE`, which is there while the quarantine is not finished.
     pub(crate) fn begun(directory: &Path, disk: &dyn Disk) -> Result<Option<Self>, StorageError> {
         let path = directory.join("ASIDE");
         let failed = |error| StorageError::io("read", &path, error);
@@ -59,7 +59,7 @@ impl Quarantine {
         Ok(Some(Self { since }))
     }
 
-    /// Returns the folder that gets the damaged files.
+    /// Returns the directory that gets the damaged files.
     pub(crate) fn target(&self, directory: &Path) -> PathBuf {
         directory.join(format!("{PREFIX}{}", self.since))
     }
@@ -111,7 +111,7 @@ impl Quarantine {
     }
 }
 
-/// Deletes all quarantined files of a data folder.
+/// Deletes all quarantined files of a data directory.
 pub(crate) fn remove_quarantined(directory: &Path, disk: &dyn Disk) -> Result<(), StorageError> {
     let names = disk.read_dir(directory).map_err(|error| StorageError::io("list", directory, error))?;
     for target in names.iter().filter(|name| is_quarantine(name)).map(|name| directory.join(name)) {
@@ -163,8 +163,8 @@ mod tests {
         disk.files().iter().any(|(file, _)| *file == path)
     }
 
-    /// HEAL-1: after a crash at any moment, the folder has the damaged state, which is refused, or an empty
-    /// one of a higher incarnation with the damaged files beside it.
+    /// HEAL-1: after a crash at any moment, the directory has the damaged state, which is refused, or an empty
+    /// one of a higher incarnation with the damaged files next to it.
     #[test]
     fn a_crash_leaves_the_damage_or_an_empty_node() {
         let mut done = false;

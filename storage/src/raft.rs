@@ -1,4 +1,4 @@
-//! Raft: the only place that knows openraft.
+//! Raft: the only module that knows openraft.
 
 pub(crate) mod group;
 pub(crate) mod log_store;

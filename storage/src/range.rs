@@ -21,7 +21,7 @@ impl fmt::Display for RangeId {
     }
 }
 
-/// Number of a node, chosen by its operator; 1 for a folder that is used by one process alone.
+/// Number of a node, chosen by its operator; 1 for a directory that is used by one process alone.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, PartialOrd, Ord, Hash)]
 pub struct NodeId(pub u64);
 

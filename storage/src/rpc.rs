@@ -1,4 +1,4 @@
-//! Requests and answers of nodes and clients, and their bytes; Raft's own messages are in `raft::message`.
+//! Requests and responses of nodes and clients, and their bytes; Raft's own messages are in `raft::message`.
 
 mod events;
 mod failure;
@@ -100,7 +100,7 @@ pub(crate) fn read_key_range(reader: &mut Reader) -> Result<KeyRange, Reason> {
     Ok(KeyRange { start: reader.bytes()?, end: reader.option(Reader::bytes)? })
 }
 
-/// Encodes the answer to a request.
+/// Encodes the response to a request.
 pub(crate) fn encode_result(result: &Result<Reply, Failure>) -> Bytes {
     match result {
         Ok(reply) => {
@@ -118,7 +118,7 @@ pub(crate) fn encode_result(result: &Result<Reply, Failure>) -> Bytes {
     }
 }
 
-/// Decodes the answer to a request.
+/// Decodes the response to a request.
 pub(crate) fn decode_result(bytes: Bytes) -> Result<Result<Reply, Failure>, Reason> {
     let mut reader = Reader::new(bytes);
     let result = match reader.u8()? {
@@ -129,7 +129,7 @@ pub(crate) fn decode_result(bytes: Bytes) -> Result<Result<Reply, Failure>, Reas
     reader.finish(result)
 }
 
-/// Decodes the bytes of an answer; that of a version without the request is empty.
+/// Decodes the bytes of a response; that of a version without the request is empty.
 pub(crate) fn decode_or_default<T: Default>(
     reply: Bytes,
     decode: fn(Bytes) -> Result<T, Reason>,

@@ -40,7 +40,7 @@ pub(crate) async fn blocking<T: Send + 'static>(
     }
 }
 
-/// Runs a function that waits for the disk; a simulated disk answers at once.
+/// Runs a function that waits for the disk; a simulated disk responds at once.
 #[cfg(simulation)]
 pub(crate) async fn blocking<T>(run: impl FnOnce() -> Result<T, StorageError>) -> Result<T, StorageError> {
     run()

@@ -7,7 +7,7 @@
 //!    ▼                                                                        ▼
 //! histories ─► judges            nemesis ─► network, clocks, disks    SimulatedDisk
 //! ```
-//! One seed is one call of [`run`]. First come faults, under which no answer may be wrong. Then all faults
+//! One seed is one call of [`run`]. First come faults, under which no response may be wrong. Then all faults
 //! end, and the cluster must recover within bounded time. The same seed gives the same run, event by event.
 //! Compiled with `RUSTFLAGS="--cfg simulation"` only; `cargo xtask simulate-cluster` does that.
 

@@ -1,4 +1,4 @@
-//! The handle that callers hold: the same for an embedded folder, a shared folder and a cluster.
+//! The handle that callers hold: the same for an embedded directory, a shared directory and a cluster.
 
 mod directories;
 mod embedded;
@@ -37,7 +37,7 @@ const PERMIT_BYTES: u64 = 1024;
 /// The freshness that a read needs.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 pub enum Freshness {
-    /// The leader answers with everything that was acknowledged before the read began.
+    /// The leader returns everything that was acknowledged before the read began.
     #[default]
     Linearizable,
     /// The same, read from the replica of this process if there is one: for scans of much data.
@@ -95,9 +95,9 @@ struct Inner {
 
 #[derive(Debug)]
 enum Kind {
-    /// A folder that this process has alone.
+    /// A directory that this process has alone.
     Embedded(Box<Embedded>),
-    /// A folder that other processes use too.
+    /// A directory that other processes use too.
     Shared(Arc<SharedDirectory>),
     /// A cluster, of which this process may be a node.
     Cluster(ClusterConnection),
@@ -121,9 +121,9 @@ impl Storage {
     ///
     /// # Errors
     ///
-    /// [`StorageError::InUse`] names the process that has the folder open;
+    /// [`StorageError::InUse`] names the process that has the directory open;
     /// [`StorageError::Corrupt`] the bytes that are damaged;
-    /// [`StorageError::Member`] says that the folder belongs to a node of a larger cluster.
+    /// [`StorageError::Member`] means that the directory belongs to a node of a larger cluster.
     pub fn open(directory: impl AsRef<Path>, config: Config) -> Result<Self, StorageError> {
         config.validate()?;
         let embedded = Embedded::open(directory.as_ref(), config.clone())?;
@@ -131,9 +131,9 @@ impl Storage {
     }
 
     /// Opens the store in `directory` together with the other processes of its user on this machine: one of them
-    /// has the folder open, and the others ask that one. When it is gone, another one takes its place.
+    /// has the directory open, and the others send it their requests. When it is gone, another one takes over.
     ///
-    /// A folder that is absent is made by the first write. A folder that this process may not write to can be
+    /// A directory that is absent is made by the first write. A directory that this process may not write to can be
     /// read, as it was within the last second, also while others write to it.
     ///
     /// # Errors
@@ -145,7 +145,7 @@ impl Storage {
         Ok(Self::new(config, Kind::Shared(shared)))
     }
 
-    /// Checks that there is a folder.
+    /// Checks that there is a directory.
     ///
     /// # Errors
     ///
@@ -160,19 +160,19 @@ impl Storage {
         }
     }
 
-    /// Whether this process only reads a folder of another user; a write may change that, or be refused.
+    /// Whether this process only reads a directory of another user; a write may change that, or be refused.
     pub fn is_read_only(&self) -> bool {
         matches!(&self.inner.store, Kind::Shared(directory) if directory.is_read_only())
     }
 
-    /// Waits until a node of the cluster answers, or the process that has the folder open; at once if that is
+    /// Waits until a node of the cluster responds, or the process that has the directory open; at once if that is
     /// this one.
     ///
-    /// Blocks. An answer says that a node is there, not that the cluster can write.
+    /// Blocks. A response means that a node is there, not that the cluster can write.
     ///
     /// # Errors
     ///
-    /// [`StorageError::Unavailable`] says why none answered, [`StorageError::NoAnswer`] names the process.
+    /// [`StorageError::Unavailable`] explains why none responded, [`StorageError::NoAnswer`] names the process.
     pub fn wait_for_connection(&self, within: Duration) -> Result<(), StorageError> {
         match &self.inner.store {
             Kind::Embedded(_) => Ok(()),
@@ -182,7 +182,7 @@ impl Storage {
         }
     }
 
-    /// Returns the store behind a door to a cluster.
+    /// Returns the store of a connection to a cluster.
     pub(crate) fn from_connection(config: Config, connection: ClusterConnection) -> Self {
         Self::new(config, Kind::Cluster(connection))
     }
@@ -232,13 +232,13 @@ impl Storage {
         self.attachment.as_deref()?.downcast_ref()
     }
 
-    /// Whether other processes may write to the store at the same time; a folder that was not opened to be
+    /// Whether other processes may write to the store at the same time; a directory that was not opened to be
     /// shared is open nowhere else.
     pub fn is_shared(&self) -> bool {
         matches!(self.inner.store, Kind::Cluster(_) | Kind::Shared(_))
     }
 
-    /// Returns the door for operators of a cluster; `None` for a folder.
+    /// Returns the handle for operators of a cluster; `None` for a directory.
     pub fn admin(&self) -> Option<Admin> {
         match &self.inner.store {
             Kind::Embedded(_) | Kind::Shared(_) => None,
@@ -264,7 +264,7 @@ impl Storage {
         }
     }
 
-    /// Reads in this process; `None` if others are to be asked.
+    /// Reads in this process; `None` if others must be queried.
     async fn read<T: Send + 'static>(
         &self,
         read: impl FnOnce(&Reader) -> Result<Option<T>, StorageError> + Send + 'static,
@@ -403,7 +403,7 @@ impl Storage {
     }
 
     /// Writes a batch if its conditions hold, judged at the moment at which it takes effect; whole or
-    /// not at all, whichever ranges its keys lie in.
+    /// not at all, whichever ranges its keys are in.
     ///
     /// # Errors
     ///
@@ -433,7 +433,7 @@ impl Storage {
         permit.map(Some).map_err(|_| StorageError::Closed)
     }
 
-    /// Returns the figures of the node of this process.
+    /// Returns the metrics of the node of this process.
     ///
     /// # Errors
     ///
@@ -457,10 +457,10 @@ impl Storage {
         }
     }
 
-    /// Finishes open writes, makes a checkpoint if the disk has space for it, and releases the folder. A door to a
-    /// cluster is only shut.
+    /// Finishes open writes, makes a checkpoint if the disk has space for it, and releases the directory. A connection
+    /// to a cluster is only shut.
     ///
-    /// Later calls on any clone answer [`StorageError::Closed`]; closing twice does nothing.
+    /// Later calls on any clone return [`StorageError::Closed`]; closing twice does nothing.
     pub async fn close(&self) -> Result<(), StorageError> {
         let storage = self.clone();
         crate::runtime::blocking(move || storage.close_blocking()).await

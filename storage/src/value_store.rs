@@ -4,7 +4,7 @@ use std::fmt;
 
 use crate::{Key, Storage, StorageError, Value};
 
-/// A place that has values by key: the replicated store, packs in a directory or an object store, or several of these.
+/// A store of values by key: the replicated store, packs in a directory or an object store, or several of these.
 ///
 /// Readers of table data use nothing else, so a new tier needs no change to them.
 pub trait ValueStore: fmt::Debug + Send + Sync {
@@ -12,7 +12,7 @@ pub trait ValueStore: fmt::Debug + Send + Sync {
     ///
     /// # Errors
     ///
-    /// If the place cannot be reached, or a value is damaged: damaged bytes are never returned.
+    /// If the store cannot be reached, or a value is damaged: damaged bytes are never returned.
     fn values(&self, keys: &[Key]) -> Result<Vec<Option<Value>>, StorageError>;
 }
 

@@ -63,7 +63,7 @@ fn expect_exactly(storage: &Storage, numbers: impl IntoIterator<Item = u32>) {
     expect(storage, numbers, None);
 }
 
-/// Expects these entries, and perhaps one more behind them.
+/// Expects these entries, and perhaps one more after them.
 fn expect(storage: &Storage, numbers: impl IntoIterator<Item = u32>, perhaps: Option<u32>) {
     let limit = ScanLimit { bytes: usize::MAX, ..ScanLimit::default() };
     let found = storage.scan_blocking(&KeyRange::all(), limit).unwrap().entries;
@@ -116,7 +116,7 @@ fn a_failed_write_stops_writing_and_not_reading() {
     check_poisoned(Fault::FailWrite);
 }
 
-/// Fills the disk; `honest` if the disk tells its free space, else the store learns by failing.
+/// Fills the disk; `honest` if the disk reports its free space, else the store learns by failing.
 fn check_full_disk(honest: bool) {
     let disk = SimulatedDisk::new();
     disk.set_capacity(8 * MIB, honest);
@@ -132,7 +132,7 @@ fn check_full_disk(honest: bool) {
             next += 1;
             assert!(next < 5000, "never full");
         };
-        // If the disk does not tell its free space, the log takes the write, and may do it once there is
+        // If the disk does not report its free space, the log takes the write, and may do it once there is
         // space.
         let taken = matches!(error, StorageError::Unknown { .. }) && !honest;
         assert!(taken || matches!(error, StorageError::DiskFull { .. }), "{error}");
@@ -204,7 +204,7 @@ fn a_full_disk_takes_deletes() {
     let count = (0..).find(|number| put(&storage, *number).is_err()).unwrap();
     assert!(count > 100, "{count}");
     storage_checkpoint(&storage);
-    // The state file is sparse, and by chance redb takes pages that were never written before it takes freed ones.
+    // The state file is sparse, and at random redb takes pages that were never written before it takes freed ones.
     disk.set_capacity(u64::MAX, true);
     let state = disk.open(&Path::new(DIRECTORY).join("state/0.redb"), false).unwrap();
     state.allocate(state.len().unwrap()).unwrap();

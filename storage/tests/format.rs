@@ -1,4 +1,4 @@
-//! Folders of earlier formats are read, and converted to the present one.
+//! Directories of earlier formats are read, and converted to the present one.
 
 #![allow(clippy::unwrap_used, reason = "a test")]
 
@@ -6,12 +6,12 @@ use std::{fs, path::Path};
 
 use genomdb_storage::{Config, KeyRange, Keyring, ScanLimit, Storage, WriteBatch};
 
-/// A folder that the last version of format 1 wrote and closed: 20 keys, of which one was deleted.
+/// A directory that the last version of format 1 wrote and closed: 20 keys, of which one was deleted.
 const FORMAT_1: &str = concat!(env!("CARGO_MANIFEST_DIR"), "/tests/fixtures/format1");
 /// The same keys, on a node that was killed after one merge and within another: the range from `key05` on is expected in
 /// the state, and frozen in the log.
 const FORMAT_3: &str = concat!(env!("CARGO_MANIFEST_DIR"), "/tests/fixtures/format3");
-/// That folder after `genomdb encrypt`, with the key of 64 times `a`.
+/// That directory after `genomdb encrypt`, with the key of 64 times `a`.
 const FORMAT_5: &str = concat!(env!("CARGO_MANIFEST_DIR"), "/tests/fixtures/format5");
 
 fn copy(from: &Path, to: &Path) {

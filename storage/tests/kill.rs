@@ -12,7 +12,7 @@ use bytes::Bytes;
 use genomdb_storage::{Config, KeyRange, ScanLimit, Storage, StorageError, WriteBatch};
 use genomdb_test_support::only_test;
 
-/// Name of the environment variable with the folder, set for the process that writes.
+/// Name of the environment variable with the directory, set for the process that writes.
 const CHILD: &str = "GENOMDB_STORAGE_TEST_FOLDER";
 const KEYS_PER_BATCH: u32 = 20;
 

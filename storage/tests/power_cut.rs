@@ -138,7 +138,7 @@ fn run(
     Ok(())
 }
 
-/// Runs one life after another, each ended by a power cut; the error says what was lost.
+/// Runs one life after another, each ended by a power cut; the error describes what was lost.
 fn check(seed: u64, mutation: Option<Fault>, sabotage: Sabotage) -> Result<(), String> {
     let mut random = StdRng::seed_from_u64(seed);
     let mut disk = if seed.is_multiple_of(3) { SimulatedDisk::encrypted() } else { SimulatedDisk::new() };

@@ -1,4 +1,4 @@
-//! A folder that several stores use at once, in this process and in others that are killed.
+//! A directory that several stores use at once, in this process and in others that are killed.
 
 #![allow(clippy::unwrap_used, reason = "a test")]
 
@@ -11,7 +11,7 @@ use std::{
 use genomdb_storage::{Config, KeyRange, ScanLimit, Storage, StorageError, WriteBatch};
 use genomdb_test_support::only_test;
 
-/// Name of the environment variable with the folder, set for the process that shares it.
+/// Name of the environment variable with the directory, set for the process that shares it.
 const CHILD: &str = "GENOMDB_STORAGE_SHARED_FOLDER";
 
 fn share(directory: &Path) -> Storage {
@@ -75,7 +75,7 @@ fn start(directory: &Path) -> Child {
     child
 }
 
-/// Each write is done once, also those that were on their way when the holder died.
+/// Each write is done once, also those that were on their way when the owner died.
 #[test]
 fn writes_count_once_while_owners_are_killed() {
     const WRITES: u32 = 300;

@@ -14,7 +14,7 @@ const KEY_KIND: u8 = 22;
 const WRITER: u8 = 32;
 const SAMPLE_SET: u8 = 33;
 
-/// One statement or request. Texts that do not apply are empty.
+/// One statement or request. Strings that do not apply are empty.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub struct AuditEntry {
     /// The time of its end, in ms since 1970.
@@ -36,7 +36,7 @@ pub struct AuditEntry {
 }
 
 impl AuditEntry {
-    /// Returns the key of a batch; a random `number` tells those of one millisecond apart.
+    /// Returns the key of a batch; a random `number` distinguishes those of one millisecond.
     pub fn key(time_ms: u64, number: u64) -> Vec<u8> {
         [&[KEY_KIND][..], &time_ms.to_be_bytes(), &number.to_be_bytes()].concat()
     }

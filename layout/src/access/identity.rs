@@ -1,7 +1,7 @@
 //! The ids, groups and logins of users, and the grants that groups hold or that expire.
 //!
-//! [`Grantee`] can get no further variant. A group, and a holder with an expiry, are therefore tenants whose names have
-//! a space, as no real one has. A release that does not know them gives their grants to nobody.
+//! [`Grantee`] can get no further variant. A group, and a grantee with an expiry, are therefore tenants whose names
+//! have a space, as no real one has. A release that does not know them gives their grants to nobody.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -17,7 +17,7 @@ use crate::{
 const GROUP: &str = "group ";
 const UNTIL: &str = "until ";
 
-/// The part of a policy that says who its users are.
+/// The part of a policy that describes its users.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 #[non_exhaustive]
 pub struct Identities {
@@ -29,7 +29,7 @@ pub struct Identities {
     pub dropped_subjects: BTreeSet<String>,
 }
 
-/// The properties of a user beside its tenant.
+/// The properties of a user other than its tenant.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 #[non_exhaustive]
 pub struct Profile {
@@ -68,7 +68,7 @@ pub struct Group {
 }
 
 impl Policy {
-    /// Returns the number that tells a user from all others that had or will have its name.
+    /// Returns the number that distinguishes a user from all others that had or will have its name.
     pub fn id_of(&self, user: &str) -> Option<u64> {
         let own = self.identities.profiles.get(user).and_then(|profile| profile.id);
         self.users.contains_key(user).then(|| own.unwrap_or_else(|| xxh3_64(user.as_bytes())))
@@ -90,7 +90,7 @@ impl Identities {
         })
     }
 
-    /// Changes the profile of a user; one without properties is not kept.
+    /// Changes the profile of a user; one without properties is not stored.
     pub fn change_profile(&mut self, user: &str, change: impl FnOnce(&mut Profile)) {
         let mut profile = self.profiles.remove(user).unwrap_or_default();
         change(&mut profile);
@@ -156,7 +156,7 @@ impl Grantee {
         if let Self::Tenant(name) = self { name.strip_prefix(GROUP) } else { None }
     }
 
-    /// Returns the [`Grant::to`] of a grant that this holder has until a time in ms since 1970, or for ever.
+    /// Returns the [`Grant::to`] of a grant that this grantee has until a time in ms since 1970, or for ever.
     #[must_use]
     pub fn until(self, end_ms: Option<u64>) -> Self {
         end_ms.map(|end_ms| Self::Tenant(format!("{UNTIL}{end_ms} {self}"))).unwrap_or(self)
@@ -164,7 +164,7 @@ impl Grantee {
 }
 
 impl Grant {
-    /// Returns the holder, and the time in ms since 1970 from which it no longer has the grant.
+    /// Returns the grantee, and the time in ms since 1970 from which it no longer has the grant.
     pub fn grantee(&self) -> (Grantee, Option<u64>) {
         let expiring = || {
             let (end_ms, grantee) = self.expiring()?.split_once(' ')?;
@@ -179,12 +179,12 @@ impl Grant {
         expiring().unwrap_or_else(|| (self.to.clone(), None))
     }
 
-    /// Whether the grant is that of a holder, expired or not.
+    /// Whether the grant is that of a grantee, expired or not.
     pub fn is_held_by(&self, grantee: &Grantee) -> bool {
         self.to == *grantee || self.expiring().is_some() && self.grantee().0 == *grantee
     }
 
-    /// Whether one of some holders has the grant at a time.
+    /// Whether one of some grantees has the grant at a time.
     pub fn applies_to(&self, grantees: &[Grantee], now_ms: u64) -> bool {
         if self.expiring().is_none() {
             return grantees.contains(&self.to);

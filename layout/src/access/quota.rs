@@ -1,4 +1,4 @@
-//! Quotas, and the one record for each holder in which all nodes count their use. Times are in ms since 1970.
+//! Quotas, and the one record for each grantee in which all nodes count their use. Times are in ms since 1970.
 
 use std::num::NonZero;
 
@@ -54,7 +54,7 @@ pub struct Counter {
 }
 
 impl Counter {
-    /// Returns the use in the current period. A node whose clock is behind gets that of the period which has begun.
+    /// Returns the use in the current period. A node whose clock is slow gets that of the period which has begun.
     pub fn used(self, rate: Rate, now_ms: u64) -> u64 {
         if now_ms < rate.end_ms(self.changed_ms) { self.used } else { 0 }
     }
@@ -70,7 +70,7 @@ impl Counter {
     }
 }
 
-/// The use of the quotas of one holder.
+/// The use of the quotas of one grantee.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub struct QuotaUse {
     /// The bytes that queries have read.
@@ -82,7 +82,7 @@ pub struct QuotaUse {
 }
 
 impl QuotaUse {
-    /// Returns the key of a holder's record.
+    /// Returns the key of a grantee's record.
     pub fn key(grantee: &Grantee) -> Vec<u8> {
         let mut key = vec![KEY_KIND];
         grantee.put(&mut key);

@@ -48,10 +48,10 @@ impl Default for BlockConfig {
 
 /// The most bytes of a record, as a block must stay below 1 GiB.
 pub(super) const RECORD_BYTES_MAX: usize = 256 << 20;
-/// The bytes from which on a tag's page lies in a group of its own, so that reading another tag does not read
+/// The bytes from which on a tag's page is in a group of its own, so that reading another tag does not read
 /// it.
 pub(super) const OWN_GROUP_FROM: usize = 12 << 10;
-/// zstd's level for texts, chosen by measurement: see docs/internals/decisions on encodings.
+/// zstd's level for strings, chosen by measurement: see docs/internals/decisions on encodings.
 pub(super) const ZSTD_LEVEL: i32 = 1;
 
 /// A block as it is stored.
@@ -116,7 +116,7 @@ pub struct AlignmentBlockBuilder {
     collects: [bool; 5],
     /// Whether the counts of bases and scores, and the fields of mates, are collected.
     collects_numbers: [bool; 2],
-    /// Present if the long fields of each record are wanted as one value.
+    /// Present if the long fields of each record are needed as one value.
     long_fields: Option<long_fields::Builder>,
     /// Whether quality scores may be coded in groups, and numbers with a palette.
     has_fast_codes: bool,
@@ -207,17 +207,17 @@ impl AlignmentBlockBuilder {
         self.flags.len()
     }
 
-    /// Tells whether no record was pushed since the last block.
+    /// Returns whether no record was pushed since the last block.
     pub fn is_empty(&self) -> bool {
         self.flags.is_empty()
     }
 
-    /// Tells whether the block must be finished before the next record.
+    /// Returns whether the block must be finished before the next record.
     pub fn is_full(&self) -> bool {
         self.len() >= self.config.records_max || self.bytes >= self.config.bytes_max
     }
 
-    /// Tells whether a record may join the block: it is of the same contig, and there is room.
+    /// Returns whether a record may join the block: it is of the same contig, and there is room.
     #[inline]
     pub fn accepts(&self, record: &Record<'_>) -> bool {
         self.is_empty() || (record.contig == self.contig && !self.is_full())
@@ -225,7 +225,7 @@ impl AlignmentBlockBuilder {
 
     /// Appends a record; `ordinal` is its number in its file.
     ///
-    /// Contigs are numbers of the table's dictionary. Where [`Self::accepts`] says no, finish the block first.
+    /// Contigs are numbers of the table's dictionary. Where [`Self::accepts`] is false, finish the block first.
     ///
     /// # Errors
     ///
@@ -289,7 +289,7 @@ impl AlignmentBlockBuilder {
         Ok(())
     }
 
-    /// Stores the mate relative to the record where it lies on the same contig.
+    /// Stores the mate relative to the record where it is on the same contig.
     ///
     /// TLEN of a pair is the mate's start minus the record's, plus the mate's span or minus the record's.
     /// Without the difference of the starts, it is nearly constant.

@@ -1,4 +1,4 @@
-//! Encodes rows that are texts with a place, as features are: each text is collected into its column.
+//! Encodes rows that are strings with a position, as features are: each string is collected into its column.
 
 use genomdb_genome::ContigId;
 
@@ -27,12 +27,12 @@ pub struct TextBlockBuilder {
 }
 
 impl TextBlockBuilder {
-    /// Creates a builder for rows of so many texts.
+    /// Creates a builder for rows of so many strings.
     pub fn new(columns: usize) -> Self {
         Self::with_selection(columns, Selection::default())
     }
 
-    /// Creates a builder for rows of so many texts, of which only the selected ones are encoded.
+    /// Creates a builder for rows of so many strings, of which only the selected ones are encoded.
     pub fn with_selection(columns: usize, selection: Selection) -> Self {
         Self {
             coordinates: Coordinates::default(),
@@ -46,7 +46,7 @@ impl TextBlockBuilder {
     ///
     /// # Errors
     ///
-    /// If the texts hold more than 256 MiB.
+    /// If the strings hold more than 256 MiB.
     ///
     /// # Panics
     ///
@@ -70,7 +70,7 @@ impl TextBlockBuilder {
         let rows = self.coordinates.rows();
         let mut pages = self.coordinates.pages();
         let mut own = ColumnGroup::STRINGS.0;
-        // A column whose texts are all empty has no page.
+        // A column whose strings are all empty has no page.
         let columns = (0..)
             .zip(&self.columns)
             .filter(|(index, column)| !column.bytes.is_empty() && self.selection.has(Column::Value(*index)));

@@ -82,7 +82,7 @@ impl SampleParts {
         start..((part + 1) << self.shift).min(self.samples)
     }
 
-    /// Returns the part of a sample, and the sample's place in it.
+    /// Returns the part of a sample, and the sample's index in it.
     pub const fn of(self, sample: usize) -> (usize, usize) {
         (sample >> self.shift, sample & ((1 << self.shift) - 1))
     }
@@ -97,13 +97,13 @@ pub struct VariantBlockBuilder {
     parts: SampleParts,
     strings: Vec<Strings>,
     fields: Vec<Field>,
-    /// The place in `fields` of each field of INFO.
+    /// The index in `fields` of each field of INFO.
     info: HashMap<Vec<u8>, usize>,
-    /// The place after that of the last field of INFO.
+    /// The index after that of the last field of INFO.
     next_info: usize,
-    /// The place in `fields` of each field of FORMAT.
+    /// The index in `fields` of each field of FORMAT.
     calls: HashMap<Vec<u8>, usize>,
-    /// FORMAT of the last variant, and the places of its fields.
+    /// FORMAT of the last variant, and the indexes of its fields.
     format: (Vec<u8>, Vec<usize>),
     /// Whether AD and PL may be stored as layout 15 does.
     has_ranked_lists: bool,
@@ -128,12 +128,12 @@ struct Field {
 }
 
 impl VariantBlockBuilder {
-    /// Creates a builder for variants of so many fixed texts and samples.
+    /// Creates a builder for variants of so many fixed strings and samples.
     pub fn new(strings: usize, samples: usize) -> Self {
         Self::with_selection((strings, samples), Selection::default())
     }
 
-    /// Creates a builder for variants of so many fixed texts and samples, of which only selected columns are encoded.
+    /// Creates a builder for variants of so many fixed strings and samples, of which only selected columns are encoded.
     pub fn with_selection((strings, samples): (usize, usize), selection: Selection) -> Self {
         Self {
             coordinates: Coordinates::default(),
@@ -152,7 +152,7 @@ impl VariantBlockBuilder {
         }
     }
 
-    /// Stores genotypes as texts, as layouts before 11 did.
+    /// Stores genotypes as strings, as layouts before 11 did.
     #[must_use]
     pub fn without_packing(self) -> Self {
         Self { genotypes: None, ..self.for_layout_13() }
@@ -175,7 +175,7 @@ impl VariantBlockBuilder {
     ///
     /// # Errors
     ///
-    /// If the texts hold more than 256 MiB.
+    /// If the strings hold more than 256 MiB.
     ///
     /// # Panics
     ///
@@ -216,11 +216,11 @@ impl VariantBlockBuilder {
         }
     }
 
-    /// Sets the value of a call of the last variant: of a sample, and of a field by its place in FORMAT.
+    /// Sets the value of a call of the last variant: of a sample, and of a field by its index in FORMAT.
     #[inline]
     pub fn call(&mut self, sample: usize, field: usize, value: &[u8]) {
         let row = (self.coordinates.rows() - 1) * self.parts.samples + sample;
-        // A call beyond the last sample has no place.
+        // A call beyond the last sample has no slot.
         let index = self.format.1.get(field).filter(|_| sample < self.parts.samples);
         match (index.and_then(|&field| self.fields.get_mut(field)), &mut self.genotypes) {
             (Some(Field { is_packed: true, .. }), Some(genotypes)) => genotypes.last.set(sample, value),
@@ -295,8 +295,8 @@ impl VariantBlockBuilder {
             page::write(&mut mark, page::Encoding::Strings, 0, |_| ());
             pages.push((WIDE_PARTS, ColumnGroup::STRINGS, mark));
         }
-        // The texts and INFO lie in one group, and each field of FORMAT in others, which one value holds: the calls of
-        // one sample are read with few others.
+        // The strings and INFO are stored in one group, and each field of FORMAT in others, which one value holds: the
+        // calls of one sample are read with few others.
         let mut last = ColumnGroup::STRINGS;
         let (has_zones, mut zones) = (self.selection.has_zones(rows), Vec::new());
         let strings = (0..).zip(&self.strings).filter(|(index, _)| self.selection.has(Column::Value(*index)));
@@ -330,7 +330,7 @@ impl VariantBlockBuilder {
             } else {
                 self.encode_parts(field, (&mut pages, &mut last), &mut scratch)
             };
-            // A field without any value tells nothing.
+            // A field without any value adds nothing.
             fields_seen.extend(shape.map(|shape| VariantField {
                 section: field.section,
                 id: field.id.clone(),
@@ -403,12 +403,12 @@ impl Strings {
         }
     }
 
-    /// Appends empty texts until there are so many rows.
+    /// Appends empty strings until there are so many rows.
     fn pad(&mut self, rows: usize) {
         self.ends.resize(rows, self.bytes.len());
     }
 
-    /// Appends some columns of a table that lies in `all` row by row, `width` texts each.
+    /// Appends some columns of a table that is stored in `all` row by row, `width` strings each.
     fn extend_columns(&mut self, all: &Self, width: usize, columns: Range<usize>) {
         let mut first = columns.start;
         while let Some(ends @ &[.., end]) = all.ends.get(first..first + columns.len()) {

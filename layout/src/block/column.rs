@@ -1,4 +1,4 @@
-//! The columns of a block, and the groups in which their pages lie together.
+//! The columns of a block, and the groups in which their pages are stored together.
 
 use std::fmt;
 
@@ -43,13 +43,13 @@ pub enum Column {
     RawTags,
     /// The values of one tag.
     Tag(TagColumn),
-    /// A column of the table's schema, by its place there.
+    /// A column of the table's schema, by its index there.
     Value(u16),
     /// The values of a field of variants.
     Named(NamedColumn),
 }
 
-/// The values of a field of INFO or FORMAT. Those of FORMAT lie in parts ([`SampleParts`](super::SampleParts)).
+/// The values of a field of INFO or FORMAT. Those of FORMAT are stored in parts ([`SampleParts`](super::SampleParts)).
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash)]
 pub struct NamedColumn {
     /// The xxh3-64 of `INFO/AF` or `FORMAT/GT`.
@@ -110,7 +110,7 @@ impl Column {
         Self::FIXED.get(usize::from(code)).copied()
     }
 
-    /// Returns the group in which the page of a column lies, unless it is that of a big tag.
+    /// Returns the group in which the page of a column is stored, unless it is that of a big tag.
     pub(crate) const fn group(self) -> ColumnGroup {
         match self {
             Self::Flag | Self::Start | Self::Span | Self::Mapq | Self::Ordinal | Self::BaseCount => {
@@ -165,7 +165,7 @@ impl fmt::Display for TagColumn {
     }
 }
 
-/// Pages that are read together: their bytes lie one after the other, cut into the same values.
+/// Pages that are read together: their bytes are contiguous, cut into the same values.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash)]
 pub struct ColumnGroup(pub u16);
 
@@ -186,9 +186,9 @@ impl ColumnGroup {
     pub const TAGS: Self = Self(6);
     /// The first of the groups that hold one big tag each.
     pub(crate) const FIRST_TAG: u16 = 7;
-    /// Small texts of features and variants; large ones, and the calls of variants, have groups behind this one.
+    /// Small strings of features and variants; large ones, and the calls of variants, have groups after this one.
     pub(crate) const STRINGS: Self = Self(0x4000);
-    /// Every column of a table of rows. Its pieces have shorter keys, without a place.
+    /// Every column of a table of rows. Its pieces have shorter keys, without a position.
     pub const CHUNK: Self = Self(u16::MAX);
 }
 

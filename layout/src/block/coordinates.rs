@@ -1,4 +1,4 @@
-//! The places and the numbers of the rows of a block being built.
+//! The coordinates and the numbers of the rows of a block being built.
 
 use genomdb_genome::ContigId;
 
@@ -12,10 +12,10 @@ use crate::{
     },
 };
 
-/// A page with its column and the group in which it lies.
+/// A page with its column and the group in which it is stored.
 pub(super) type Page = (Column, ColumnGroup, Vec<u8>);
 
-/// The places of rows, and their numbers in their file.
+/// The coordinates of rows, and their numbers in their file.
 #[derive(Debug)]
 pub(super) struct Coordinates {
     contig: Option<ContigId>,
@@ -53,7 +53,7 @@ impl Coordinates {
         self.ordinals.push(ordinal.cast_signed());
     }
 
-    /// Appends a row with the texts of its columns; fails if they hold more than 256 MiB.
+    /// Appends a row with the strings of its columns; fails if they hold more than 256 MiB.
     pub(super) fn push_strings(
         &mut self,
         interval: (Option<ContigId>, i64, i64),

@@ -183,7 +183,7 @@ impl BlockReader {
         if whole { Ok(cigars) } else { Err(self.corrupt(Column::Cigar, "an operation is truncated")) }
     }
 
-    /// Reads the bases, whose stored form depends on the place of each read.
+    /// Reads the bases, whose stored form depends on the position of each read.
     pub(super) fn with_bases<T>(
         &self,
         cigars: &StringRows,
@@ -304,7 +304,7 @@ pub(super) fn arrow_offsets(ends: &[usize]) -> Option<OffsetBuffer<i32>> {
     Some(OffsetBuffer::new(ends.iter().map(|&end| end as i32).collect::<ScalarBuffer<_>>()))
 }
 
-/// The texts of an Arrow array, being appended.
+/// The strings of an Arrow array, being appended.
 #[derive(Debug)]
 pub(super) struct StringsBuilder {
     pub(super) bytes: Vec<u8>,
@@ -319,7 +319,7 @@ impl StringsBuilder {
         Self { bytes: Vec::with_capacity(bytes + 64), ends, valid: Vec::with_capacity(rows) }
     }
 
-    /// Texts that lie one after the other, NULL where one is empty.
+    /// Contiguous strings, NULL where one is empty.
     fn from_rows(bytes: Vec<u8>, offsets: &[u64]) -> Self {
         let ends = offsets.iter().map(|&end| end as usize).collect();
         Self { bytes, ends, valid: offsets.array_windows().map(|[start, end]| start < end).collect() }
@@ -332,7 +332,7 @@ impl StringsBuilder {
         self.valid.push(valid);
     }
 
-    /// Appends the texts of `known` that have these numbers, NULL where one is empty.
+    /// Appends the strings of `known` that have these numbers, NULL where one is empty.
     fn extend_from(&mut self, known: &Self, numbers: impl Iterator<Item = usize>) {
         for number in numbers {
             let [start, end] =

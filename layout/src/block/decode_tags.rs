@@ -1,4 +1,4 @@
-//! Tags as Arrow arrays: each record's list of tags says which of a key's columns holds its value.
+//! Tags as Arrow arrays: each record's list of tags shows which of a key's columns holds its value.
 
 use std::{collections::HashMap, sync::Arc};
 

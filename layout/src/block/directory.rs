@@ -18,7 +18,7 @@ pub struct PageDirectory {
 pub struct PageLocation {
     /// The page's column.
     pub column: Column,
-    /// The group in which it lies.
+    /// The group in which it is stored.
     pub group: ColumnGroup,
     /// Its first byte in the group.
     pub offset: u32,
@@ -36,7 +36,7 @@ pub struct Piece {
 }
 
 impl PageDirectory {
-    /// Appends a page behind the last one of its group; groups come in ascending order.
+    /// Appends a page after the last one of its group; groups come in ascending order.
     pub(crate) fn push(&mut self, column: Column, group: ColumnGroup, length: u32) {
         let last = self.pages.last().filter(|last| last.group == group);
         let offset = last.map_or(0, |last| last.offset.saturating_add(last.length));

@@ -1,4 +1,4 @@
-//! The index's entry for a block: its place, its zone maps, and the locations of its pages.
+//! The index's entry for a block: its interval, its zone maps, and the locations of its pages.
 
 use genomdb_genome::{ContigId, alignment::tag::TagKey};
 
@@ -33,7 +33,7 @@ pub struct BlockEntry {
     pub directory: PageDirectory,
 }
 
-/// A field that a reader wants; it may take several pages.
+/// A field that a reader requests; it may take several pages.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash)]
 pub enum Field {
     /// QNAME.
@@ -64,7 +64,7 @@ pub enum Field {
     Tags,
     /// The number of the record in its file.
     Ordinal,
-    /// A column of the table's schema, by its place there.
+    /// A column of the table's schema, by its index there.
     Value(u16),
     /// A field of INFO or FORMAT, by its [name](super::NamedColumn::name): one part of it, or all.
     Named(u64, Option<u16>),
@@ -88,7 +88,7 @@ impl Field {
             .collect()
     }
 
-    /// Returns the columns with fixed places in a block that reading the field takes.
+    /// Returns the columns with fixed positions in a block that reading the field takes.
     pub(super) const fn fixed_columns(self) -> &'static [Column] {
         match self {
             Self::Qname => &[Column::Qname],
@@ -111,7 +111,7 @@ impl Field {
 }
 
 impl BlockEntry {
-    /// Describes a block of rows without places.
+    /// Describes a block of rows without coordinates.
     pub fn of_rows(number: u32, records: u32, directory: PageDirectory) -> Self {
         Self::without_zones((None, -1, 0), number, records, directory)
     }

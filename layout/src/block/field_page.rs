@@ -83,7 +83,7 @@ impl FieldPage {
     }
 }
 
-/// Tells the form of values that are not all plain numbers.
+/// Detects the form of values that are not all plain numbers.
 fn shape(column: &Strings) -> Shape {
     let values = || column.iter().filter(|text| !text.is_empty() && *text != b".");
     if values().all(|text| text == NO_VALUE) {

@@ -1,4 +1,4 @@
-//! Reads the field GT: as packed genotypes, also from the texts of layouts before 11, and as texts from packed ones.
+//! Reads the field GT: as packed genotypes, also from the strings of layouts before 11, and as strings again.
 
 use std::{
     collections::BTreeMap,

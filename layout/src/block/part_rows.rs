@@ -1,4 +1,4 @@
-//! Rows of a file that is read where it lies, in the form in which a scan takes them.
+//! Rows of a file that is read without loading it, in the form in which a scan takes them.
 
 use arrow_array::RecordBatch;
 
@@ -7,8 +7,8 @@ use super::EncodedBlock;
 /// The rows of a part of a file.
 #[derive(Clone, Debug)]
 pub enum PartRows {
-    /// Records with places: blocks of one contig each, with the columns that were asked for.
+    /// Records with coordinates: blocks of one contig each, with the columns that were requested.
     Blocks(Vec<EncodedBlock>),
-    /// Rows without places, with all of their columns.
+    /// Rows without coordinates, with all of their columns.
     Batch(RecordBatch),
 }

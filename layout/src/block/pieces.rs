@@ -11,7 +11,7 @@ use bytes::Bytes;
 /// The most bytes of a piece.
 pub const PIECE_BYTES_MAX: usize = (1 << 16) - FRAMING;
 
-/// The bytes beside a value in its page: redb's framing and the key of a block, 12 + 29, and a little to
+/// The bytes in addition to a value in its page: redb's framing and the key of a block, 12 + 29, and a little to
 /// spare.
 pub(super) const FRAMING: usize = 44;
 
@@ -25,8 +25,8 @@ pub fn cut(bytes: Bytes) -> Vec<Bytes> {
 
 /// Returns the pieces into which [`cut`] cuts `length` bytes: the number and the bytes of each.
 ///
-/// The answer is part of the stored form: a reader computes from it which pieces hold a page. A damaged length
-/// may ask for more pieces than a key can number; those are left out, and their bytes are then missing.
+/// The result is part of the stored form: a reader computes from it which pieces hold a page. A damaged length
+/// may request more pieces than a key can number; those are left out, and their bytes are then missing.
 pub(crate) fn numbered(length: u64) -> impl Iterator<Item = (u16, Range<usize>)> {
     const LENGTH_MAX: usize = (u16::MAX as usize + 1) * PIECE_BYTES_MAX;
     let length = usize::try_from(length).unwrap_or(usize::MAX).min(LENGTH_MAX);

@@ -13,7 +13,7 @@ use crate::{
 
 /// Reads columns of one block from the pieces that it was given.
 ///
-/// Every method answers with an error, never a panic, whatever the bytes are.
+/// Every method returns an error, never a panic, whatever the bytes are.
 #[derive(Debug)]
 pub struct BlockReader {
     pub(super) entry: BlockEntry,
@@ -28,7 +28,7 @@ pub struct BlockReader {
 }
 
 impl BlockReader {
-    /// Creates a reader without pieces; [`BlockEntry::pieces`] says which it needs.
+    /// Creates a reader without pieces; [`BlockEntry::pieces`] lists which it needs.
     pub fn new(entry: BlockEntry) -> Self {
         Self {
             entry,
@@ -191,7 +191,7 @@ impl BlockReader {
         Ok(tlens)
     }
 
-    /// Returns the offset of each row's first base, and behind them the end of the last row.
+    /// Returns the offset of each row's first base, and after them the end of the last row.
     pub(super) fn base_offsets(&self) -> Result<&[u64], LayoutError> {
         get_or_try(&self.base_offsets, || {
             let counts: Vec<u32> = self.integers(Column::BaseCount)?;

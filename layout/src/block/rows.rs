@@ -1,4 +1,4 @@
-//! The rows of a block that a reader wants: ranges, ascending and disjoint.
+//! The rows of a block that a reader selects: ranges, ascending and disjoint.
 
 use std::ops::Range;
 
@@ -78,12 +78,12 @@ impl RowRanges {
         self.selected
     }
 
-    /// Tells whether no row is selected.
+    /// Returns whether no row is selected.
     pub fn is_empty(&self) -> bool {
         self.selected == 0
     }
 
-    /// Tells whether every row is selected.
+    /// Returns whether every row is selected.
     pub fn is_all(&self) -> bool {
         self.selected == self.total
     }

@@ -42,7 +42,7 @@ impl Selection {
                 .is_none_or(|fields| fields.iter().any(|field| matches!(field, Field::Named(..))))
     }
 
-    /// Tells whether the blocks are for one query, which reads them at once: packing them small is not worth its time.
+    /// Whether the blocks are for one query, which reads them at once: compressing them is not worth its time.
     pub const fn is_for_one_query(&self) -> bool {
         self.fields.is_some()
     }
@@ -62,7 +62,7 @@ impl Selection {
         self.few_keys().is_some() && self.fields.iter().any(|fields| fields.contains(&Field::Tags))
     }
 
-    /// Tells whether a column is selected.
+    /// Returns whether a column is selected.
     pub fn has(&self, column: Column) -> bool {
         let Some(fields) = &self.fields else { return true };
         match column {

@@ -1,4 +1,4 @@
-//! Texts of a file as values of a column's type: numbers, texts, flags, and lists of them.
+//! Strings of a file as values of a column's type: numbers, strings, flags, and lists of them.
 
 use std::sync::Arc;
 
@@ -26,7 +26,7 @@ use crate::{
     },
 };
 
-/// The texts of a column, each of which may be a list with commas.
+/// The strings of a column, each of which may be a list with commas.
 #[derive(Debug)]
 enum Stored {
     Strings(StringRows),
@@ -96,7 +96,7 @@ impl Stored {
         }
     }
 
-    /// Returns an array for the texts of some rows.
+    /// Returns an array for the strings of some rows.
     fn room_for(&self, rows: &RowRanges) -> StringsBuilder {
         StringsBuilder::with_capacity(
             rows.len(),
@@ -131,7 +131,7 @@ impl Stored {
         }
     }
 
-    /// Appends the text of a row as it stood in the file.
+    /// Appends the text of a row as it appeared in the file.
     #[inline(always)]
     fn put_text(&self, row: usize, out: &mut Vec<u8>) {
         match self {
@@ -181,7 +181,7 @@ impl BlockReader {
         Ok(all_fit.then_some(IntegerLists { numbers, bounds }))
     }
 
-    /// Returns the texts of a column as they stood in the file, NULL where one is empty.
+    /// Returns the strings of a column as they appeared in the file, NULL where one is empty.
     ///
     /// # Errors
     ///
@@ -198,7 +198,7 @@ impl BlockReader {
         strings.finish(self, column)
     }
 
-    /// Returns a column of texts as values of a type: Boolean, Int64, Float64, Utf8 or a list of them. A dot is
+    /// Returns a column of strings as values of a type: Boolean, Int64, Float64, Utf8 or a list of them. A dot is
     /// NULL. The rows are those of the column's page, which may have several for a row of the block.
     ///
     /// # Errors
@@ -242,7 +242,7 @@ impl BlockReader {
         })
     }
 
-    /// Reads the page of a column, which must have the rows of which some are wanted.
+    /// Reads the page of a column, which must have the rows of which some are selected.
     fn stored(&self, column: Column, rows: &RowRanges) -> Result<Option<Stored>, LayoutError> {
         if let Column::Named(NamedColumn { name: GT, part }) = column
             && let Some(strings) = self.genotype_strings(part, rows)?

@@ -15,7 +15,7 @@ use crate::{
 };
 
 impl BlockReader {
-    /// Returns a text of each row, by its place among the texts; NULL where it is empty.
+    /// Returns a string of each row, by its index among the strings; NULL where it is empty.
     ///
     /// # Errors
     ///
@@ -24,7 +24,7 @@ impl BlockReader {
         self.strings(Column::Value(index), rows)
     }
 
-    /// Returns letters that [`masked::put`] stored as a text.
+    /// Returns bases that [`masked::put`] stored as a string.
     ///
     /// # Errors
     ///
@@ -36,7 +36,7 @@ impl BlockReader {
         bases.ok_or_else(|| self.corrupt(Column::Value(index), "the case of its bases does not fit them"))
     }
 
-    /// Returns a column of the table's schema; `index` is its place there, and `field` its field.
+    /// Returns a column of the table's schema; `index` and `field` are those that it has there.
     ///
     /// # Errors
     ///

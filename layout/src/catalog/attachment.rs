@@ -9,7 +9,7 @@ use crate::{
 
 /// The number of the first table of the first attachment. Those of temporary tables begin at twice this number.
 const FIRST_TABLE: u32 = 1 << 30;
-/// Stands before the mark of an untrusted view.
+/// Precedes the mark of an untrusted view.
 const MARK_OF_VIEW: &str = "\n-- ATTACHED";
 
 /// An attached dataset. The catalog stores only this; a statement that names the dataset gets its present tables.

@@ -213,7 +213,7 @@ fn read_tags(cursor: &mut Cursor<'_>) -> Result<Vec<(TagKey, TagType)>, LayoutEr
     read_list(cursor, |cursor| tag_column(cursor).map(|column| (column.key, column.kind)))
 }
 
-/// Reads the root of a catalog of layout 1 to 3, which held all tables, or all but those that lay apart.
+/// Reads the root of a catalog of layout 1 to 3, which held all tables, or all but those that were stored separately.
 pub(super) fn read_old_root(cursor: &mut Cursor<'_>) -> Result<Catalog, LayoutError> {
     let head = Catalog::read_head(cursor)?;
     Ok(Catalog {
@@ -229,7 +229,7 @@ pub(super) fn read_old_table(cursor: &mut Cursor<'_>) -> Result<TableEntry, Layo
     let mut table = read_table_names(cursor)?;
     let contigs = read_list(cursor, read_contig)?;
     table.contigs = Contigs::new(contigs).map_err(|_| cursor.corrupt("a contig appears twice"))?;
-    // The type that the table met first stood last: at first they ascended, and a number has the plain name.
+    // The type that the table met first came last: at first they ascended, and a number has the plain name.
     read_tags(cursor)?.into_iter().rev().for_each(|(key, kind)| table.add_tag(key, kind));
     table.sources = read_list(cursor, read_source)?;
     if table.kind == TableKind::Rows {

@@ -6,7 +6,7 @@ use super::{COLUMN_METADATA_PREFIX, Catalog};
 use crate::envelope;
 
 impl Catalog {
-    /// Returns the version as which the catalog is stored. An earlier release would insert NULL in place of a default.
+    /// Returns the version as which the catalog is stored. An earlier release would insert NULL instead of a default.
     pub(super) fn layout_version(&self) -> u16 {
         if !self.people().is_empty() {
             return envelope::WITH_SAMPLE_IDS;

@@ -7,7 +7,7 @@ use crate::{
     key::{Key, SourceId, TableId},
 };
 
-/// Says that a load or a drop of a source is alive; it expires unless its process renews it.
+/// Records that a load or a drop of a source is alive; it expires unless its process renews it.
 ///
 /// What the journal names of a source under a lease is no leftover.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]

@@ -1,4 +1,4 @@
-//! The parts of a catalog that govern how long data is kept, where, and for whom.
+//! The parts of a catalog that govern how long data is retained, where, and for whom.
 
 use std::sync::Arc;
 
@@ -24,11 +24,11 @@ const FIRST_WITH_INDEXES: u16 = 12;
 /// The first layout with users.
 const FIRST_WITH_POLICY: u16 = 13;
 
-/// The history that is kept, the snapshots, and the rules for archiving and indexing sources. Times are in ms since 1970.
+/// The retained history, the snapshots, and the rules for archiving and indexing sources. Times are in ms since 1970.
 #[derive(Clone, Debug, PartialEq, Eq)]
 #[non_exhaustive]
 pub struct Lifecycle {
-    /// A random number that tells the backups of databases apart; 0 before the first change.
+    /// A random number that distinguishes the backups of databases; 0 before the first change.
     pub database: u64,
     /// The oldest version that can be read.
     pub oldest: u64,
@@ -36,7 +36,7 @@ pub struct Lifecycle {
     pub oldest_ms: u64,
     /// The time of the last change; it never decreases.
     pub changed_ms: u64,
-    /// The time for which a version is kept after the next one has replaced it.
+    /// The time for which a version is retained after the next one has replaced it.
     pub retention_ms: u64,
     /// The snapshots, in order of their creation.
     pub snapshots: Vec<SnapshotEntry>,
@@ -53,7 +53,7 @@ pub struct Lifecycle {
     pub people: Arc<People>,
 }
 
-/// A named version, which is kept until it is dropped.
+/// A named version, which is retained until it is dropped.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct SnapshotEntry {
     /// The name.

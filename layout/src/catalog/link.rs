@@ -1,4 +1,4 @@
-//! Linked sources: files that queries read in place. The store has only their source entries.
+//! Linked sources: files that queries read directly. The store has only their source entries.
 
 use xxhash_rust::xxh3::xxh3_64;
 

@@ -36,7 +36,7 @@ pub enum ContigConflict {
         /// Its MD5 in the file.
         source_md5: Arc<str>,
     },
-    /// Two contigs stand the other way round.
+    /// Two contigs are in the opposite order.
     #[error("contig `{first}` comes before `{second}` in the file and after it in the table")]
     Order {
         /// The one that is first in the file.
@@ -56,7 +56,7 @@ pub enum ContigConflict {
 ///
 /// # Errors
 ///
-/// If a contig of both has another length or MD5, or two contigs of both stand in another order.
+/// If a contig of both has another length or MD5, or two contigs of both are in another order.
 pub fn merge_contigs(
     table: &Contigs,
     source: &Contigs,

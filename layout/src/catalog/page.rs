@@ -22,7 +22,7 @@ const BYTES_MAX: usize = 64 << 10;
 /// Contigs of a part.
 const CONTIGS: usize = 1024;
 
-/// The place of a page, as the root names it.
+/// The reference to a page, as the root names it.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(super) struct PageRef {
     /// Of the page's bytes.
@@ -96,7 +96,7 @@ struct Pages {
 }
 
 impl Pages {
-    /// Adds a part; its number decides whether the page ends behind it.
+    /// Adds a part; its number decides whether the page ends after it.
     fn push(&mut self, number: u64, part: Part<'_>) {
         part.put(&mut self.open);
         let is_last = xxh3_64(&number.to_le_bytes()).is_multiple_of(PARTS);

@@ -58,7 +58,7 @@ pub struct Listed<T: ?Sized> {
     pub dropped: Option<u64>,
 }
 
-/// All that a catalog knows of its samples beside their present names.
+/// All that a catalog knows of its samples apart from their present names.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub struct People {
     /// The id of each sample of a source, in their order.
@@ -151,7 +151,7 @@ impl People {
         Pseudonyms::new(pairs.into_iter().chain(present.map(|name| (name.as_bytes(), name.as_str()))))
     }
 
-    /// Removes the texts of some names.
+    /// Removes the strings of some names.
     pub fn forget_names(&mut self, is_forgotten: impl Fn(&Person, &SampleName) -> bool) {
         for person in self.renamed.values_mut() {
             let forgotten = Vec::from_iter(

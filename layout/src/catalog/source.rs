@@ -1,4 +1,4 @@
-//! What lies apart from the catalog: a source's header, and the journal of a load.
+//! What is stored separately from the catalog: a source's header, and the journal of a load.
 
 use std::{collections::HashMap, sync::Arc};
 
@@ -17,13 +17,13 @@ use crate::{
     page::integers::{self, Order},
 };
 
-/// Contigs that may stand beside a header too short to name them: what a damaged count may allocate.
+/// Contigs that may accompany a header too short to name them: what a damaged count may allocate.
 const CONTIGS_UNNAMED_MAX: usize = 1 << 22;
 
 /// What an export needs of a source, and a query does not.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub struct SourceEntry {
-    /// The header as it stood in the file, byte for byte.
+    /// The header as it appeared in the file, byte for byte.
     pub header: Vec<u8>,
     /// For each contig of the file, in the order of its header, the number in the table.
     pub contigs: Vec<ContigId>,
@@ -105,7 +105,7 @@ impl SourceEntry {
         Self::with_line_ends(bytes).map(|(entry, _)| entry)
     }
 
-    /// Reads an entry back, and the line endings that [`SourceEntry::to_bytes_with`] has stored.
+    /// Reads an entry back, and the line terminators that [`SourceEntry::to_bytes_with`] has stored.
     ///
     /// # Errors
     ///
@@ -150,7 +150,7 @@ impl SourceEntry {
             name: Arc::clone(names.get(&number).copied().unwrap_or(&contig.name)),
             ..contig.clone()
         });
-        // Names that would stand twice are those of a damaged entry.
+        // Names that would appear twice are those of a damaged entry.
         if names.is_empty() { table.clone() } else { Contigs::new(contigs).unwrap_or_else(|_| table.clone()) }
     }
 }

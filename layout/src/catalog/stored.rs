@@ -1,4 +1,4 @@
-//! How a catalog lies in the storage: a root, which every statement reads, and the pages that it names.
+//! How a catalog is stored: a root, which every statement reads, and the pages that it names.
 //!
 //! A page is never changed: a changed one has another checksum, and so other keys. A reader gets the pages that
 //! it does not know, a writer puts those that are new.
@@ -25,19 +25,19 @@ const WHAT: &str = "catalog";
 /// The first layout whose catalog has pages.
 const FIRST_WITH_PAGES: u16 = 4;
 
-/// A catalog as it was read, with the root that tells whether it is still the stored one.
+/// A catalog as it was read, with the root that shows whether it is still the stored one.
 #[derive(Clone, Debug, Default)]
 pub struct StoredCatalog {
     /// The catalog.
     pub catalog: Arc<Catalog>,
-    /// The value of [`Key::Catalog`]; `None` in a new folder.
+    /// The value of [`Key::Catalog`]; `None` in a new directory.
     pub root: Option<Bytes>,
     /// The pages in their order.
     order: Arc<[PageRef]>,
     pages: Arc<Pages>,
 }
 
-/// Pages by checksum, each with its place and its bytes. Two tables with the same contigs share theirs.
+/// Pages by checksum, each with its reference and its bytes. Two tables with the same contigs share theirs.
 type Pages = BTreeMap<u128, (PageRef, Bytes)>;
 
 /// Keys with their new values.
@@ -59,7 +59,7 @@ pub struct CatalogReader {
     is_torn: bool,
 }
 
-/// The writes that put a catalog in the place of another.
+/// The writes that replace one catalog with another.
 #[derive(Debug)]
 pub struct CatalogChange {
     /// Keys and their new values, the root's first.
@@ -120,7 +120,7 @@ impl StoredCatalog {
         CatalogChange { puts, deletes, stored }
     }
 
-    /// Returns whether the catalog lies in pages, and not as layouts 1 to 3 stored it.
+    /// Returns whether the catalog is stored in pages, and not as layouts 1 to 3 stored it.
     fn has_pages(&self) -> bool {
         self.root.as_ref().is_some_and(|root| envelope::version(root) >= FIRST_WITH_PAGES)
     }
@@ -165,8 +165,8 @@ impl CatalogReader {
     ///
     /// let mut values = BTreeMap::new();
     /// let get = |values: &BTreeMap<_, _>| {
-    ///     let found = |keys: Vec<_>| Ok(keys.iter().map(|key| values.get(key).cloned()).collect());
-    ///     CatalogReader::default().read::<LayoutError>(found)
+    ///     let fetch = |keys: Vec<_>| Ok(keys.iter().map(|key| values.get(key).cloned()).collect());
+    ///     CatalogReader::default().read::<LayoutError>(fetch)
     /// };
     /// let stored = get(&values)?;
     /// let mut next = Catalog::clone(&stored.catalog);
@@ -243,7 +243,7 @@ impl CatalogReader {
 struct Root {
     catalog: Catalog,
     page_refs: Vec<PageRef>,
-    /// The places among all tables that the pages of layout 3 have.
+    /// The indexes among all tables that the pages of layout 3 have.
     old: Vec<usize>,
 }
 
@@ -257,7 +257,7 @@ impl Root {
         Ok(Self { catalog, page_refs, old: Vec::new() })
     }
 
-    /// Reads a root of layout 1 to 3; from 3 on, large tables lay apart.
+    /// Reads a root of layout 1 to 3; from 3 on, large tables were stored separately.
     fn read_old(cursor: &mut Cursor<'_>) -> Result<Self, LayoutError> {
         let catalog = read_old_root(cursor)?;
         let apart = |cursor: &mut Cursor<'_>| {
@@ -270,7 +270,7 @@ impl Root {
         Ok(Self { catalog, page_refs, old })
     }
 
-    /// Adds the content of the pages, which stand in the order of their places.
+    /// Adds the content of the pages, which are in the order of their references.
     fn complete(self, root: Bytes, pages: Vec<(PageRef, Bytes)>) -> Result<StoredCatalog, LayoutError> {
         let (mut catalog, mut old) = (self.catalog, self.old.into_iter());
         for (_, page) in &pages {

@@ -1,4 +1,4 @@
-//! Who may ask: the stored side of a token, without its secret.
+//! Authentication: the stored side of a token, without its secret.
 
 use xxhash_rust::xxh3::xxh3_128;
 

@@ -5,7 +5,7 @@ use crate::{
     cursor::{Cursor, put_varint},
 };
 
-/// Puts the `old` items back in the place of `count` items from `start` on.
+/// Puts the `old` items back instead of `count` items from `start` on.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub(super) struct Splice<T> {
     start: usize,

@@ -50,7 +50,7 @@ pub struct IndexPageBuilder {
 }
 
 impl IndexPageBuilder {
-    /// Tells whether an entry may join: it is of the same contig, and there is room.
+    /// Returns whether an entry may join: it is of the same contig, and there is room.
     pub fn accepts(&self, entry: &BlockEntry) -> bool {
         match self.entries.first() {
             None => true,
@@ -58,7 +58,7 @@ impl IndexPageBuilder {
         }
     }
 
-    /// Tells whether there is no entry.
+    /// Returns whether there is no entry.
     pub fn is_empty(&self) -> bool {
         self.entries.is_empty()
     }
@@ -67,7 +67,7 @@ impl IndexPageBuilder {
     ///
     /// # Panics
     ///
-    /// If [`Self::accepts`] says no, or the block starts before the last one.
+    /// If [`Self::accepts`] is false, or the block starts before the last one.
     pub fn push(&mut self, entry: BlockEntry) {
         assert!(self.accepts(&entry), "IX-2: the blocks of an index page are of one contig and fit it");
         assert!(
@@ -184,7 +184,7 @@ impl IndexPage {
         self.starts.len()
     }
 
-    /// Tells whether there is no block.
+    /// Returns whether there is no block.
     pub fn is_empty(&self) -> bool {
         self.starts.is_empty()
     }
@@ -365,14 +365,14 @@ fn read_directories(cursor: &mut Cursor<'_>, count: usize) -> Result<Vec<PageDir
     Ok(directories)
 }
 
-/// Stands before the place of a column of the table's schema.
+/// Precedes the index of a column of the table's schema.
 const VALUE: u8 = u8::MAX - 1;
-/// Stands before the name and the part of a field of variants.
+/// Precedes the name and the part of a field of variants.
 const NAMED: u8 = u8::MAX - 2;
 /// Stands for the next part of the field before.
 const NEXT_PART: u8 = u8::MAX - 3;
 
-/// Returns the part behind the last column, if that is a part of a field.
+/// Returns the part after the last column, if that is a part of a field.
 fn next_part(last: Option<Column>) -> Option<Column> {
     match last {
         Some(Column::Named(NamedColumn { name, part })) => {
@@ -382,7 +382,7 @@ fn next_part(last: Option<Column>) -> Option<Column> {
     }
 }
 
-/// Writes a column: its place among the fixed ones, or one of the marks above and what belongs to it, or 255 and
+/// Writes a column: its index among the fixed ones, or one of the marks above and what belongs to it, or 255 and
 /// the tag.
 fn put_page_column(out: &mut Vec<u8>, column: Column, last: Option<Column>) {
     match column {

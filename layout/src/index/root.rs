@@ -115,7 +115,7 @@ impl IndexLine {
         pieces::numbered(self.page_bytes.into()).map(|(piece, _)| key(piece)).collect()
     }
 
-    /// Tells whether a block of the page may hold a record overlapping `regions`.
+    /// Returns whether a block of the page may hold a record overlapping `regions`.
     pub fn overlaps(&self, regions: &RegionSet) -> bool {
         let Some(contig) = self.contig else {
             return regions.unplaced;

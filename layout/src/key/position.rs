@@ -17,7 +17,7 @@ pub const fn table_keys(table: TableId, has_chunks: bool) -> TableKeys {
 }
 
 impl TableKeys {
-    /// Whether one of the keys may lie from `start` up to `end`.
+    /// Whether one of the keys may be from `start` up to `end`.
     pub fn meets(&self, start: &[u8], end: Option<&[u8]>) -> bool {
         let prefix = self.0.as_slice();
         (start < prefix || start.starts_with(prefix)) && end.is_none_or(|end| prefix < end)

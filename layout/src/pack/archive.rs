@@ -1,4 +1,4 @@
-//! The entry that says where the blocks of an archived source are.
+//! The entry that records where the blocks of an archived source are.
 
 use super::PackManifest;
 use crate::{
@@ -39,7 +39,7 @@ pub enum ArchiveState {
 }
 
 impl ArchiveState {
-    /// Tells whether the store may lack blocks.
+    /// Returns whether the store may lack blocks.
     pub const fn needs_packs(self) -> bool {
         matches!(self, Self::Uploaded | Self::Archived | Self::Restoring)
     }

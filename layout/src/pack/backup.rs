@@ -1,4 +1,4 @@
-//! The files of a backup beside its packs: its manifest, and the parts of the key-value data.
+//! The files of a backup other than its packs: its manifest, and the parts of the key-value data.
 
 use std::collections::BTreeMap;
 

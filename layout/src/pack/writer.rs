@@ -1,4 +1,4 @@
-//! The identity under which a data directory writes to targets, which tells it from its copies.
+//! The identity under which a data directory writes to targets, which distinguishes it from its copies.
 
 use super::FIRST_WITH_OWNERS;
 use crate::{
@@ -35,7 +35,7 @@ pub struct Writer {
 }
 
 impl Location {
-    /// Tells whether both are one directory, which may have been renamed, or mounted in another container.
+    /// Returns whether both are one directory, which may have been renamed, or mounted in another container.
     pub fn is_same_directory(&self, other: &Self) -> bool {
         (self.inode, self.created_ns) == (other.inode, other.created_ns)
             && (self.created_ns != 0 || self.host == other.host)

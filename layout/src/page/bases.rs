@@ -1,7 +1,7 @@
 //! SEQ: a consensus of the block, the differences of each read from it, and the bases that it does not
 //! predict.
 //!
-//! Reads of a block lie on the same stretch of a contig, the *window*. Its consensus, the base that most reads
+//! Reads of a block align to the same interval of a contig, the *window*. Its consensus, the base that most reads
 //! have at each position, is stored once; of a base that CIGAR puts on the window (`M`, `=`, `X`) only a
 //! difference is stored, of any other (`I`, `S`, unmapped) two bits. Codes other than A, C, G and T are runs
 //! on top. No reference is needed, and 30-fold coverage leaves about a tenth of two bits a base.
@@ -16,21 +16,21 @@ use genomdb_kernels::unpack_two_bits;
 use super::{COLUMN_BYTES_MAX, blob, integers, strings::StringRows};
 use crate::{LayoutError, cursor::Cursor};
 
-/// The letters of SEQ by their 4-bit codes.
+/// The characters of SEQ by their 4-bit codes.
 pub(crate) const BASE_CHARS: &[u8; 16] = b"=ACMGRSVTWYHKDBN";
-/// The letters of two bits.
+/// The bases of two bits.
 const ACGT: &[u8; 4] = b"ACGT";
 /// The two bits of a code that is none of A, C, G and T.
 const OTHER: u8 = 4;
 
-/// The stretch of the contig for which a block has a consensus.
+/// The interval of the contig for which a block has a consensus.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 struct Window {
     start: i64,
     length: u64,
 }
 
-/// The lengths of a CIGAR: on the reference, in SEQ, and in the bases that lie on no reference base.
+/// The lengths of a CIGAR: on the reference, in SEQ, and in the bases that align to no reference base.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 struct Lengths {
     reference: u64,
@@ -50,7 +50,7 @@ impl Lengths {
 }
 
 impl Window {
-    /// Returns the place at which a read starts in the window; `None` where the window does not predict the
+    /// Returns the offset at which a read starts in the window; `None` where the window does not predict the
     /// read.
     ///
     /// Writer and reader must agree: the rule is part of the stored form.
@@ -84,7 +84,7 @@ fn walk(cigar: Cigar<'_>, mut visit: impl FnMut(Option<u64>, usize)) {
 #[derive(Clone, Copy, Debug)]
 pub(crate) struct Alignments<'a> {
     pub(crate) starts: &'a [i64],
-    /// The offset of each row's first base, and behind them the end of the last row.
+    /// The offset of each row's first base, and after them the end of the last row.
     pub(crate) base_offsets: &'a [u64],
     pub(crate) cigars: &'a StringRows,
 }
@@ -103,10 +103,10 @@ pub(crate) struct Bases<'a> {
     runs: Vec<Run>,
 }
 
-/// The places of a row's parts.
+/// The offsets of a row's parts.
 #[derive(Clone, Copy, Debug)]
 struct Row {
-    /// Its place in the window; `None` where every base is literal.
+    /// Its offset in the window; `None` where every base is literal.
     offset: Option<usize>,
     literal: u64,
     first_difference: usize,
@@ -151,7 +151,7 @@ impl<'a> Bases<'a> {
         Ok(Self { alignments, consensus, literals, rows, gaps, changes, runs })
     }
 
-    /// Appends the letters of a row.
+    /// Appends the bases of a row.
     pub(crate) fn append_bases(&self, row: usize, out: &mut Vec<u8>) {
         let bound = |row: usize| self.alignments.base_offsets.get(row).copied().unwrap_or(0);
         let (start, end) = (bound(row), bound(row + 1));
@@ -166,7 +166,7 @@ impl<'a> Bases<'a> {
                 walk(Cigar::from_bytes(self.alignments.cigars.get(row)), |offset, length| match offset {
                     Some(offset) => {
                         let first = window_offset + offset as usize;
-                        // The range lies inside the window: `Window::offset` checked it.
+                        // The range is inside the window: `Window::offset` checked it.
                         unpack_two_bits(&self.consensus, first..first + length, out);
                     }
                     None => {
@@ -233,7 +233,7 @@ fn read_runs(cursor: &mut Cursor<'_>, base_count: u64) -> Result<Vec<Run>, Layou
     Ok(runs)
 }
 
-/// Returns the places of each row's parts, and the number of literal bases in all rows.
+/// Returns the offsets of each row's parts, and the number of literal bases in all rows.
 fn locate_rows(
     cursor: &Cursor<'_>,
     window: Window,

@@ -1,4 +1,4 @@
-//! Texts that are numbers or lists of them, as `0.25` or `12,.,7`: stored as digits, and read as the same texts.
+//! Strings that are numbers or lists of them, as `0.25` or `12,.,7`: stored as digits, and read as the same strings.
 
 use genomdb_genome::{put_decimal, put_integer};
 
@@ -11,7 +11,7 @@ use crate::{LayoutError, cursor::Cursor};
 /// One number as it was written.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) struct Decimal {
-    /// The digits behind the point; [`EXPONENT`] more for a number with an exponent; [`MISSING`] for a dot.
+    /// The digits after the point; [`EXPONENT`] more for a number with an exponent; [`MISSING`] for a dot.
     style: u8,
     /// All digits, with the sign.
     digits: i64,
@@ -182,7 +182,7 @@ pub(crate) struct DecimalRows {
 }
 
 impl DecimalRows {
-    /// Reads texts, if all of them are lists of numbers.
+    /// Reads strings, if all of them are lists of numbers.
     pub(crate) fn parse(strings: &Strings) -> Option<Self> {
         let (mut numbers, mut bounds) =
             (Vec::with_capacity(strings.len()), Vec::with_capacity(strings.len() + 1));

@@ -18,7 +18,7 @@ const LISTED: u8 = 0;
 const PLANES: u8 = 1;
 
 /// The first number of a stored plane: its words follow, or its set bits, or the bits in which it differs from the plane
-/// that lies this number less `SET_BITS` before it.
+/// that is this number less `SET_BITS` before it.
 const WORDS: u32 = 0;
 const SET_BITS: u32 = 1;
 
@@ -227,7 +227,7 @@ impl<'a> Codes<'a> {
     }
 }
 
-/// Sets the bits that follow some gaps in an empty plane; returns the position behind the last.
+/// Sets the bits that follow some gaps in an empty plane; returns the position after the last.
 #[multiversion::multiversion(targets("x86_64+bmi2"))]
 fn set_bits(gaps: &[u32], plane: &mut [[u8; 8]]) -> usize {
     // The word stays in a register: loading it would wait for the store before.

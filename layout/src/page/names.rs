@@ -2,7 +2,7 @@
 //!
 //! Sequencers name reads `instrument:run:flowcell:lane:tile:x:y`: a name is cut into *fields* at every byte
 //! that is no letter or digit; a field of numbers becomes a column of numbers. The second record of a template
-//! takes the name of the first. Names that are built otherwise lie apart, as they are.
+//! takes the name of the first. Names that are built otherwise are stored separately, as they are.
 
 mod encode;
 
@@ -13,7 +13,7 @@ use genomdb_genome::put_decimal;
 use super::{integers, strings::StringRows};
 use crate::{LayoutError, cursor::Cursor};
 
-/// The most fields of a name; a name of more fields lies apart.
+/// The most fields of a name; a name of more fields is stored separately.
 const FIELDS_MAX: usize = 32;
 const NUMBERS: u8 = 0;
 const STRINGS: u8 = 1;
@@ -23,7 +23,7 @@ const STRINGS: u8 = 1;
 pub(crate) struct Names {
     /// The number of each row's name among the stored names.
     owners: Vec<u32>,
-    /// The stored names that lie apart, ascending.
+    /// The stored names that are stored separately, ascending.
     apart: Vec<u32>,
     apart_names: StringRows,
     /// The first fields, which are the same in all those names, with their delimiters: instrument, run, flowcell.
@@ -33,7 +33,7 @@ pub(crate) struct Names {
     fields: Vec<Column>,
 }
 
-/// A field of every stored name that does not lie apart.
+/// A field of every stored name that is not stored separately.
 #[derive(Debug)]
 enum Column {
     Numbers(Vec<i64>),

@@ -123,7 +123,7 @@ fn put_chunks(
     chunks.iter().for_each(|chunk| out.extend_from_slice(chunk));
 }
 
-/// Quality scores read back, those of the wanted rows at least.
+/// Quality scores read back, those of the selected rows at least.
 #[derive(Debug)]
 pub(crate) struct QualityScores {
     scores: Vec<u8>,
@@ -221,7 +221,7 @@ impl QualityScores {
     }
 }
 
-/// Puts scores in the place of their numbers.
+/// Replaces the numbers of scores with the scores.
 fn to_scores(numbers: &mut [u8], alphabet: &[u8]) {
     if let &[first, ref rest @ ..] = alphabet
         && rest.len() < 4

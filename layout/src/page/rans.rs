@@ -1,6 +1,6 @@
 //! A range coder for few symbols (rANS, static frequencies, contexts of the symbols before).
 //!
-//! A chunk is cut into [`LANES`] stretches, each with a state of its own, coded in lockstep over one stream
+//! A chunk is cut into [`LANES`] runs, each with a state of its own, coded in lockstep over one stream
 //! of 16-bit words: the states do not wait for one another. Symbols are dense: 0 to below the alphabet.
 //! Asymmetric numeral systems: Duda, arXiv:1311.2540; several states over one stream: Giesen, arXiv:1402.3392.
 
@@ -18,7 +18,7 @@ use crate::{
 
 /// The number of states that are coded in lockstep.
 pub(crate) const LANES: usize = 8;
-/// A state lies in `STATE_MIN..STATE_MIN << 16`.
+/// A state is in `STATE_MIN..STATE_MIN << 16`.
 const STATE_MIN: u32 = 1 << 15;
 /// The frequencies of a context sum up to 2 to this power.
 const PRECISION: u32 = 12;
@@ -145,7 +145,7 @@ pub(crate) struct Encoder {
     shape: Shape,
     steps: Vec<Step>,
     words: Vec<u16>,
-    /// The place of each symbol's step, of a chunk.
+    /// The index of each symbol's step, of a chunk.
     indexes: Vec<u16>,
 }
 
@@ -178,7 +178,7 @@ impl Encoder {
     }
 }
 
-/// Appends the states and then the words of a chunk, given the place of each symbol's step; `words` is a buffer.
+/// Appends the states and then the words of a chunk, given the index of each symbol's step; `words` is a buffer.
 #[expect(
     clippy::indexing_slicing,
     reason = "a lane is below N, steps cover every place, and a symbol gives at most one word"
@@ -320,10 +320,10 @@ impl Decoder {
     }
 }
 
-/// Symbols that each lane decodes before they are copied to their places.
+/// Symbols that each lane decodes before they are copied to their positions.
 const STRIP: usize = 64;
 
-/// Fills every lane's stretch of a chunk in lockstep; `step` decodes the next symbol of a lane.
+/// Fills every lane's run of a chunk in lockstep; `step` decodes the next symbol of a lane.
 #[inline(always)]
 #[expect(
     clippy::indexing_slicing,

@@ -98,7 +98,7 @@ impl Distinct {
     }
 }
 
-/// The buffers for encoding, kept from block to block.
+/// The buffers for encoding, reused from block to block.
 #[derive(Debug, Default)]
 pub(crate) struct Scratch {
     pub(crate) distinct: Distinct,
@@ -206,7 +206,7 @@ fn number_rows(strings: &Strings, scratch: &mut Scratch) -> bool {
     rows > 0 && scratch.distinct.ranges().len() <= rows.div_ceil(2)
 }
 
-/// Tells whether two strings are the same; short ones are compared without a call.
+/// Returns whether two strings are the same; short ones are compared without a call.
 #[inline]
 pub(crate) fn is_same(one: &[u8], other: &[u8]) -> bool {
     match one.len() {
@@ -334,7 +334,7 @@ impl StringRows {
         self.bounds.len() - 1
     }
 
-    /// Tells whether rows share the strings of a dictionary.
+    /// Returns whether rows share the strings of a dictionary.
     pub(crate) fn is_dictionary(&self) -> bool {
         self.numbers.is_some()
     }

@@ -2,7 +2,7 @@
 //!
 //! The length of a buffer follows from the type and the number of values, or from the last offset; only
 //! lengths that cannot be known otherwise are written. So a reader takes no length on trust, and Arrow's own
-//! check of offsets, texts and keys does the rest.
+//! check of offsets, strings and keys does the rest.
 
 use arrow_array::{Array, ArrayRef, StringArray, cast::AsArray, make_array};
 use arrow_buffer::{BooleanBuffer, Buffer, NullBuffer, OffsetBuffer, ScalarBuffer, bit_util};
@@ -33,7 +33,7 @@ pub(super) fn encode(array: &dyn Array, out: &mut Vec<u8>) -> Result<(), LayoutE
     put(&whole(&array.to_data(), array.len())?, out)
 }
 
-/// Reads `length` values, and nothing behind them.
+/// Reads `length` values, and nothing after them.
 pub(crate) fn decode(
     mut cursor: Cursor<'_>,
     data_type: &DataType,
@@ -44,7 +44,7 @@ pub(crate) fn decode(
     Ok(make_array(data))
 }
 
-/// The first values of an array, without those that stand before and behind them in its buffers.
+/// The first values of an array, without those that are before and after them in its buffers.
 fn whole(data: &ArrayData, length: usize) -> Result<ArrayData, LayoutError> {
     // Offsets may begin anywhere, and arrays within the array may be slices in turn.
     let is_flat = data.child_data().is_empty() && !has_offsets(data.data_type());
@@ -98,7 +98,7 @@ fn put_buffer(out: &mut Vec<u8>, buffer: &Buffer, length: usize) {
     out.resize(end, 0);
 }
 
-/// Leaves out texts of views, and values of dictionaries, that none of the values needs: they may be those of erased rows.
+/// Leaves out strings of views, and values of dictionaries, that none of the values needs: they may be of erased rows.
 fn compact(data: &ArrayData) -> Option<ArrayData> {
     match data.data_type() {
         DataType::Utf8View => Some(make_array(data.clone()).as_string_view().gc().into()),
@@ -165,7 +165,7 @@ fn strings(offsets: &Buffer, bytes: &Buffer, nulls: Option<NullBuffer>) -> Optio
         .map(Into::into)
 }
 
-/// Returns the bytes of a buffer of `length` values; `None` if the offsets before the buffer tell them.
+/// Returns the bytes of a buffer of `length` values; `None` if the offsets before the buffer imply them.
 fn buffer_bytes(data_type: &DataType, spec: &BufferSpec, length: usize) -> Option<usize> {
     let slots = length + usize::from(has_offsets(data_type));
     match spec {
@@ -182,7 +182,7 @@ fn has_offsets(data_type: &DataType) -> bool {
     matches!(data_type, Binary | LargeBinary | Utf8 | LargeUtf8 | List(_) | LargeList(_) | Map(..))
 }
 
-/// Returns the end of the values of `length` texts, 0 for other types; `None` if the end is negative.
+/// Returns the end of the values of `length` strings, 0 for other types; `None` if the end is negative.
 fn last_offset(data_type: &DataType, offsets: &Buffer, length: usize) -> Option<usize> {
     let last = match data_type {
         DataType::Binary | DataType::Utf8 => {

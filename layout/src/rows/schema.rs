@@ -20,7 +20,7 @@ const SCHEMA_BYTES_MAX: usize = 1 << 20;
 const NULLABLE: u8 = 1;
 const ORDERED: u8 = 2;
 
-/// Tells whether a table can have these columns.
+/// Returns whether a table can have these columns.
 ///
 /// # Errors
 ///

@@ -23,10 +23,10 @@ pub fn rows_bytes(batch: &RecordBatch) -> usize {
 }
 
 fn column_bytes(column: &dyn Array) -> usize {
-    /// The bytes of a view: a short value, or the place of a long one.
+    /// The bytes of a view: a short value, or the location of a long one.
     const VIEW_BYTES: usize = 16;
     match column.data_type() {
-        // Arrow counts the views, but not the long values behind them.
+        // Arrow counts the views, but not the long values that they refer to.
         DataType::Utf8View => VIEW_BYTES * column.len() + column.as_string_view().total_buffer_bytes_used(),
         DataType::BinaryView => VIEW_BYTES * column.len() + column.as_binary_view().total_buffer_bytes_used(),
         // Arrow also counts the values of rows outside the slice.

@@ -181,7 +181,7 @@ trait IntoRef {
 }
 
 impl<T: Array> IntoRef for T {
-    /// A new array of the same values: unions want their children whole.
+    /// A new array of the same values: unions need their children whole.
     fn into_data_ref(self) -> ArrayRef {
         make_array(self.to_data())
     }

@@ -13,7 +13,7 @@ use crate::{
     cursor::{Cursor, put_bytes, put_signed, put_varint},
 };
 
-/// Types without parameters; the code of each is its place here.
+/// Types without parameters; the code of each is its index here.
 const PLAIN: [DataType; 21] = [
     DataType::Null,
     DataType::Boolean,

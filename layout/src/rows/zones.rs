@@ -36,7 +36,7 @@ pub struct Zone {
 /// The zones of a column: a value for each block of an index page.
 #[derive(Clone, Debug)]
 pub struct ColumnZones {
-    /// The place of the column in the table's schema.
+    /// The index of the column in the table's schema.
     pub column: u16,
     /// The smallest values; NULL where a block has no value, or its smallest one is not known.
     pub smallest: ArrayRef,
@@ -46,7 +46,7 @@ pub struct ColumnZones {
     pub nulls: Vec<u32>,
 }
 
-/// A function that tells which blocks may hold a wanted row, from their zones and their numbers of rows.
+/// A function that decides which blocks may hold a matching row, from their zones and their numbers of rows.
 pub type KeepBlocks = Arc<dyn Fn(&[ColumnZones], &[u64]) -> Vec<bool> + Send + Sync>;
 
 impl PartialEq for ColumnZones {
@@ -87,7 +87,7 @@ pub(super) fn zone(column: u16, values: &ArrayRef) -> Result<Option<Zone>, Layou
     }
     let bound = |index: usize| take(values, &UInt32Array::from(vec![index as u32]), None);
     let bounds = match extremes(values) {
-        // The places are those of the array's own values.
+        // The indexes are those of the array's own values.
         Some((smallest, largest)) => [bound(smallest), bound(largest)]
             .map(|bound| bound.unwrap_or_else(|_| new_null_array(values.data_type(), 1))),
         None => [(); 2].map(|()| new_null_array(values.data_type(), 1)),
@@ -95,7 +95,7 @@ pub(super) fn zone(column: u16, values: &ArrayRef) -> Result<Option<Zone>, Layou
     Ok(Some(Zone { column, bounds, nulls: values.null_count() as u32 }))
 }
 
-/// Returns the places of the smallest and of the largest value; `None` if there is none, or it is too long, or no
+/// Returns the indexes of the smallest and of the largest value; `None` if there is none, or it is too long, or no
 /// number.
 fn extremes(values: &dyn Array) -> Option<(usize, usize)> {
     downcast_primitive_array!(
@@ -119,7 +119,7 @@ fn number_extremes<T: ArrowPrimitiveType>(values: &PrimitiveArray<T>) -> Option<
         }
     }
     let [smallest, largest] = found?;
-    // NaNs stand at one end of the order, or at the other.
+    // NaNs are at one end of the order, or at the other.
     let is_number = |value: T::Native| value.sub_checked(value).is_ok_and(|zero| zero.is_zero());
     (is_number(smallest.1) && is_number(largest.1)).then_some((smallest.0, largest.0))
 }

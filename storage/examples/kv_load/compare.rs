@@ -17,7 +17,7 @@ pub(crate) struct Options {
     pub(crate) rounds: usize,
     /// Numbers of clients.
     pub(crate) clients: Vec<u64>,
-    /// Where the data lies.
+    /// The data directory.
     pub(crate) directory: PathBuf,
 }
 

@@ -9,7 +9,7 @@ use crate::load::Target;
 pub(crate) struct Genomdb(Storage);
 
 impl Genomdb {
-    /// A door to a cluster.
+    /// A connection to a cluster.
     pub(crate) fn connect(endpoints: &[String]) -> Self {
         Self(Storage::connect(endpoints, Config::default()).unwrap())
     }

@@ -1,4 +1,4 @@
-//! What ranges cost that nobody asks anything of.
+//! The cost of ranges that get no requests.
 
 use std::{
     path::Path,
@@ -124,7 +124,7 @@ fn print(what: &str, usages: &[Usage]) {
 fn usage(process: u32) -> Usage {
     let read = |name: &str| std::fs::read_to_string(format!("/proc/{process}/{name}")).unwrap();
     let stat = read("stat");
-    // Behind the name, which may hold anything: state, …, utime and stime as the 12th and 13th.
+    // After the name, which may hold anything: state, …, utime and stime as the 12th and 13th.
     let fields: Vec<&str> = stat.rsplit_once(')').unwrap().1.split_whitespace().collect();
     let ticks: f64 = fields[11].parse::<f64>().unwrap() + fields[12].parse::<f64>().unwrap();
     let status = read("status");

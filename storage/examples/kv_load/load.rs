@@ -11,7 +11,7 @@ use tokio::task::JoinSet;
 
 use crate::latency::Latencies;
 
-/// A store that takes puts and answers gets; what a put acknowledged, every later get sees.
+/// A store that serves puts and gets; what a put acknowledged, every later get sees.
 pub(crate) trait Target: Send + Sync + 'static {
     /// What one client holds.
     type Client: Send + 'static;
@@ -47,7 +47,7 @@ pub(crate) enum Mode {
 pub(crate) struct Load {
     /// What is done.
     pub mode: Mode,
-    /// By how many, each waiting for its answer before the next request.
+    /// By how many, each waiting for its response before the next request.
     pub clients: u64,
     /// For how long.
     pub duration: Duration,

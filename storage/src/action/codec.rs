@@ -76,7 +76,7 @@ impl Proposal {
     ///
     /// # Errors
     ///
-    /// Says what is wrong, if these bytes are not exactly one proposal.
+    /// Describes the defect, if these bytes are not exactly one proposal.
     pub(crate) fn decode(bytes: Bytes) -> Result<Self, Reason> {
         let mut rest = bytes;
         if take_u8(&mut rest)? != FORMAT {
@@ -233,7 +233,7 @@ impl Response {
     ///
     /// # Errors
     ///
-    /// Says what is wrong, if these bytes are not exactly one response.
+    /// Describes the defect, if these bytes are not exactly one response.
     pub(crate) fn decode(bytes: Bytes) -> Result<Self, Reason> {
         let mut rest = bytes;
         let response = take_response(&mut rest)?;

@@ -47,7 +47,7 @@ impl Client {
         clusters.into_keys().next().ok_or(reason).and_then(|cluster| self.bind(cluster))
     }
 
-    /// Returns the cluster of the client; 0 if it has reached none.
+    /// Returns the cluster of the client; 0 if it has connected to none.
     pub(crate) fn cluster(&self) -> u64 {
         let own = self.local.as_ref().map(|node| node.identity.cluster);
         own.or_else(|| Some(self.transport.identity()?.cluster())).unwrap_or(0)

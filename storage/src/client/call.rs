@@ -1,4 +1,4 @@
-//! One request to one range, until it is answered.
+//! One request to one range, until it gets a response.
 
 use std::time::Duration;
 
@@ -15,7 +15,7 @@ use crate::{
     runtime::Runtime,
 };
 
-/// The time for which reads that any replica can answer go to others, after that of this process failed.
+/// The time for which reads that any replica can serve go to others, after that of this process failed.
 const AVOID_LOCAL: Duration = Duration::from_secs(1);
 
 /// The outcome of an attempt.
@@ -23,7 +23,7 @@ pub(super) enum Attempt {
     Replied(Reply),
     /// The range has another version, and neither did nor will do anything: the ranges must be located anew.
     Split(String),
-    /// The range is not on the node that was asked; nothing was done.
+    /// The range is not on the node that was called; nothing was done.
     Moved(String),
     /// Nothing was done; try again.
     Again(String),
@@ -59,7 +59,7 @@ impl Client {
         }
     }
 
-    /// Sends a request to a node and decodes its answer.
+    /// Sends a request to a node and decodes its response.
     ///
     /// Boxed, so that the futures of other crates do not contain those of the node and of Raft.
     pub(super) fn send(
@@ -84,7 +84,7 @@ impl Client {
         })
     }
 
-    /// Sends a request to the replica of `route` that should answer it.
+    /// Sends a request to the replica of `route` that should serve it.
     pub(super) async fn attempt(&self, route: &Route, request: Request, left: Duration) -> Attempt {
         let range = route.descriptor.id;
         let Some(node) = self.choose(route, &request) else {
@@ -132,13 +132,13 @@ impl Client {
         }
     }
 
-    /// Returns the node to ask: the leader, or, for reads that any replica can answer, that of this process,
+    /// Returns the node to call: the leader, or, for reads that any replica can serve, that of this process,
     /// unless it lately failed one.
     fn choose(&self, route: &Route, request: &Request) -> Option<NodeId> {
         if any_replica_serves(request)
             && self.turned_away.lock().is_none_or(|then| then.elapsed() > AVOID_LOCAL)
             && let Some(local) = &self.local
-            // A route stays as it is while its leader answers, and so lacks replicas that came later.
+            // A route stays as it is while its leader responds, and so lacks replicas that came later.
             && (route.nodes.contains(&local.id()) || local.is_member(route.descriptor.id))
         {
             return Some(local.id());
@@ -217,7 +217,7 @@ fn any_replica_serves(request: &Request) -> bool {
     matches!(request, Request::Read { mode: ReadMode::Follower | ReadMode::Stale(_), .. })
 }
 
-/// Decodes an answer; malformed bytes are a failure of the node that sent them.
+/// Decodes a response; malformed bytes are a failure of the node that sent them.
 pub(super) fn decode(reply: Bytes) -> Result<Reply, Failure> {
     decode_result(reply)
         .unwrap_or_else(|reason| Err(Failure::Broken(format!("a malformed response: {reason}"))))

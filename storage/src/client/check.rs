@@ -15,7 +15,7 @@ use crate::{
     rpc::{Admin, Failure, Reply, Request, decode_status},
 };
 
-/// The most times that replicas are asked for a checksum, as long as one does not answer.
+/// The most times that a checksum is requested, as long as a replica does not respond.
 const CHECKS_MAX: usize = 4;
 
 impl Client {
@@ -26,10 +26,10 @@ impl Client {
         }
     }
 
-    /// Returns the checksums of all replicas of a range, as of one entry of its log, and tells the placement driver of
-    /// a difference.
+    /// Returns the checksums of all replicas of a range, as of one entry of its log, and notifies the placement driver
+    /// of a difference.
     ///
-    /// A replica that does not answer is asked again: it may have been busy, or have made way for another.
+    /// A replica that does not respond is asked again: it may have been busy, or have made way for another.
     pub(crate) async fn check(&self, range: RangeId) -> Result<Vec<ReplicaChecksum>, StorageError> {
         let (mut checked, mut voters) = self.check_once(range).await?;
         for _ in 1..CHECKS_MAX {
@@ -53,7 +53,7 @@ impl Client {
         range: RangeId,
     ) -> Result<(Vec<ReplicaChecksum>, BTreeSet<NodeId>), StorageError> {
         let mut retry = self.retry();
-        // The placement driver knows the present members: nodes that left the range answer nothing, and the
+        // The placement driver knows the present members: nodes that left the range return nothing, and the
         // registry is written a moment later.
         let Status { nodes, ranges, .. } = self.status(retry.left()).await?;
         let members = ranges.into_iter().find(|known| known.descriptor.id == range);
@@ -82,7 +82,7 @@ impl Client {
         Ok((checked.await, members.voters))
     }
 
-    /// Asks for a checksum for as long as a slow disk may take to read the range.
+    /// Requests a checksum for as long as a slow disk may take to read the range.
     async fn checksum(&self, node: NodeId, request: Request, bytes: u64) -> Option<u64> {
         const BYTES_PER_SECOND_MIN: u64 = 32 << 20;
         let mut retry = RetryPolicy::new(Duration::from_secs(bytes / BYTES_PER_SECOND_MIN));
@@ -98,7 +98,7 @@ impl Client {
     }
 }
 
-/// Returns the nodes whose checksum is neither that of all that answered, nor that of a majority of the voters.
+/// Returns the nodes whose checksum is neither that of all that responded, nor that of a majority of the voters.
 fn differing(checked: &[ReplicaChecksum], voters: &BTreeSet<NodeId>) -> Vec<NodeId> {
     let replies = || checked.iter().filter(|replica| replica.checksum.is_some());
     let differs = |replica: &&ReplicaChecksum| {

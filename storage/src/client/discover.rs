@@ -20,13 +20,13 @@ use crate::{
     runtime::Runtime,
 };
 
-/// The time after which a client asks for the nodes again: those that it knows may all be replaced some day.
+/// The time after which a client requests the nodes again: those that it knows may all be replaced some day.
 const ACQUAINT_EVERY: Duration = Duration::from_secs(5);
 /// The time that one node may take to name itself.
 const IDENTIFY_TIMEOUT: Duration = Duration::from_secs(1);
 
 impl Client {
-    /// Guesses that one node has all keys, in one range, now and whenever a lookup fails; its answer corrects that.
+    /// Guesses that one node has all keys, in one range, now and whenever a lookup fails; its response corrects that.
     pub(crate) fn suppose_all_at(&self, node: NodeId) {
         self.fallback.get_or_init(|| node);
         let (id, space, keys) = (RangeId::FIRST_USER, Space::User, KeyRange::all());
@@ -36,7 +36,7 @@ impl Client {
         *self.routes.write() = routes;
     }
 
-    /// Asks the placement driver until it answers.
+    /// Calls the placement driver until it responds.
     pub(crate) async fn call_placement(
         &self,
         request: Request,
@@ -61,7 +61,7 @@ impl Client {
         }
     }
 
-    /// Forgets the nodes of the placement driver, unless the one that was asked has named the leader.
+    /// Forgets the nodes of the placement driver, unless the one that was called has named the leader.
     fn doubt_placement(&self) {
         let mut routes = self.routes.write();
         if routes.find(Space::Placement, b"").is_some_and(|route| route.leader.is_none()) {
@@ -69,7 +69,7 @@ impl Client {
         }
     }
 
-    /// Learns the route of `key`; the error says why not.
+    /// Learns the route of `key`; the error gives the reason.
     pub(super) async fn discover(&self, space: Space, key: &[u8], left: Duration) -> Result<(), String> {
         self.learn_local()?;
         if self.routes.read().find(space, key).is_some() {
@@ -94,7 +94,7 @@ impl Client {
         let routes = match local.routes() {
             Ok(routes) => routes,
             Err(failure) if local.is_single() => return Err(format!("{failure:?}")),
-            // A damaged node asks the others: its repair needs the placement driver.
+            // A damaged node queries the others: its repair needs the placement driver.
             Err(_) => return Ok(()),
         };
         let mut known = self.routes.write();
@@ -105,7 +105,7 @@ impl Client {
         Ok(())
     }
 
-    /// Asks for the nodes of the cluster again and again, for as long as there is a client.
+    /// Requests the nodes of the cluster again and again, for as long as there is a client.
     pub(crate) async fn stay_acquainted(client: Weak<Self>) {
         loop {
             Runtime::sleep(ACQUAINT_EVERY).await;
@@ -114,7 +114,7 @@ impl Client {
         }
     }
 
-    /// Looks up the ranges of a space anew; keeps the known ones if there is no answer.
+    /// Looks up the ranges of a space anew; keeps the known ones if there is no response.
     pub(super) async fn refresh(&self, space: Space, left: Duration) {
         let found = match space {
             Space::Placement => self.find_placement(left).await,
@@ -131,7 +131,7 @@ impl Client {
         }
     }
 
-    /// Asks nodes, one after the other, for the nodes of the placement driver's range.
+    /// Queries nodes, one after the other, for the nodes of the placement driver's range.
     async fn find_placement(&self, left: Duration) -> Result<(), String> {
         let mut reason = "no node is known to ask".to_owned();
         for identity in self.identities(left).await.into_iter().rev() {
@@ -159,7 +159,7 @@ impl Client {
         Err(reason)
     }
 
-    /// Waits until a node answers at all.
+    /// Waits until a node responds at all.
     pub(crate) async fn wait_for_connection(&self, within: Duration) -> Result<(), StorageError> {
         let mut retry = RetryPolicy::new(within);
         loop {
@@ -174,7 +174,7 @@ impl Client {
         }
     }
 
-    /// Asks nodes for their identity until one knows the placement driver.
+    /// Queries nodes for their identity until one knows the placement driver.
     async fn identities(&self, left: Duration) -> Vec<Result<Identity, String>> {
         let timeout = left.min(IDENTIFY_TIMEOUT);
         if let Err(reason) = self.choose_cluster(timeout).await {
@@ -201,7 +201,7 @@ impl Client {
                     if self.local.is_none() {
                         let sent_at = self.clock.now();
                         let time = call(Request::Hello(Hello::default())).await;
-                        // A node of an older version does not tell the time.
+                        // A node of an older version does not report the time.
                         if let Ok(Ok(Reply::Bytes(bytes))) = time.map(decode)
                             && let Ok(welcome) = Welcome::decode(bytes)
                         {

@@ -38,7 +38,7 @@ impl Client {
         if !merging.is_frozen {
             let members = group.members();
             let nodes = members.voters.iter().chain(&members.outgoing).chain(&members.learners);
-            // The merge removes replicas as they are. One that is behind may still owe its node the child of a split.
+            // The merge removes replicas as they are. One that lags may still owe its node the child of a split.
             try_join_all(nodes.map(|node| self.persist_on(*node, &descriptor, retry.left()))).await?;
             let expect = Action::Expect { at: descriptor.keys.start.clone(), right: range };
             let (_, expected) = self.propose_at(&left, expect, &mut retry).await?;
@@ -76,7 +76,7 @@ impl Client {
         let Some(frozen) = runtime::blocking(move || store.frozen(range)).await? else { return Ok(()) };
         while let Some(left) = self.left_of(&frozen.descriptor, &mut retry).await? {
             match self.propose(&left, Action::Merge(frozen.clone()), &mut retry).await? {
-                // A refusal says that an earlier attempt has succeeded.
+                // A refusal means that an earlier attempt has succeeded.
                 ProposalResponse::Response(_) => break,
                 ProposalResponse::Moved => retry.wait("the range on the left has changed").await?,
             }

@@ -1,4 +1,4 @@
-//! Reads, put together from the ranges that they reach.
+//! Reads, put together from the ranges that they overlap.
 
 use futures_util::future::join_all;
 
@@ -11,7 +11,7 @@ use crate::{
     state::Listing,
 };
 
-/// The answer of one range to a query; `None` if the ranges have changed.
+/// The response of one range to a query; `None` if the ranges have changed.
 pub(super) type RangeReply = Result<Option<Reply>, StorageError>;
 
 fn locks(reply: &Reply) -> &[Lock] {
@@ -26,7 +26,7 @@ fn locks(reply: &Reply) -> &[Lock] {
 }
 
 impl Client {
-    /// Asks one range until it answers.
+    /// Queries one range until it responds.
     pub(super) async fn query(
         &self,
         route: &Route,
@@ -35,7 +35,7 @@ impl Client {
         retry: &mut RetryPolicy,
     ) -> RangeReply {
         let mut route = route.clone();
-        // The last answer, if none of its locks was decided: it is right if these locks are still there.
+        // The last response, if none of its locks was decided: it is right if these locks are still there.
         let mut before: Option<Reply> = None;
         loop {
             let request = Request::Read {

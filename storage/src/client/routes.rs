@@ -15,7 +15,7 @@ use crate::{
 #[derive(Debug, Default)]
 pub(super) struct Routes {
     routes: BTreeMap<(Space, Key), Route>,
-    /// The place of each range in `routes`.
+    /// The index of each range in `routes`.
     starts: BTreeMap<RangeId, (Space, Key)>,
     /// Ranges whose replicas may be on other nodes by now.
     doubted: BTreeSet<RangeId>,
@@ -46,7 +46,7 @@ impl Routes {
         if route.descriptor.keys.is_empty() {
             return;
         }
-        // Known ranges do not overlap: only one can begin before this range and reach into it.
+        // Known ranges do not overlap: only one can begin before this range and overlap it.
         let start = (space, route.descriptor.keys.start.clone());
         let before = self.routes.range(..start.clone()).next_back();
         let following = self.routes.range(start..).take_while(|((of, start), _)| {
@@ -85,7 +85,7 @@ impl Routes {
         }
     }
 
-    /// Notes that a replica of a range was not reached: other nodes may have taken its place.
+    /// Notes that a replica of a range was not reached: other nodes may have replaced it.
     pub(super) fn doubt(&mut self, range: RangeId) {
         self.doubted.insert(range);
     }

@@ -1,4 +1,4 @@
-//! A client whose answers are late, lost or of another range. It reaches its node by a function, so that a
+//! A client whose responses are late, lost or of another range. It calls its node by a function, so that a
 //! test decides which requests arrive, and how often.
 
 #![cfg(not(simulation))]
@@ -27,7 +27,7 @@ const SHORT: Duration = Duration::from_millis(100);
 
 type CallResult = Result<Result<Reply, Failure>, CallError>;
 
-/// A client that knows these ranges, and asks a function, which may know the client.
+/// A client that knows these ranges, and calls a function, which may know the client.
 fn client<F>(config: Config, ranges: &[RangeDescriptor], reply: impl FnOnce(Weak<Client>) -> F) -> Arc<Client>
 where
     F: Fn(Request, Duration) -> BoxFuture<'static, CallResult> + Send + Sync + 'static,
@@ -176,7 +176,7 @@ fn client_of(node: &Arc<Node>, ranges: &[RangeDescriptor]) -> Arc<Client> {
     })
 }
 
-/// The sender of a transaction died after the decision, before it told the other range.
+/// The sender of a transaction died after the decision, before it notified the other range.
 #[tokio::test]
 async fn a_stale_read_sees_what_was_decided_elsewhere() {
     let node = node().await;
@@ -207,7 +207,7 @@ async fn watching_begins_with_the_ranges_as_they_are() {
     node.stop().await.unwrap();
 }
 
-/// A watch without changes waits as long as it was told, and does not fail, though a node answers only after
+/// A watch without changes waits as long as requested, and does not fail, though a node responds only after
 /// the time that it was given.
 #[tokio::test]
 async fn nothing_happens_for_as_long_as_it_may() {
@@ -271,7 +271,7 @@ async fn what_is_too_large_is_refused_at_once() {
     node.stop().await.unwrap();
 }
 
-/// Two replicas, of which the client's process has one; the other one answers that it is busy.
+/// Two replicas, of which the client's process has one; the other one responds that it is busy.
 #[tokio::test]
 async fn only_a_read_that_was_turned_away_sends_reads_to_the_others() {
     let node = node().await;

@@ -6,7 +6,7 @@
 //! decide    the part of the primary key: committed from here on
 //! resolve   the other parts write the values that their locks hold
 //! ```
-//! A sender that dies leaves locks. A request that meets one asks the range of the primary for the decision,
+//! A sender that dies leaves locks. A request that meets one queries the range of the primary for the decision,
 //! and after the deadline decides against the transaction.
 
 use futures_util::future::join_all;
@@ -66,11 +66,11 @@ impl Client {
     }
 
     /// Does a transaction of one range as the only request of a sender. However often it is sent, it takes
-    /// effect once, and the answer is the same each time.
+    /// effect once, and the response is the same each time.
     ///
     /// # Errors
     ///
-    /// [`StorageError::Refused`] if its keys lie in several ranges.
+    /// [`StorageError::Refused`] if its keys are in several ranges.
     pub(crate) async fn transact_once(
         &self,
         space: Space,

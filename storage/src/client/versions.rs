@@ -1,4 +1,4 @@
-//! Asks nodes for the versions of their programs.
+//! Queries nodes for the versions of their programs.
 
 use std::time::Duration;
 
@@ -46,8 +46,8 @@ impl Client {
         !nodes.is_empty() && versions.all(|(_, version)| version.as_ref().is_some_and(has_property))
     }
 
-    /// Returns whether a node may be too old to tell its version. One that is silent may be, unless another node knows
-    /// that all were upgraded.
+    /// Returns whether a node may be too old to report its version. One that is silent may be, unless another node
+    /// knows that all were upgraded.
     pub(crate) async fn may_have_old_node(&self) -> bool {
         let nodes: Vec<NodeId> = self.transport.peers().iter().map(|peer| peer.node).collect();
         let versions = self.versions(&nodes).await;

@@ -1,4 +1,4 @@
-//! Watching keys: the changes since a position, which can be kept to go on from there.
+//! Watching keys: the changes since a position, which can be saved to go on from there.
 
 use std::time::Duration;
 
@@ -55,7 +55,7 @@ pub enum WatchEvent {
         /// The element, unless it is long.
         value: Option<Value>,
     },
-    /// The deque of the key was asked for an element.
+    /// An element was popped from the deque of the key, if it had one.
     Popped {
         /// The key.
         key: Key,
@@ -69,11 +69,11 @@ pub enum WatchEvent {
 pub struct WatchPage {
     /// The changes, in the order in which they took effect in their range.
     pub events: Vec<WatchEvent>,
-    /// One position for each range that the watched keys lie in.
+    /// One position for each range that the watched keys are in.
     pub positions: Vec<Position>,
 }
 
-/// The cluster in which positions were given out, and the time; to be kept with them.
+/// The cluster in which positions were given out, and the time; to be saved with them.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct WatchStamp {
     cluster: u64,
@@ -140,7 +140,7 @@ impl Client {
         Ok(positions)
     }
 
-    /// Returns the index of an entry behind which the range reports all later changes of the keys of `route`;
+    /// Returns the index of an entry after which the range reports all later changes of the keys of `route`;
     /// `None` if the keys must be located again.
     async fn last_index(&self, route: &Route, retry: &mut RetryPolicy) -> Result<Option<u64>, StorageError> {
         let request = Request::ReadIndex { range: route.descriptor.id };
@@ -173,7 +173,7 @@ impl Client {
         positions: Vec<Position>,
         wait: Duration,
     ) -> Result<WatchPage, StorageError> {
-        /// The pause after several ranges were asked in turn.
+        /// The pause after several ranges were polled in turn.
         const TURN: Duration = Duration::from_millis(50);
         let begun = Instant::now();
         let mut page = WatchPage { events: Vec::new(), positions };
@@ -181,7 +181,7 @@ impl Client {
             let positions = std::mem::take(&mut page.positions);
             let alone = positions.len() == 1;
             let left = wait.saturating_sub(begun.elapsed());
-            // One range waits for a change itself; its answer has to come while the attempt lasts.
+            // One range waits for a change itself; its response has to come while the attempt lasts.
             let there = if alone { left.min(self.config.attempt_timeout / 2) } else { Duration::ZERO };
             let starts = || positions.iter().map(|position| &position.keys.start);
             let (first, last) = (starts().min(), starts().max());
@@ -240,7 +240,7 @@ impl Client {
                 Attempt::Split(reason) | Attempt::Again(reason) | Attempt::Unknown(reason) => (false, reason),
             };
             if found_id != range {
-                // The answer tells nothing about the route that was found, which may be of long ago.
+                // The response implies nothing about the route that was found, which may be of long ago.
                 self.routes.write().forget(found_id);
             }
             if let Err(expired) = retry.wait(reason).await {

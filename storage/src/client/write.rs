@@ -20,7 +20,7 @@ pub(super) struct Part {
     pub(super) conditions: Vec<usize>,
 }
 
-/// The answer of a range to a proposal.
+/// The response of a range to a proposal.
 #[derive(Debug)]
 pub(super) enum ProposalResponse {
     Response(Response),
@@ -68,7 +68,7 @@ impl Client {
             part.transaction.conditions.push(condition.clone());
             part.conditions.push(number);
         }
-        // Most batches lie in one range, so the last one found is tried first.
+        // Most batches are in one range, so the last one found is tried first.
         let mut last: Option<Route> = None;
         for operation in transaction.batch.operations() {
             if let Operation::DeleteRange(range) = operation {
@@ -91,7 +91,7 @@ impl Client {
         Ok(parts)
     }
 
-    /// Returns the ranges that a span of keys lies in, and the part of it that each has.
+    /// Returns the ranges that a span of keys is in, and the part of it that each has.
     pub(super) async fn pieces(
         &self,
         space: Space,
@@ -208,7 +208,7 @@ impl Client {
         }
     }
 
-    /// Proposes an action to a range until it is answered.
+    /// Proposes an action to a range until it gets a response.
     pub(super) async fn propose(
         &self,
         route: &Route,

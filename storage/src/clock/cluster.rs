@@ -1,6 +1,6 @@
 //! The time of a cluster: the median of its nodes' clocks.
 //!
-//! Deadlines are moments of the day, set on one machine and judged on another. Nodes therefore tell each other
+//! Deadlines are moments of the day, set on one machine and judged on another. Nodes therefore send each other
 //! the time, and each takes the median: one clock that is wrong, or jumps, changes nothing.
 
 use std::{
@@ -17,7 +17,7 @@ use parking_lot::Mutex;
 use super::Clock;
 use crate::{kv::Timestamp, range::NodeId};
 
-/// Answers that took longer are ignored: the time in them may be off by half of the round trip.
+/// Responses that took longer are ignored: the time in them may be off by half of the round trip.
 const WAY_MAX: Duration = Duration::from_millis(400);
 
 /// A clock that the other nodes keep right.
@@ -27,7 +27,7 @@ const WAY_MAX: Duration = Duration::from_millis(400);
 #[derive(Debug)]
 pub(crate) struct ClusterClock {
     own: Arc<dyn Clock>,
-    /// Whether the clock of this process counts beside the others; not that of a process that is no node.
+    /// Whether the clock of this process counts along with the others; not that of a process that is no node.
     counts: bool,
     others: Mutex<BTreeMap<NodeId, PeerClock>>,
     /// Bounds of the time of day, in milliseconds ahead of the steady clock of this process.
@@ -40,7 +40,7 @@ pub(crate) struct ClusterClock {
 struct PeerClock {
     /// Milliseconds ahead of the steady clock of this process.
     ahead: i64,
-    /// Whether the node said so itself.
+    /// Whether the node reported it itself.
     directly: bool,
 }
 
@@ -54,7 +54,7 @@ impl ClusterClock {
         Self::new(own, true)
     }
 
-    /// The clock of a process that asks nodes: it goes by theirs.
+    /// The clock of a client: it goes by those of the nodes.
     pub(crate) fn for_client(own: Arc<dyn Clock>) -> Self {
         Self::new(own, false)
     }
@@ -69,12 +69,12 @@ impl ClusterClock {
         self.own.wall()
     }
 
-    /// Whether another node has said what time it is.
+    /// Whether another node has reported its time.
     pub(crate) fn has_heard(&self) -> bool {
         !self.others.lock().is_empty()
     }
 
-    /// Learns the time of a node, and of those that it knows, from its answer to a question asked at `sent_at`.
+    /// Learns the time of a node, and of those that it knows, from its response to a request sent at `sent_at`.
     pub(crate) fn learn(
         &self,
         node: NodeId,
@@ -93,7 +93,7 @@ impl ClusterClock {
         let mut heard = self.others.lock();
         heard.insert(node, PeerClock { ahead: ahead(reported), directly: true });
         for (other, reported) in others {
-            // A node's own word counts more than that of others, also while it does not answer.
+            // A node's own word counts more than that of others, also while it does not respond.
             let known = heard.entry(*other).or_insert(PeerClock { ahead: 0, directly: false });
             if !known.directly {
                 known.ahead = ahead(*reported);
@@ -109,7 +109,7 @@ impl ClusterClock {
         self.bound(&heard);
     }
 
-    /// Returns the time of each node that told it itself. Hearsay is not passed on: each step would add its error.
+    /// Returns the time of each node that reported it itself. Hearsay is not passed on: each step would add its error.
     pub(crate) fn others(&self) -> Vec<(NodeId, Timestamp)> {
         let now = millis(self.own.now());
         let time = |heard: &PeerClock| Timestamp(u64::try_from(now.saturating_add(heard.ahead)).unwrap_or(0));
@@ -117,7 +117,7 @@ impl ClusterClock {
         heard.iter().filter(|(_, heard)| heard.directly).map(|(node, heard)| (*node, time(heard))).collect()
     }
 
-    /// With the clock of this process, the middle one lies between the two in the middle of the others.
+    /// With the clock of this process, the middle one is between the two in the middle of the others.
     fn bound(&self, heard: &BTreeMap<NodeId, PeerClock>) {
         let mut ahead: Vec<i64> = heard.values().map(|heard| heard.ahead).collect();
         ahead.sort_unstable();
@@ -160,7 +160,7 @@ mod tests {
     const HOUR: u64 = 3_600_000;
     const NOON: u64 = 1_700_000_000_000;
 
-    /// A clock that stands still, at noon or so much later.
+    /// A clock that is stopped, at noon or so much later.
     #[derive(Debug)]
     struct FixedClock(AtomicI64);
 

@@ -49,7 +49,7 @@ impl Neighbours {
     }
 }
 
-/// Asks an address to join until it responds, and tells the operator if it belongs to another cluster.
+/// Calls an address to join until it responds, and warns the operator if it belongs to another cluster.
 pub(super) async fn check_seed(node: Weak<Node>, seed: String) {
     while let Some(node) = Node::next_turn(&node, TIMEOUT).await {
         match node.transport().call_address(&seed, Lane::Client, Request::Identify.encode(), TIMEOUT).await {

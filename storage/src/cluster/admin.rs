@@ -18,10 +18,10 @@ use crate::{
     rpc::{self, Reply, Request, decode_lags, decode_status},
 };
 
-/// The time that the placement driver may take to answer.
+/// The time that the placement driver may take to respond.
 const TIMEOUT: Duration = Duration::from_secs(10);
 
-/// A door for operators. All its calls block.
+/// A connection for operators. All its calls block.
 #[derive(Clone, Debug)]
 pub struct Admin(ClusterConnection);
 
@@ -35,7 +35,7 @@ pub struct ReplicaChecksum {
 }
 
 impl Admin {
-    /// Returns a door to the cluster that has a node at one of `addresses` ("host:port").
+    /// Returns a connection to the cluster that has a node at one of `addresses` ("host:port").
     pub fn connect(addresses: &[String]) -> Result<Self, StorageError> {
         Self::connect_with(addresses, None)
     }
@@ -45,7 +45,7 @@ impl Admin {
         Ok(Self(connect(addresses, &Config::default(), tls)?))
     }
 
-    /// Returns the operators' door of a process that has a door already.
+    /// Returns the operators' handle of a process that has a connection already.
     pub(crate) const fn new(connection: ClusterConnection) -> Self {
         Self(connection)
     }
@@ -82,7 +82,7 @@ impl Admin {
         }
     }
 
-    /// Asks nodes for the versions of their programs; a node that does not respond is left out.
+    /// Queries nodes for the versions of their programs; a node that does not respond is left out.
     pub fn versions(&self, nodes: &[NodeId]) -> Result<BTreeMap<NodeId, String>, StorageError> {
         let (client, timers) = self.0.client()?;
         let versions = block_on(timers.run(client.versions(nodes)))?.into_iter();
@@ -119,7 +119,7 @@ impl Admin {
         Box::pin(self.0.check_ready())
     }
 
-    /// Returns the replicas that are behind their leaders.
+    /// Returns the replicas that lag behind their leaders.
     pub fn lags(&self) -> Result<Vec<Lag>, StorageError> {
         self.read(rpc::Admin::Lags, decode_lags)
     }

@@ -91,7 +91,7 @@ pub(crate) struct Diagnosis {
     pub(super) repair: Option<Repair>,
     /// The checks that have waited for the location of the damage.
     looks: u32,
-    /// Whether the operator was told why it cannot be repaired.
+    /// Whether the log reports why it cannot be repaired.
     pub(super) is_reported: bool,
 }
 
@@ -134,7 +134,7 @@ impl Repair {
                 tracing::error!(%damage, ?ranges, "damaged: the node starts again, without its replicas of these ranges");
             }
             Self::Node => {
-                // The time becomes the incarnation, and this clock may be behind.
+                // The time becomes the incarnation, and this clock may be slow.
                 let earliest = PeersFile::open(directory.path(), NodeId(0), disk)?.next_incarnation();
                 let now = clock.wall().max(Timestamp(earliest));
                 let target =
@@ -199,7 +199,7 @@ async fn is_spared(client: &Client, node: NodeId, timeout: Duration) -> Result<(
     client.call_placement(Request::GiveUp { node }, timeout).await.map(drop)
 }
 
-/// Sets aside the files of a node that does not run, if it may give them up; else the damage is the error.
+/// Quarantines the files of a node that does not run, if it may give them up; else the damage is the error.
 async fn give_up(
     config: &NodeConfig,
     node: NodeId,
@@ -226,7 +226,7 @@ async fn give_up(
     Repair::Node.begin(config, &damage)
 }
 
-/// Opens the folder of a node that is about to take part, and checks that it has all that others know of it.
+/// Opens the directory of a node that is about to take part, and checks that it has all that others know of it.
 async fn open(
     directory: DataDirectory,
     config: &Config,
@@ -241,7 +241,7 @@ async fn open(
 /// Takes the damage whose repair is permitted.
 type NoteDamage<'a> = dyn Fn(StorageError) + Sync + 'a;
 
-/// Opens the folder and starts the node; damaged files are set aside, if they may be.
+/// Opens the directory and starts the node; damaged files are quarantined, if they may be.
 pub(crate) async fn start_node(
     config: &NodeConfig,
     directory: DataDirectory,

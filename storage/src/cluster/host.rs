@@ -263,7 +263,7 @@ impl Host {
         Ok(Reply::Done)
     }
 
-    /// Returns the answer to the greeting of another node.
+    /// Returns the response to the greeting of another node.
     fn welcome(&self, node: &Arc<Node>, hello: &Hello) -> Welcome {
         let last_heard = self.neighbours.peers.heard(hello);
         let mut peers = self.neighbours.peers.announced();

@@ -1,7 +1,7 @@
-//! Nodes greet each other each second, and learn the time, new addresses, and whether their own folder is whole.
+//! Nodes greet each other each second, and learn the time, new addresses, and whether their own directory is whole.
 //!
-//! A node whose log ends before the place that another one heard of has lost entries since: it runs on an older
-//! copy of its folder, or on a disk that lost durable bytes. Its votes and acknowledgements are not to be trusted;
+//! A node whose log ends before the position that another one heard of has lost entries since: it runs on an older
+//! copy of its directory, or on a disk that lost durable bytes. Its votes and acknowledgements are not to be trusted;
 //! it counts as damaged, and is repaired as such.
 
 use std::{
@@ -27,11 +27,11 @@ use crate::{
 
 /// The time between two greetings.
 const EVERY: Duration = Duration::from_secs(1);
-/// The time that a node has to answer one.
+/// The time that a node has to respond to one.
 pub(super) const TIMEOUT: Duration = Duration::from_secs(1);
-/// Turns after which the known addresses are written to the folder.
+/// Turns after which the known addresses are written to the directory.
 const SAVE_AFTER: u32 = 10;
-/// Turns without an answer after which the operator is told, and then again.
+/// Turns without a response after which the operator is warned, and then again.
 const WARN_AFTER: u32 = 10;
 const WARN_EVERY: u32 = 120;
 
@@ -83,7 +83,7 @@ impl Neighbours {
         StorageError::old_copy(self.peers.directory(), reason)
     }
 
-    /// Greets all others, and learns the time and addresses from them; returns how many answered.
+    /// Greets all others, and learns the time and addresses from them; returns how many responded.
     async fn greet_all(&self, local: Local<'_>) -> usize {
         let members = BTreeSet::from_iter(self.peers.known().iter().map(|peer| peer.node));
         local.clock.keep(|node| members.contains(&node));
@@ -101,7 +101,7 @@ impl Neighbours {
                 |seed: &String| self.transport.call_address(seed, Lane::Client, request.clone(), TIMEOUT);
             replies.extend(join_all(self.seeds.iter().map(call)).await.into_iter().map(welcome));
         }
-        // A node that does not answer may have moved, and told another one where it is.
+        // A node that does not respond may have moved, and sent its new address to another one.
         let is_sought = |node: &NodeId| {
             silent.contains(node)
                 || members.is_empty() && *node != local.who.node && !addressed.contains(node)

@@ -175,13 +175,13 @@ async fn change_voters(
     lag_max: u64,
     silent_max: Duration,
 ) -> Result<(), Failure> {
-    /// Heartbeats within which a healthy follower answers.
+    /// Heartbeats within which a healthy follower responds.
     const HEARTBEATS: u32 = 4;
     let group = node.use_group(range).await?;
     group.expect(configuration)?;
     let heartbeat = node.shared.config.raft.heartbeat_interval;
     // A follower that was heard before the order may be gone. A change that needs it would never end, and if
-    // its disk is lost, nothing could be written to the range again: so the followers have to answer now.
+    // its disk is lost, nothing could be written to the range again: so the followers have to respond now.
     let sent_at = Instant::now();
     loop {
         let report = range_report(node, &group).ok_or_else(|| no("this node does not lead"))?;

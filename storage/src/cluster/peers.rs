@@ -1,8 +1,8 @@
-//! The other nodes that a node knows, kept in its folder: through them it finds its cluster again.
+//! The other nodes that a node knows, stored in its directory: through them it finds its cluster again.
 //!
 //! ```text
-//! PEERS   node address                      the address of each node, as the placement driver tells it
-//!         log node incarnation segment byte the end of the node's durable log, as it last told
+//! PEERS   node address                      the address of each node, as the placement driver reports it
+//!         log node incarnation segment byte the end of the node's durable log, as it last reported
 //!         held node incarnation segment byte the end of this node's log that the node has yet to confirm
 //!         outdated incarnation              this node's directories up to this incarnation are outdated
 //!         reports number                    numbers of this node's reports are below this one
@@ -48,9 +48,9 @@ struct PeersState {
     stored: Stored,
     /// Whether the ends of logs have changed since they were written.
     is_newer: bool,
-    /// The addresses of other nodes, as they told them since this process began.
+    /// The addresses of other nodes, as they announced them since this process began.
     announced: BTreeMap<NodeId, String>,
-    /// The nodes at whose address another cluster has answered, and they have not since.
+    /// The nodes at whose address another cluster has responded, and they have not since.
     displaced: BTreeSet<NodeId>,
     /// Number of the last report.
     report: u64,
@@ -87,7 +87,7 @@ impl PeersFile {
         let mut stored = Stored::default();
         for line in text.lines() {
             if stored.read(line, own).is_none() {
-                // The other nodes tell their addresses and the ends of their logs again.
+                // The other nodes announce their addresses and the ends of their logs again.
                 tracing::warn!(line, path = %path.display(), "a line is damaged");
             }
         }
@@ -120,7 +120,7 @@ impl PeersFile {
         self.write(&mut known, next)
     }
 
-    /// Returns the addresses of other nodes, as they told them since this process began.
+    /// Returns the addresses of other nodes, as they announced them since this process began.
     pub(crate) fn announced(&self) -> Vec<Peer> {
         let known = self.known.lock();
         known.announced.iter().map(|(node, address)| Peer { node: *node, address: address.clone() }).collect()
@@ -143,7 +143,7 @@ impl PeersFile {
         let mut known = self.known.lock();
         let before = known.stored.logs.get(&hello.node).copied().unwrap_or_default();
         let reported = (hello.incarnation, hello.log_end);
-        // A node with an old copy of its folder may have another address than the right one.
+        // A node with an old copy of its directory may have another address than the right one.
         if reported >= before {
             known.announced.insert(hello.node, hello.address.clone());
             known.stored.logs.insert(hello.node, reported);
@@ -152,7 +152,7 @@ impl PeersFile {
         match hello.incarnation.cmp(&before.0) {
             Ordering::Less => LastHeard::Successor(before.0),
             Ordering::Equal => LastHeard::LogEnd(before.1),
-            // A folder that was made later has a log of its own.
+            // A directory that was made later has a log of its own.
             Ordering::Greater => {
                 self.save(&mut known);
                 LastHeard::default()
@@ -168,7 +168,7 @@ impl PeersFile {
         }
     }
 
-    /// Writes the file for the last time: tasks that end later must leave the folder to the next start.
+    /// Writes the file for the last time: tasks that end later must leave the directory to the next start.
     pub(crate) fn close(&self) {
         self.keep_heard();
         self.known.lock().is_closed = true;
@@ -219,7 +219,7 @@ impl PeersFile {
         }
     }
 
-    /// Returns the end of this node's log that another is told; `current` is given if that has confirmed it.
+    /// Returns the end of this node's log that is sent to another; `current` is given if that has confirmed it.
     pub(super) fn end_for(&self, node: NodeId, current: Option<LogEnd>) -> LogEnd {
         let known = self.known.lock();
         known.stored.held.get(&node).map(|(_, end)| *end).or(current).unwrap_or(known.start.1)
@@ -341,7 +341,7 @@ mod tests {
         let simulated = simulated.after_power_cut(1);
         let file = open(&simulated);
         assert_eq!(file.heard(&hello(7, end(5, 0))), heard(4, 100));
-        // An empty folder begins again, and is known at once.
+        // An empty directory begins again, and is known at once.
         assert_eq!(file.heard(&hello(8, end(0, 0))), heard(0, 0));
         let file = open(&simulated.after_power_cut(1));
         assert_eq!(file.heard(&hello(7, end(9, 0))), LastHeard::Successor(8));

@@ -89,7 +89,7 @@ impl Reporter {
         }
     }
 
-    /// Tells the operator if the node was started as a read replica, and is none.
+    /// Warns the operator if the node was started as a read replica, and is none.
     async fn check_role(&self, node: &Node) {
         if self.labels.contains_key(READ_REPLICA)
             && let Ok(status) = self.client.status(self.every).await

@@ -78,7 +78,7 @@ async fn fetch_inventory(node: &Node, other: NodeId) -> Option<(NodeId, Inventor
     Some((other, decode_or_default(reply.ok()?, Inventory::decode)?))
 }
 
-/// Returns the last entry of each range; the error says why the node cannot take part.
+/// Returns the last entry of each range; the error explains why the node cannot take part.
 fn compare(inventories: &BTreeMap<NodeId, Inventory>) -> Result<LastEntries, String> {
     const RECOVER: &str = "stop all nodes and give their directories to `genomdb cluster recover`";
     let last_entries = latest(inventories.values().map(|inventory| &inventory.last_entries));

@@ -41,7 +41,7 @@ pub(crate) struct Current {
     pub(super) listener: Mutex<Option<TcpListener>>,
     /// Has a receiver for each server that still has its socket.
     pub(super) servers: watch::Sender<()>,
-    /// The address that other nodes are told.
+    /// The address that is advertised to other nodes.
     advertised: String,
     id: RwLock<NodeId>,
     running: RwLock<Option<Arc<Running>>>,
@@ -178,7 +178,7 @@ impl Current {
             let transport = TcpTransport::new(book.clone(), stranger, options.clone(), runtime);
             let others = join(config, &mut who, &self.advertised, Arc::new(transport)).await?;
             others.iter().for_each(|peer| book.set(peer.node, &peer.address));
-            // Kept before the folder has an identity: then the node may be started without any address.
+            // Saved before the directory has an identity: then the node may be started without any address.
             peers = PeersFile::open(&path, who.node, &config.storage.disk)?;
             peers.keep(&others)?;
         }
@@ -221,7 +221,7 @@ impl Current {
         let owner_socket = node.owner_socket().ok_or(StorageError::Closed)?;
         match owner_socket.open().and_then(|socket| Server::local(socket, local_handler, ours, options)) {
             Ok(server) => shutdown.push(serve(server, self.servers.subscribe())),
-            // The node serves other machines in the first place, and not every file system has sockets.
+            // The node serves other machines above all, and not every file system has sockets.
             Err(error) => tracing::warn!(%error, "local processes cannot connect to the data directory"),
         }
         let (has_replicas, shutdown) = (AtomicBool::new(false), Mutex::new(shutdown));
@@ -244,7 +244,7 @@ fn serve(server: Server, serving: watch::Receiver<()>) -> oneshot::Sender<()> {
     shutdown
 }
 
-/// Returns the identity of the folder, or that of a new one, and whether the node founds a cluster.
+/// Returns the identity of the directory, or that of a new one, and whether the node founds a cluster.
 pub(crate) fn identity(config: &NodeConfig) -> Result<(DataDirectory, NodeIdentity, bool), StorageError> {
     let disk = config.storage.disk.as_ref();
     let directory = DataDirectory::open(&config.folder, disk)?;
@@ -337,7 +337,7 @@ pub(crate) async fn join(
     if config.labels.contains_key(READ_REPLICA) {
         client.expect_read_replicas().await?;
     }
-    // The time of the cluster: a folder that replaces a lost one is newer, whatever clock this machine has.
+    // The time of the cluster: a directory that replaces a lost one is newer, whatever clock this machine has.
     who.incarnation = client.config.clock.wall().0;
     let join = Join {
         node: (who.node.0 > 0).then_some(who.node),

@@ -98,7 +98,7 @@ impl Cluster {
         self.nodes[number - 1].as_ref().unwrap()
     }
 
-    /// Stops a node, changes its folder, and starts it again at its address, without those of other nodes.
+    /// Stops a node, changes its directory, and starts it again at its address, without those of other nodes.
     fn restart(&mut self, number: usize, meanwhile: impl FnOnce(&Path)) {
         let node = self.nodes[number - 1].take().unwrap();
         let listen = node.address().to_string();
@@ -157,7 +157,7 @@ impl Cluster {
     }
 }
 
-/// Asks until there is an answer.
+/// Retries until there is a response.
 #[track_caller]
 fn wait_for<T>(what: &str, mut send: impl FnMut() -> Option<T>) -> T {
     let wait = Wait::new();

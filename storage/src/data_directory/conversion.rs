@@ -1,4 +1,4 @@
-//! The switch from the plain files of a folder to their encrypted copies.
+//! The switch from the plain files of a directory to their encrypted copies.
 //!
 //! CRYPT-2: the change of `FORMAT` decides. Before it, an opening deletes the copies; after it, the plain files.
 
@@ -11,12 +11,12 @@ use super::{
 };
 use crate::{disk::Disk, error::StorageError, quarantine::remove_quarantined};
 
-/// The folder with the copy of the log, which is one segment. `wal/` may be a file system of its own.
+/// The directory with the copy of the log, which is one segment. `wal/` may be a file system of its own.
 pub(crate) const LOG_COPY: &str = "wal/encrypted";
-/// The folder with the copy of the state, under the names of a finished VACUUM.
+/// The directory with the copy of the state, under the names of a finished VACUUM.
 pub(crate) const STATE_COPY: &str = "state/encrypted";
 
-/// Makes the folder an encrypted one; the copies are complete and durable.
+/// Makes the directory an encrypted one; the copies are complete and durable.
 pub(crate) fn commit(directory: &Path, disk: &dyn Disk) -> Result<(), StorageError> {
     remove_quarantined(directory, disk)?;
     for (name, is_own) in [("cache", is_cache_file as fn(&str) -> bool), ("recovered", is_recovered)] {
@@ -41,7 +41,7 @@ pub(crate) fn settle(directory: &Path, disk: &dyn Disk) -> Result<(), StorageErr
         .map_err(failed)
 }
 
-/// Refuses a folder whose encrypted copies are not in place yet, for a process that cannot move them.
+/// Refuses a directory whose encrypted copies are not in place yet, for a process that cannot move them.
 pub(super) fn expect_settled(directory: &Path, disk: &dyn Disk) -> Result<(), StorageError> {
     if disk.keys().is_some() && disk.read_dir(&directory.join(STATE_COPY)).is_ok() {
         let reason = "its encryption is not finished; a process that may write to it has to open it";
@@ -77,7 +77,7 @@ fn move_file(name: &str, from: &Path, to: &Path, disk: &dyn Disk) -> io::Result<
 fn remove_directory(path: &Path, is_own: fn(&str) -> bool, disk: &dyn Disk) -> io::Result<()> {
     let Some(names) = list(path, disk)? else { return Ok(()) };
     names.iter().filter(|name| is_own(name)).try_for_each(|name| disk.remove(&path.join(name)))?;
-    // An empty folder does no harm, and may be a mount point.
+    // An empty directory does no harm, and may be a mount point.
     let _ignored = disk.remove_dir(path);
     Ok(())
 }

@@ -1,6 +1,6 @@
-//! Keeps two hosts from writing to one data folder on a shared file system.
+//! Keeps two hosts from writing to one data directory on a shared file system.
 //!
-//! Where locks reach all hosts, `LOCK` does so. Where each host has locks of its own, the folder belongs to the host
+//! Where locks reach all hosts, `LOCK` does so. Where each host has locks of its own, the directory belongs to the host
 //! that `HOST` names.
 
 use std::{
@@ -30,7 +30,7 @@ pub(super) fn is_other(host: &str) -> bool {
     !host.is_empty() && host != host_name()
 }
 
-/// Returns the error of a process that would write beside another host.
+/// Returns the error of a process that would write at the same time as another host.
 pub(super) fn refusal(directory: &Path, cause: &str) -> StorageError {
     let reason = format!(
         "{cause}. Only one host writes to a data directory: run `genomdb serve` there and use --host, or `genomdb pack` \
@@ -45,7 +45,7 @@ pub(crate) fn is_refusal(error: &StorageError) -> bool {
     matches!(error, StorageError::Io { source, .. } if source.kind() == io::ErrorKind::ResourceBusy)
 }
 
-/// Claims a folder for this host, if the locks of its file system do not reach the others.
+/// Claims a directory for this host, if the locks of its file system do not reach the others.
 pub(super) fn claim(directory: &Path) -> Result<(), StorageError> {
     let mounts = || fs::read_to_string("/proc/self/mounts").unwrap_or_default();
     match directory.canonicalize().is_ok_and(|path| has_local_locks(&mounts(), &path)) {

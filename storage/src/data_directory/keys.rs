@@ -1,4 +1,4 @@
-//! `KEYS`: the ids of all keys that the files of an encrypted folder may need.
+//! `KEYS`: the ids of all keys that the files of an encrypted directory may need.
 //!
 //! CRYPT-1: a key is listed before it is used, and the list is checked before the log or the state is read. So bytes
 //! that do not decrypt are damaged, and a wrong key is never taken for damage.
@@ -12,7 +12,7 @@ use crate::{disk::Disk, error::StorageError};
 
 pub(super) const NAME: &str = "KEYS";
 
-/// Checks that the disk has all keys of a folder, and none if it is not encrypted; returns their ids.
+/// Checks that the disk has all keys of a directory, and none if it is not encrypted; returns their ids.
 pub(crate) fn check(directory: &Path, disk: &dyn Disk) -> Result<Vec<KeyId>, StorageError> {
     let checked = match (check_format(directory, disk)?.is_encrypted, disk.keys()) {
         (false, None) => Ok(Vec::new()),
@@ -47,7 +47,7 @@ pub(crate) fn list_only_current(directory: &Path, disk: &dyn Disk) -> Result<(),
     disk.keys().map_or(Ok(()), |keys| write(directory, &[keys.current()], disk))
 }
 
-/// Decides whether a folder without `FORMAT` is encrypted: a new one is if the disk has keys.
+/// Decides whether a directory without `FORMAT` is encrypted: a new one is if the disk has keys.
 pub(super) fn initialize(directory: &Path, disk: &dyn Disk) -> Result<bool, StorageError> {
     let has = |name| read_if_present(&directory.join(name), disk).map(|text| text.is_some());
     if !has(NAME)? && !has("NODE")? {

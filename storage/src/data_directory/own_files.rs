@@ -1,4 +1,4 @@
-//! The names of the files that a data folder may delete or overwrite. Users keep others beside them.
+//! The names of the files that a data directory may delete or overwrite. Users keep others next to them.
 
 use std::{io, path::Path};
 
@@ -31,18 +31,18 @@ pub(super) fn is_recovered(name: &str) -> bool {
     ["0.redb", "0.sums", "new.redb", "new.sums", "NODE", "NODE.new"].contains(&name)
 }
 
-/// Whether a folder holds quarantined files.
+/// Whether a directory holds quarantined files.
 pub(crate) fn is_quarantine(name: &str) -> bool {
     name.strip_prefix("damaged-").is_some_and(is_number)
 }
 
-/// Refuses to make a data folder of one whose `LOCK` or `KEYS` another program wrote.
+/// Refuses to make a data directory of one whose `LOCK` or `KEYS` another program wrote.
 pub(super) fn expect_no_foreign_files(directory: &Path, disk: &dyn Disk) -> Result<(), StorageError> {
     let names = disk.read_dir(directory).unwrap_or_default();
     if names.iter().any(|name| name == "FORMAT") {
         return Ok(());
     }
-    // A process that is making the folder, or crashed meanwhile, has left its own.
+    // A process that is making the directory, or crashed meanwhile, has left its own.
     let is_own = |name: &str, text: &str| match name {
         "LOCK" => text.is_empty() || text.lines().take(2).filter(|line| is_number(line)).count() == 2,
         _ => text.lines().all(|line| is_hex(line, 16)),

@@ -1,4 +1,4 @@
-//! The socket in a data folder, by which processes of one user reach the one that has the folder open.
+//! The socket in a data directory, by which processes of one user connect to the one that has the directory open.
 
 use std::{
     ffi::OsStr,
@@ -19,23 +19,23 @@ const DRAFT: &str = "SOCKET.new";
 /// Bytes of a path that the address of a socket has room for, whatever the system.
 const PATH_BYTES_MAX: usize = 100;
 
-/// The entrance of a folder that this process holds: a socket, while it is open.
+/// The listener of a directory that this process holds: a socket, while it is open.
 #[derive(Debug)]
 pub(crate) struct OwnerSocket {
     directory: PathBuf,
-    /// Whether the entrance is shut for good: the socket in the folder is then another process's.
+    /// Whether this one is shut for good: the socket in the directory is then another process's.
     is_shut: Mutex<bool>,
 }
 
 impl OwnerSocket {
-    /// Returns the entrance of a folder whose lock this process has; removes the socket of a dead process.
+    /// Returns the socket of a directory whose lock this process has; removes the socket of a dead process.
     pub(super) fn new(directory: &Path) -> Self {
         let owner_socket = Self { directory: directory.to_owned(), is_shut: Mutex::new(false) };
         owner_socket.remove(NAME);
         owner_socket
     }
 
-    /// Listens; only processes of the same user may connect. To be called when the folder has been opened:
+    /// Listens; only processes of the same user may connect. To be called when the directory has been opened:
     /// the socket tells other processes that its files are up to date.
     pub(crate) fn open(&self) -> io::Result<UnixListener> {
         let is_shut = self.is_shut.lock();
@@ -60,22 +60,22 @@ impl OwnerSocket {
     }
 
     fn remove(&self, name: &str) {
-        // A socket that stays behind leads to no process, and is replaced.
+        // A socket that remains leads to no process, and is replaced.
         let _stays = fs::remove_file(self.directory.join(name));
     }
 }
 
-/// Whether the folder has a socket, also one that a dead process left.
+/// Whether the directory has a socket, also one that a dead process left.
 pub(crate) fn is_open(directory: &Path) -> bool {
     directory.join(NAME).try_exists().unwrap_or(false)
 }
 
-/// Checks whether a process listens in a folder, and lets this one connect.
+/// Checks whether a process listens in a directory, and lets this one connect.
 pub(crate) fn probe(directory: &Path) -> io::Result<()> {
     UnixStream::connect(SocketPath::to(directory)?.socket()).map(drop)
 }
 
-/// A path to a folder that is UTF-8, and short enough for the address of a socket.
+/// A path to a directory that is UTF-8, and short enough for the address of a socket.
 #[derive(Debug)]
 pub(crate) struct SocketPath {
     directory: PathBuf,
@@ -95,7 +95,7 @@ impl SocketPath {
         Ok(Self { directory: link, is_link: true })
     }
 
-    /// The path of the socket in the folder.
+    /// The path of the socket in the directory.
     pub(crate) fn socket(&self) -> PathBuf {
         self.directory.join(NAME)
     }

@@ -1,4 +1,4 @@
-//! The file system of this machine, read only, for folders that belong to another user.
+//! The file system of this machine, read only, for directories that belong to another user.
 
 use std::{
     fs::{File, OpenOptions},

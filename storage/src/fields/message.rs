@@ -1,4 +1,4 @@
-//! Messages between nodes: the same fields, as calls one behind the other.
+//! Messages between nodes: the same fields, as calls one after the other.
 
 use bytes::{BufMut as _, Bytes, BytesMut};
 

@@ -11,7 +11,7 @@ use super::{
 use crate::{disk::Disk, error::StorageError};
 
 impl Log {
-    /// Writes the votes and the live entries of all groups durably into one segment in an empty folder. The log's
+    /// Writes the votes and the live entries of all groups durably into one segment in an empty directory. The log's
     /// worker must not run.
     pub(crate) fn copy_to(&self, directory: PathBuf, disk: Arc<dyn Disk>) -> Result<(), StorageError> {
         let options = LogOptions { directory: directory.clone(), disk, ..self.options().clone() };

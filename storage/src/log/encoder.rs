@@ -15,7 +15,7 @@ use super::{
 };
 use crate::{log_id::LogId, range::RangeId};
 
-/// Size up to which payloads are copied behind their headers: a piece of its own costs the system more.
+/// Size up to which payloads are copied after their headers: a piece of its own costs the system more.
 const COPIED_BYTES_MAX: usize = 1024;
 
 /// Writes the records of a batch at the end of a segment; returns the offset at which they end, and the

@@ -179,8 +179,8 @@ impl Log {
         needed <= room || self.0.0.options.segment_bytes(needed, free()).is_ok()
     }
 
-    /// Bytes of disk that are missing, while that is why nothing is written. Everything asked for is
-    /// kept, answered when it is written, and tried again at [`Log::retry`] or the next request.
+    /// Bytes of disk that are missing, while that is why nothing is written. Everything requested is
+    /// kept, acknowledged when it is written, and tried again at [`Log::retry`] or the next request.
     pub(crate) fn full(&self) -> Option<u64> {
         self.memory().lock().full
     }
@@ -190,7 +190,7 @@ impl Log {
         self.wake();
     }
 
-    /// Tries again like [`Log::retry`], and returns after the attempt: [`Log::full`] then tells its result.
+    /// Tries again like [`Log::retry`], and returns after the attempt: [`Log::full`] then returns its result.
     pub(crate) async fn retried(&self) {
         let mut tried = self.0.0.tried.subscribe();
         // An attempt that has already begun may have found no space before there was some.
@@ -327,7 +327,7 @@ impl GroupLog {
         }
     }
 
-    /// Drops the entries behind `after`, all for `None`; in order with appended entries.
+    /// Drops the entries after `after`, all for `None`; in order with appended entries.
     ///
     /// # Errors
     ///

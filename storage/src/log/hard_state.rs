@@ -24,7 +24,7 @@ use crate::{
 
 const GROUP_BYTES: usize = 65;
 
-/// The state of a group after the records up to some place of the log.
+/// The state of a group after the records up to some position of the log.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 pub(super) struct HardState {
     pub(super) purged: Option<LogId>,

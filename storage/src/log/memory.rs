@@ -1,4 +1,4 @@
-//! The log's state in memory: the places of each group's entries, the newest payloads of all groups, and
+//! The log's state in memory: the locations of each group's entries, the newest payloads of all groups, and
 //! the requests that the worker has yet to write.
 
 use std::{
@@ -12,10 +12,10 @@ use bytes::Bytes;
 use super::{Done, Entry, LogState, Vote, record::record_bytes, writer::Writing};
 use crate::{disk::DiskFile, error::StorageError, log_id::LogId, range::RangeId};
 
-/// Bytes that an entry takes in the cache beside its payload.
+/// Bytes that an entry takes in the cache in addition to its payload.
 const CACHED_OVERHEAD_BYTES: u64 = 64;
 
-/// The place of an entry.
+/// The location of an entry.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(super) enum Location {
     /// The entry is not durable yet; its sequence number is never given to another one.
@@ -74,7 +74,7 @@ impl Request {
         if let Self::Append { entries, .. } = self { entries } else { &[] }
     }
 
-    /// Answers the caller that waits for the request.
+    /// Notifies the caller that waits for the request.
     pub(super) fn finish(self, result: &Result<(), StorageError>) {
         match self {
             Self::Append { done, .. } | Self::Vote { done, .. } | Self::Remove { done, .. } => {
@@ -93,7 +93,7 @@ pub(super) fn entry_bytes(entry: &Entry) -> u64 {
 /// A group.
 #[derive(Debug)]
 pub(super) struct Group {
-    /// Tells this life of the group from others of the same range, in this process.
+    /// Distinguishes this life of the group from others of the same range, in this process.
     pub(super) birth: u64,
     pub(super) purged: Option<LogId>,
     pub(super) vote: Option<Vote>,
@@ -104,7 +104,7 @@ pub(super) struct Group {
     bytes: u64,
     /// Index of the last entry that the state holds durably.
     flushed: u64,
-    /// Bytes of the entries behind `flushed`.
+    /// Bytes of the entries after `flushed`.
     unflushed_bytes: u64,
 }
 
@@ -204,7 +204,7 @@ impl Group {
         }
     }
 
-    /// Adds an entry behind the last one; its index was checked.
+    /// Adds an entry after the last one; its index was checked.
     pub(super) fn push(&mut self, index: u64, slot: Slot) {
         if self.slots.is_empty() {
             self.first = index;
@@ -216,7 +216,7 @@ impl Group {
         self.slots.push_back(slot);
     }
 
-    /// Drops the entries behind `after`; all for `None`.
+    /// Drops the entries after `after`; all for `None`.
     pub(super) fn truncate_after(&mut self, after: Option<u64>, segments: &mut Segments) {
         let retained = after.map_or(0, |after| (after + 1).saturating_sub(self.first));
         let retained = retained.min(self.slots.len() as u64) as usize;
@@ -376,7 +376,7 @@ impl Memory {
         self.unflushed.insert(range);
         for (entry, sequence) in entries.iter().zip(sequence..) {
             let next = group.next_index();
-            // Any other index would be read back as a log with a hole, or with two entries in a place.
+            // Any other index would be read back as a log with a hole, or with two entries at one index.
             assert!(
                 next.is_none_or(|next| next == entry.id.index),
                 "entry {} of range {range} appended where {next:?} belongs",
@@ -408,7 +408,7 @@ impl Memory {
         }
     }
 
-    /// Moves the requests of the inbox to `waiting`. Committed ids come behind the entries that they name;
+    /// Moves the requests of the inbox to `waiting`. Committed ids come after the entries that they name;
     /// alone they are no reason to write, unless the log is closing.
     pub(super) fn take_inbox(&mut self, waiting: &mut VecDeque<Request>) {
         waiting.extend(self.inbox.drain(..));

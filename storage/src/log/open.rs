@@ -1,4 +1,4 @@
-//! Reading the log when it is opened: the place of every live entry, and the state of every group.
+//! Reading the log when it is opened: the location of every live entry, and the state of every group.
 
 use std::{
     collections::BTreeMap,
@@ -24,14 +24,14 @@ use crate::{
     range::{NodeId, RangeId},
 };
 
-/// The content of a log folder, as read when the log is opened.
+/// The content of a log directory, as read when the log is opened.
 pub(super) struct Recovered {
     pub(super) groups: BTreeMap<RangeId, Group>,
     pub(super) segments: Segments,
     pub(super) tail: Tail,
 }
 
-/// The place where the log continues.
+/// The position at which the log continues.
 #[derive(Debug)]
 pub(super) struct Tail {
     /// Number of the segment that is begun next.
@@ -42,7 +42,7 @@ pub(super) struct Tail {
     pub(super) spares: Vec<u64>,
 }
 
-/// Reads the log of a folder; see [`Log::open`](super::Log::open).
+/// Reads the log of a directory; see [`Log::open`](super::Log::open).
 pub(super) fn open(
     options: &LogOptions,
     applied: &BTreeMap<RangeId, LogId>,
@@ -59,7 +59,7 @@ pub(super) fn open(
         }
         match Segment::open(options, number)? {
             Some(segment) => files.push(segment),
-            // The number is used again, since no later segment says that this one exists.
+            // The number is used again, since no later segment records that this one exists.
             None if Some(number) == last => break,
             None => return Err(missing(directory, number)),
         }
@@ -78,7 +78,7 @@ pub(super) fn open(
         };
         segments.insert(segment.header.number, file);
     }
-    // In a folder that is only read, nothing is acknowledged, so nothing has to be durable.
+    // In a directory that is only read, nothing is acknowledged, so nothing has to be durable.
     if let Some(last) = files.last().filter(|_| !disk.is_read_only()) {
         last.make_durable(replay.durable..previous_end)?;
     }
@@ -148,7 +148,7 @@ impl Segment {
     /// Makes records durable that were read here and may be in the system's memory alone.
     ///
     /// The process that wrote them died before its fsync, or of a failed one. From here on the records
-    /// count: they are applied, and a leader is told that they are there. They are written anew, because
+    /// count: they are applied, and a leader is informed that they are there. They are written anew, because
     /// after a failed fsync the system takes the old pages for clean.
     fn make_durable(&self, bytes: Range<u64>) -> Result<(), StorageError> {
         const PIECE_BYTES: u64 = 1 << 20;
@@ -171,7 +171,7 @@ impl Segment {
         StorageError::corrupt(&self.path, offset, "a record that was durable does not match its checksum")
     }
 
-    /// Checks that bad bytes at `damage` were never durable: no record behind them says so.
+    /// Checks that bad bytes at `damage` were never durable: no record after them marks them as durable.
     fn expect_torn(&self, damage: u64) -> Result<(), StorageError> {
         const WINDOW_BYTES: usize = 1 << 20;
         let mut window = vec![0; WINDOW_BYTES + HEADER_BYTES];
@@ -263,7 +263,7 @@ struct Replay {
 }
 
 impl Replay {
-    /// Applies a record; the error says why it cannot stand there.
+    /// Applies a record; the error explains why it cannot be there.
     fn apply(&mut self, header: &Header, payload: &[u8], location: Location) -> Result<(), String> {
         let range = RangeId(header.group);
         let id = LogId { term: header.term, index: header.index };

@@ -15,14 +15,14 @@ use super::{
 };
 use crate::{disk::DiskFile, error::StorageError, log_id::LogId, range::RangeId};
 
-/// Most bytes read at once, for entries that lie close to each other.
+/// Most bytes read at once, for entries that are close to each other.
 const SPAN_BYTES_MAX: u64 = 1 << 20;
 /// Most bytes of other groups between two entries that are still read together.
 const SPAN_GAP_BYTES_MAX: u64 = 32 << 10;
 
-/// An entry that lies only on the disk.
+/// An entry that is stored only on the disk.
 struct DiskEntry {
-    /// Number of the entry in the answer.
+    /// Number of the entry in the result.
     number: usize,
     segment: u64,
     offset: u64,
@@ -48,7 +48,7 @@ pub(super) fn entries(
     loop {
         let (mut entries, on_disk) = collect(shared, group, from, to, bytes_max)?;
         let Err(error) = read(shared, group.0, &mut entries, &on_disk) else { return Ok(entries) };
-        // Entries that were dropped during the read may have been written over: then their places differ.
+        // Entries that were dropped during the read may have been written over: then their locations differ.
         let (_, still) = collect(shared, group, from, to, bytes_max)?;
         let locations =
             |on_disk: &[DiskEntry]| -> Vec<_> { on_disk.iter().map(|l| (l.segment, l.offset)).collect() };
@@ -61,7 +61,7 @@ pub(super) fn entries(
     }
 }
 
-/// Returns the entries, those on the disk without their payloads, and the places of these payloads.
+/// Returns the entries, those on the disk without their payloads, and the locations of these payloads.
 fn collect(
     shared: &Shared,
     (range, birth): (RangeId, u64),

@@ -22,7 +22,7 @@ pub(super) const HEADER_BYTES: usize = 56;
 /// Records begin at multiples of this.
 pub(super) const ALIGNMENT: u64 = 8;
 
-/// Tag of a mark behind which nothing is written: the next segment is durable.
+/// Tag of a mark after which nothing is written: the next segment is durable.
 pub(super) const FOLLOWED: u8 = 1;
 
 /// The kind of a record.
@@ -39,7 +39,7 @@ pub(super) enum Kind {
     Vote,
     /// Entries up to term and index are committed.
     Committed,
-    /// Entries behind index are gone; all are if the tag is 0.
+    /// Entries after index are gone; all are if the tag is 0.
     Truncated,
     /// Entries up to term and index are gone.
     Purged,

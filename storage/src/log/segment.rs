@@ -96,7 +96,7 @@ pub(super) fn segment_salt(salt: u64, number: u64) -> u64 {
     xxh3_64_with_seed(&number.to_le_bytes(), salt)
 }
 
-/// Path of a segment in the folder of the log.
+/// Path of a segment in the directory of the log.
 pub(super) fn segment_path(directory: &Path, number: u64) -> PathBuf {
     directory.join(format!("{number:016x}.log"))
 }

@@ -37,7 +37,7 @@ fn options(disk: &SimulatedDisk, salt: u64) -> LogOptions {
     }
 }
 
-/// A log with its worker, which works when it is told to.
+/// A log with its worker, which works on demand.
 struct Running {
     log: Log,
     worker: Pin<Box<dyn Future<Output = Result<(), StorageError>>>>,
@@ -67,7 +67,7 @@ impl Running {
     }
 }
 
-/// The answer to a request, once it is given.
+/// The result of a request, once it is given.
 type Completion = Arc<Mutex<Option<Result<(), StorageError>>>>;
 
 fn completion() -> (Completion, Done) {

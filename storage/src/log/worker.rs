@@ -1,4 +1,4 @@
-//! The worker: takes the waiting requests, writes them, makes them durable with one fsync, and answers.
+//! The worker: takes the waiting requests, writes them, makes them durable with one fsync, and acknowledges them.
 
 use std::{
     collections::{BTreeMap, VecDeque},
@@ -47,7 +47,7 @@ impl Worker {
         Self { shared, writer, waiting: VecDeque::new(), oldest_needed: 0, wrote: false, sync_due: None }
     }
 
-    /// Runs until the log is closed or its last handle is dropped; then everything asked for is
+    /// Runs until the log is closed or its last handle is dropped; then everything requested is
     /// durable, and nothing remains that is not needed.
     ///
     /// # Errors
@@ -129,7 +129,7 @@ impl Worker {
         Ok(true)
     }
 
-    /// Begins the segment that [`Log::renew`](super::Log::renew) asks for; on a full disk, a later turn does.
+    /// Begins the segment that [`Log::renew`](super::Log::renew) requests; on a full disk, a later turn does.
     fn renew(&mut self) -> Result<(), StorageError> {
         if self.shared.memory.lock().renew_before < u64::MAX {
             return Ok(());
@@ -175,7 +175,7 @@ impl Worker {
         Ok(())
     }
 
-    /// Makes the first `count` requests, which are written, durable; publishes them, and answers them in order.
+    /// Makes the first `count` requests, which are written, durable; publishes them, and acknowledges them in order.
     fn complete(&mut self, count: usize) -> Result<(), StorageError> {
         self.sync_due = self.deferral(count);
         if self.sync_due.is_none() {
@@ -185,18 +185,18 @@ impl Worker {
         publish(&self.shared, &self.writer, self.waiting.iter().take(count));
         let idle = self.waiting.len() == count && !self.shared.memory.lock().has_inbox();
         if idle && self.sync_due.is_none() {
-            // No next batch would say that this one is durable. The mark is written before the answers, so
+            // No next batch would record that this one is durable. The mark is written before the acknowledgements, so
             // that acknowledged records are known as such.
             self.writer.mark_durable();
         }
-        // LOG-1: answered requests are durable, unless LOG-3 applies.
+        // LOG-1: acknowledged requests are durable, unless LOG-3 applies.
         for request in self.waiting.drain(..count) {
             request.finish(&Ok(()));
         }
         Ok(())
     }
 
-    /// On a full disk, writes purges ahead of the requests that they waited behind, so that segments go;
+    /// On a full disk, writes purges ahead of the requests that they were queued after, so that segments go;
     /// returns false if that frees no space.
     fn purge_ahead(&mut self) -> Result<bool, StorageError> {
         let mut ahead = Vec::new();
@@ -307,13 +307,13 @@ impl Worker {
 
 impl Drop for Worker {
     fn drop(&mut self) {
-        // Waiting requests are answered, however the worker ended.
+        // Waiting requests are completed, however the worker ended.
         self.stop(&StorageError::Closed);
         self.shared.tried.send_replace(u64::MAX);
     }
 }
 
-/// Notes in memory the end of the log and the places of the entries of a batch, which is durable.
+/// Notes in memory the end of the log and the locations of the entries of a batch, which is durable.
 fn publish<'a>(shared: &Shared, writer: &Writer, batch: impl Iterator<Item = &'a Request>) {
     let Some(current) = &writer.current else { return };
     let mut memory = shared.memory.lock();

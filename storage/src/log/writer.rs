@@ -42,14 +42,14 @@ pub(super) struct Segment {
     begin: u64,
     /// Size at which the segment is full.
     bytes_max: u64,
-    /// Whether a batch that did not fit left records behind the end: a later record would lead into them.
+    /// Whether a batch that did not fit left records after the end: a later record would lead into them.
     spoiled: bool,
 }
 
 /// A writer's free space and fsyncs.
 #[derive(Clone, Copy, Debug, Default)]
 pub(super) struct Writing {
-    /// Bytes that can be written before the disk is asked for more: it may refuse then.
+    /// Bytes that can be written before more is allocated: the disk may refuse then.
     pub(super) room_bytes: u64,
     /// Number of fsyncs of records, and the time that they took in all.
     pub(super) syncs: (u64, Duration),
@@ -166,7 +166,7 @@ impl Writer {
         Ok(())
     }
 
-    /// Writes a mark behind the last record that all records are durable, so that damage is told from a tail
+    /// Writes a mark after the last record that all records are durable, so that damage is distinguished from a tail
     /// that a crash cut off. The next record is written over the mark, which need not be durable itself.
     pub(super) fn mark_durable(&mut self) {
         let Some(segment) = &self.current else { return };
@@ -269,7 +269,7 @@ impl Writer {
         removed.map_err(|error| StorageError::io("remove log segment", path, error))
     }
 
-    /// Removes the files kept for use again, except for `spares_max` of them.
+    /// Removes the files retained for reuse, except for `spares_max` of them.
     pub(super) fn remove_spares(&mut self, spares_max: usize) {
         let LogOptions { directory, disk, .. } = &self.options;
         while self.tail.spares.len() > spares_max
@@ -304,7 +304,7 @@ fn note_followed(segment: &Segment) {
     }
 }
 
-/// Runs an fsync. Its error never counts as a full disk, whatever it says: trying again proves nothing.
+/// Runs an fsync. Its error never counts as a full disk, whatever its kind: trying again proves nothing.
 fn sync(sync: impl FnOnce() -> io::Result<()>) -> io::Result<()> {
     sync().map_err(io::Error::other)
 }

@@ -6,13 +6,13 @@ use thiserror::Error;
 
 use crate::range::NodeId;
 
-/// The reason for which a call has no answer.
+/// The reason for which a call has no response.
 #[derive(Clone, Debug, PartialEq, Eq, Error)]
 pub(crate) enum CallError {
     /// The address book has no such node.
     #[error("the address of node {0} is not known")]
     UnknownNode(NodeId),
-    /// There is no connection, or it ended before the answer came.
+    /// There is no connection, or it ended before the response came.
     #[error("{address} cannot be reached: {reason}")]
     Unreachable {
         /// The address that was called.
@@ -22,7 +22,7 @@ pub(crate) enum CallError {
         /// Whether the request may have been delivered.
         maybe_sent: bool,
     },
-    /// The peer answers and refuses the connection: another cluster, another version, another node.
+    /// The peer responds and refuses the connection: another cluster, another version, another node.
     #[error("{address} refused the connection: {reason}")]
     Refused {
         /// The address that was called.
@@ -36,17 +36,17 @@ pub(crate) enum CallError {
         /// The address that was called.
         address: String,
     },
-    /// No answer in time.
+    /// No response in time.
     #[error("{address} did not respond within {timeout:?}")]
     TimedOut {
         /// The address that was called.
         address: String,
-        /// The longest time that the caller wanted to wait.
+        /// The longest time that the caller was willing to wait.
         timeout: Duration,
         /// Whether the request may have been delivered.
         maybe_sent: bool,
     },
-    /// The request, or its answer, is larger than a message may be.
+    /// The request, or its response, is larger than a message may be.
     #[error("a {what} of {bytes} bytes is more than the {bytes_max} bytes of a message")]
     TooLarge {
         /// "request" or "response"; a response is refused after the request was handled.

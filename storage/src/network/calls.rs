@@ -1,24 +1,24 @@
-//! The calls of a connection that wait for their answers.
+//! The calls of a connection that wait for their responses.
 
 use bytes::Bytes;
 use tokio::sync::oneshot;
 
 use super::CallError;
 
-/// The channel for the answer to a call.
+/// The channel for the response to a call.
 pub(super) type ResponseSender = oneshot::Sender<Result<Bytes, CallError>>;
 
-/// A call that waits for its answer.
+/// A call that waits for its response.
 #[derive(Debug)]
 pub(super) struct Waiting {
-    /// The channel for its answer.
+    /// The channel for its response.
     pub(super) response: ResponseSender,
     /// Whether the request was handed to the connection.
     pub(super) sent: bool,
 }
 
-/// Calls that wait, by number: the place in the table and, in the upper half, the uses of that place so far,
-/// so that a late answer meets no other call.
+/// Calls that wait, by number: the slot in the table and, in the upper half, the uses of that slot so far,
+/// so that a late response meets no other call.
 #[derive(Debug, Default)]
 pub(super) struct Calls {
     slots: Vec<Slot>,
@@ -51,7 +51,7 @@ impl Calls {
         number(index, 0)
     }
 
-    /// Notes that a request goes out; false if nobody waits for its answer any more.
+    /// Notes that a request goes out; false if nobody waits for its response any more.
     pub(super) fn send(&mut self, call: u64) -> bool {
         match self.slot(call).and_then(|(_, slot)| slot.call.as_mut()) {
             Some(waiting) => {

@@ -20,7 +20,7 @@ use crate::range::NodeId;
 pub(super) struct Destination {
     /// "host:port", or "unix:path" of a socket on this machine.
     pub(super) address: Arc<str>,
-    /// The node that should answer there, if it is known.
+    /// The node that should listen there, if it is known.
     pub(super) node: Option<NodeId>,
     /// The lane of the link.
     pub(super) lane: Lane,
@@ -35,7 +35,7 @@ const NO_NODE: &str = "\
     no node listens at this port; if it is the HTTP port of a server, `--host` takes it, and its node \
     listens 80 ports lower unless `serve` was configured otherwise";
 
-/// Connects when there are requests to send and receives the answers, until the task is dropped.
+/// Connects when there are requests to send and receives the responses, until the task is dropped.
 pub(super) async fn run(shared: Arc<Shared>, destination: Destination) {
     let mut failures = 0_u32;
     loop {
@@ -57,7 +57,7 @@ pub(super) async fn run(shared: Arc<Shared>, destination: Destination) {
             )),
         };
         if failures == 0 {
-            // Logged once: until the node answers again, every heartbeat would fail in the same way.
+            // Logged once: until the node responds again, every heartbeat would fail in the same way.
             warn!(address, ?lane, ?failure, "a node does not respond");
         }
         shared.fail(&failure);
@@ -115,7 +115,7 @@ fn cause<'a>(error: &'a (dyn std::error::Error + 'static)) -> &'a dyn std::error
 fn refused(status: &Status) -> Failure {
     match status.code() {
         Code::FailedPrecondition => Failure::Refused(status.message().to_owned()),
-        // An HTTP server may not know the method, or ask for a token first, which nodes do not have.
+        // An HTTP server may not know the method, or request a token first, which nodes do not have.
         Code::Unimplemented | Code::Unauthenticated => Failure::Refused(NO_NODE.to_owned()),
         _ => Failure::Unreachable(words(status)),
     }

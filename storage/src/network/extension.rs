@@ -8,7 +8,7 @@ use tonic::{body::Body, codegen::http, transport::Channel};
 
 use super::{NetworkOptions, connector::endpoint};
 
-/// Answers the requests for all methods that the store does not have. It is called on the store's threads, and must move
+/// Serves the requests for all methods that the store does not have. It is called on the store's threads, and must move
 /// long work elsewhere.
 pub type Extension =
     Arc<dyn Fn(http::Request<Body>) -> BoxFuture<'static, http::Response<Body>> + Send + Sync>;

@@ -1,11 +1,11 @@
 //! Frames, each of which is one message of the HTTP/2 stream, and their codec.
 //!
-//! A frame is one packed run of requests, or of answers, until its bytes end:
+//! A frame is one packed run of requests, or of responses, until its bytes end:
 //!
 //! | bytes | what |
 //! |---|---|
-//! | 8 | number of the call, little-endian; the answer has that of its request |
-//! | 1 | kind: 0 the bytes asked or answered, 1 an answer too large to send (its size, 8 bytes) |
+//! | 8 | number of the call, little-endian; the response has that of its request |
+//! | 1 | kind: 0 the bytes of a request or response, 1 a response too large to send (its size, 8 bytes) |
 //! | 4 | length of the bytes, little-endian |
 //! | … | the bytes |
 //!
@@ -15,19 +15,19 @@ use bytes::{Buf, BufMut, Bytes};
 use tonic::Status;
 use tonic::codec::{Codec, DecodeBuf, Decoder, EncodeBuf, Encoder};
 
-/// The length of the header before the bytes of a request or answer.
+/// The length of the header before the bytes of a request or response.
 pub(super) const HEADER_BYTES: usize = 13;
 
 /// The kind of a message's bytes.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(super) enum Kind {
-    /// A request or an answer.
+    /// A request or a response.
     Body,
-    /// The answer is too large; the bytes are its size.
+    /// The response is too large; the bytes are its size.
     TooLarge,
 }
 
-/// A request or an answer.
+/// A request or a response.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub(super) struct Message {
     /// Number of the call within its connection.
@@ -45,7 +45,7 @@ impl Message {
     }
 }
 
-/// Messages of a frame that arrived, cut off one after the other as they are asked for: nothing is allocated
+/// Messages of a frame that arrived, cut off one after the other as they are needed: nothing is allocated
 /// for messages that a frame merely claims to hold.
 #[derive(Debug, Default)]
 pub(super) struct Messages(Bytes);

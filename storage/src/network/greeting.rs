@@ -1,6 +1,6 @@
 //! The greeting, with which both sides of a connection name themselves before anything else.
 //!
-//! The greeting travels as metadata of the stream. A side that does not accept it answers with the reason.
+//! The greeting travels as metadata of the stream. A side that does not accept it responds with the reason.
 //! Cluster 0 fits every cluster: it is that of a client or a joining node that has reached no node yet.
 
 use tonic::Status;
@@ -50,7 +50,7 @@ impl Greeting {
         }
     }
 
-    /// Reads the greeting of the other side; the error says what is wrong with it.
+    /// Reads the greeting of the other side; the error describes what is wrong with it.
     pub(super) fn read(metadata: &MetadataMap) -> Result<Self, String> {
         let protocol = number(metadata, PROTOCOL_KEY)?;
         if protocol != PROTOCOL {

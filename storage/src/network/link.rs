@@ -1,4 +1,4 @@
-//! One connection to a node for one lane: its requests, its answers and its failures.
+//! One connection to a node for one lane: its requests, its responses and its failures.
 
 use std::pin::Pin;
 use std::sync::Arc;
@@ -47,7 +47,7 @@ impl Link {
         &self.shared.address
     }
 
-    /// Queues a request at once; the future waits for its answer.
+    /// Queues a request at once; the future waits for its response.
     pub(super) fn call(
         &self,
         request: Bytes,
@@ -94,7 +94,7 @@ struct Ticket {
 }
 
 impl Ticket {
-    /// Notes that the call has its answer.
+    /// Notes that the call has its response.
     fn settle(&mut self) {
         self.done = true;
     }
@@ -102,7 +102,7 @@ impl Ticket {
     /// Gives the call up; returns whether the request was sent.
     fn give_up(&mut self) -> bool {
         self.done = true;
-        // A call that is gone counts as sent: its answer, or its failure, is on the way.
+        // A call that is gone counts as sent: its response, or its failure, is on the way.
         self.shared.state.lock().calls.take(self.call).is_none_or(|waiting| waiting.sent)
     }
 }
@@ -153,7 +153,7 @@ struct State {
     outgoing: Outgoing,
     /// Counts connections, so that the stream of an old one takes no requests meant for a new one.
     connection: u64,
-    /// Whether the greeting was answered, and requests may go out.
+    /// Whether the greeting was accepted, and requests may go out.
     open: bool,
     /// The failure for which calls are refused at present.
     down: Option<Failure>,
@@ -219,9 +219,9 @@ impl Shared {
         wake(sender);
     }
 
-    /// Hands out the answers of a frame; the error says what is wrong with it.
+    /// Hands out the responses of a frame; the error describes what is wrong with it.
     pub(super) fn deliver(&self, mut responses: Messages) -> Result<(), String> {
-        // Many answers share one lock, and callers are woken without it.
+        // Many responses share one lock, and callers are woken without it.
         const AT_ONCE: usize = 256;
         loop {
             let mut found = Vec::new();
@@ -233,7 +233,7 @@ impl Shared {
                         end = true;
                         break;
                     };
-                    // An answer that nobody waits for any more is dropped.
+                    // A response that nobody waits for any more is dropped.
                     found.extend(state.calls.take(response.call).map(|waiting| (waiting, response)));
                 }
             }

@@ -1,4 +1,4 @@
-//! A network whose answers a test makes up.
+//! A network whose responses a test makes up.
 
 use std::time::Duration;
 
@@ -8,7 +8,7 @@ use futures_util::future::BoxFuture;
 use super::{CallError, Lane, Transport};
 use crate::{range::NodeId, rpc::Peer};
 
-/// Answers each request by a function, which also gets the time that the caller waits.
+/// Handles each request by a function, which also gets the time that the caller waits.
 pub(crate) struct MockTransport<F>(pub(crate) F);
 
 impl<F> Transport for MockTransport<F>

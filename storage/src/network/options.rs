@@ -9,10 +9,10 @@ use super::ClusterTls;
 use crate::config::Config;
 use crate::range::NodeId;
 
-/// Changes a waiting time by chance; the chance is the caller's, so that a seed decides it.
+/// Changes a waiting time randomly; the randomness is the caller's, so that a seed decides it.
 pub(crate) type Jitter = Arc<dyn Fn(Duration) -> Duration + Send + Sync>;
 
-/// The identity of a process, which it tells its peers when a connection begins.
+/// The identity of a process, which it sends to its peers when a connection begins.
 #[derive(Debug, Default)]
 pub(crate) struct Identity {
     node: NodeId,
@@ -47,17 +47,17 @@ impl Identity {
 /// Limits of the network.
 #[derive(Clone)]
 pub(crate) struct NetworkOptions {
-    /// Bytes of one request or one answer; a larger one is refused.
+    /// Bytes of one request or one response; a larger one is refused.
     ///
     /// A peer can make this process allocate that much for one connection.
     ///
     /// Default: 64 MiB. Bounds: below 4 GiB, and the same on all nodes.
     pub(crate) message_bytes_max: usize,
-    /// Bytes of requests or answers packed into one frame; a larger one travels in a frame of its own.
+    /// Bytes of requests or responses packed into one frame; a larger one travels in a frame of its own.
     ///
     /// Default: 1 MiB.
     pub(crate) frame_bytes: usize,
-    /// Calls that wait for an answer on one connection; one more is refused as busy.
+    /// Calls that wait for a response on one connection; one more is refused as busy.
     ///
     /// Default: 65 536.
     pub(crate) calls_max: usize,
@@ -65,12 +65,12 @@ pub(crate) struct NetworkOptions {
     ///
     /// Default: 256 MiB.
     pub(crate) queue_bytes_max: usize,
-    /// Requests of one connection that are handled or whose answers wait to be sent; at the bound the
+    /// Requests of one connection that are handled or whose responses wait to be sent; at the bound the
     /// server reads no more of them.
     ///
     /// Default: 4096.
     pub(crate) requests_in_flight_max: usize,
-    /// Bytes of those requests; the same number bounds the bytes of those answers.
+    /// Bytes of those requests; the same number bounds the bytes of those responses.
     ///
     /// Default: 128 MiB.
     pub(crate) requests_in_flight_bytes_max: usize,
@@ -90,13 +90,13 @@ pub(crate) struct NetworkOptions {
     ///
     /// Default: 1 s.
     pub(crate) backoff_max: Duration,
-    /// The function that changes each backoff by chance, if there is one.
+    /// The function that changes each backoff randomly, if there is one.
     pub(crate) jitter: Option<Jitter>,
     /// The time after which a silent connection is pinged.
     ///
     /// Default: 5 s.
     pub(crate) keepalive_interval: Duration,
-    /// The time that the answer to a ping may take.
+    /// The time that the response to a ping may take.
     ///
     /// Default: 5 s.
     pub(crate) keepalive_timeout: Duration,

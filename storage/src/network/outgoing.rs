@@ -51,7 +51,7 @@ impl Outgoing {
         self.sender.take()
     }
 
-    /// Takes up to `bytes_max` bytes of messages that `select` still wants, or a single larger one.
+    /// Takes up to `bytes_max` bytes of messages that `select` still accepts, or a single larger one.
     pub(super) fn take_frame(
         &mut self,
         bytes_max: usize,

@@ -35,7 +35,7 @@ enum Stage {
     /// Stopping has not begun.
     #[default]
     Serving,
-    /// No new requests; those that are being handled are answered.
+    /// No new requests; those that are being handled are completed.
     Finishing,
     /// Connections break.
     Ended,
@@ -75,7 +75,7 @@ impl Server {
         Ok(Self { listener, handler, identity, options: Arc::new(options), extension: Arc::default() })
     }
 
-    /// Has the extension, once there is one, answer all other methods.
+    /// Has the extension, once there is one, serve all other methods.
     pub(crate) fn with_extension(self, extension: ExtensionSlot) -> Self {
         Self { extension, ..self }
     }
@@ -101,7 +101,7 @@ impl Server {
         }
     }
 
-    /// Serves until `shutdown`, then answers the requests that are being handled, for at most
+    /// Serves until `shutdown`, then completes the requests that are being handled, for at most
     /// [`shutdown_grace`](NetworkOptions::shutdown_grace).
     ///
     /// If the future is dropped before that, all connections break.

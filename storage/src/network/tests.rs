@@ -1,4 +1,4 @@
-//! Tests of the network: real sockets on the loopback, handlers that wait for what the test says.
+//! Tests of the network: real sockets on the loopback, handlers that wait for a signal of the test.
 
 mod calls;
 mod failures;
@@ -46,7 +46,7 @@ fn echo() -> Arc<dyn Handler> {
     handling(|_, request| std::future::ready(request).boxed())
 }
 
-/// A node that serves until it is told to stop, or is dropped: killed.
+/// A node that serves until it is stopped, or is dropped: killed.
 struct Peer {
     address: SocketAddr,
     stop: Option<oneshot::Sender<()>>,

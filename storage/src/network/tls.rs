@@ -95,7 +95,7 @@ impl ClusterTls {
         Ok(Box::new(stream))
     }
 
-    /// Checks the node behind a new connection; `None` if it has no TLS, and need not.
+    /// Checks the node at the other end of a new connection; `None` if it has no TLS, and need not.
     pub(super) async fn connect(&self, stream: TcpStream) -> io::Result<Option<Box<dyn Stream>>> {
         let connector = self.configs.read().1.clone();
         let error = match connector.connect(name(), stream).await {
@@ -191,7 +191,7 @@ fn read(directory: &Path) -> Result<(TlsAcceptor, TlsConnector), StorageError> {
         WebPkiClientVerifier::builder_with_provider(Arc::clone(&roots), Arc::clone(&provider)).build();
     let verifier = verifier.map_err(|error| invalid(Tls::AUTHORITY_FILE, &error))?;
     if let Some((own, intermediates)) = chain.split_first() {
-        // Others would refuse it, and say less.
+        // Others would refuse it, and explain less.
         let verified = verifier.verify_client_cert(own, intermediates, rustls::pki_types::UnixTime::now());
         verified.and_then(|_| check_name(own)).map_err(|error| invalid(Tls::CERTIFICATE_FILE, &error))?;
     }

@@ -1,4 +1,4 @@
-//! The identity of a data folder: written when the folder is created, and when the node loses its state.
+//! The identity of a data directory: written when the directory is created, and when the node loses its state.
 
 use std::{io, path::Path};
 
@@ -7,18 +7,18 @@ use crate::{data_directory::write_text, disk::Disk, error::StorageError, range::
 /// The most bytes that are read of `NODE`.
 const TEXT_BYTES_MAX: u64 = 1024;
 
-/// The node that a folder belongs to, and its cluster.
+/// The node that a directory belongs to, and its cluster.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) struct NodeIdentity {
     pub(crate) node: NodeId,
     /// A random number that all nodes of a cluster share.
     pub(crate) cluster: u64,
-    /// The time at which the folder got its state, in ms since 1970: a node that lost it gets a higher one.
+    /// The time at which the directory got its state, in ms since 1970: a node that lost it gets a higher one.
     pub(crate) incarnation: u64,
 }
 
 impl NodeIdentity {
-    /// Reads `NODE` in a data folder; `None` if the folder is new.
+    /// Reads `NODE` in a data directory; `None` if the directory is new.
     pub(crate) fn read(directory: &Path, disk: &dyn Disk) -> Result<Option<Self>, StorageError> {
         let path = directory.join("NODE");
         let failed = |error| StorageError::io("read", &path, error);

@@ -12,7 +12,7 @@ use crate::{
     runtime::Runtime,
 };
 
-/// Election timeouts after which a voter that has not answered is taken to be down.
+/// Election timeouts after which a voter that has not responded is taken to be down.
 const SILENT_TIMEOUTS_MAX: u32 = 2;
 
 impl Node {
@@ -46,7 +46,7 @@ impl Node {
     }
 }
 
-/// Returns the voter to lead next: the furthest ahead of those that answer. `None` if these, and the leader
+/// Returns the voter to lead next: the furthest ahead of those that respond. `None` if these, and the leader
 /// if it can vote, are too few to elect it: a leader that hands over serves nothing any more, not even reads.
 fn successor(
     lead: &Lead,

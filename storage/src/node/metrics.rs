@@ -1,17 +1,17 @@
-//! Figures of a node, for its operator.
+//! Metrics of a node, for its operator.
 
 use std::{sync::atomic::Ordering, time::Duration};
 
 use super::Node;
 
-/// Figures that a node has of itself.
+/// The metrics of a node.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 pub struct NodeMetrics {
     /// Replicas that it has.
     pub replicas: usize,
     /// Ranges that it leads.
     pub led: usize,
-    /// Entries that the follower furthest behind lacks, over all ranges that the node leads.
+    /// Entries that the slowest follower lacks, over all ranges that the node leads.
     pub follower_lag: u64,
     /// Changes of leader among its replicas, since the process began.
     pub leader_changes: u64,
@@ -19,7 +19,7 @@ pub struct NodeMetrics {
     pub log_syncs: u64,
     /// The total time of these syncs.
     pub log_sync_time: Duration,
-    /// Bytes that are free on the disk of the data folder.
+    /// Bytes that are free on the disk of the data directory.
     pub disk_free_bytes: u64,
 }
 

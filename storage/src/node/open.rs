@@ -1,4 +1,4 @@
-//! Opening a data folder: every acknowledged write is in the state or in the log behind it.
+//! Opening a data directory: every acknowledged write is in the state or in the log after it.
 
 mod encrypt;
 mod read_only;
@@ -44,7 +44,7 @@ use crate::{
 /// Bytes of entries that are applied in one transaction.
 const REPLAY_BYTES: u64 = 8 << 20;
 
-/// An open folder: nothing runs yet, but its state can be read.
+/// An open directory: nothing runs yet, but its state can be read.
 #[derive(Debug)]
 pub(crate) struct Opened {
     pub(crate) identity: NodeIdentity,
@@ -77,7 +77,7 @@ pub(crate) fn sole_group(node: NodeId, id: RangeId, space: Space, keys: KeyRange
 }
 
 impl Opened {
-    /// Opens a folder, creating it if absent: then it gets the identity `new`, and `founds` says whether it
+    /// Opens a directory, creating it if absent: then it gets the identity `new`, and `founds` decides whether it
     /// is the first node of a cluster or waits to be given replicas.
     pub(crate) fn open(
         directory: DataDirectory,
@@ -104,7 +104,7 @@ impl Opened {
             (None, _) => {
                 let absent = if founds { IfAbsent::First } else { IfAbsent::Empty };
                 let store = open_store(&directory, &config, new.node, absent)?;
-                // Written behind the state: a folder with an identity has a state.
+                // Written after the state: a directory with an identity has a state.
                 new.write(&path, disk)?;
                 (new, store)
             }
@@ -160,7 +160,7 @@ impl Opened {
         replay(&self.store, &self.log)
     }
 
-    /// Makes a node of the open folder; its groups and workers are not running yet.
+    /// Makes a node of the open directory; its groups and workers are not running yet.
     pub(crate) fn into_node(
         self,
         transport: Arc<dyn Transport>,
@@ -211,7 +211,7 @@ impl Opened {
         (node, self.log_worker, worker)
     }
 
-    /// Closes a folder that nothing was written to.
+    /// Closes a directory that nothing was written to.
     pub(crate) fn close(&self) {
         self.store.close();
     }
@@ -258,7 +258,7 @@ fn replay_group(store: &Store, log: &Log, group: &Group) -> Result<bool, Storage
     Ok(is_any)
 }
 
-/// The index behind the last entry.
+/// The index after the last entry.
 fn next_index(log: &GroupLog) -> u64 {
     log.state().last.map_or(0, |last| last.index + 1)
 }
@@ -280,7 +280,7 @@ fn payload(entry: log::Entry) -> Result<(LogId, Payload), StorageError> {
 fn log_options(directory: &DataDirectory, config: &Config) -> LogOptions {
     /// Newest segments whose entries may stay.
     const RETAINED_SEGMENTS: u64 = 4;
-    /// Entries kept in memory for followers and for applying.
+    /// Entries cached in memory for followers and for applying.
     const CACHE_BYTES: u64 = 32 << 20;
     LogOptions {
         directory: directory.wal(),
@@ -300,7 +300,7 @@ fn log_options(directory: &DataDirectory, config: &Config) -> LogOptions {
 /// The meaning of a missing state file.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 enum IfAbsent {
-    /// The folder is that of a new cluster.
+    /// The directory is that of a new cluster.
     First,
     /// The node waits to be given replicas.
     Empty,

@@ -25,7 +25,7 @@ fn locks(found: Vec<ObservedLock>) -> Vec<Lock> {
         .collect()
 }
 
-/// Answers a query from a view.
+/// Evaluates a query from a view.
 pub(crate) fn run(view: &View, space: Space, query: &Query, now: Timestamp) -> Result<Reply, StorageError> {
     Ok(match query {
         Query::Values(keys) => {
@@ -107,7 +107,7 @@ fn find(
 }
 
 impl Node {
-    /// Answers a query of a range from what is applied here.
+    /// Evaluates a query of a range from what is applied here.
     pub(super) async fn query(&self, range: RangeId, version: u64, query: Query) -> Result<Reply, Failure> {
         let now = self.shared.config.clock.wall();
         let check = !self.shared.config.sabotage.no_version_check;
@@ -135,7 +135,7 @@ impl Node {
         self.failure(error)
     }
 
-    /// Returns the changes of `keys` behind the entry `after`; waits for a change, up to `wait`.
+    /// Returns the changes of `keys` after the entry `after`; waits for a change, up to `wait`.
     pub(super) async fn watch(
         &self,
         range: RangeId,
@@ -152,10 +152,10 @@ impl Node {
             return Ok(Reply::Bytes(encode_events(&events.map_err(|missed| compacted(missed.floor))?)));
         }
         let group = self.use_group(range).await?;
-        // Only the leader answers: another replica may have applied less, and a watcher that moves between
+        // Only the leader responds: another replica may have applied less, and a watcher that moves between
         // replicas must not go back.
         group.barrier().await?;
-        // A position beyond the log is from before a restore. Raft's figure may be a moment behind the state.
+        // A position beyond the log is from before a restore. Raft's metric may briefly lag behind the state.
         if after > group.applied()
             && let Some(row) = self.store().group(range).map_err(|error| self.failure(error))?
             && after > row.applied.index

@@ -70,7 +70,7 @@ fn floor(group: &Group) -> Option<crate::log_id::LogId> {
 }
 
 impl Node {
-    /// Starts the node of an open folder; if that fails, the folder is released.
+    /// Starts the node of an open directory; if that fails, the directory is released.
     ///
     /// To be called within the runtime that then drives the node.
     pub(crate) async fn start(
@@ -166,7 +166,7 @@ impl Node {
     /// Waits until a node that is alone leads its ranges, unless its disk is full: then it cannot vote.
     pub(crate) async fn lead_alone(&self) -> Result<(), StorageError> {
         for group in self.groups() {
-            // `is_alone` may wait too: a group answers nothing while it waits for its vote to be written.
+            // `is_alone` may wait too: a group does not respond while it waits for its vote to be written.
             let leads = async { !group.is_alone().await || group.wait_leads(LEAD_TIMEOUT).await };
             let mut leading = std::pin::pin!(leads);
             let leads = loop {
@@ -228,13 +228,13 @@ impl Node {
         Ok(())
     }
 
-    /// Stops everything, with a last checkpoint, and releases the folder.
+    /// Stops everything, with a last checkpoint, and releases the directory.
     pub(crate) async fn stop(&self) -> Result<(), StorageError> {
         if self.stopping.swap(true, std::sync::atomic::Ordering::AcqRel) {
             return Ok(());
         }
         self.shared.applier.give_up();
-        // A vacuum ends at its next step; until then it writes to the folder.
+        // A vacuum ends at its next step; until then it writes to the directory.
         let _ended = self.vacuums.running.lock().await;
         let groups: Vec<_> = std::mem::take(&mut *self.replicas.write()).running.into_values().collect();
         for group in &groups {
@@ -248,7 +248,7 @@ impl Node {
         }
         let durable = self.shared.applier.checkpoint().await;
         if let Ok(durable) = &durable {
-            // LOG-2: the log gives up only what a durable checkpoint reaches.
+            // LOG-2: the log gives up only what a durable checkpoint covers.
             for (range, group) in durable {
                 let Some(applied) = floor(group) else { continue };
                 // If the log has stopped, the next opening reads these entries.
@@ -278,7 +278,7 @@ impl Node {
             match worker {
                 #[cfg(not(simulation))]
                 WorkerHandle::Thread(thread) => {
-                    // The worker was told to stop, and answered that it did.
+                    // The worker was ordered to stop, and confirmed that it did.
                     let _panicked = thread.join();
                 }
                 #[cfg(simulation)]

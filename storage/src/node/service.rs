@@ -1,4 +1,4 @@
-//! Answering requests of clients and of other nodes.
+//! Handling requests of clients and of other nodes.
 
 use std::{
     collections::BTreeMap,
@@ -75,7 +75,7 @@ impl Node {
         self.respond(request).await
     }
 
-    /// Answers a request.
+    /// Handles a request.
     pub(crate) async fn respond(&self, request: Request) -> Result<Reply, Failure> {
         if request.is_for_data() {
             // A sole voter needs no message of another node to serve.
@@ -199,7 +199,7 @@ impl Node {
         self.propose_for(Purpose::Store, range, proposal).await
     }
 
-    /// Waits, once in the node's life, until another node has told the time: by a wrong clock, a new leader
+    /// Waits, once in the node's life, until another node has reported the time: by a wrong clock, a new leader
     /// could remove values and sessions that have not expired.
     async fn wait_for_time(&self) {
         const TIMEOUT: Duration = Duration::from_secs(2);

@@ -1,6 +1,6 @@
 //! Putting idle replicas to sleep, and waking them for a request or a message.
 //!
-//! The placement driver wakes those that nobody asks for: when a leader is gone, or a follower is back.
+//! The placement driver wakes those that nobody uses: when a leader is gone, or a follower is back.
 
 use std::sync::{Arc, atomic::Ordering};
 
@@ -52,7 +52,7 @@ impl Node {
         if let Ok(group) = self.group(range)
             && group.leads()
         {
-            // A leader takes no writes until a quorum has answered it again.
+            // A leader takes no writes until a quorum has responded to it again.
             let _ignored =
                 Runtime::timeout(self.shared.config.raft.heartbeat_interval, group.barrier()).await;
         }

@@ -117,7 +117,7 @@ async fn a_malformed_proposal_is_refused_before_it_is_in_the_log() {
     node.stop().await.unwrap();
 }
 
-/// The groups of such a node answer nothing before there is space for their votes.
+/// The groups of such a node do not respond before there is space for their votes.
 #[tokio::test]
 async fn a_node_that_begins_on_a_full_disk_does_not_wait_to_lead() {
     let disk = SimulatedDisk::new();
@@ -163,7 +163,7 @@ async fn a_turn_removes_all_values_whose_time_is_over() {
     node.stop().await.unwrap();
 }
 
-/// A node is drained while it is behind with applying.
+/// A node is drained while it lags in applying.
 #[tokio::test]
 async fn a_replica_that_is_removed_applies_nothing_more() {
     let node = alone(&SimulatedDisk::new()).await;
@@ -189,7 +189,7 @@ async fn a_replica_that_is_removed_applies_nothing_more() {
     while node.group(RANGE).is_ok() {
         tokio::time::sleep(wait.next_pause("the replica does not proceed")).await;
     }
-    // Long enough for the removal to ask for its turn, if it does not wait.
+    // Long enough for the removal to request its turn, if it does not wait.
     for _ in 0..1000 {
         tokio::task::yield_now().await;
     }
@@ -396,7 +396,7 @@ async fn a_replica_that_a_full_disk_holds_up_runs_once_there_is_space() {
     node.stop().await.unwrap();
 }
 
-/// The log is told to drop these entries, but a power cut may come before it has.
+/// The log is ordered to drop these entries, but a power cut may come before it has.
 #[tokio::test]
 async fn a_log_gives_up_what_a_snapshot_shows_to_be_no_part_of_it() {
     let source = alone(&SimulatedDisk::new()).await;

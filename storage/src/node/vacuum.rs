@@ -36,7 +36,7 @@ pub(super) struct Vacuums {
 }
 
 impl Node {
-    /// Starts the vacuum of a new ticket; answers [`Reply::Done`] until it has ended, and then with its results.
+    /// Starts the vacuum of a new ticket; returns [`Reply::Done`] until it has ended, and then its results.
     pub(super) fn vacuum_of(&self, ticket: u64, everywhere: bool) -> Result<Reply, Failure> {
         let mut tickets = self.vacuums.tickets.lock();
         if let Some((_, results)) = tickets.iter().find(|(known, _)| *known == ticket) {

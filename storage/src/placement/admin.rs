@@ -32,19 +32,19 @@ pub struct Join {
     pub address: String,
     /// Labels of the node's location, such as `zone=a`.
     pub labels: BTreeMap<String, String>,
-    /// Number of the data folder; see [`NodeReport::incarnation`](super::NodeReport::incarnation).
+    /// Number of the data directory; see [`NodeReport::incarnation`](super::NodeReport::incarnation).
     pub incarnation: u64,
 }
 
 impl Driver {
     /// Admits a new node, or a known one that begins again, perhaps at another address or with an empty disk.
     ///
-    /// Returns the node's number, and the number of the change that must be saved before the node is told.
+    /// Returns the node's number, and the number of the change that must be saved before the node is notified.
     ///
     /// # Errors
     ///
     /// If the number or the address is that of another node that is alive, or may be, if the node was
-    /// removed, or if its data folder is older than its last one.
+    /// removed, or if its data directory is older than its last one.
     pub fn join(&mut self, join: Join, now: Timestamp) -> Result<(NodeId, u64), PlacementError> {
         check_fields(&join.address, &join.labels)?;
         let id = join.node.unwrap_or_else(|| self.number(&join, now));
@@ -89,7 +89,7 @@ impl Driver {
         if is_live || self.is_warm(now) { Ok(is_live) } else { Err(PlacementError::JustBegun) }
     }
 
-    /// Returns the number for a node without one: the next, or its earlier number if the answer was lost or its
+    /// Returns the number for a node without one: the next, or its earlier number if the response was lost or its
     /// join was interrupted.
     fn number(&self, join: &Join, now: Timestamp) -> NodeId {
         let mut members = self.registry.nodes.values().filter(|node| node.state != NodeState::Removed);
@@ -354,7 +354,7 @@ impl Driver {
         }
     }
 
-    /// Returns the replicas that are behind, of all ranges whose leaders report.
+    /// Returns the replicas that lag, of all ranges whose leaders report.
     pub fn lags(&self, now: Timestamp) -> Vec<Lag> {
         let ranges = self.registry.ranges.keys();
         let reported = ranges.filter_map(|range| self.memory.fresh(*range, &self.registry.settings, now));

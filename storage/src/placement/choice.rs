@@ -126,7 +126,7 @@ impl Driver {
         self.failed_builds.get(&(range, node)).is_some_and(|failed| since(now, *failed) < timeout)
     }
 
-    /// Chooses `count` of the candidates to vote beside `base`, within the limits; all or none.
+    /// Chooses `count` of the candidates to vote along with `base`, within the limits; all or none.
     pub(crate) fn choose(
         &self,
         range: &RangeMemory,

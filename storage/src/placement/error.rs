@@ -55,7 +55,7 @@ pub enum PlacementError {
         /// The address.
         address: String,
     },
-    /// The data folder is older than the one that the node last came with.
+    /// The data directory is older than the one that the node last came with.
     #[error("node {node} comes with a data directory older than its last one")]
     OldIncarnation {
         /// The node.
@@ -67,7 +67,7 @@ pub enum PlacementError {
         /// The node.
         node: NodeId,
     },
-    /// The driver still lacks reports of nodes that it needs for an answer.
+    /// The driver still lacks reports of nodes that it needs for a response.
     #[error("the placement driver has only just begun; try again")]
     JustBegun,
     /// The node still holds replicas.

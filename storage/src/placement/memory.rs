@@ -43,7 +43,7 @@ pub(crate) struct NodeMemory {
     given_up: BTreeMap<RangeId, Timestamp>,
     /// Replicas that memberships name here and the node lacks, with the time since when.
     missing: BTreeMap<RangeId, Timestamp>,
-    /// The missing replicas that were in the node's former data folder, or were given up.
+    /// The missing replicas that were in the node's former data directory, or were given up.
     lost: BTreeSet<RangeId>,
 }
 
@@ -70,7 +70,7 @@ pub(crate) struct RangeMemory {
 pub(crate) enum Health {
     /// The voter is heard and up to date.
     Current,
-    /// The voter is heard and behind.
+    /// The voter is heard but lags.
     Behind,
     /// The voter has not been heard for this long.
     Silent(Duration),
@@ -136,7 +136,7 @@ impl Memory {
         }
     }
 
-    /// Stores a node's report; `emptied` says that the node has another data folder than before. Returns whether it
+    /// Stores a node's report; `emptied` means that the node has another data directory than before. Returns whether it
     /// was time to look at all its replicas.
     pub(crate) fn observe_node(
         &mut self,
@@ -147,7 +147,7 @@ impl Memory {
     ) -> bool {
         let Update { mut report, base, removed, .. } = update;
         let node = report.node;
-        // A report of the same data folder may be from before the loss. If such reports go on, nothing was
+        // A report of the same data directory may be from before the loss. If such reports go on, nothing was
         // lost.
         let is_recent = |when: &Timestamp| since(now, *when) <= registry.settings.shown_after();
         self.losses.retain(|lost, when| *lost != node || !emptied && is_recent(when));
@@ -285,7 +285,7 @@ impl Memory {
             return Health::Silent(self.silent(node, now));
         }
         if let Some(follower) = range.report.followers.get(&node) {
-            // A leader does not know the answers of its followers to the leader before.
+            // A leader does not know the responses of its followers to the leader before.
             let silent = follower.silent.unwrap_or_else(|| since(now, range.led_since));
             if silent > settings.suspect_after {
                 return Health::Silent(silent);

@@ -26,7 +26,7 @@ impl Driver {
         members.all(|node| self.memory.nodes.get(&node.id).is_some_and(|memory| memory.sends_updates))
     }
 
-    /// Merges a range into the one on its left; the error says why not.
+    /// Merges a range into the one on its left; the error gives the reason.
     pub(crate) fn merge(&mut self, id: RangeId, now: Timestamp) -> Result<(), String> {
         let range = self.ready(id, now).map_err(|error| error.to_string())?;
         if range.report.bytes > FROZEN_BYTES_MAX {

@@ -54,7 +54,7 @@ pub(super) struct Group {
     pub(super) committed: u64,
     pub(super) leader: Option<NodeId>,
     pub(super) bytes: u64,
-    /// The last entry that each replica acknowledged to the present leader, and the time of its answer.
+    /// The last entry that each replica acknowledged to the present leader, and the time of its response.
     progress: BTreeMap<NodeId, (u64, Option<u64>)>,
 }
 
@@ -81,7 +81,7 @@ pub(super) struct Model {
     pub(super) store: BTreeMap<Key, Value>,
     pub(super) driver: Driver,
     driver_term: u64,
-    /// Number of the present driver, to tell its changes from those of earlier ones.
+    /// Number of the present driver, to distinguish its changes from those of earlier ones.
     driver_number: u64,
     mail: BTreeMap<(u64, u64), Mail>,
     sent: u64,
@@ -222,7 +222,7 @@ impl Model {
 
     /// Checks that no copy is given up whose node is only silent for a moment.
     fn check_repairs(&self) {
-        /// Far less than the driver's patience, since the driver's knowledge is some seconds old.
+        /// Far less than the driver's timeout, since the driver's knowledge is some seconds old.
         const MOMENT_MS: u64 = 10_000;
         let Driver { registry, memory, operators, .. } = &self.driver;
         for (id, operator) in operators.iter().filter(|(_, operator)| operator.started == self.time()) {

@@ -35,7 +35,7 @@ pub(crate) enum Task {
     Follow(NodeId),
     /// This learner receives the log no more.
     Tidy(NodeId),
-    /// The node `to` leads, in place of `from`.
+    /// The node `to` leads, instead of `from`.
     Leader { from: NodeId, to: NodeId },
     /// The range is cut in two; the id of the child is known once its reservation is durable.
     Split { version: u64, at: Option<Key>, child: Option<RangeId> },
@@ -66,7 +66,7 @@ impl Operator {
         }
     }
 
-    /// Returns whether the operator wants a replica on this node.
+    /// Returns whether the operator targets a replica on this node.
     pub(crate) fn targets(&self, node: NodeId) -> bool {
         self.task == Task::Follow(node) || matches!(&self.task, Task::Voters(goal) if goal.contains(&node))
     }

@@ -8,9 +8,9 @@ use crate::{
     range::{NodeId, RangeDescriptor, RangeId},
 };
 
-/// One step, given to a node in the answer to its report; a later report shows whether it is done.
+/// One step, given to a node in the response to its report; a later report shows whether it is done.
 ///
-/// An order is never answered and may be dropped for any reason; it is given again while it is needed.
+/// An order is never acknowledged and may be dropped for any reason; it is given again while it is needed.
 /// Its guards (`incarnation`, `configuration`, `term`, `version`) name the state that the driver knew: a
 /// node in another state must refuse. So an order that comes late does nothing.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -65,7 +65,7 @@ pub enum Order {
     /// To the leader: make these nodes, and no others, the voters, by a joint membership; voters that
     /// are not among them leave altogether, not as learners. Also finishes a joint membership.
     ///
-    /// The leader must ask [`voters_are_safe`] with its own report of that moment, and refuse if the answer
+    /// The leader must call [`voters_are_safe`] with its own report of that moment, and refuse if the result
     /// is no: a node may have died since the driver decided.
     ChangeVoters {
         /// The range.
@@ -115,7 +115,7 @@ impl Order {
 /// Returns whether a range keeps a quorum of voters that are heard and up to date, before, during and after
 /// its voters become `voters`; `report` is the present knowledge of its leader `leader`.
 ///
-/// The driver asks before it gives [`Order::ChangeVoters`], the leader before it obeys.
+/// The driver checks before it gives [`Order::ChangeVoters`], the leader before it obeys.
 pub fn voters_are_safe(
     report: &RangeReport,
     leader: NodeId,
@@ -147,7 +147,7 @@ pub struct Knowledge {
     pub configuration: u64,
     /// The `configuration` of its [`Order::CreateReplica`], or 0 for a replica that was born with its range.
     pub made_under: u64,
-    /// Newest term in which the replica has voted or was told of a leader.
+    /// Newest term in which the replica has voted or heard of a leader.
     pub term: u64,
     /// Whether the replica has no data yet.
     pub is_empty: bool,

@@ -19,7 +19,7 @@ pub struct NodeRecord {
     pub labels: BTreeMap<String, String>,
     /// The use of the node.
     pub state: NodeState,
-    /// Number of its data folder; see [`NodeReport::incarnation`](super::NodeReport::incarnation).
+    /// Number of its data directory; see [`NodeReport::incarnation`](super::NodeReport::incarnation).
     pub incarnation: u64,
 }
 

@@ -12,11 +12,11 @@ use crate::range::{NodeId, RangeDescriptor, RangeId};
 pub struct NodeReport {
     /// Number of the node.
     pub node: NodeId,
-    /// Number of the data folder: it grows when the node begins with an empty folder (say, the time when the
-    /// folder was made), and stays through restarts.
+    /// Number of the data directory: it grows when the node begins with an empty directory (say, the time when the
+    /// directory was made), and stays through restarts.
     pub incarnation: u64,
     /// Grows with each report, also through restarts of the process (say, milliseconds since 1970, or
-    /// one more than the last if the clock stood still). A report that comes late is refused.
+    /// one more than the last if the clock has not advanced). A report that comes late is refused.
     pub sequence: u64,
     /// The address at which other nodes reach the node.
     pub address: String,
@@ -24,7 +24,7 @@ pub struct NodeReport {
     pub labels: BTreeMap<String, String>,
     /// Size of its disk.
     pub capacity_bytes: u64,
-    /// Free bytes of the disk; 0 while the node refuses writes for want of space.
+    /// Free bytes of the disk; 0 while the node refuses writes for lack of space.
     pub free_bytes: u64,
     /// Every replica on the node.
     pub replicas: BTreeMap<RangeId, ReplicaReport>,
@@ -38,7 +38,7 @@ pub(crate) struct Update {
     pub(crate) report: NodeReport,
     /// The sequence number of that earlier report; `None` if nothing is left out.
     pub(crate) base: Option<u64>,
-    /// The replicas of the report that sleep. What it says of them holds until a later one names them.
+    /// The replicas of the report that sleep. What it reports of them holds until a later one names them.
     pub(crate) asleep: Vec<RangeId>,
     /// The replicas that were removed since the earlier report.
     pub(crate) removed: Vec<RangeId>,
@@ -52,7 +52,7 @@ pub struct ReplicaReport {
     /// Index of the entry of the newest membership that the replica knows; for an empty replica, of the
     /// membership under which it was made.
     pub configuration: u64,
-    /// Newest term in which the replica has voted or was told of a leader.
+    /// Newest term in which the replica has voted or heard of a leader.
     pub term: u64,
     /// Whether the replica has the data.
     pub phase: ReplicaPhase,
@@ -127,7 +127,7 @@ impl RangeReport {
         node == leader
             || self.followers.get(&node).is_some_and(|follower| {
                 // A replica counts only if it has acknowledged the entry of the present membership: a
-                // replica without that entry could still be told to drop itself.
+                // replica without that entry could still be ordered to drop itself.
                 follower.silent.is_some_and(|silent| silent <= silent_max)
                     && follower.matched >= self.configuration
                     && follower.matched.saturating_add(lag_max) >= self.last_index
@@ -140,6 +140,6 @@ impl RangeReport {
 pub struct Follower {
     /// Index of the last entry that the replica is known to have.
     pub matched: u64,
-    /// Time since its last answer; `None` if the replica never answered this leader.
+    /// Time since its last response; `None` if the replica never responded to this leader.
     pub silent: Option<Duration>,
 }

@@ -9,7 +9,7 @@ use super::{ClusterId, codec, error::PlacementError};
 /// Bounds of [`Settings::replicas`].
 const REPLICAS: std::ops::RangeInclusive<usize> = 1..=9;
 
-/// The settings of placement; kept in the registry, so that every driver decides alike.
+/// The settings of placement; stored in the registry, so that every driver decides alike.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Settings {
     /// Voters that a range shall have.
@@ -53,7 +53,7 @@ pub struct Settings {
     ///
     /// Default: 60 s.
     pub missing_after: Duration,
-    /// Entries that a replica may be behind and still count as up to date.
+    /// Entries that a replica may lag and still count as up to date.
     ///
     /// Default: 1,000.
     pub lag_max: u64,

@@ -77,7 +77,7 @@ pub struct RangeStatus {
     pub reads_per_second: u64,
 }
 
-/// A replica that is behind its leader.
+/// A replica that lags behind its leader.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct Lag {
     /// The range.
@@ -104,7 +104,7 @@ pub struct OperatorStatus {
 /// The reason for a task, the most urgent first.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
 pub enum Reason {
-    /// An operator of the cluster asked for the task.
+    /// An operator of the cluster requested the task.
     Manual,
     /// A voter is lost, or the range has too few or too many voters.
     Repair,

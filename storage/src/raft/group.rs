@@ -1,4 +1,4 @@
-//! One Raft group on this node: start, propose, read barrier, answer its peers, stop.
+//! One Raft group on this node: start, propose, read barrier, respond to its peers, stop.
 
 mod freshness;
 mod members;
@@ -51,7 +51,7 @@ use crate::{
     state::{self, Store},
 };
 
-/// Time that a write waits before the log is asked whether the disk is full.
+/// Time that a write waits before it checks whether the disk is full.
 const STALL_TIMEOUT: Duration = Duration::from_secs(1);
 
 /// The parts of a node that its groups share.
@@ -65,7 +65,7 @@ pub(crate) struct Shared {
     pub(crate) health: Arc<Health>,
     pub(crate) transport: Arc<dyn Transport>,
     pub(crate) events: mpsc::UnboundedSender<Event>,
-    /// The folder for arriving snapshots.
+    /// The directory for arriving snapshots.
     pub(crate) incoming: std::path::PathBuf,
 }
 
@@ -83,7 +83,7 @@ pub(crate) struct Group {
     log_activity: Weak<()>,
     freshness: Arc<Freshness>,
     activity: Activity,
-    /// The confirmation of its lead that followers are told, if this replica leads.
+    /// The confirmation of its lead that is sent to followers, if this replica leads.
     confirmed: Arc<Mutex<Option<Confirmed>>>,
     /// The replicas that take a snapshot from this one, if it leads.
     receivers: Receivers,
@@ -185,7 +185,7 @@ impl Group {
     /// Tells the followers that this replica leads, if it does. `may_sleep` says whether idle ranges sleep.
     pub(crate) async fn beat(&self, may_sleep: bool) {
         let leads = self.leads();
-        // A leader waits for no other leader, so its election clock stands still. So does that of an idle follower,
+        // A leader waits for no other leader, so its election clock is stopped. So is that of an idle follower,
         // whose leader may have fallen asleep.
         self.raft.runtime_config().tick(!(leads || (may_sleep && self.is_idle())));
         if leads {
@@ -211,7 +211,7 @@ impl Group {
                 Ok(Err(RaftError::Fatal(error))) => return Err(self.stopped(&error)),
                 // The proposal is in the log, which waits for space: it may be written later, or never.
                 Err(_) if self.shared.log.full().is_some() => return Err(Failure::Stalled),
-                // A failed disk never answers a proposal that it has not taken by now.
+                // A failed disk never completes a proposal that it has not taken by now.
                 Err(_) => {
                     if let Some(error) = self.shared.health.stopped(&self.shared.log) {
                         return Err(Failure::Broken(error.to_string()));
@@ -255,7 +255,7 @@ impl Group {
         }
     }
 
-    /// Returns the index up to which a replica must have applied to answer a read that begins now.
+    /// Returns the index up to which a replica must have applied to serve a read that begins now.
     pub(crate) async fn read_index(&self) -> Result<u64, Failure> {
         match self.wait_for_reply(self.raft.get_read_linearizer(ReadPolicy::ReadIndex)).await {
             Ok(linearizer) => Ok(linearizer.read_log_id().index()),
@@ -331,7 +331,7 @@ impl Group {
     }
 
     /// Returns the leader, if it is another node. A replica that was taken out of its group while it led goes
-    /// on to name itself: a caller that is told so would ask it for ever.
+    /// on to name itself: a caller that is redirected to it would call it for ever.
     fn other(&self, leader: Option<u64>) -> Option<NodeId> {
         leader.map(NodeId).filter(|leader| *leader != self.shared.node)
     }
@@ -354,7 +354,7 @@ impl Group {
     /// committed.
     pub(crate) async fn is_alone(&self) -> bool {
         let node = self.shared.node.0;
-        // Raft's state is asked, since its metrics are still empty just after the start.
+        // Raft's state is read, since its metrics are still empty just after the start.
         let alone =
             move |state: &RaftState<TypeConfig>| state.membership_state.effective().voter_ids().eq([node]);
         self.wait_for_reply(self.raft.with_raft_state(alone)).await.unwrap_or(false)
@@ -367,7 +367,7 @@ impl Group {
 
     /// Shortens the log, if it is too long or `pinned`, by entries that are durable in the state.
     ///
-    /// Entries that an answering follower still lacks stay as long as possible: without them it would need a
+    /// Entries that a responsive follower still lacks stay as long as possible: without them it would need a
     /// snapshot.
     pub(crate) async fn shorten_log(&self, pinned: bool) {
         /// Number of times its greatest length that the log may reach for the sake of a follower.
@@ -402,9 +402,9 @@ impl Group {
         }
     }
 
-    /// Waits for Raft's answer to a request, unless Raft has stopped.
+    /// Waits for Raft's response to a request, unless Raft has stopped.
     ///
-    /// A request that is sent while Raft stops can stay in its channel, where nothing answers or drops it.
+    /// A request that is sent while Raft stops can stay in its channel, where nothing completes or drops it.
     fn wait_for_reply<T, E: From<Fatal<TypeConfig>>, R: Future<Output = Result<T, E>>>(
         &self,
         request: R,

@@ -97,7 +97,7 @@ fn failed(error: StorageError) -> io::Error {
     io::Error::other(error)
 }
 
-/// Returns the first index, and the index behind the last one.
+/// Returns the first index, and the index after the last one.
 fn bounds(range: &impl RangeBounds<u64>) -> (u64, u64) {
     let from = match range.start_bound() {
         Bound::Included(start) => *start,

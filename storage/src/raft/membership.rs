@@ -39,7 +39,7 @@ fn put_nodes<'a>(bytes: &mut BytesMut, count: usize, nodes: impl Iterator<Item =
     nodes.for_each(|node| bytes.put_u64_le(*node));
 }
 
-/// Decodes a membership; the error says what is wrong.
+/// Decodes a membership; the error describes what is wrong.
 pub(crate) fn decode_membership(mut bytes: &[u8]) -> Result<RaftMembership, &'static str> {
     const CUT: &str = "a membership that is truncated";
     if bytes.try_get_u8().map_err(|_| CUT)? != VERSION {

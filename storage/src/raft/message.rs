@@ -53,7 +53,7 @@ pub(crate) enum RaftRequest {
     },
 }
 
-/// A moment at which a leader led for certain, since a quorum answered the messages that it sent then.
+/// A moment at which a leader led for certain, since a quorum acknowledged the messages that it sent then.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) struct Confirmed {
     /// The moment, by the leader's clock.
@@ -72,14 +72,14 @@ pub(crate) struct SnapshotMeta {
     pub(crate) merging: Merging,
 }
 
-/// The answer of a replica.
+/// The response of a replica.
 #[derive(Debug)]
 pub(crate) enum RaftReply {
     Append(AppendEntriesResponse<TypeConfig>),
     Vote(VoteResponse<TypeConfig>),
     Transferred(Result<(), String>),
     Snapshot(SnapshotResponse<TypeConfig>),
-    /// A request to go on: to send the next piece, or to ask again whether the snapshot is installed.
+    /// A request to go on: to send the next piece, or to poll again whether the snapshot is installed.
     More,
     /// A refusal, with the node's reason.
     Refused(String),

@@ -32,12 +32,12 @@ use crate::{
 /// The slowest link between nodes that carries entries of any size: 8 Mbit/s.
 const BYTES_PER_SECOND_MIN: u64 = 1_000_000;
 
-/// Number of times in a row that a receiver may fail to answer whether it has installed a snapshot, and the
-/// pause before it is asked again.
+/// Number of times in a row that a receiver may fail to report whether it has installed a snapshot, and the
+/// pause before it is polled again.
 const FAILED_POLLS_MAX: u32 = 30;
 const POLL_AGAIN_AFTER: Duration = Duration::from_millis(500);
 
-/// The times at which replicas last answered while they were sent a snapshot: a replica answers no heartbeat
+/// The times at which replicas last responded while they were sent a snapshot: a replica responds to no heartbeat
 /// while it installs one.
 #[derive(Clone, Debug, Default)]
 pub(crate) struct Receivers(Arc<Mutex<BTreeMap<NodeId, Instant>>>);
@@ -47,7 +47,7 @@ impl Receivers {
         self.0.lock().insert(node, Instant::now());
     }
 
-    /// Returns whether the replica answered within this time.
+    /// Returns whether the replica responded within this time.
     pub(crate) fn is_heard(&self, node: NodeId, within: Duration) -> bool {
         self.0.lock().get(&node).is_some_and(|at| at.elapsed() < within)
     }
@@ -63,7 +63,7 @@ pub(crate) struct Network {
     pub(crate) confirmed: Arc<Mutex<Option<Confirmed>>>,
     /// The replicas that take a snapshot.
     pub(crate) receivers: Receivers,
-    /// Time for a follower to answer a heartbeat, or to answer entries beside the time that their bytes take:
+    /// Time for a follower to respond to a heartbeat, or to entries, in addition to the time that their bytes take:
     /// a lost message must not hold up the next one.
     pub(crate) append_timeout: Duration,
 }
@@ -107,7 +107,7 @@ impl Connection {
         let bytes: Bytes = request.encode(self.group.range);
         let reply = self.group.transport.call(self.peer, lane, bytes, timeout).await;
         let reply = reply.map_err(|error| match error {
-            // Backing off costs less than asking a node that is down again and again.
+            // Backing off costs less than calling a node that is down again and again.
             CallError::Unreachable { .. } => RPCError::Unreachable(Unreachable::new(&error)),
             error => RPCError::Network(NetworkError::new(&error)),
         })?;
@@ -177,7 +177,7 @@ impl Connection {
         }
     }
 
-    /// Asks the receiver until the snapshot is installed, for as long as that takes. A connection that
+    /// Polls the receiver until the snapshot is installed, for as long as that takes. A connection that
     /// breaks meanwhile is no reason to send everything again.
     async fn wait_installed(
         &self,
@@ -229,7 +229,7 @@ impl RaftNetworkV2<TypeConfig> for Connection {
     ) -> Result<AppendEntriesResponse<TypeConfig>, RPCError<TypeConfig>> {
         let bytes: u64 = rpc.entries.iter().map(entry_bytes).sum();
         let on_the_way = Duration::from_millis(bytes.saturating_mul(1000) / BYTES_PER_SECOND_MIN);
-        // Heartbeats behind longer messages would come too late.
+        // Heartbeats queued after longer messages would come too late.
         let lane = if on_the_way > self.group.append_timeout { Lane::Snapshot } else { Lane::Raft };
         let request = RaftRequest::Append { confirmed: *self.group.confirmed.lock(), request: rpc };
         let timeout = self.group.append_timeout.min(option.hard_ttl()) + on_the_way;

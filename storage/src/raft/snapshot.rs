@@ -1,4 +1,4 @@
-//! Snapshots on their way: read from the state while they are sent, kept in a file while they arrive.
+//! Snapshots on their way: read from the state while they are sent, stored in a file while they arrive.
 
 use std::{
     io,
@@ -49,7 +49,7 @@ impl Outgoing {
         self.0.group.merging
     }
 
-    /// Returns the next piece, `None` behind the last one, and the snapshot for the pieces after it.
+    /// Returns the next piece, `None` after the last one, and the snapshot for the pieces after it.
     pub(crate) async fn next_chunk(mut self: Box<Self>) -> Result<(Option<Bytes>, Box<Self>), StorageError> {
         runtime::blocking(move || {
             let chunk = self.0.next_chunk()?;
@@ -59,7 +59,7 @@ impl Outgoing {
     }
 }
 
-/// An arriving snapshot: a file of its pieces, each behind its length. The replica does not change before
+/// An arriving snapshot: a file of its pieces, each after its length. The replica does not change before
 /// the snapshot is whole and Raft has accepted it.
 #[derive(Debug)]
 pub(crate) struct Incoming {
@@ -83,7 +83,7 @@ const LENGTH_BYTES: u64 = 4;
 
 /// The file extension of a snapshot that is whole and durable.
 ///
-/// Behind its pieces come the message with which it began, the checksum (xxh3) of this message, and the
+/// After its pieces come the message with which it began, the checksum (xxh3) of this message, and the
 /// message's offset.
 const WHOLE: &str = "whole";
 const TAIL_BYTES: u64 = 16;
@@ -250,7 +250,7 @@ impl Incoming {
         }
     }
 
-    /// Reads the piece at `offset`; returns it with the offset of the next one, or `None` behind the last.
+    /// Reads the piece at `offset`; returns it with the offset of the next one, or `None` after the last.
     fn chunk_at(&self, offset: u64) -> Result<Option<(Bytes, u64)>, StorageError> {
         if offset >= self.bytes {
             return Ok(None);
@@ -282,7 +282,7 @@ fn context(offset: u64) -> Vec<u8> {
 impl Drop for Incoming {
     fn drop(&mut self) {
         if !self.needed {
-            // A file that cannot be removed here is removed when the folder is opened.
+            // A file that cannot be removed here is removed when the directory is opened.
             let _removed = self.disk.remove(&self.path);
         }
     }

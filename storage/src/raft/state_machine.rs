@@ -100,7 +100,7 @@ impl Machine {
         let responses = self.applier.apply(self.range, entries).await.map_err(other)?;
         for (response, index) in responses.iter().zip(first..) {
             if response == &Some(Response::Verified) {
-                // No entry behind this one has been applied yet, so the view is as of this entry.
+                // No entry after this one has been applied yet, so the view is as of this entry.
                 self.verify(index, self.store.view().map_err(other)?);
             }
             if let Some(Response::Split { parent, child }) = response {

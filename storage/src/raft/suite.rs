@@ -176,7 +176,7 @@ impl RaftStateMachine<TypeConfig> for Whole<Machine> {
     }
 }
 
-/// The threads that run beside the stores; they end when this is dropped.
+/// The threads that run along with the stores; they end when this is dropped.
 struct Workers {
     _log: Worked,
     applier: Applier,

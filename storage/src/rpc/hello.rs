@@ -14,7 +14,7 @@ use crate::{
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub(crate) struct Hello {
     pub(crate) node: NodeId,
-    /// The incarnation of its data folder.
+    /// The incarnation of its data directory.
     pub(crate) incarnation: u64,
     /// The address at which others reach it.
     pub(crate) address: String,
@@ -22,14 +22,14 @@ pub(crate) struct Hello {
     pub(crate) log_end: LogEnd,
 }
 
-/// The answer to a [`Hello`].
+/// The response to a [`Hello`].
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub(crate) struct Welcome {
-    /// The time on the clock of the node that answers.
+    /// The time on the clock of the node that responds.
     pub(crate) time: Timestamp,
     /// The times of further nodes, as far as it knows them.
     pub(crate) times: Vec<(NodeId, Timestamp)>,
-    /// The addresses of the node that answers and of those that greeted it.
+    /// The addresses of the node that responds and of those that greeted it.
     pub(crate) peers: Vec<Peer>,
     pub(crate) last_heard: LastHeard,
 }

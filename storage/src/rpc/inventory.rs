@@ -10,7 +10,7 @@ use crate::{
     range::{NodeId, RangeId},
 };
 
-/// The answer to [`Request::Inventory`](super::Request::Inventory).
+/// The response to [`Request::Inventory`](super::Request::Inventory).
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub(crate) struct Inventory {
     /// The replicas of a node whose cluster does not run yet; else `None`.

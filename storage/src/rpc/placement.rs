@@ -17,18 +17,18 @@ use crate::{
     range::{NodeId, RangeId},
 };
 
-/// The placement driver's answer to a report.
+/// The placement driver's response to a report.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub(crate) struct Orders {
     pub(crate) orders: Vec<Order>,
     /// All nodes of the cluster.
     pub(crate) peers: Vec<Peer>,
-    /// Limits for a safe change of voters: entries that a node may be behind, and its time of silence.
+    /// Limits for a safe change of voters: entries that a node may lag, and its time of silence.
     pub(crate) lag_max: u64,
     pub(crate) silent_max: Duration,
 }
 
-/// The placement driver's answer to a node that joins.
+/// The placement driver's response to a node that joins.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub(crate) struct Joined {
     pub(crate) node: NodeId,

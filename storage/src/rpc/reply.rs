@@ -1,4 +1,4 @@
-//! Answers.
+//! Responses.
 
 use bytes::Bytes;
 
@@ -9,7 +9,7 @@ use crate::{
     range::NodeId,
 };
 
-/// The answer of a node to a request.
+/// The response of a node to a request.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub(crate) enum Reply {
     /// The request was carried out, and has no result.
@@ -82,7 +82,7 @@ fn write_next<E>(writer: &mut Writer, page: &ScanPage<E>) {
 }
 
 impl Reply {
-    /// Returns about how many bytes the answer takes.
+    /// Returns about how many bytes the response takes.
     pub(super) fn size_hint(&self) -> usize {
         const OTHERS: usize = 64;
         match self {

@@ -40,9 +40,9 @@ pub(crate) enum Request {
     ProposeToDelete { range: RangeId, proposal: Bytes },
     /// Read from a range that has this version.
     Read { range: RangeId, version: u64, mode: ReadMode, query: Query },
-    /// Return the index up to which a replica must have applied to answer a read that begins now.
+    /// Return the index up to which a replica must have applied to serve a read that begins now.
     ReadIndex { range: RangeId },
-    /// Return the changes behind the entry `after` in a range; wait for one, up to `wait`.
+    /// Return the changes after the entry `after` in a range; wait for one, up to `wait`.
     Watch { range: RangeId, keys: KeyRange, after: u64, wait: Duration },
     /// The checksum of a range as of the entry `index`, which was a `Verify`.
     Checksum { range: RangeId, index: u64 },
@@ -62,7 +62,7 @@ pub(crate) enum Request {
     Hello(Hello),
     /// A request of an operator.
     Admin(Admin),
-    /// Start a vacuum of this node, or of all; the same ticket again asks for its results.
+    /// Start a vacuum of this node, or of all; the same ticket again requests its results.
     Vacuum { ticket: u64, everywhere: bool },
     /// Return the version of the node's program.
     Version,
@@ -75,11 +75,11 @@ pub(crate) enum Request {
 /// The freshness that a read needs.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) enum ReadMode {
-    /// The leader answers with everything acknowledged before the read began.
+    /// The leader returns everything acknowledged before the read began.
     Linearizable,
-    /// Any replica answers with the same, and asks the leader only for an index.
+    /// Any replica returns the same, and asks the leader only for an index.
     Follower,
-    /// Any replica answers with the state that it has, if it heard from its leader within this time.
+    /// Any replica returns the state that it has, if it heard from its leader within this time.
     Stale(Duration),
 }
 
@@ -90,7 +90,7 @@ pub(crate) enum Query {
     Scan(KeyRange, ScanLimit),
     ScanKeys(KeyRange, ScanLimit),
     List(Listing, KeyRange, ScanLimit),
-    /// Elements of a deque from a place on, counted from the front.
+    /// Elements of a deque from an index on, counted from the front.
     Deque {
         key: Key,
         from: u64,

@@ -34,7 +34,7 @@ pub(crate) fn decode_update(bytes: Bytes) -> Result<Update, Reason> {
     reader.finish(update)
 }
 
-/// Encodes the reply to an update; `None` asks for a complete one.
+/// Encodes the reply to an update; `None` requests a complete one.
 pub(crate) fn encode_reply(reply: Option<(Orders, Supervision)>) -> Bytes {
     let mut writer = Writer::default();
     writer.option(reply, |writer, (orders, supervision)| {

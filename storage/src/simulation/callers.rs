@@ -32,7 +32,7 @@ const KEY_PROCESSES: u64 = 7;
 /// Number of callers of the bank.
 const BANK_PROCESSES: u64 = 3;
 
-/// A task that can be told to end.
+/// A task that can be stopped.
 pub(super) struct Task {
     stop: Arc<AtomicBool>,
     handle: <Runtime as AsyncRuntime>::JoinHandle<()>,
@@ -59,7 +59,7 @@ struct Seat {
     dead: Arc<Semaphore>,
 }
 
-/// The place of a caller: a machine, or outside of the cluster.
+/// The location of a caller: a machine, or outside of the cluster.
 struct Home {
     machine: Option<NodeId>,
     process: u64,
@@ -103,7 +103,7 @@ impl Seat {
     }
 }
 
-/// Returns the outcome of a call, by its answer or the lack of one.
+/// Returns the outcome of a call, by its response or the lack of one.
 ///
 /// With `copies`, the network may deliver a request twice: a refused request may still be done later.
 fn ended<R>(response: Option<Result<R, StorageError>>, copies: bool) -> Ended<R> {

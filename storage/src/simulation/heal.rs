@@ -108,7 +108,7 @@ fn trouble(world: &World, status: &Status) -> Option<String> {
         .map(|range| format!("range {range} is unknown"))
 }
 
-/// Splits the keys into a few ranges before anything else is done, so that transactions reach several.
+/// Splits the keys into a few ranges before anything else is done, so that transactions span several.
 pub(super) async fn split_first(world: &Arc<World>) -> Result<(), String> {
     const SPLIT_KEYS: [&str; 3] = ["k-r1", "g", "o"];
     let count = world.draw(|random| random.random_range(0..=SPLIT_KEYS.len()));

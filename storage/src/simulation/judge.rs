@@ -1,4 +1,4 @@
-//! The judgement of a run: whether a correct store can have given all answers.
+//! The judgement of a run: whether a correct store can have given all responses.
 
 use std::fmt::Display;
 

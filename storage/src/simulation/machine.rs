@@ -82,7 +82,7 @@ pub(super) enum Death {
     LostDisk,
 }
 
-/// Returns whether a disk has a whole data folder: the file with the node's identity is written last.
+/// Returns whether a disk has a whole data directory: the file with the node's identity is written last.
 fn is_made(disk: &SimulatedDisk) -> bool {
     disk.files().iter().any(|(path, _)| path.ends_with("NODE"))
 }
@@ -221,7 +221,7 @@ impl Machine {
                     self.trace.event(format_args!("node {} died on its way up: {error}", self.node));
                     Runtime::sleep(Duration::from_millis(20)).await;
                 }
-                // The cluster does not answer, or not yet.
+                // The cluster does not respond, or not yet.
                 Err(StorageError::Unavailable { reason } | StorageError::Refused { reason }) => {
                     self.trace.event(format_args!("node {} does not join: {reason}", self.node));
                     Runtime::sleep(Duration::from_millis(500)).await;
@@ -230,7 +230,7 @@ impl Machine {
                     self.trace.event(format_args!("node {} does not start: {damage}", self.node));
                     Runtime::sleep(Duration::from_millis(500)).await;
                 }
-                // On a full disk a data folder can be opened, but not created.
+                // On a full disk a data directory can be opened, but not created.
                 Err(full) if full.is_full() && !is_made(&disk) => {
                     self.trace.event(format_args!("node {} cannot be made: {full}", self.node));
                     Runtime::sleep(Duration::from_millis(500)).await;
@@ -255,7 +255,7 @@ impl Machine {
         let mut config = self.config(disk);
         let address = self.network.address(self.node);
         if self.state.lock().lost {
-            // The operator of a node that lost its disk knows that it must not found another cluster.
+            // The operator of a node that lost its disk knows that it must not bootstrap another cluster.
             config.join = seeds.iter().filter(|seed| **seed != address).cloned().collect();
         }
         let (directory, mut who, founds) = cluster::identity(&config)?;

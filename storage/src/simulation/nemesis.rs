@@ -57,7 +57,7 @@ impl Nemesis {
         }
     }
 
-    /// Starts a task that runs a fault beside everything else.
+    /// Starts a task that runs a fault concurrently with everything else.
     fn spawn(&mut self, task: impl Future<Output = ()> + Send + 'static) {
         self.tasks.push(Runtime::spawn(task));
     }

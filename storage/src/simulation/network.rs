@@ -22,10 +22,10 @@ use crate::{
     runtime::{Instant, Runtime},
 };
 
-/// The place of a sender: the number of a node, or a larger number outside of the cluster.
+/// The id of a sender: the number of a node, or a larger number outside of the cluster.
 pub(super) type EndpointId = u64;
 
-/// The first place outside of the cluster.
+/// The first id outside of the cluster.
 pub(super) const OUTSIDE: EndpointId = 1000;
 
 /// The network of a run.
@@ -35,7 +35,7 @@ pub(super) struct SimulatedNetwork {
     duplicates: f64,
 }
 
-/// The number of a node's start, its identity, and the handler that answers for it.
+/// The number of a node's start, its identity, and the handler that responds for it.
 type Served = (u64, Arc<Identity>, Arc<dyn Handler>);
 
 struct State {
@@ -72,9 +72,9 @@ impl Default for Rules {
 struct Plan {
     number: u64,
     delay: Duration,
-    /// Time that the answer takes; `None` if it is lost.
+    /// Time that the response takes; `None` if it is lost.
     back: Option<Duration>,
-    /// Time that a second copy of the request takes; its answer is dropped.
+    /// Time that a second copy of the request takes; its response is dropped.
     copy: Option<Duration>,
     lost: bool,
     /// Whether a dead node is noticed at once.
@@ -94,7 +94,7 @@ impl SimulatedNetwork {
         Arc::new(Self { state: Mutex::new(state), trace, duplicates })
     }
 
-    /// Returns the endpoint of a place, in one of its lives.
+    /// Returns the endpoint with this id, in one of its lives.
     pub(super) fn endpoint(
         self: &Arc<Self>,
         endpoint: EndpointId,
@@ -104,7 +104,7 @@ impl SimulatedNetwork {
         Arc::new(Endpoint { network: Arc::clone(self), endpoint, life, identity, known: Mutex::default() })
     }
 
-    /// Lets this life of a node answer requests.
+    /// Lets this life of a node serve requests.
     pub(super) fn serve(&self, node: NodeId, life: u64, identity: Arc<Identity>, handler: Arc<dyn Handler>) {
         self.state.lock().served.insert(node, (life, identity, handler));
     }
@@ -144,7 +144,7 @@ impl SimulatedNetwork {
         change(&mut self.state.lock().rules);
     }
 
-    /// Returns whether this life of a place goes on.
+    /// Returns whether this life of an endpoint goes on.
     fn lives(&self, endpoint: EndpointId, life: u64) -> bool {
         endpoint >= OUTSIDE || self.state.lock().lives.get(&endpoint) == Some(&life)
     }
@@ -178,7 +178,7 @@ impl SimulatedNetwork {
         }
     }
 
-    /// Delivers a request to the handler that serves the node when it arrives. Returns the answer, if there
+    /// Delivers a request to the handler that serves the node when it arrives. Returns the response, if there
     /// is one and the node lives to send it.
     async fn deliver(&self, call: Call) -> Delivered {
         let Call { from, caller, to, expected, lane, request, number } = call;
@@ -222,7 +222,7 @@ enum Delivered {
     Died,
 }
 
-/// The transport of one place.
+/// The transport of one endpoint.
 pub(super) struct Endpoint {
     network: Arc<SimulatedNetwork>,
     endpoint: EndpointId,

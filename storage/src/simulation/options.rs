@@ -12,7 +12,7 @@ use crate::{
 pub(super) const SKEW_MAX: Duration = Duration::from_millis(400);
 /// Error of a single clock that all others correct.
 pub(super) const STEP: Duration = Duration::from_secs(3600);
-/// Largest difference between nodes that take the middle of their clocks: the longest time of an answer.
+/// Largest difference between nodes that take the middle of their clocks: the longest time of a response.
 pub(super) const AGREEMENT: Duration = Duration::from_millis(400);
 /// Largest age of a stale read, as the store promises it.
 pub(super) const STALE_BOUND: Duration = Duration::from_millis(700);
@@ -37,7 +37,7 @@ pub(crate) struct Options {
     /// Probability that a request is delivered twice.
     pub(crate) duplicates: f64,
     pub(crate) sabotage: Sabotage,
-    /// Whether the placement driver repairs and moves; if not, it has an hour's patience.
+    /// Whether the placement driver repairs and moves; if not, it has a timeout of an hour.
     pub(crate) hasty: bool,
     /// Whether small ranges are merged after some seconds without a write.
     pub(crate) merges: bool,
@@ -105,7 +105,7 @@ pub(crate) enum Accident {
     RestoreAll,
     /// A machine starts a second cluster at its address.
     Reinstall,
-    /// A copy of a disk starts beside the original.
+    /// A copy of a disk starts while the original runs.
     Clone,
     /// Two machines get each other's addresses.
     SwapAddresses,

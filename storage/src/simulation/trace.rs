@@ -1,4 +1,4 @@
-//! The events of a run, in order: always hashed, and printed when asked for.
+//! The events of a run, in order: always hashed, and printed when requested.
 
 use std::{fmt, time::Duration};
 

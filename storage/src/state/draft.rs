@@ -1,6 +1,6 @@
 //! The results of operations that compute, found before anything is written.
 //!
-//! A transaction with a counter may be refused, and a prepared one must tell its results before it is
+//! A transaction with a counter may be refused, and a prepared one must return its results before it is
 //! committed. So the operations run over a draft: values and deques in memory, over those of the tables.
 
 use std::collections::BTreeMap;
@@ -37,7 +37,7 @@ pub(super) struct Results {
 struct Deque {
     /// Position of the first element.
     first: i64,
-    /// Position behind the last.
+    /// Position after the last.
     next: i64,
     /// Whether the table has the elements that are neither in `written` nor in `taken`.
     stored: bool,

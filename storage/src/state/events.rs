@@ -18,7 +18,7 @@ const EVENT_BYTES_MAX: usize = 1 << 20;
 const VALUE_BYTES_MAX: usize = 4096;
 /// Merges after which a watcher can go on.
 const MERGES_MAX: usize = 4096;
-/// Bytes that an event takes beside its key and value.
+/// Bytes that an event takes in addition to its key and value.
 const EVENT_BYTES: usize = 96;
 
 /// A change that an entry made.
@@ -57,9 +57,9 @@ pub(crate) enum Change {
     DeletedRange(Option<Key>),
     /// An element was added to an end of the key's deque.
     Pushed(End, Option<Value>),
-    /// The key's deque was asked for the element at an end.
+    /// The element at an end of the key's deque was popped, if there was one.
     Popped(End),
-    /// The range was cut in two; both halves say so, the child with the first event that it has.
+    /// The range was cut in two; both halves report it, the child with the first event that it has.
     Split {
         /// The range with the smaller keys.
         parent: RangeDescriptor,
@@ -82,7 +82,7 @@ pub(crate) struct Events {
 /// The error for events that are no longer known: read the state, and watch from there.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) struct Compacted {
-    /// The first index from which events can be asked for.
+    /// The first index from which events can be requested.
     pub(crate) floor: u64,
 }
 
@@ -126,7 +126,7 @@ pub(super) struct NewEvents {
 }
 
 impl NewEvents {
-    /// Begins behind the entry `applied`.
+    /// Begins after the entry `applied`.
     pub(super) fn new(range: RangeId, applied: u64) -> Self {
         let ring = Ring { floor: applied, through: applied, ..Ring::default() };
         Self { range, start: applied, index: applied, ring, merges: Vec::new() }

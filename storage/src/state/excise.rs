@@ -1,7 +1,7 @@
 //! Removing damaged leaves of the table of values from a state file, together with the ranges that had keys in them.
 //!
 //! redb cannot delete what it cannot read. So it is shown a substitute with one key for each damaged leaf, and deleting
-//! that key frees the leaf. The pages that a lookup reads tell which keys belong to a leaf. Any other damage is not
+//! that key frees the leaf. The pages that a lookup reads show which keys belong to a leaf. Any other damage is not
 //! repaired here.
 
 use std::{
@@ -163,7 +163,7 @@ struct Gap {
 type Damaged = (BTreeMap<u64, Key>, Vec<RangeDescriptor>);
 
 impl Tree<'_> {
-    /// Returns the damaged leaves near a key and the ranges that reach into them; `ranges` are in the order of keys.
+    /// Returns the damaged leaves near a key and the ranges that overlap them; `ranges` are in the order of keys.
     fn damaged(&self, ranges: &[RangeDescriptor], near: &Key) -> Result<Option<Damaged>, Fault> {
         let after = ranges.partition_point(|range| range.keys.start <= near);
         // A change at the beginning of a range may read the leaf before it.
@@ -226,7 +226,7 @@ impl Tree<'_> {
         Ok(self.path(key)?.pop())
     }
 
-    /// Searches for a key that belongs to the page at this place of a gap.
+    /// Searches for a key that belongs to the page at this index of a gap.
     ///
     /// Byte by byte, it builds the greatest key that belongs to an earlier leaf; with a zero after it, that is the first
     /// key of the page. Most searches meet the page sooner.

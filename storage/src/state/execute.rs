@@ -115,7 +115,7 @@ impl Applying<'_, '_> {
             return Ok(None);
         }
         let applied = &mut self.row.group.applied;
-        // STATE-1: the place in the log changes with the data, so nothing is applied twice or left out.
+        // STATE-1: the position in the log changes with the data, so nothing is applied twice or left out.
         assert!(applied.index + 1 == id.index && applied.term <= id.term, "STATE-1");
         *applied = id;
         self.events.begin(id.index);
@@ -139,7 +139,7 @@ impl Applying<'_, '_> {
     fn proposal(&mut self, proposal: &Proposal) -> Result<Response, Fault> {
         let descriptor = &self.row.group.descriptor;
         let range = descriptor.id;
-        // Sessions come before the version: a request answered before a split is not run again after it.
+        // Sessions come before the version: a request completed before a split is not run again after it.
         if let Some(session) = proposal.session
             && let Some(response) = sessions::earlier_response(self.sessions, range, session)?
         {
@@ -232,7 +232,7 @@ impl Applying<'_, '_> {
         Some(Refusal::NotInRange { key: key.clone() })
     }
 
-    /// As [`Applying::outside`], for operations; a span must lie in the range as a whole.
+    /// As [`Applying::outside`], for operations; a span must be in the range as a whole.
     pub(super) fn outside_operations(&self, operations: &[Operation]) -> Option<Refusal> {
         let range = &self.row.group.descriptor.keys;
         let inside = |operation: &&Operation| match operation {

@@ -32,7 +32,7 @@ impl Store {
     pub(crate) fn reusable_bytes(&self) -> Result<u64, StorageError> {
         /// Largest ratio of the space of values to their bytes: redb's pages are powers of two.
         const PAGE_FACTOR: u64 = 2;
-        /// Most bytes that an entry takes beside its key and value, in pages that are half empty.
+        /// Most bytes that an entry takes in addition to its key and value, in pages that are half empty.
         const ENTRY_BYTES: u64 = 64;
         /// Bytes that redb keeps for itself.
         const OWN_BYTES: u64 = 4 << 20;

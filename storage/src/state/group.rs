@@ -75,7 +75,7 @@ pub(crate) enum Phase {
     Removing = 2,
 }
 
-/// Entries of one group, ascending without gaps, from the one behind the last applied entry on.
+/// Entries of one group, ascending without gaps, from the one after the last applied entry on.
 #[derive(Clone, Debug)]
 pub(crate) struct GroupEntries {
     /// The range of the group.
@@ -111,7 +111,7 @@ impl Group {
         }
     }
 
-    /// Returns whether the replica answers requests for its keys.
+    /// Returns whether the replica serves requests for its keys.
     pub(crate) fn is_serving(&self) -> bool {
         self.phase == Phase::Live && !self.is_empty() && !self.merging.is_frozen
     }

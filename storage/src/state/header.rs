@@ -1,7 +1,7 @@
 //! redb's header, the only page without a checksum of our own: verified before redb believes it.
 //!
 //! redb takes a damaged commit slot for the trace of a crash and goes back to the other one, whose
-//! pages may have been used again since. But the header lies in one sector, which is written whole or
+//! pages may have been used again since. But the header is in one sector, which is written whole or
 //! not at all, so no crash damages a slot.
 //!
 //! ```text
@@ -44,7 +44,7 @@ impl Commit {
 /// A header that was verified.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(super) struct Header {
-    /// Whether the current commit may be the wrong one: then only reading the whole file tells. A seal that
+    /// Whether the current commit may be the wrong one: then only reading the whole file shows it. A seal that
     /// matches rules it out. In a file without a seal, the other commit is newer after a crash in the midst
     /// of that commit, and also if the flags are damaged.
     pub(super) is_doubtful: bool,

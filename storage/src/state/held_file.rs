@@ -39,7 +39,7 @@ const PIECE_BYTES: usize = 1 << 20;
 /// Slots of checksums, each with its checksum.
 pub(super) type Slots = Vec<(u64, Checksum)>;
 
-/// The file beside a state file.
+/// The file next to a state file.
 #[derive(Debug)]
 pub(super) struct HeldFile {
     disk: Arc<dyn Disk>,

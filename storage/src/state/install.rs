@@ -1,6 +1,6 @@
 //! Bringing a range to this node, and taking it away: in pieces, under a mark that outlives a crash.
 //!
-//! The group's row says [`Phase::Installing`] or [`Phase::Removing`], durably, before the first row changes
+//! The group's row has [`Phase::Installing`] or [`Phase::Removing`], durably, before the first row changes
 //! and until all rows are there or gone. After a crash in between, the work begins again.
 
 use bytes::Bytes;

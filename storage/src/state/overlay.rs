@@ -14,7 +14,7 @@ pub(super) struct Overlay {
     file_limit: u64,
 }
 
-/// The place of the bytes of a read.
+/// The location of the bytes of a read.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(super) enum Held {
     /// All bytes are in the overlay.

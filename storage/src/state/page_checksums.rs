@@ -1,4 +1,4 @@
-//! A checksum for each page of the state file, in a file beside it.
+//! A checksum for each page of the state file, in a file next to it.
 //!
 //! redb verifies its own checksums only when it repairs; these are verified whenever a page is read
 //! from the disk. They stay true through a crash because redb never overwrites a page that its
@@ -10,7 +10,7 @@
 //! slot 0   b"GDBSUM\0\x01"
 //! slot n   xxh3 of the page that begins at n · 4096, seeded with that offset; 0 if unknown
 //! ```
-//! In an encrypted folder the magic ends in 2, and a slot has the trailer of the encrypted page. No page is unknown there.
+//! In an encrypted directory the magic ends in 2, a slot has the trailer of the encrypted page, and no page is unknown.
 
 use std::{
     borrow::Cow,

@@ -1,4 +1,4 @@
-//! The file under redb: verifies every page it reads, and never tells redb of a failed write.
+//! The file under redb: verifies every page it reads, and never informs redb of a failed write.
 //!
 //! redb refuses everything, reads too, after one failed call. So a write or fsync that fails, and all
 //! after it, go to an [`Overlay`] in memory: the file keeps the last durable state, which the log
@@ -46,7 +46,7 @@ pub(crate) struct PageFile {
     /// Whether redb is repairing: it then verifies the pages by its own checksums, and a crash may have come
     /// before ours were written.
     repairing: AtomicBool,
-    /// The first read error that redb was given; redb answers every later call with "previous error".
+    /// The first read error that redb was given; redb fails every later call with "previous error".
     read_failure: Mutex<Option<StorageError>>,
 }
 
@@ -107,7 +107,7 @@ impl PageFile {
         Ok(Some(Self { held: Some(held), watched, ..Self::new(path, file, checksums, mode) }))
     }
 
-    /// Creates a state file, attached, in place of a file with this name.
+    /// Creates a state file, attached, replacing a file with this name.
     pub(crate) fn create(path: PathBuf, disk: &dyn Disk) -> Result<Self, StorageError> {
         let failed = |error| StorageError::io("create", &path, error);
         let file = disk.open(&path, true).map_err(failed)?;
@@ -144,7 +144,7 @@ impl PageFile {
         named.map_err(|error| StorageError::io("create", path, error))
     }
 
-    /// Ends the writing to a file that another one has replaced, and tells processes that still read it.
+    /// Ends the writing to a file that another one has replaced, and notifies processes that still read it.
     pub(crate) fn retire(&self) {
         let mut mode = self.mode.write();
         if let (Mode::Attached, Ok(length)) = (&*mode, self.file.len()) {
@@ -245,7 +245,7 @@ impl PageFile {
     /// one. The overlay keeps its blocks, so that a failed attempt can be repeated.
     ///
     /// redb takes a commit that went to the overlay for durable, so the overlay may write over pages that the
-    /// file's root reaches. Its blocks are therefore made durable in a file beside it first. Space is taken
+    /// file's root reaches. Its blocks are therefore made durable in a file next to it first. Space is taken
     /// before that, so that the disk cannot be full in between.
     fn write_back(&self, overlay: &mut Overlay, pages_owed: bool) -> io::Result<()> {
         let held = self.held.as_ref().filter(|_| pages_owed);
@@ -273,7 +273,7 @@ impl PageFile {
         held.map_or(Ok(()), HeldFile::remove)
     }
 
-    /// Makes the file durable, behind its checksums (STATE-2).
+    /// Makes the file durable, after its checksums (STATE-2).
     fn sync(&self) -> io::Result<()> {
         self.checksums.sync()?;
         self.file.sync_data().map_err(io::Error::other)
@@ -349,7 +349,7 @@ impl PageFile {
         }
     }
 
-    /// Reads from the file alone, zeros behind `limit`.
+    /// Reads from the file alone, zeros after `limit`.
     fn read_file(&self, offset: u64, out: &mut [u8], limit: u64) -> io::Result<()> {
         let present = limit.saturating_sub(offset).min(out.len() as u64) as usize;
         let (present, beyond) = out.split_at_mut(present);

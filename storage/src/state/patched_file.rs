@@ -8,7 +8,7 @@ use redb::StorageBackend;
 use super::page_file::Backend;
 use crate::kv::Key;
 
-/// The key of a substitute whose place is not known; keys of the store are not expected to sort after it.
+/// The key of a substitute whose position is not known; keys of the store are not expected to sort after it.
 pub(super) const UNPLACED: [u8; 64] = [0xff; 64];
 
 /// The substitutes, and the reads that redb has made.
@@ -22,7 +22,7 @@ pub(super) struct Patches {
     pub(super) reads: Vec<u64>,
 }
 
-/// A backend that answers the read of a damaged page with a leaf of one entry, whose value is the page's offset.
+/// A backend that serves the read of a damaged page with a leaf of one entry, whose value is the page's offset.
 #[derive(Debug)]
 pub(super) struct PatchedFile {
     pub(super) file: Backend,

@@ -55,7 +55,7 @@ pub(crate) struct Rewrite {
 }
 
 impl Rewrite {
-    /// Creates an empty draft in a folder.
+    /// Creates an empty draft in a directory.
     pub(crate) fn begin(directory: &Path, disk: Arc<dyn Disk>) -> Result<Self, StorageError> {
         let pages = Arc::new(PageFile::create(directory.join(DRAFT), disk.as_ref())?);
         let rewrite = Self { draft: StateFile::open(pages, CACHE_BYTES)?, disk, copied: BTreeMap::new() };
@@ -166,7 +166,7 @@ impl Rewrite {
         self.draft.pages.publish(path, self.disk.as_ref())
     }
 
-    /// Copies the last changes and puts the draft in the place of the state file. Nothing else may write meanwhile.
+    /// Copies the last changes and replaces the state file with the draft. Nothing else may write meanwhile.
     pub(crate) fn replace(mut self, store: &Store, proceed: Proceed<'_>) -> Result<(), StorageError> {
         self.catch_up(&store.view()?, proceed)?;
         self.close()?;
@@ -188,7 +188,7 @@ impl Drop for Rewrite {
     }
 }
 
-/// Encodes some rows of a range; returns the place of the last one if more may follow.
+/// Encodes some rows of a range; returns the key of the last one if more may follow.
 fn read_piece(
     view: &View,
     range: &RangeDescriptor,

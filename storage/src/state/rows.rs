@@ -61,7 +61,7 @@ macro_rules! tables {
 
 tables!(SpaceTables<'_> SpaceReads);
 
-/// The place of a row, from which a visit can continue.
+/// The key of a row, from which a visit can continue.
 #[derive(Clone, Debug)]
 pub(super) enum RowKey {
     Value(Bytes),
@@ -87,7 +87,7 @@ impl RowKey {
     }
 }
 
-/// Visits the rows of `range` behind `after`, table after table, each in the order of its keys, until
+/// Visits the rows of `range` after `after`, table after table, each in the order of its keys, until
 /// `visit` breaks.
 pub(super) fn visit(
     tables: &impl Tables,
@@ -187,7 +187,7 @@ impl Row<&[u8]> {
         }
     }
 
-    /// Returns the place of the row.
+    /// Returns the key of the row.
     pub(super) fn row_key(&self) -> RowKey {
         let copy = Bytes::copy_from_slice;
         match *self {

@@ -15,7 +15,7 @@ use crate::{
 /// Time after which an unused session may be dropped.
 const IDLE_MS: u64 = 60 * 60 * 1000;
 /// Number of other sessions that are checked with each new one. Clients are random numbers, so the sessions
-/// behind the new one are a random choice; of all sessions about one in eight is kept too long.
+/// after the new one are a random choice; of all sessions about one in eight is kept too long.
 const SWEEP: usize = 8;
 
 /// Returns the earlier response to a request, or a refusal if the session has a later one; `None` if the

@@ -63,7 +63,7 @@ impl Store {
 }
 
 impl SnapshotReader {
-    /// Returns the next chunk; `None` behind the last one. There is at least one chunk.
+    /// Returns the next chunk; `None` after the last one. There is at least one chunk.
     pub(crate) fn next_chunk(&mut self) -> Result<Option<Bytes>, StorageError> {
         if self.done {
             return Ok(None);

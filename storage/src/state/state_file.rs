@@ -96,7 +96,7 @@ impl StateFile {
         Ok(())
     }
 
-    /// Closes the file; later calls answer [`StorageError::Closed`].
+    /// Closes the file; later calls return [`StorageError::Closed`].
     pub(super) fn close(&self) {
         *self.database.write() = None;
     }

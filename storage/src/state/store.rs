@@ -45,7 +45,7 @@ pub(crate) struct Store {
 }
 
 impl Store {
-    /// Creates the state file with these groups, live and empty, in place of a file with this name.
+    /// Creates the state file with these groups, live and empty, replacing a file with this name.
     ///
     /// A crash before the file is whole leaves none of that name.
     pub(crate) fn create(path: &Path, disk: &dyn Disk, groups: &[Group]) -> Result<(), StorageError> {
@@ -103,7 +103,7 @@ impl Store {
         self.file().unreadable_near.get().cloned()
     }
 
-    /// Tells whether a read of a page has failed, and its reader may still set [`Store::damage_near`].
+    /// Returns whether a read of a page has failed, and its reader may still set [`Store::damage_near`].
     pub(crate) fn is_damage_being_located(&self) -> bool {
         let file = self.file();
         file.pages.read_failure().is_some() && file.failure_reported.get().is_none()
@@ -203,7 +203,7 @@ impl Store {
         self.file().compact()
     }
 
-    /// Closes the file; later calls answer [`StorageError::Closed`]. Views made before go on.
+    /// Closes the file; later calls return [`StorageError::Closed`]. Views made before go on.
     pub(crate) fn close(&self) {
         self.file().close();
     }

@@ -30,7 +30,7 @@ pub(super) struct SpaceDefinition {
     pub(super) expiries: TableDefinition<'static, Bytes_, u64>,
     /// Expiry and key, in the order of time.
     pub(super) expiry_queue: TableDefinition<'static, (u64, Bytes_), ()>,
-    /// Key → positions of the first element, and behind the last.
+    /// Key → positions of the first element, and after the last.
     pub(super) deques: TableDefinition<'static, Bytes_, (i64, i64)>,
     /// Key and position → element.
     pub(super) elements: TableDefinition<'static, (Bytes_, i64), Bytes_>,

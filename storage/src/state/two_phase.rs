@@ -79,7 +79,7 @@ impl Applying<'_, '_> {
         Ok(Response::Done(done.results))
     }
 
-    /// Decides a transaction and applies the decision to the primary key; an earlier decision stands.
+    /// Decides a transaction and applies the decision to the primary key; an earlier decision is final.
     pub(super) fn decide(
         &mut self,
         id: TransactionId,
@@ -183,7 +183,7 @@ impl Applying<'_, '_> {
         let keys = &self.row.group.descriptor.keys;
         let mut needless = Vec::new();
         {
-            // Only decisions of this range are dropped: other replicas may have other ranges beside it.
+            // Only decisions of this range are dropped: other replicas may have other ranges next to it.
             let this = (primary.as_ref(), id.0);
             let (first, end) = decision_bounds(keys);
             let following = self.tables.decisions.range((Bound::Excluded(this), end))?;

@@ -48,7 +48,7 @@ pub(crate) struct Read<T> {
 pub(crate) struct DequePage {
     /// Elements of the whole deque; 0 if there is none.
     pub(crate) length: u64,
-    /// The elements asked for, front first.
+    /// The requested elements, front first.
     pub(crate) elements: Vec<Value>,
 }
 
@@ -101,7 +101,7 @@ impl View {
     /// Returns the range as it is in this view, if it is live and has this version.
     ///
     /// Other reads of the same view are of the same moment, so a request for this version gets a true
-    /// answer. [`Refusal::Version`] has the present descriptor of the range.
+    /// result. [`Refusal::Version`] has the present descriptor of the range.
     pub(crate) fn check(
         &self,
         range: RangeId,

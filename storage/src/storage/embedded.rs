@@ -1,4 +1,4 @@
-//! A folder that one process has alone: a cluster of one node, whose Raft starts with the first write.
+//! A directory that one process has alone: a cluster of one node, whose Raft starts with the first write.
 
 use std::{path::Path, sync::Arc};
 
@@ -28,7 +28,7 @@ use crate::{
     state::Store,
 };
 
-/// A folder of this process.
+/// A directory of this process.
 pub(super) struct Embedded {
     store: Arc<Store>,
     log: Log,
@@ -36,7 +36,7 @@ pub(super) struct Embedded {
     stage: Mutex<Stage>,
 }
 
-/// The stage of an embedded folder; until it is closed, the stage holds the lock of the folder.
+/// The stage of an embedded directory; until it is closed, the stage holds the lock of the directory.
 enum Stage {
     Opened(Box<Opened>),
     /// The first write begins the start, and any that waits for it continues it: a write may be given up.
@@ -65,7 +65,7 @@ impl Embedded {
         Ok(embedded)
     }
 
-    /// Opens a folder whose lock this process has; returns whether a crash had left entries in the log, which
+    /// Opens a directory whose lock this process has; returns whether a crash had left entries in the log, which
     /// are applied and not durable in the state.
     pub(super) fn within(held: DataDirectory, config: Config) -> Result<(Self, bool), StorageError> {
         let directory = held.path().to_owned();
@@ -115,7 +115,7 @@ impl Embedded {
     fn running(&self) -> Result<Shared<BoxFuture<'static, Arc<Running>>>, StorageError> {
         let mut stage = self.stage.lock();
         let threads = match &*stage {
-            // Without threads the folder stays at this stage.
+            // Without threads the directory stays at this stage.
             Stage::Opened(_) => Threads::start("storage")?,
             Stage::Started(running) => return Ok(running.clone()),
             Stage::Closed => return Err(StorageError::Closed),
@@ -140,7 +140,7 @@ impl Embedded {
     }
 
     pub(super) fn close(&self) -> Result<(), StorageError> {
-        // Held to the end: when a second call to close returns, the folder is released.
+        // Held to the end: when a second call to close returns, the directory is released.
         let mut stage = self.stage.lock();
         match std::mem::replace(&mut *stage, Stage::Closed) {
             Stage::Opened(opened) => {
@@ -159,14 +159,14 @@ impl Embedded {
     }
 }
 
-/// Starts the node of a folder.
+/// Starts the node of a directory.
 async fn start(opened: Opened, threads: Threads) -> Arc<Running> {
     let (config, transport) = (opened.config.clone(), Arc::new(NoTransport));
     let (node, log_worker, applier) = opened.into_node(transport.clone());
     let client = Arc::new(Client::new(Some(Arc::clone(&node)), transport, Vec::new(), config));
     let start = async {
         node.run(log_worker, applier).await?;
-        // If the node does not lead yet, later requests say why.
+        // If the node does not lead yet, later requests give the reason.
         let _not_yet = node.lead_alone().await;
         drop(Runtime::spawn(sweep(Arc::downgrade(&client))));
         Ok(())

@@ -1,4 +1,4 @@
-//! A guest: a process that asks the one that has the folder open.
+//! A local client: a process that sends its requests to the owner of the directory.
 
 use std::{
     path::Path,
@@ -22,10 +22,10 @@ use crate::{
     runtime::{Threads, Timers},
 };
 
-/// The longest pause before the next holder is looked for, once one is gone.
+/// The longest pause before the next owner is looked for, once one is gone.
 const BACKOFF_MAX: Duration = Duration::from_millis(100);
 
-/// The way to the holder of a folder.
+/// The connection to the owner of a directory.
 pub(super) struct LocalClient {
     client: Arc<Client>,
     threads: Threads,
@@ -61,10 +61,10 @@ impl LocalClient {
     }
 }
 
-/// Calls the holder by its socket, whichever process that is, and other nodes of its cluster by address.
+/// Calls the owner by its socket, whichever process that is, and other nodes of its cluster by address.
 struct OwnerTransport {
     socket: TcpTransport,
-    /// The node that the folder belongs to.
+    /// The node that the directory belongs to.
     owner: NodeId,
     directory: Weak<SharedDirectory>,
 }
@@ -87,7 +87,7 @@ impl Transport for OwnerTransport {
             if matches!(reply, Err(CallError::Unreachable { .. }))
                 && let Some(directory) = directory.upgrade()
             {
-                // The caller tries again: by then this process may be the one that answers.
+                // The caller tries again: by then this process may be the one that responds.
                 directory.find_owner().await;
             }
             reply
@@ -109,7 +109,7 @@ impl Transport for OwnerTransport {
     }
 
     fn learn(&self, peers: &[Peer]) {
-        // The holder is called by its socket alone: its address may be behind a firewall, or gone.
+        // The owner is called by its socket alone: its address may be behind a firewall, or gone.
         let others: Vec<Peer> = peers.iter().filter(|peer| peer.node != self.owner).cloned().collect();
         self.socket.learn(&others);
     }

@@ -14,8 +14,8 @@ use crate::{
 impl Storage {
     /// As [`Storage::transact`]; also gives a result for each `add`, `push` and `pop`, in their order.
     ///
-    /// Only a transaction whose keys lie in one range has results: several ranges carry out their parts when
-    /// the answer is already on its way.
+    /// Only a transaction whose keys are in one range has results: several ranges carry out their parts when
+    /// the response is already on its way.
     pub async fn transact_with_results(
         &self,
         transaction: Transaction,
@@ -28,13 +28,13 @@ impl Storage {
     }
 
     /// As [`Storage::transact_with_results`], as the one request of `sender`, a random number: however
-    /// often and by whomever it is sent, it takes effect once, and the first answer is given each time.
+    /// often and by whomever it is sent, it takes effect once, and the first response is given each time.
     ///
     /// A range remembers this for an hour at least. The transaction is to be the same each time.
     ///
     /// # Errors
     ///
-    /// Also [`StorageError::Refused`] if its keys lie in several ranges.
+    /// Also [`StorageError::Refused`] if its keys are in several ranges.
     pub async fn transact_once(
         &self,
         sender: u64,
@@ -87,7 +87,7 @@ impl Storage {
         self.write(batch).await
     }
 
-    /// Replaces the value of a key if it is `expected`, `None` for an absent key; tells whether it did.
+    /// Replaces the value of a key if it is `expected`, `None` for an absent key; returns whether it did.
     pub async fn compare_and_set(
         &self,
         key: impl Into<Key>,
@@ -179,7 +179,7 @@ impl Storage {
         self.with_client(|client| async move { Ok(client.watch_stamp()) }).await
     }
 
-    /// Checks positions that were kept with their stamp, before a watch goes on from them.
+    /// Checks positions that were saved with their stamp, before a watch goes on from them.
     ///
     /// # Errors
     ///

@@ -1,4 +1,4 @@
-//! The holder: the process that has a shared folder open, and answers the others.
+//! The owner: the process that has a shared directory open, and serves the others.
 
 use std::{
     path::Path,
@@ -19,15 +19,15 @@ use crate::{
     runtime::Threads,
 };
 
-/// A folder of this process, and the threads that answer guests.
+/// A directory of this process, and the threads that serve clients.
 pub(super) struct Owner {
     embedded: Arc<Embedded>,
-    /// None where guests cannot connect: not every file system has sockets.
+    /// None where clients cannot connect: not every file system has sockets.
     clients: Option<Threads>,
 }
 
 impl Owner {
-    /// Opens a folder, and lets guests in when its log is applied.
+    /// Opens a directory, and lets clients in when its log is applied.
     pub(super) fn open(path: &Path, config: &Config) -> Result<Self, StorageError> {
         let mut directory = DataDirectory::open(path, config.disk.as_ref())?;
         let owner_socket = directory.owner_socket();
@@ -46,7 +46,7 @@ impl Owner {
         &self.embedded
     }
 
-    /// Releases the folder; guests are answered until then. Blocks.
+    /// Releases the directory; clients are served until then. Blocks.
     pub(super) fn close(&self) -> Result<(), StorageError> {
         let closed = self.embedded.close();
         if let Some(threads) = &self.clients {
@@ -91,7 +91,7 @@ fn serve_clients(
     Ok(threads)
 }
 
-/// Answers guests; the node begins to run with their first request.
+/// Serves clients; the node begins to run with their first request.
 struct LocalHandler(Weak<Embedded>);
 
 impl Handler for LocalHandler {

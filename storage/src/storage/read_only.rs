@@ -1,4 +1,4 @@
-//! Reading a folder in which this process may change nothing, while others write to it.
+//! Reading a directory in which this process may change nothing, while others write to it.
 
 use std::{path::PathBuf, sync::Arc, thread, time::Duration};
 
@@ -16,7 +16,7 @@ use crate::{
 const READ_TIMEOUT: Duration = Duration::from_secs(10);
 const PAUSE: Duration = Duration::from_millis(5);
 
-/// A folder that is read as it was when its state was last made durable: within a second of now.
+/// A directory that is read as it was when its state was last made durable: within a second of now.
 #[derive(Debug)]
 pub(super) struct ReadOnlyClient {
     directory: PathBuf,
@@ -26,14 +26,14 @@ pub(super) struct ReadOnlyClient {
 }
 
 impl ReadOnlyClient {
-    /// Looks at a folder for the first time.
+    /// Looks at a directory for the first time.
     pub(super) fn open(directory: PathBuf, config: Config) -> Result<Self, StorageError> {
         let read_only = Self { directory, config, seen: Mutex::new(None) };
         read_only.read(|_| Ok(()))?;
         Ok(read_only)
     }
 
-    /// Reads a moment of the state. Blocks, and reads again if the folder was changed meanwhile.
+    /// Reads a moment of the state. Blocks, and reads again if the directory was changed meanwhile.
     pub(super) fn read<T>(&self, read: impl Fn(&View) -> Result<T, StorageError>) -> Result<T, StorageError> {
         let clock = &self.config.clock;
         let deadline = clock.now() + READ_TIMEOUT;
@@ -44,7 +44,7 @@ impl ReadOnlyClient {
                     Err(_) if store.pages().is_outdated() => None,
                     done => Some(done),
                 },
-                // The folder may have changed while it was opened: half was read before, and half after it.
+                // The directory may have changed while it was opened: half was read before, and half after it.
                 Err(error)
                     if error.is_outdated()
                         || error.is_damage()
@@ -62,7 +62,7 @@ impl ReadOnlyClient {
         }
     }
 
-    /// Returns the present state; `at_last` takes it also from a holder that has no socket.
+    /// Returns the present state; `at_last` takes it also from an owner that has no socket.
     fn store(&self, at_last: bool) -> Result<Arc<Store>, StorageError> {
         let mut seen = self.seen.lock();
         if let Some(store) = seen.as_ref().filter(|store| !store.pages().is_outdated()) {
@@ -71,7 +71,7 @@ impl ReadOnlyClient {
         *seen = None;
         let was_open = socket::is_open(&self.directory);
         let (store, is_free) = Opened::look(&self.directory, &self.config)?;
-        // A holder that lets nobody in yet may still have to apply the log of a crash.
+        // An owner that lets nobody in yet may still have to apply the log of a crash.
         let is_whole = was_open && socket::is_open(&self.directory) && !store.pages().is_outdated();
         if !is_free && !is_whole && !at_last {
             return Err(self.in_use());
@@ -118,7 +118,7 @@ mod tests {
         numbers[0]
     }
 
-    /// STATE-3: beside a writer that makes a checkpoint after every few writes, each read is of one moment.
+    /// STATE-3: concurrently with a writer that makes a checkpoint after every few writes, each read is of one moment.
     #[test]
     fn what_is_read_during_writes_is_of_one_moment() {
         check_concurrent_reads(Config::default());

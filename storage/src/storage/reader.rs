@@ -1,4 +1,4 @@
-//! Reads of a state that this process has open, without asking anybody.
+//! Reads of a state that this process has open, without any request.
 
 use std::sync::Arc;
 
@@ -21,11 +21,11 @@ pub(super) struct Reader {
 /// The state that is read.
 #[derive(Clone)]
 pub(super) enum State {
-    /// The state of a folder that this process holds, which has all writes.
+    /// The state of a directory that this process holds, which has all writes.
     Held(Arc<Store>),
-    /// The state of a folder that others write to.
+    /// The state of a directory that others write to.
     Watched(Arc<ReadOnlyClient>),
-    /// No state, as the folder is still to be made.
+    /// No state, as the directory is still to be made.
     Nothing,
 }
 

@@ -1,13 +1,13 @@
-//! A data folder that several processes of one machine use at once.
+//! A data directory that several processes of one machine use at once.
 //!
 //! ```text
-//! missing   the folder is still to be made: reads find nothing, and the first write makes it
-//! holder    this process has the folder open, and answers the guests at its entrance
-//! guest     another process has it open; once that is gone, the first one that asks takes its place
-//! onlooker  this process may not write, or another host has the folder: it reads the files while others write to them
+//! missing   the directory is still to be made: reads find nothing, and the first write makes it
+//! owner     this process has the directory open, and serves the clients at its socket
+//! client    another process has it open; once that is gone, the first one with a request takes over
+//! read-only this process may not write, or another host has it open: it reads the files while others write to them
 //! ```
-//! Guests work as clients of a cluster do: a write that may have taken effect is sent again under the same
-//! session, and counts once, also if the next holder gets it.
+//! Local clients work as clients of a cluster do: a write that may have taken effect is sent again under the same
+//! session, and counts once, also if the next owner gets it.
 
 use std::{
     io,
@@ -36,24 +36,24 @@ use crate::{
     runtime::Timers,
 };
 
-/// The time to wait for a process that has the folder and lets nobody in: it is starting, or ending.
+/// The time to wait for a process that has the directory and lets nobody in: it is starting, or stopping.
 const LOCK_TIMEOUT: Duration = Duration::from_secs(5);
 const PAUSE: Duration = Duration::from_millis(10);
 
-/// A folder, and the role of this process at it.
+/// A directory, and the role of this process at it.
 pub(super) struct SharedDirectory {
     path: PathBuf,
     config: Config,
     role: RwLock<Role>,
-    /// The guest that this process was before it took the holder's place: its open requests go on.
+    /// The client that this process was before it became the owner: its open requests go on.
     former: Mutex<Option<Arc<LocalClient>>>,
-    /// Held while the role of this process is found.
+    /// Held while the role of this process is determined.
     finding: Mutex<()>,
-    /// The error for which this process could not take the place of a holder that is gone.
+    /// The error for which this process could not take over from an owner that is gone.
     failure: Mutex<Option<StorageError>>,
 }
 
-/// The role of this process at the folder.
+/// The role of this process at the directory.
 #[derive(Clone)]
 enum Role {
     Missing,
@@ -64,11 +64,11 @@ enum Role {
     Closed,
 }
 
-/// The access that a process wants.
+/// The access that a process requests.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 enum Access {
     Read,
-    /// Also if the folder is still to be made.
+    /// Also if the directory is still to be made.
     Write,
 }
 
@@ -93,14 +93,14 @@ impl Storage {
 }
 
 impl SharedDirectory {
-    /// Finds out which process has the folder, and opens it if none has. Blocks.
+    /// Finds out which process has the directory, and opens it if none has. Blocks.
     pub(super) fn open(path: &Path, config: Config) -> Result<Arc<Self>, StorageError> {
         let directory = Self::new(path, config, Role::Missing);
         directory.find(Access::Read)?;
         Ok(directory)
     }
 
-    /// Opens a folder that this process will only read. Blocks.
+    /// Opens a directory that this process will only read. Blocks.
     fn read_only(path: &Path, config: Config) -> Result<Arc<Self>, StorageError> {
         if !is_made(path)? {
             return Err(StorageError::NoFolder { path: path.to_owned() });
@@ -124,23 +124,23 @@ impl SharedDirectory {
         self.role.read().clone()
     }
 
-    /// Whether this process has only read the folder so far, which belongs to another user.
+    /// Whether this process has only read the directory so far, which belongs to another user.
     pub(super) fn is_read_only(&self) -> bool {
         matches!(self.role(), Role::ReadOnly(..))
     }
 
-    /// Whether another process has the folder open.
+    /// Whether another process has the directory open.
     pub(super) fn is_client(&self) -> bool {
         matches!(self.role(), Role::Client(_))
     }
 
-    /// Returns the path of the folder, if the folder is missing.
+    /// Returns the path of the directory, if the directory is missing.
     pub(super) fn missing(&self) -> Option<&Path> {
         let is_missing = matches!(self.role(), Role::Missing) && !self.path.try_exists().unwrap_or(true);
         is_missing.then_some(self.path.as_path())
     }
 
-    /// Returns a reader of this process's state; `None` if another process is to be asked.
+    /// Returns a reader of this process's state; `None` if another process must be queried.
     pub(super) async fn reader(self: &Arc<Self>) -> Result<Option<Reader>, StorageError> {
         let reader = |state| Some(Reader { state, clock: Arc::clone(&self.config.clock) });
         loop {
@@ -173,9 +173,9 @@ impl SharedDirectory {
         }
     }
 
-    /// Looks whether the holder is gone, and takes its place if so: a guest got no answer.
+    /// Checks whether the owner is gone, and takes over if so: a client got no response.
     pub(super) async fn find_owner(self: Arc<Self>) {
-        // The caller asks again, and gets the reason if nobody ever answers.
+        // The caller tries again, and gets the reason if nobody ever responds.
         let _not_yet = self.find_elsewhere(Access::Write).await;
     }
 
@@ -183,7 +183,7 @@ impl SharedDirectory {
     async fn find_elsewhere(self: &Arc<Self>, access: Access) -> Result<(), StorageError> {
         let (found, finding) = oneshot::channel();
         let directory = Arc::clone(self);
-        // The caller may have gone when the role is found.
+        // The caller may have gone when the role is determined.
         let find = move || drop(found.send(directory.find(access)));
         let started = thread::Builder::new().name("folder".to_owned()).spawn(find);
         started.map_err(|error| StorageError::io("start a thread for", &self.path, error))?;
@@ -204,7 +204,7 @@ impl SharedDirectory {
         loop {
             let found = self.try_to_be(access, is_client);
             if is_client {
-                // The requests of a guest are tried again, and return this failure if none succeeds.
+                // The requests of a client are tried again, and return this failure if none succeeds.
                 *self.failure.lock() = found.as_ref().err().filter(|error| !is_taken(error)).cloned();
             }
             match found {
@@ -220,7 +220,7 @@ impl SharedDirectory {
 
     fn take_on(&self, role: Role) {
         let mut known = self.role.write();
-        // A folder that was closed meanwhile stays closed.
+        // A directory that was closed meanwhile stays closed.
         if matches!(*known, Role::Closed) {
             return;
         }
@@ -248,7 +248,7 @@ impl SharedDirectory {
             Err(error) if is_taken(&error) => match socket::probe(&self.path) {
                 Ok(()) if is_client => Ok(self.role()),
                 Ok(()) => {
-                    // A guest writes temporary files and archives, and may become the holder.
+                    // A client writes temporary files and archives, and may become the owner.
                     data_directory::keys::check(&self.path, self.config.disk.as_ref())?;
                     Ok(Role::Client(Arc::new(LocalClient::new(self, &self.path, &self.config)?)))
                 }
@@ -279,7 +279,7 @@ impl SharedDirectory {
         }
     }
 
-    /// Releases the folder, or leaves it to the others. Blocks.
+    /// Releases the directory, or leaves it to the others. Blocks.
     pub(super) fn close(&self) -> Result<(), StorageError> {
         let role = std::mem::replace(&mut *self.role.write(), Role::Closed);
         drop(self.former.lock().take());
@@ -289,7 +289,7 @@ impl SharedDirectory {
         }
     }
 
-    /// Returns the folder that this process has open, to be measured.
+    /// Returns the directory that this process has open, to be measured.
     pub(super) fn held(&self) -> Result<Arc<Owner>, StorageError> {
         match self.role() {
             Role::Owner(owner) => Ok(owner),
@@ -298,7 +298,7 @@ impl SharedDirectory {
     }
 }
 
-/// Whether there is a data folder, or something else of that name, which opening it finds out.
+/// Whether there is a data directory, or something else of that name, which opening it finds out.
 fn is_made(path: &Path) -> Result<bool, StorageError> {
     match path.metadata() {
         Ok(found) if found.is_dir() => {
@@ -310,18 +310,18 @@ fn is_made(path: &Path) -> Result<bool, StorageError> {
     }
 }
 
-/// Whether this process is the superuser's, in a folder of another user.
+/// Whether this process is the superuser's, in a directory of another user.
 fn is_of_another(path: &Path) -> bool {
     let own = rustix::process::geteuid();
     own.is_root() && path.metadata().is_ok_and(|directory| directory.uid() != own.as_raw())
 }
 
-/// Whether another process has the folder.
+/// Whether another process has the directory.
 fn is_taken(error: &StorageError) -> bool {
     matches!(error, StorageError::InUse { .. }) || host::is_refusal(error)
 }
 
-/// Whether the error says that this process may not write.
+/// Whether the error means that this process may not write.
 fn is_refused(error: &io::Error) -> bool {
     matches!(error.kind(), io::ErrorKind::PermissionDenied | io::ErrorKind::ReadOnlyFilesystem)
 }

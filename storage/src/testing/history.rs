@@ -1,9 +1,9 @@
-//! Histories: the calls to a store and its answers, with times; and the checks that judge them.
+//! Histories: the calls to a store and its responses, with times; and the checks that judge them.
 //!
 //! The checks know nothing of the store and do no I/O: a simulation and a test with real processes record a
-//! [`History`] alike, and ask the same questions of it.
+//! [`History`] alike, and run the same checks on it.
 //!
-//! | question | answered by |
+//! | property | checked by |
 //! |---|---|
 //! | is each key linearizable, and no stale read staler than allowed? | [`linearizable::check`] |
 //! | does each caller see its own writes, and never go back in time? | [`session::check`] |
@@ -35,7 +35,7 @@ use crate::kv::{End, Key, Value};
 
 /// The calls of all callers, in the order in which their invocations were recorded.
 ///
-/// `A` is the type of an action, `R` that of an answer. Times are ticks of one clock, the recorder's. Two
+/// `A` is the type of an action, `R` that of a response. Times are ticks of one clock, the recorder's. Two
 /// calls are ordered only if one ended before the other began, not at the same tick.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct History<A, R> {
@@ -59,7 +59,7 @@ pub struct Call<A, R> {
     pub process: u64,
     /// Time at which the caller began.
     pub invoked: u64,
-    /// The action asked for.
+    /// The requested action.
     pub action: A,
     /// The outcome of the call.
     pub completion: Completion<R>,
@@ -72,7 +72,7 @@ pub enum Completion<R> {
     Ok {
         /// Time at which the caller knew.
         at: u64,
-        /// The answer.
+        /// The response.
         result: R,
     },
     /// The call certainly did not take effect and never will.
@@ -152,7 +152,7 @@ impl<A, R> FromIterator<Call<A, R>> for History<A, R> {
 }
 
 impl<A, R> Call<A, R> {
-    /// Returns the answer of a call that took effect, and the time at which it came.
+    /// Returns the response of a call that took effect, and the time at which it came.
     pub const fn response(&self) -> Option<(u64, &R)> {
         match &self.completion {
             Completion::Ok { at, result } => Some((*at, result)),
@@ -186,37 +186,37 @@ pub struct Request {
 /// An action on a key.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub enum Action {
-    /// Reads; answered by [`Response::Value`].
+    /// Reads; returns [`Response::Value`].
     Get(Consistency),
-    /// Stores a value, whatever was there; answered by [`Response::Done`].
+    /// Stores a value, whatever was there; returns [`Response::Done`].
     Put(Value),
-    /// Removes whatever is there; answered by [`Response::Done`].
+    /// Removes whatever is there; returns [`Response::Done`].
     Delete,
-    /// Stores `new` if the value is `expected`; answered by [`Response::Swapped`].
+    /// Stores `new` if the value is `expected`; returns [`Response::Swapped`].
     CompareAndSet {
         /// The value that must be there; `None` if the key must be absent.
         expected: Option<Value>,
         /// The value to store.
         new: Value,
     },
-    /// Adds to a decimal number, absent counting as 0; answered by [`Response::Counter`].
+    /// Adds to a decimal number, absent counting as 0; returns [`Response::Counter`].
     Add(i64),
-    /// Puts an element into a deque; answered by [`Response::Length`].
+    /// Puts an element into a deque; returns [`Response::Length`].
     Push(End, Value),
-    /// Takes an element out of a deque; answered by [`Response::Value`].
+    /// Takes an element out of a deque; returns [`Response::Value`].
     Pop(End),
 }
 
-/// The permitted age of a read's answer.
+/// The permitted age of a read's response.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Consistency {
-    /// Current at some moment between invocation and answer.
+    /// Current at some moment between invocation and response.
     Linearizable,
-    /// Current at some moment between so many ticks before the invocation and the answer.
+    /// Current at some moment between so many ticks before the invocation and the response.
     BoundedStale(u64),
 }
 
-/// The answer to a call that took effect.
+/// The response to a call that took effect.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub enum Response {
     /// Only that the action is done.

@@ -43,7 +43,7 @@ struct Platter {
     files: Vec<Content>,
     names: BTreeMap<PathBuf, usize>,
     durable_names: BTreeMap<PathBuf, usize>,
-    /// The names after each change of them since the last sync of a folder, in order.
+    /// The names after each change of them since the last sync of a directory, in order.
     pending_names: Vec<BTreeMap<PathBuf, usize>>,
     /// Files that are locked.
     locked: BTreeSet<usize>,
@@ -107,7 +107,7 @@ impl SimulatedDisk {
         !std::mem::take(&mut self.0.lock().faults).is_empty()
     }
 
-    /// Sets the size of the disk, and whether it tells how much of that is free.
+    /// Sets the size of the disk, and whether it reports how much of that is free.
     pub fn set_capacity(&self, bytes: u64, honest: bool) {
         let mut platter = self.0.lock();
         (platter.capacity_bytes, platter.honest) = (bytes, honest);

@@ -1,4 +1,4 @@
-//! Accidents of three real processes: old copies of folders, wrong clocks, new addresses.
+//! Accidents of three real processes: old copies of directories, wrong clocks, new addresses.
 
 use std::{path::Path, process::Command, time::Duration};
 
@@ -29,13 +29,13 @@ fn expect_all(storage: &Storage, count: u32) {
     assert_eq!(found.iter().flatten().count(), count as usize);
 }
 
-/// Copies a folder as an operator does: with all of its content, as new files.
+/// Copies a directory as an operator does: with all of its content, as new files.
 fn copy(from: &Path, to: &Path) {
     let status = Command::new("cp").arg("-a").arg(from).arg(to).status().unwrap();
     assert!(status.success());
 }
 
-/// HEAL-3: a node comes back with an old copy of its folder, made at the end of an earlier life of the node
+/// HEAL-3: a node comes back with an old copy of its directory, made at the end of an earlier life of the node
 /// or in the midst of its last one.
 fn old_copy(is_running: bool) {
     let mut testbed = Testbed::start(3, |_| {});
@@ -122,7 +122,7 @@ fn a_clock_that_jumps_ends_nothing_before_its_time() {
     }
 }
 
-/// Neither a node whose clock is set back nor one that comes back with a new folder counts as dead or old.
+/// Neither a node whose clock is set back nor one that comes back with a new directory counts as dead or old.
 #[test]
 fn a_node_whose_clock_is_wrong_stays_a_node() {
     let mut testbed = Testbed::start(3, |_| {});
@@ -135,7 +135,7 @@ fn a_node_whose_clock_is_wrong_stays_a_node() {
     testbed.kill(2);
     testbed.restart(2);
     testbed.replicas_are_equal();
-    // The disk of node 2 is lost, and the new folder is older by its own clock.
+    // The disk of node 2 is lost, and the new directory is older by its own clock.
     testbed.kill(2);
     testbed.wipe(2);
     testbed.restart(2);
@@ -150,7 +150,7 @@ fn a_client_with_a_wrong_clock_sets_times_and_moves_money() {
     for wrong in [-15_000, 15_000, -HOUR, HOUR] {
         let config = Config { clock: skewed(wrong), ..client_config() };
         let storage = Storage::connect(&testbed.addresses(), config).unwrap();
-        // The answer to its first request tells the client the time.
+        // The response to its first request gives the client the time.
         assert_eq!(wait(storage.get("lease")).unwrap(), None);
         wait(storage.put_until("lease", "x", Timestamp(storage.now().0 + 10_000))).unwrap();
         assert!(wait(storage.get("lease")).unwrap().is_some(), "{wrong} ms");
@@ -168,7 +168,7 @@ fn a_cluster_that_moved_finds_itself_again() {
     for node in 1..=3 {
         testbed.stop(node);
     }
-    // No node listens at the old addresses any more, and the folders know no others.
+    // No node listens at the old addresses any more, and the directories know no others.
     let mut first = None;
     for node in 1..=3 {
         let options = testbed.options.get_mut(&node).unwrap();

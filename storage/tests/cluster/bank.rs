@@ -26,7 +26,7 @@ fn number(value: Option<&Value>) -> i64 {
 }
 
 impl Bank {
-    /// Opens accounts under keys that begin with these letters.
+    /// Opens accounts under keys that begin with these characters.
     pub(crate) fn open(storage: &Storage, prefixes: &[&str]) -> Arc<Self> {
         let accounts: Vec<Key> =
             prefixes.iter().map(|prefix| Key::from(format!("{prefix}/account"))).collect();
@@ -113,7 +113,7 @@ impl Bank {
         }
     }
 
-    /// Makes a last read when all writers have stopped, and judges the history; the error says what is wrong.
+    /// Makes a last read when all writers have stopped, and judges the history; the error describes what is wrong.
     pub(crate) fn judge(
         &self,
         recorder: &Recorder,

@@ -196,7 +196,7 @@ fn a_directory_grows_into_a_cluster() {
     testbed.add(3);
     testbed.settled();
     testbed.replicas_are_equal();
-    // The client that was told of node 1 alone asks now and then for the other nodes.
+    // The client that was given node 1 alone looks up the other nodes now and then.
     let begun = std::time::Instant::now();
     until("the door has asked", || match begun.elapsed() > Duration::from_secs(6) {
         true => Ok(()),

@@ -1,4 +1,4 @@
-//! Three nodes under load, cut off from each other, killed, stopped and started: all answers to callers stay
+//! Three nodes under load, cut off from each other, killed, stopped and started: all responses to callers stay
 //! true.
 //!
 //! `GENOMDB_FAULTS_SECONDS` is the length of the run, `GENOMDB_SEED` repeats the faults of a run (not its

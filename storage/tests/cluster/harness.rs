@@ -1,4 +1,4 @@
-//! Tests of the tests. Parts of the store are switched off, one at a time: callers then see wrong answers,
+//! Tests of the tests. Parts of the store are switched off, one at a time: callers then see wrong responses,
 //! and the judges must notice. With all parts on, the same scenes are in order.
 
 use std::sync::{Arc, Barrier};

@@ -104,7 +104,7 @@ async fn execute(storage: &Storage, request: &Request) -> Result<Response, Stora
     Ok(match request.action.clone() {
         Action::Get(Consistency::Linearizable) => Response::Value(storage.get(key).await?),
         Action::Get(Consistency::BoundedStale(bound)) => {
-            // Nodes tell their time to the millisecond.
+            // Nodes report their time to the millisecond.
             let bound = Duration::from_nanos(bound).saturating_sub(Duration::from_millis(5));
             Response::Value(storage.with_freshness(Freshness::Stale(bound)).get(key).await?)
         }
@@ -199,7 +199,7 @@ pub(crate) struct Watcher {
 /// The changes that a watcher has seen.
 struct Watched {
     interval: WatchInterval,
-    /// Keys that were read after changes were forgotten: events may tell of them as well.
+    /// Keys that were read after changes were forgotten: events may report them as well.
     read: BTreeSet<Key>,
     seen: BTreeSet<Key>,
 }
@@ -262,7 +262,7 @@ impl Watcher {
                             page.events.into_iter().for_each(|event| seen.record(event));
                         }
                         Err(StorageError::Unavailable { .. }) => {}
-                        // Another node answers now, or the same one after a restart: it knows only later
+                        // Another node responds now, or the same one after a restart: it knows only later
                         // changes.
                         Err(StorageError::Compacted { .. }) => {
                             forgotten += 1;

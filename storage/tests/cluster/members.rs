@@ -128,7 +128,7 @@ fn ranges_split_and_change_leaders_by_command() {
     testbed.replicas_are_equal();
 }
 
-/// Callers that write and read all the time until told to stop.
+/// Callers that write and read all the time until stopped.
 struct Callers {
     stop: Arc<AtomicBool>,
     done: Arc<AtomicU64>,

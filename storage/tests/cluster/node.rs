@@ -35,7 +35,7 @@ pub(crate) struct NodeOptions {
     pub(crate) missing_after: Duration,
     /// Time between heartbeats; elections take at least six of them.
     pub(crate) heartbeat: Duration,
-    /// Bytes of the log after which a follower that did not answer needs a snapshot.
+    /// Bytes of the log after which a follower that did not respond needs a snapshot.
     pub(crate) log_bytes_max: u64,
     /// Milliseconds that its clock is ahead.
     pub(crate) clock_ms: i64,
@@ -281,7 +281,7 @@ impl NodeProcess {
         self.child.wait().unwrap();
     }
 
-    /// Sends SIGSTOP: the process stands still, with all its connections open.
+    /// Sends SIGSTOP: the process is suspended, with all its connections open.
     pub(crate) fn pause(&self) {
         self.signal(Signal::STOP);
     }

@@ -1,4 +1,4 @@
-//! A cluster of processes in a temporary folder, and functions that wait for its state.
+//! A cluster of processes in a temporary directory, and functions that wait for its state.
 
 use std::{collections::BTreeMap, path::PathBuf, time::Duration};
 
@@ -78,7 +78,7 @@ impl Testbed {
         self.settled();
     }
 
-    /// The folder of a node.
+    /// The directory of a node.
     pub(crate) fn directory(&self, node: u64) -> PathBuf {
         self.directory.as_ref().unwrap().path().join(format!("node-{node}"))
     }
@@ -138,7 +138,7 @@ impl Testbed {
     pub(crate) fn wipe(&mut self, node: u64) {
         assert!(!self.nodes.contains_key(&node), "node {node} runs");
         std::fs::remove_dir_all(self.directory(node)).unwrap();
-        // Like every new node, it must be told the addresses of its cluster.
+        // Like every new node, it must be given the addresses of its cluster.
         let others: Vec<String> = self
             .options
             .iter()

@@ -13,7 +13,7 @@ use crate::{
     },
 };
 
-/// The most positions of a window for each base on it: more, as behind a long intron, are not worth it.
+/// The most positions of a window for each base on it: more, as after a long intron, are not worth it.
 const WINDOW_PER_BASE: u64 = 4;
 /// The positions that a window may always hold.
 const WINDOW_FROM: u64 = 1 << 16;
@@ -192,7 +192,7 @@ impl BaseRows {
     }
 }
 
-/// Counts the first `length` bases of some codes. All three slices reach [`LANES`] bytes beyond these.
+/// Counts the first `length` bases of some codes. All three slices extend [`LANES`] bytes beyond these.
 #[multiversion(targets("x86_64+avx2"))]
 fn vote(length: usize, codes: &[u8], bases: &mut [u8], leads: &mut [u8]) {
     let chunks = bases.as_chunks_mut::<LANES>().0.iter_mut().zip(leads.as_chunks_mut::<LANES>().0);
@@ -229,7 +229,7 @@ fn differences(found: &[u8], expected: &[u8], mut report: impl FnMut(usize, u8))
     by_base(8 * words.len(), rest, expected_rest);
 }
 
-/// A row's place and lengths.
+/// A row's position and lengths.
 #[derive(Clone, Copy, Debug)]
 struct RowLengths {
     start: i64,
@@ -247,7 +247,7 @@ fn row_lengths(starts: &[i64], base_counts: &[i64], cigars: &Strings) -> Vec<Row
     rows.map(row).collect()
 }
 
-/// Chooses the window: from the first read on, as far as reads reach, within the limits of a window.
+/// Chooses the window: from the first read on, as far as reads extend, within the limits of a window.
 fn window(rows: &[RowLengths]) -> Window {
     let aligned = |row: &&RowLengths| {
         row.start >= 0 && row.lengths.reference > 0 && row.lengths.query == row.base_count

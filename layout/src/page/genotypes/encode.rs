@@ -99,7 +99,7 @@ fn count_bits(plane: &[[u8; 8]]) -> usize {
 }
 
 /// Finds the plane from which the fewest bits differ, unless these are more than `differing_max`. It may miss one whose
-/// differences lie mostly in the probes.
+/// differences are mostly in the probes.
 #[multiversion::multiversion(targets("x86_64+popcnt"))]
 fn nearest<'a>(own: &Summary<'a>, earlier: &[Summary<'a>], differing_max: usize) -> Option<Nearest<'a>> {
     let count = |one: u64, other: u64| (one ^ other).count_ones() as usize;

@@ -56,7 +56,7 @@ pub(crate) fn encode(values: &[i64], out: &mut Vec<u8>) {
     super::encode(&others, Order::None, out);
 }
 
-/// Reads `count` values behind their mode.
+/// Reads `count` values after their mode.
 pub(super) fn decode<T: Whole>(cursor: &mut Cursor<'_>, count: usize) -> Result<Vec<T>, LayoutError> {
     let bits: usize = cursor.number(2)?;
     let mut palette = [T::cast(0); 4];

@@ -153,7 +153,7 @@ fn number(text: &[u8]) -> Option<i64> {
     })
 }
 
-/// Tells whether numbers follow one another closely.
+/// Returns whether numbers follow one another closely.
 fn order(numbers: &[i64]) -> Order {
     let distance = |sum: u64, [left, right]: &[i64; 2]| sum.saturating_add(left.abs_diff(*right));
     let steps = numbers.array_windows().fold(0, distance);

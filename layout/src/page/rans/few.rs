@@ -1,5 +1,5 @@
 //! Decoding for at most four symbols, as NovaSeq's scores are: a context fits a byte and its frequencies fit a
-//! register, so that nothing is looked up by the part of a state and no place needs to be checked.
+//! register, so that nothing is looked up by the part of a state and no index needs to be checked.
 
 use super::{Frequencies, LANES, PRECISION, STATE_MIN, TOTAL, in_lockstep};
 
@@ -14,7 +14,7 @@ struct Context {
     widths: [u16; SYMBOLS_MAX],
 }
 
-/// A context for each four symbols that may stand before one.
+/// A context for each four symbols that may precede one.
 #[derive(Debug)]
 pub(super) struct FewSymbols(Box<[Context; 256]>);
 

@@ -22,7 +22,7 @@ const SEEN_MAX: usize = 512;
 /// Encodes the chunks of one page.
 pub(crate) struct Encoder {
     steps: Vec<Step>,
-    /// The place of each group's step.
+    /// The index of each group's step.
     indexes: Vec<u16>,
     /// For each context the number of its groups, and for each of these the gap from the last one and its frequency.
     table: Vec<u8>,
@@ -64,7 +64,7 @@ impl Encoder {
             for (group, part) in groups.into_iter().zip(parts) {
                 put_varint(&mut table, (group - std::mem::replace(&mut next, group + 1)) as u64);
                 put_varint(&mut table, part.into());
-                // From here on, the table has the place of each step.
+                // From here on, the table has the index of each step.
                 counts[group] = steps.len() as u32;
                 steps.push(step(part.into(), start, PRECISION));
                 start += u32::from(part);
@@ -102,7 +102,7 @@ struct Entry {
 
 /// Decodes the chunks of one page.
 pub(crate) struct Decoder {
-    /// The place of the entry of each context and part.
+    /// The index of the entry of each context and part.
     indexes: Vec<u16>,
     entries: Vec<Entry>,
 }

@@ -1,4 +1,4 @@
-//! Requests to a placement driver that is replaced before it answers.
+//! Requests to a placement driver that is replaced before it responds.
 
 #![cfg(not(simulation))]
 

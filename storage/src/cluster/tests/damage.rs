@@ -1,4 +1,4 @@
-//! A node of three whose files are damaged: named, never served, set aside, and healed by the others.
+//! A node of three whose files are damaged: named, never served, quarantined, and healed by the others.
 
 use std::{
     fs,
@@ -25,7 +25,7 @@ fn flip(path: &Path, offset: u64) {
     file.write_all_at(&[byte[0] ^ 0x10], offset).unwrap();
 }
 
-/// Returns the folders with files that were set aside.
+/// Returns the directories with files that were quarantined.
 fn quarantined(directory: &Path) -> Vec<PathBuf> {
     let paths = fs::read_dir(directory).unwrap().map(|entry| entry.unwrap().path());
     paths.filter(|path| path.file_name().unwrap().to_str().unwrap().starts_with("damaged-")).collect()
@@ -60,7 +60,7 @@ fn damage_that_is_detected_at_the_start_is_healed_by_the_others() {
         let logs = fs::read_dir(directory.join("wal")).unwrap().map(|entry| entry.unwrap().path());
         logs.filter(|path| path.extension().is_some_and(|extension| extension == "log")).max().unwrap()
     };
-    // The first node finds the others by the addresses that it kept.
+    // The first node finds the others by the addresses that it saved.
     cluster.restart(1, |directory| flip(&newest(directory), 17));
     expect_healed(&cluster, 1, ".log");
 }
@@ -81,7 +81,7 @@ fn damage_that_a_read_meets_is_healed_by_the_others() {
     let nearby = cluster.node(2).storage().with_freshness(Freshness::Stale(PATIENCE));
     let wait = Wait::new();
     while cluster.node(2).damage().is_none() {
-        // The other nodes answer the read, unless the node has met the damage by itself and closes.
+        // The other nodes serve the read, unless the node has met the damage by itself and closes.
         let read = read_all(&nearby, KEYS);
         assert!(read.is_ok() || cluster.node(2).damage().is_some(), "{read:?}");
         wait.pause("never met");

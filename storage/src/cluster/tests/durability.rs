@@ -17,7 +17,7 @@ fn start(config: NodeConfig, window: Duration) -> Result<ClusterNode, StorageErr
     ClusterNode::start_with(config, NodeOptions { relaxed_durability, ..NodeOptions::default() })
 }
 
-/// A node on a simulated disk. Its socket is in a real folder.
+/// A node on a simulated disk. Its socket is in a real directory.
 struct Machine(tempfile::TempDir);
 
 impl Machine {

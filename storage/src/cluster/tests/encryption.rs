@@ -1,4 +1,4 @@
-//! Encrypted folders: keys, conversion, rotation, and a cluster that repairs and recovers them.
+//! Encrypted directories: keys, conversion, rotation, and a cluster that repairs and recovers them.
 
 use std::fs;
 

@@ -61,7 +61,7 @@ fn the_driver_wakes_ranges_when_a_node_goes_and_comes_back() {
     let node = cluster.nodes[gone - 1].take().unwrap();
     let listen = node.address().to_string();
     drop(node);
-    // Nobody asks for the ranges that it led.
+    // Nobody uses the ranges that it led.
     wait_replicas(&cluster, 2);
     fill(&cluster.node(others[0]).storage(), 0..KEYS);
     wait_asleep(&cluster, &others);

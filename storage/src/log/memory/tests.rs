@@ -1,4 +1,4 @@
-//! Groups and the places of their entries.
+//! Groups and the locations of their entries.
 
 use super::*;
 

@@ -17,7 +17,7 @@ use super::{
 };
 use crate::{block_on::block_on, disk::LocalDisk, range::RangeId};
 
-/// Returns the entries per second of a number of groups that each wait for one answer at a time.
+/// Returns the entries per second of a number of groups that each wait for one acknowledgement at a time.
 fn run(directory: PathBuf, groups: u64, bytes: usize) -> f64 {
     std::fs::create_dir_all(&directory).unwrap();
     let options = LogOptions {

@@ -189,7 +189,7 @@ fn a_purge_frees_a_full_disk_though_it_is_queued_after_what_does_not_fit() {
     let mut appended = Vec::new();
     while running.log.full().is_none() {
         let (completion, done) = completion();
-        // The entry is so large that there is room for a purge behind the last one that fitted.
+        // The entry is so large that there is room for a purge after the last one that fitted.
         group.append(vec![entry(1, index, length)], done);
         appended.push(completion);
         assert!(running.work().is_pending());
@@ -204,7 +204,7 @@ fn a_purge_frees_a_full_disk_though_it_is_queued_after_what_does_not_fit() {
     assert_eq!(found, [entry(1, index - 2, length), entry(1, index - 1, length)]);
 }
 
-/// The process that read the entries may have applied them, or told a leader that they are there.
+/// The process that read the entries may have applied them, or informed a leader that they are there.
 #[test]
 fn what_a_killed_process_left_is_durable_once_it_was_read() {
     // Killed between the write and its fsync, or ended by an fsync that failed: after that the system takes
@@ -343,7 +343,7 @@ fn a_purge_beyond_what_the_state_holds_is_refused() {
     assert!(matches!(open(id(1, 7)), Err(StorageError::Corrupt { .. })));
 }
 
-/// The caller may write again as soon as it has its answer, before the worker goes on.
+/// The caller may write again as soon as it has its acknowledgement, before the worker goes on.
 #[test]
 fn the_room_that_a_write_took_is_gone_when_it_completes() {
     let disk = SimulatedDisk::new();

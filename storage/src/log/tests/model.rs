@@ -35,7 +35,7 @@ struct Range {
     log: Option<GroupLog>,
     /// States of the group, the current one last; `None` means that there is no group.
     history: Vec<Option<Group>>,
-    /// Answers, each with the place in the history of the state that it acknowledges.
+    /// Completions, each with the index in the history of the state that it acknowledges.
     completions: Vec<(Completion, usize)>,
     committed: Option<LogId>,
 }
@@ -170,7 +170,7 @@ impl World {
 
     /// Opens the log on what is left of the disk, and checks each group against its possible states.
     fn reopen(&mut self, disk: SimulatedDisk) {
-        // The old worker answers no more: operations without an answer may or may not be there.
+        // The old worker acknowledges no more: operations without an acknowledgement may or may not be there.
         for range in self.ranges.values_mut() {
             let acknowledged = range.acknowledged();
             range.history.drain(..acknowledged);
@@ -222,7 +222,7 @@ fn run(seed: u64, steps: usize) {
             }
             94..98 => {
                 world.disk.inject(Fault::Crash(world.random.random_range(0..12)));
-                // The end of the worker does not matter: only operations that it answered must survive.
+                // The end of the worker does not matter: only operations that it acknowledged must survive.
                 let _stopped: Poll<_> = world.running.work();
                 let disk = world.disk.after_power_cut(world.random.random());
                 world.reopen(disk);

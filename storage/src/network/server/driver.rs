@@ -24,7 +24,7 @@ pub(super) struct Driver {
     pub(super) options: Arc<NetworkOptions>,
     /// The stream of requests; none once it has ended.
     pub(super) inbound: Option<Streaming<Messages>>,
-    /// Ready when the server wants no more requests.
+    /// Ready when the server accepts no more requests.
     pub(super) finishing: BoxFuture<'static, ()>,
     pub(super) outbox: Arc<Outbox>,
     /// The requests of the last frame that have not begun.
@@ -40,7 +40,7 @@ pub(super) struct Running {
     response: BoxFuture<'static, Bytes>,
 }
 
-/// An answer, and the size of its request.
+/// A response, and the size of its request.
 pub(super) struct Handled {
     call: u64,
     request_bytes: usize,
@@ -121,7 +121,7 @@ impl Driver {
                 Poll::Ready(Ok(Some(request))) => self.handle(request, context, responses),
                 Poll::Ready(Ok(None)) | Poll::Pending => return Begun::All,
                 Poll::Ready(Err(status)) => {
-                    // The connection is broken, so that no answers are needed.
+                    // The connection is broken, so that no responses are needed.
                     self.inbound = None;
                     self.frame = Messages::default();
                     self.running.clear();
@@ -176,7 +176,7 @@ impl Driver {
 
 impl Drop for Driver {
     fn drop(&mut self) {
-        // After a panic of the handler nothing else would end the answers.
+        // After a panic of the handler nothing else would end the responses.
         self.outbox.end(Err(Status::internal("the connection is no longer served")));
     }
 }

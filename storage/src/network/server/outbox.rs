@@ -1,4 +1,4 @@
-//! Answers of a connection that wait to be sent.
+//! Responses of a connection that wait to be sent.
 
 use std::pin::Pin;
 use std::sync::Arc;
@@ -12,7 +12,7 @@ use tonic::Status;
 use crate::network::frame::Message;
 use crate::network::outgoing::Outgoing;
 
-/// Answers on their way from the driver of a connection to the stream that sends them.
+/// Responses on their way from the driver of a connection to the stream that sends them.
 #[derive(Debug, Default)]
 pub(super) struct Outbox {
     state: Mutex<State>,
@@ -23,12 +23,12 @@ struct State {
     outgoing: Outgoing,
     /// The driver, if it waits for room.
     driver: Option<Waker>,
-    /// Set when no more answers come; the error is the reason.
+    /// Set when no more responses come; the error is the reason.
     end: Option<Result<(), Status>>,
 }
 
 impl Outbox {
-    /// Adds answers.
+    /// Adds responses.
     pub(super) fn push(&self, responses: impl Iterator<Item = Message>) {
         let mut sender = None;
         {
@@ -42,7 +42,7 @@ impl Outbox {
         }
     }
 
-    /// Whether fewer answers than this wait; if not, the driver is woken when some were sent.
+    /// Whether fewer responses than this wait; if not, the driver is woken when some were sent.
     pub(super) fn has_room(&self, count: usize, bytes: usize, driver: &Waker) -> bool {
         let mut state = self.state.lock();
         let room = state.outgoing.len() < count && state.outgoing.bytes() < bytes;
@@ -52,7 +52,7 @@ impl Outbox {
         room
     }
 
-    /// Notes that no more answers come; the first reason stays.
+    /// Notes that no more responses come; the first reason stays.
     pub(super) fn end(&self, why: Result<(), Status>) {
         let sender = {
             let mut state = self.state.lock();
@@ -65,7 +65,7 @@ impl Outbox {
     }
 }
 
-/// The answers of one connection, in frames; holds the task that drives the requests.
+/// The responses of one connection, in frames; holds the task that drives the requests.
 pub(super) struct Responses {
     outbox: Arc<Outbox>,
     frame_bytes: usize,
@@ -73,7 +73,7 @@ pub(super) struct Responses {
 }
 
 impl Responses {
-    /// Returns the answers in `outbox`; `driver` is dropped with them.
+    /// Returns the responses in `outbox`; `driver` is dropped with them.
     pub(super) fn new(outbox: Arc<Outbox>, frame_bytes: usize, driver: JoinSet<()>) -> Self {
         Self { outbox, frame_bytes, _driver: driver }
     }

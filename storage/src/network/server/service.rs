@@ -88,7 +88,7 @@ impl Service {
             options: self.options.clone(),
             inbound: Some(request.into_inner()),
             finishing: async move {
-                // An error says that the server is gone.
+                // An error means that the server is gone.
                 let _ = stage.wait_for(|stage| *stage >= Stage::Finishing).await;
             }
             .boxed(),

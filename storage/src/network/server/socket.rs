@@ -73,7 +73,7 @@ impl Socket {
         mut stage: watch::Receiver<Stage>,
     ) -> Self {
         let ended = async move {
-            // An error says that the sender is gone, and with it the server.
+            // An error means that the sender is gone, and with it the server.
             let _ = stage.wait_for(|stage| *stage == Stage::Ended).await;
         };
         Self { stream, ended: ended.boxed(), _permit: permit }

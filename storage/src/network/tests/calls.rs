@@ -1,4 +1,4 @@
-//! Calls that are answered: many at once, in order, slow and fast, from anywhere.
+//! Calls that get a response: many at once, in order, slow and fast, from anywhere.
 
 use std::sync::Arc;
 use std::sync::atomic::{AtomicUsize, Ordering};

@@ -16,7 +16,7 @@ use crate::range::NodeId;
 
 const SHORT: Duration = Duration::from_millis(30);
 
-/// Returns a handler that never answers, and counts the requests that have begun.
+/// Returns a handler that never responds, and counts the requests that have begun.
 fn never(begun: &Arc<Semaphore>) -> Arc<dyn Handler> {
     let begun = begun.clone();
     handling(move |_, _| {
@@ -25,7 +25,7 @@ fn never(begun: &Arc<Semaphore>) -> Arc<dyn Handler> {
     })
 }
 
-/// Calls until there is an answer.
+/// Calls until there is a response.
 async fn call_until_success(transport: &TcpTransport) {
     let wait = genomdb_test_support::Wait::new();
     while let Err(error) = transport.call(PEER, Lane::Raft, Bytes::new(), LONG).await {

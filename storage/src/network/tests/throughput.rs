@@ -27,7 +27,7 @@ fn calls_a_second_on_the_loopback() {
     runtime.block_on(async {
         let handled = Arc::new(AtomicU64::new(0));
         let counter = handled.clone();
-        // If set, the handler pauses like one that waits for a disk; else it answers at once.
+        // If set, the handler pauses like one that waits for a disk; else it responds at once.
         let waiting = number("GENOMDB_WAITING", 0) == 1;
         let handler = handling(move |_, request| {
             counter.fetch_add(1, Ordering::Relaxed);
@@ -50,7 +50,7 @@ fn calls_a_second_on_the_loopback() {
                 let mut calls = 0_u64;
                 while begin.elapsed() < duration {
                     let response = transport.call(PEER, Lane::Raft, request.clone(), LONG).await.unwrap();
-                    // Only calls with a whole answer count.
+                    // Only calls with a whole response count.
                     assert!(response == request);
                     calls += 1;
                 }

@@ -1,4 +1,4 @@
-//! Encrypting an existing data folder, by copying its log and its state.
+//! Encrypting an existing data directory, by copying its log and its state.
 
 use std::{path::Path, sync::Arc};
 
@@ -17,13 +17,13 @@ use crate::{
     state::{NEXT, Phase, Rewrite},
 };
 
-/// Encrypts a data folder that no process has open, also that of a cluster's node, with the keys of
+/// Encrypts a data directory that no process has open, also that of a cluster's node, with the keys of
 /// [`Config::with_encryption`]. Deletes its quarantined and cached files. Returns false if it was encrypted before.
 /// Blocks.
 ///
 /// # Errors
 ///
-/// If the folder is absent, in use or damaged, or its disk has no room for a copy. After an error or a crash it has
+/// If the directory is absent, in use or damaged, or its disk has no room for a copy. After an error or a crash it has
 /// all of its data, encrypted or not, and the call can be repeated.
 pub fn encrypt(directory: &Path, config: &Config) -> Result<bool, StorageError> {
     config.validate()?;

@@ -1,4 +1,4 @@
-//! Looking at a folder in which nothing may be changed, also while another process has it open.
+//! Looking at a directory in which nothing may be changed, also while another process has it open.
 
 use std::{collections::BTreeMap, path::Path, sync::Arc};
 
@@ -16,7 +16,7 @@ use crate::{
 };
 
 impl Opened {
-    /// Returns the state of a locked folder with all entries of its log, committed or not. They are applied in memory.
+    /// Returns the state of a locked directory with all entries of its log, committed or not. Applies them in memory.
     pub(crate) fn survivor(directory: &DataDirectory, config: &Config) -> Result<Arc<Store>, StorageError> {
         let disk = with_keys(Arc::new(ReadOnlyDisk), config.disk.keys().cloned());
         let config = Config { disk: disk.clone(), ..config.clone() };
@@ -30,13 +30,13 @@ impl Opened {
         Ok(Arc::new(store))
     }
 
-    /// Returns the state of a folder as it is stored, and whether no process has the folder open: then the
+    /// Returns the state of a directory as it is stored, and whether no process has the directory open: then the
     /// entries that a crash left in the log are applied, in memory. A process that has it open applies them
     /// before it lets others in.
     ///
     /// # Errors
     ///
-    /// As [`Opened::open`]; also if another process changes the folder at the same time.
+    /// As [`Opened::open`]; also if another process changes the directory at the same time.
     pub(crate) fn look(path: &Path, config: &Config) -> Result<(Arc<Store>, bool), StorageError> {
         let disk = with_keys(Arc::new(ReadOnlyDisk), config.disk.keys().cloned());
         let config = Config { disk: disk.clone(), ..config.clone() };

@@ -21,7 +21,7 @@ use crate::{
     state,
 };
 
-/// Longest time that a change of members may take before it is asked for anew.
+/// Longest time that a change of members may take before it is requested anew.
 const CHANGE_TIMEOUT: Duration = Duration::from_secs(20);
 
 /// The members of a group.
@@ -60,12 +60,12 @@ fn members(stored: &RaftStoredMembership) -> Members {
 pub(crate) struct Progress {
     /// Index up to which its log is the leader's.
     pub(crate) matched: u64,
-    /// Time since the replica last answered, if it ever did.
+    /// Time since the replica last responded, if it ever did.
     pub(crate) silent: Option<Duration>,
 }
 
 impl Progress {
-    /// Returns whether the replica has answered within this time.
+    /// Returns whether the replica has responded within this time.
     pub(crate) fn is_heard(&self, within: Duration) -> bool {
         self.silent.is_some_and(|silent| silent < within)
     }
@@ -139,7 +139,7 @@ impl Group {
         })
     }
 
-    /// Newest term in which this replica has voted or was told of a leader.
+    /// Newest term in which this replica has voted or heard of a leader.
     pub(crate) fn term(&self) -> u64 {
         self.raft.metrics().borrow_watched().current_term
     }

@@ -1,4 +1,4 @@
-//! Answering the other replicas of the group.
+//! Handling the messages of the other replicas of the group.
 
 use std::sync::Arc;
 
@@ -38,7 +38,7 @@ pub(super) enum Arrival {
 }
 
 /// The result of installing a snapshot. The installation may take longer than a connection lives, so the
-/// result can be asked for again.
+/// result can be requested again.
 type Installed = Shared<BoxFuture<'static, Result<SnapshotResponse<TypeConfig>, String>>>;
 
 fn refuse(reason: &dyn std::fmt::Display) -> RaftReply {
@@ -46,7 +46,7 @@ fn refuse(reason: &dyn std::fmt::Display) -> RaftReply {
 }
 
 impl Group {
-    /// Answers a message of another replica.
+    /// Handles a message of another replica.
     pub(crate) async fn receive(&self, request: RaftRequest) -> RaftReply {
         let fence = &self.shared.health.fence;
         if let Some(Err(reason)) = request.sender().map(|sender| fence.admit(sender)) {
@@ -209,13 +209,13 @@ impl Group {
         }
     }
 
-    /// Answers the end of a snapshot: has it installed, and says whether that is done.
+    /// Handles the end of a snapshot: has it installed, and reports whether that is done.
     async fn end(&self, vote: RaftVote, transfer: u64, chunks: u64) -> RaftReply {
         let installed = match self.install(vote, transfer, chunks) {
             Ok(installed) => installed,
             Err(reason) => return refuse(&reason),
         };
-        // The answer comes well before the leader's timeout: so the leader knows that this node is alive.
+        // The response comes well before the leader's timeout: so the leader knows that this node is alive.
         match Runtime::timeout(self.shared.config.raft.snapshot_timeout / 2, installed).await {
             Ok(Ok(response)) => RaftReply::Snapshot(response),
             Ok(Err(reason)) => RaftReply::Refused(reason),

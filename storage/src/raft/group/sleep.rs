@@ -2,7 +2,7 @@
 //!
 //! A sleeping replica has no Raft instance. For Raft that is a pause of any length, so no rule here bears on safety
 //! but SLEEP-1: a replica sleeps only with all entries of its log durable and applied. The leader stops first, and
-//! tells nobody: idle followers do not stand for election, and stop when they no longer hear it.
+//! notifies nobody: idle followers do not stand for election, and stop when they no longer hear it.
 
 use std::{
     ops::Deref,
@@ -54,7 +54,7 @@ impl Activity {
         }
     }
 
-    /// Returns the progress of a follower that has not answered since the leader woke. The sleep is no silence.
+    /// Returns the progress of a follower that has not responded since the leader woke. The sleep is no silence.
     pub(super) fn progress_before_sleep(&self, node: NodeId) -> Option<Progress> {
         let (_, before) = self.lead.as_ref()?.followers.iter().find(|(follower, _)| *follower == node)?;
         let since = self.started.elapsed() + Duration::from_millis(1);

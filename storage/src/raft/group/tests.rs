@@ -1,4 +1,4 @@
-//! The answers and messages of one replica to others, which the tests play.
+//! The responses and messages of one replica to others, which the tests play.
 
 #![expect(clippy::unwrap_used, reason = "a test may panic")]
 
@@ -27,7 +27,7 @@ use crate::{
     testing::SimulatedDisk,
 };
 
-/// The answer of a played replica, or the reason for which there is none.
+/// The response of a mocked replica, or the reason for which there is none.
 type ReplyFuture = BoxFuture<'static, Result<RaftReply, CallError>>;
 
 /// Returns a transport to replicas that a test plays.

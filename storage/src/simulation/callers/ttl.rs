@@ -1,5 +1,5 @@
 //! A caller whose values expire: each value must be there before its time and gone afterwards, as far as
-//! clocks can tell.
+//! clocks can measure.
 
 use std::{
     sync::{
@@ -33,7 +33,7 @@ pub(super) fn spawn(world: &Arc<World>, process: u64) -> Task {
 async fn run(world: Arc<World>, process: u64, stop: Arc<AtomicBool>) {
     let mut random = SmallRng::seed_from_u64(world.draw(|random| random.random()));
     let home = Home::new(&world, process);
-    // The time of most clocks is never further from the truth; 2 ms are added, as clocks tell milliseconds.
+    // The time of most clocks is never further from the truth; 2 ms are added, as clocks count milliseconds.
     let margin = (SKEW_MAX + AGREEMENT).as_millis() as u64 + 2;
     let mut number = 0_u64;
     while !stop.load(Ordering::Relaxed) {

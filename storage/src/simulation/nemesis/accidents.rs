@@ -107,7 +107,7 @@ impl Nemesis {
         self.disturb().await;
     }
 
-    /// HEAL-5: the first machine returns with an old disk, beside the second, which has missed some writes.
+    /// HEAL-5: the first machine returns with an old disk, along with the second, which has missed some writes.
     async fn bring_back(&mut self, machines: &[Arc<Machine>], is_replaced: bool) -> Result<(), String> {
         let first = &machines[0];
         let Running { node, .. } = first.running().ok_or("the node is down")?;
@@ -130,7 +130,7 @@ impl Nemesis {
             })
         };
         for _ in 0..self.world.draw(|random| random.random_range(1..=2)) {
-            // The log of a node without replicas stands still, so its copy does not get old.
+            // The log of a node without replicas does not grow, so its copy does not get old.
             let is_idle = || {
                 first.running().is_some_and(|running| {
                     running.node.ranges().keys().all(|range| *range == RangeId::PLACEMENT)

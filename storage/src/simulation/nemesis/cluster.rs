@@ -14,7 +14,7 @@ use crate::{
     simulation::{trace::now, world::World},
 };
 
-/// Time that an operator waits for an answer.
+/// Time that an operator waits for a response.
 const ADMIN_TIMEOUT: Duration = Duration::from_secs(2);
 /// Largest number of ranges: each costs time.
 const RANGES_MAX: usize = 7;

@@ -1,4 +1,4 @@
-//! The entries of a merge, also with replicas of the right range that are behind, absent or newer.
+//! The entries of a merge, also with replicas of the right range that are outdated, absent or newer.
 
 use super::*;
 use crate::{action::FrozenRange, state::FROZEN_BYTES_MAX};

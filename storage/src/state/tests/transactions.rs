@@ -127,7 +127,7 @@ fn a_split_makes_two_of_one() {
     let born = bench.group(RangeId(9));
     assert_eq!((&born.descriptor, born.applied, born.membership.id), (&child, LogId::BIRTH, LogId::BIRTH));
     assert_eq!(born.membership.bytes, "node 1");
-    // A request that the parent answered comes again, to the child.
+    // A request that the parent completed comes again, to the child.
     assert_eq!(bench.send(RangeId(9), session(7, 1), count()), reply);
     // RANGE-1: a request for the old version is refused.
     let stale = Proposal { version: 1, session: None, now: Timestamp(0), action: split };
@@ -187,7 +187,7 @@ fn what_is_no_proposal_is_named() {
     let id = LogId { term: 2, index: LogId::BIRTH.index + 1 };
     let entries = vec![(id, Payload::Command("nonsense".into()))];
     let error = bench.store.apply(&[GroupEntries { range: USER, entries }]).unwrap_err();
-    // All replicas get the same error: none may take it for damage and set its files aside.
+    // All replicas get the same error: none may take it for damage and quarantine its files.
     assert!(matches!(error, StorageError::UnknownEntry { range: USER, entry: 6, .. }), "{error}");
     assert!(!error.is_damage());
     let entries = GroupEntries { range: RangeId(5), entries: Vec::new() };

@@ -131,7 +131,7 @@ fn a_lock_keeps_others_out() {
     assert_eq!(met, [(&k("b"), ID), (&k("x"), ID)]);
     let limit = ScanLimit { entries: 1, bytes: 100 };
     let page = view.scan_keys(Space::User, &KeyRange::all(), limit, Timestamp(0)).unwrap();
-    // A lock behind the end of the page belongs to the next page.
+    // A lock after the end of the page belongs to the next page.
     assert_eq!((page.result.entries, page.locks.len()), (vec![k("b")], 1));
     let next = view.scan_keys(Space::User, &page.result.next.unwrap(), limit, Timestamp(0)).unwrap();
     assert_eq!((next.result.entries, next.locks.len()), (vec![k("c")], 2));

@@ -26,7 +26,7 @@ pub enum BankAction {
     Read,
 }
 
-/// The answer of a bank.
+/// The response of a bank.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub enum BankResponse {
     /// The money was moved.
@@ -45,7 +45,7 @@ pub enum BankError {
     Sum {
         /// The read.
         call: CallId,
-        /// The balances that it answered.
+        /// The balances that it returned.
         balances: Vec<i64>,
         /// Their sum.
         sum: i128,
@@ -57,7 +57,7 @@ pub enum BankError {
     Overdrawn {
         /// The read.
         call: CallId,
-        /// The balances that it answered.
+        /// The balances that it returned.
         balances: Vec<i64>,
     },
     /// The number of accounts is wrong.
@@ -65,7 +65,7 @@ pub enum BankError {
     Accounts {
         /// The read.
         call: CallId,
-        /// Number of accounts that it answered.
+        /// Number of accounts that it returned.
         found: usize,
         /// Number of accounts that exist.
         expected: usize,
@@ -75,7 +75,7 @@ pub enum BankError {
     Balances {
         /// The read.
         call: CallId,
-        /// The balances that it answered.
+        /// The balances that it returned.
         balances: Vec<i64>,
         /// Transfers that ended before the read began.
         certain: usize,
@@ -89,7 +89,7 @@ pub enum BankError {
 pub struct BankReport {
     /// Reads that were judged.
     pub reads: usize,
-    /// Reads with the right sum for which it took too long to tell whether the balances follow from the
+    /// Reads with the right sum for which it took too long to decide whether the balances follow from the
     /// transfers.
     pub undecided: usize,
 }

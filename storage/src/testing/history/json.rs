@@ -1,8 +1,8 @@
-//! Histories as JSON, for other checkers and for a failing run to be kept.
+//! Histories as JSON, for other checkers and for a failing run to be saved.
 //!
 //! One object a call, in one array: `process`, `invoked`, `key`, `action`; then `completed` unless the
-//! end is unknown, and the answer, or `"failed": true`. Bytes are text where they are printable, and
-//! hexadecimal behind `0x` otherwise.
+//! end is unknown, and the response, or `"failed": true`. Bytes are text where they are printable, and
+//! hexadecimal after `0x` otherwise.
 
 use serde_json::{Map, Value as Json, json};
 

@@ -15,7 +15,7 @@ use crate::kv::Key;
 pub struct Budget<'a> {
     /// Most steps of the search; some millions of steps take a second.
     pub steps_max: u64,
-    /// A function that is asked now and then whether to stop, for callers with a clock. Of the verdicts, only
+    /// A function that is polled now and then whether to stop, for callers with a clock. Of the verdicts, only
     /// [`Verdict::Undecided`] depends on it.
     pub stop: Option<&'a dyn Fn() -> bool>,
 }
@@ -37,14 +37,14 @@ pub enum Verdict {
 pub struct Violation {
     /// The key.
     pub key: Key,
-    /// The first moment at which the calls and answers known so far cannot be explained; calls under way
+    /// The first moment at which the calls and responses known so far cannot be explained; calls under way
     /// count as unknown.
     pub at: u64,
     /// The longest order found that explains a part of these calls.
     pub prefix: Vec<CallId>,
     /// The content of the key after that order.
     pub state: Option<String>,
-    /// The calls that had to come next, and cannot have been answered as they were.
+    /// The calls that had to come next, and cannot have returned what they did.
     pub stuck: Vec<CallId>,
     calls: BTreeMap<CallId, Call<Request, Response>>,
 }
@@ -80,7 +80,7 @@ impl Verdict {
 ///
 /// # Panics
 ///
-/// If an answer is not of the kind of its action: the recorder is wrong.
+/// If a response is not of the kind of its action: the recorder is wrong.
 pub fn check(history: &KeyHistory, budget: Budget<'_>) -> Verdict {
     let mut keys: BTreeMap<&Key, KeyCalls<'_>> = BTreeMap::new();
     for (id, call) in history.iter() {
@@ -111,7 +111,7 @@ fn find(calls: &KeyCalls<'_>, budget: Budget<'_>, look_ahead: bool) -> SearchRes
 /// Most steps of the search for an explanation that a reader can follow.
 const PLAIN_STEPS_MAX: u64 = 100_000;
 
-/// Finds the first moment at which the answers were wrong, and the calls that cannot be explained.
+/// Finds the first moment at which the responses were wrong, and the calls that cannot be explained.
 fn explain(key: &Key, calls: &KeyCalls<'_>, budget: Budget<'_>) -> Violation {
     let mut ends: Vec<u64> = calls.iter().filter_map(|(_, call)| call.ends()).collect();
     ends.sort_unstable();
@@ -149,7 +149,7 @@ fn explain(key: &Key, calls: &KeyCalls<'_>, budget: Budget<'_>) -> Violation {
     }
 }
 
-/// Returns the calls that had begun by a moment, with the answers that had come by then.
+/// Returns the calls that had begun by a moment, with the responses that had come by then.
 fn known_until(calls: &KeyCalls<'_>, until: u64) -> Vec<(CallId, Call<Request, Response>)> {
     let begun = calls.iter().filter(|(_, call)| call.invoked <= until);
     begun

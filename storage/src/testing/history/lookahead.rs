@@ -1,4 +1,4 @@
-//! The search's look ahead: whether answers still to be explained have become impossible.
+//! The search's look ahead: whether responses still to be explained have become impossible.
 //!
 //! Every possible order obeys each of the rules. So looking ahead misses no order, and only finds sooner that
 //! there is none.
@@ -17,10 +17,10 @@ use super::{
 /// The slots that the operations which are not taken yet need and bring about.
 pub(super) struct Lookahead<'a> {
     prepared: &'a Prepared,
-    /// For each slot, the number of answers that need it, and of operations that can bring it about.
+    /// For each slot, the number of responses that need it, and of operations that can bring it about.
     demand: Vec<u32>,
     supply: Vec<u32>,
-    /// Numbers that answers need, if the key is a counter that only rises.
+    /// Numbers that responses need, if the key is a counter that only rises.
     numbers: BTreeMap<i64, u32>,
     /// The pops of its elements, if the key is only ever a deque.
     pops: Option<Pops>,
@@ -81,7 +81,7 @@ impl<'a> Lookahead<'a> {
         }
     }
 
-    /// Returns the number that the answer of an operation needs, for a counter that only rises.
+    /// Returns the number that the response of an operation needs, for a counter that only rises.
     fn number(&self, operation: &Operation) -> Option<i64> {
         if !self.prepared.only_rises {
             return None;
@@ -157,7 +157,7 @@ impl Pops {
         self.unknown.partition_point(|invoked| *invoked <= until).min(self.unknown_left)
     }
 
-    /// Returns whether, after a push at one end, an element lies behind others that leave after it.
+    /// Returns whether, after a push at one end, an element is after others that leave after it.
     fn is_out_of_order(&self, front: bool, elements: &[Symbol]) -> bool {
         let pushed = if front { elements.split_first() } else { elements.split_last() };
         let Some((pushed, others)) = pushed else { return false };
@@ -170,7 +170,7 @@ impl Pops {
                 return true;
             }
         }
-        // An element that no answer names stays, or is taken by a pop of unknown end.
+        // An element that no response names stays, or is taken by a pop of unknown end.
         self.is_buried(true, elements.iter()) || self.is_buried(false, elements.iter().rev())
     }
 
@@ -191,7 +191,7 @@ impl Pops {
     }
 }
 
-/// Returns whether two elements, one left of the other, cannot both leave as their pops say.
+/// Returns whether two elements, one left of the other, cannot both leave as their pops report.
 fn leave_crossed(left: &(bool, u64, u64), right: &(bool, u64, u64)) -> bool {
     match (left.0, right.0) {
         (true, true) => right.2 < left.1,

@@ -1,4 +1,4 @@
-//! The model of one key and of the effect of each call: a sequential store, with which answers are compared.
+//! The model of one key and of the effect of each call: a sequential store, with which responses are compared.
 
 use std::rc::Rc;
 
@@ -11,7 +11,7 @@ pub(super) enum Symbol {
     Number(i64),
     /// Any other value, numbered within its key.
     Text(u32),
-    /// A value that no answer and no expectation ever names: all such values are alike.
+    /// A value that no response and no expectation ever names: all such values are alike.
     Unseen,
 }
 
@@ -26,7 +26,7 @@ pub(super) enum State {
     Deque(Rc<[Symbol]>),
 }
 
-/// A call with its answer, which is `None` for an unknown call.
+/// A call with its response, which is `None` for an unknown call.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
 pub(super) enum Effect {
     Get(Option<Symbol>),
@@ -40,12 +40,12 @@ pub(super) enum Effect {
 
 impl Effect {
     /// Returns whether the call takes effect in any state and always leaves the same state behind, which
-    /// tells nothing of the state before.
+    /// reveals nothing of the state before.
     pub(super) const fn is_blind(&self) -> bool {
         matches!(self, Self::Put(_) | Self::Delete)
     }
 
-    /// Returns the state after the call; `None` if the call cannot have its answer in this state.
+    /// Returns the state after the call; `None` if the call cannot have its response in this state.
     pub(super) fn step(&self, state: &State) -> Option<State> {
         match *self {
             Self::Get(found) => (state.value() == Some(found)).then(|| state.clone()),

@@ -18,7 +18,7 @@ pub enum OnceError {
         key: Key,
         /// Value of the counter at the end.
         found: i64,
-        /// Additions that were answered.
+        /// Additions that succeeded.
         known: usize,
         /// Additions that may have happened.
         unknown: usize,
@@ -51,10 +51,10 @@ pub enum OnceError {
     },
 }
 
-/// Judges a counter by its value at the end, 0 if absent: it must be the sum of all answered additions and
+/// Judges a counter by its value at the end, 0 if absent: it must be the sum of all successful additions and
 /// some of the unknown ones. Other writes to the key must not be in the history.
 ///
-/// If there are many unknown additions of different size, `steps_max` may not suffice to tell. Then only a
+/// If there are many unknown additions of different size, `steps_max` may not suffice to decide. Then only a
 /// value that is too small or too large for any choice is an error.
 pub fn check_counter(history: &KeyHistory, key: &Key, found: i64, steps_max: u64) -> Result<(), OnceError> {
     let (mut known, mut unknown) = (Vec::new(), Vec::new());

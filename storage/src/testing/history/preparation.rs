@@ -27,7 +27,7 @@ pub(super) struct Prepared {
 pub(super) struct Operation {
     pub(super) call: CallId,
     pub(super) invoked: u64,
-    /// Time of the answer; `None` if it is unknown whether the call took effect.
+    /// Time of the response; `None` if it is unknown whether the call took effect.
     pub(super) completed: Option<u64>,
     pub(super) effect: Effect,
     /// Operations of equal effect have one class: which of them is first makes no difference.
@@ -36,7 +36,7 @@ pub(super) struct Operation {
     pub(super) brings: Option<u32>,
 }
 
-/// A condition that the answer of one operation needs, and others bring about.
+/// A condition that the response of one operation needs, and others bring about.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
 enum Slot {
     /// The key has this value, or is absent.
@@ -57,7 +57,7 @@ impl Prepared {
         self.slots.get(&slot).map(|slot| *slot as usize)
     }
 
-    /// Returns whether an answer names a value that was written once, and was certainly written over before
+    /// Returns whether a response names a value that was written once, and was certainly written over before
     /// the call.
     pub(super) fn reads_what_is_gone(&self) -> bool {
         // Times of the writes that certainly write over the value before, in the order of their beginning.
@@ -123,7 +123,7 @@ impl Prepared {
 ///
 /// # Panics
 ///
-/// If an answer is not of the kind of its action: the recorder is wrong.
+/// If a response is not of the kind of its action: the recorder is wrong.
 pub(super) fn prepare<'a>(calls: impl Iterator<Item = (CallId, &'a Call<Request, Response>)>) -> Prepared {
     let calls: Vec<_> = calls.filter(|(_, call)| matters(call)).collect();
     let symbols = Symbols::new(&calls);
@@ -171,7 +171,7 @@ pub(super) fn prepare<'a>(calls: impl Iterator<Item = (CallId, &'a Call<Request,
     prepared
 }
 
-/// Returns whether a call can matter: it may have taken effect, and is not a read without an answer.
+/// Returns whether a call can matter: it may have taken effect, and is not a read without a response.
 fn matters(call: &Call<Request, Response>) -> bool {
     let unread = matches!(call.action.action, Action::Get(_)) && call.response().is_none();
     call.possible() && !unread
@@ -185,8 +185,8 @@ fn begins(call: &Call<Request, Response>) -> u64 {
     }
 }
 
-/// Drops unknown writes of values that no answer needs. All writes stay if there are failed swaps or
-/// additions: their answers also depend on values that they do not name.
+/// Drops unknown writes of values that no response needs. All writes stay if there are failed swaps or
+/// additions: their responses also depend on values that they do not name.
 fn drop_useless(operations: &mut Vec<Operation>) {
     let telling = operations.iter().any(|operation| {
         matches!(operation.effect, Effect::Swap { swapped: Some(false), .. } | Effect::Add { .. })
@@ -214,7 +214,7 @@ fn drop_useless(operations: &mut Vec<Operation>) {
     });
 }
 
-/// Returns the slot that the answer of an operation needs before it.
+/// Returns the slot that the response of an operation needs before it.
 fn need(effect: &Effect) -> Option<Slot> {
     match *effect {
         Effect::Get(found) => Some(Slot::State(found)),
@@ -240,7 +240,7 @@ fn bring(effect: &Effect) -> Option<Slot> {
     }
 }
 
-/// The values that answers or expectations name, numbered.
+/// The values that responses or expectations name, numbered.
 struct Symbols<'a> {
     seen: BTreeMap<&'a Value, u32>,
     /// Whether there are additions, which tell all numbers apart.
@@ -307,7 +307,7 @@ impl<'a> Symbols<'a> {
     }
 }
 
-/// Returns whether an answer is of the kind that belongs to an action.
+/// Returns whether a response is of the kind that belongs to an action.
 pub(super) const fn fits(action: &Action, response: &Response) -> bool {
     matches!(
         (action, response),

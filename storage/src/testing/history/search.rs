@@ -1,14 +1,14 @@
-//! The search for an order of one key's operations that explains all of its answers.
+//! The search for an order of one key's operations that explains all of its responses.
 //!
 //! This is the search of Wing and Gong, with Lowe's memory of positions that were tried. A list has the calls
 //! and ends of all operations in the order of their times; every operation called before the first end of the
 //! list may come next. The search is fast on long histories, since it need not try everything:
-//! - An answered operation that fits and changes nothing is taken at once and for good.
+//! - A completed operation that fits and changes nothing is taken at once and for good.
 //! - Of operations of equal effect, only the one that ends first is tried.
 //! - An unknown operation is not taken if it changes nothing, nor right before a blind write.
-//! - An operation is not taken if it makes a later answer impossible; see [`Lookahead`].
+//! - An operation is not taken if it makes a later response impossible; see [`Lookahead`].
 //!
-//! None of this loses an answer: of all orders that explain the history, look at those with the fewest
+//! None of this loses a solution: of all orders that explain the history, look at those with the fewest
 //! unknown operations. In these no unknown one changes nothing or comes right before a blind write, for
 //! it could be left out; and moving a fitting read forward, or exchanging equals, makes another such order.
 #![expect(
@@ -41,7 +41,7 @@ pub(super) enum SearchResult {
 pub(super) struct DeadEnd {
     pub(super) order: Vec<usize>,
     pub(super) state: State,
-    /// Operations that could come next by their times, and cannot by their answers.
+    /// Operations that could come next by their times, and cannot by their responses.
     pub(super) stuck: Vec<usize>,
 }
 
@@ -49,7 +49,7 @@ pub(super) struct DeadEnd {
 pub(super) struct Options<'a> {
     /// A function that is called at every step; `false` stops the search.
     pub(super) go_on: &'a mut dyn FnMut() -> bool,
-    /// Whether to look ahead at the answers still to be explained. This is faster, but a dead end is then
+    /// Whether to look ahead at the responses still to be explained. This is faster, but a dead end is then
     /// found earlier than a reader would see it.
     pub(super) look_ahead: bool,
 }
@@ -93,7 +93,7 @@ impl Hasher for Identity {
     }
 }
 
-/// One step of the order, and the other operations that could take its place.
+/// One step of the order, and the other operations that could replace it.
 struct Frame {
     /// The operation that led here, and the state before it.
     taken: Option<(usize, State)>,
@@ -266,7 +266,7 @@ impl<'a> Search<'a> {
         self.frames.iter().filter_map(|frame| frame.taken.as_ref().map(|(index, _)| *index)).collect()
     }
 
-    /// Stores the present position as the dead end, if the search never explained as many answers before.
+    /// Stores the present position as the dead end, if the search never explained as many responses before.
     fn note_dead_end(&mut self) {
         let replied = self.prepared.operations.len() - self.completed_left;
         if self.deepest_completed.is_some_and(|deepest| replied <= deepest) {

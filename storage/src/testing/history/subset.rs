@@ -3,10 +3,10 @@
 /// A change of several numbers at once: the index and the amount for each.
 pub(super) type Changes = Vec<(usize, i64)>;
 
-/// Returns whether a subset of `changes` adds up to `target`; `None` if `steps_max` did not suffice to tell.
+/// Returns whether a subset of `changes` adds up to `target`; `None` if `steps_max` did not suffice to decide.
 pub(super) fn adds_up(mut changes: Vec<Changes>, target: &[i64], steps_max: u64) -> Option<bool> {
     changes.retain(|change| change.iter().any(|(_, amount)| *amount != 0));
-    // Changes of the same numbers lie together, so that the remainder of these numbers is soon known.
+    // Changes of the same numbers are adjacent, so that the remainder of these numbers is soon known.
     changes.sort();
     // For each change, the least and the most that it and all later ones can add to each number.
     let mut bounds = vec![vec![(0_i128, 0_i128); target.len()]; changes.len() + 1];

@@ -30,7 +30,7 @@ fn push(text: &str) -> Action {
     Action::Push(End::Back, value(text))
 }
 
-/// Returns an answered call of a process of its own.
+/// Returns a completed call of a process of its own.
 fn ok(invoked: u64, at: u64, action: Action, result: Response) -> Call<Request, Response> {
     with(invoked, action, Completion::Ok { at, result })
 }

@@ -7,7 +7,7 @@ use super::{Action, Completion, KeyHistory, Response, Shown};
 pub use crate::compat::testing::Stretch;
 use crate::kv::{Key, KeyRange, Value};
 
-/// A change of a key, as a watcher is told, or as a log has it.
+/// A change of a key, as a watcher sees it, or as a log has it.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Change {
     /// Position in the order of all changes; changes made together have one position.
@@ -21,7 +21,7 @@ pub struct Change {
 /// The changes that a watcher saw between two interruptions.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct WatchInterval {
-    /// Position after which the watcher asked for changes.
+    /// Position after which the watcher requested changes.
     pub after: u64,
     /// The changes that it saw.
     pub changes: Vec<Change>,
@@ -38,7 +38,7 @@ pub enum WatchError {
         /// The change that the watcher saw next.
         found: Option<Box<Change>>,
     },
-    /// The watcher was told again, or late, of a change at or before its position.
+    /// The watcher saw a change again, or late: at or before its position.
     #[error("after position {after} the watcher saw {found:?}")]
     NotAfter {
         /// Position of the watcher.
@@ -83,7 +83,7 @@ pub enum WatchError {
 }
 
 /// Judges a watcher of `range` that saw everything up to position `until`, against all changes that
-/// were committed, in their order. The stretches must follow each other: each begins where the last
+/// were committed, in their order. The intervals must follow each other: each begins where the last
 /// one ended, or where its caller had got to.
 pub fn check_against_log(
     log: &[Change],
@@ -108,7 +108,7 @@ pub fn check_against_log(
     }
 }
 
-/// Positions never go back, no key changes twice at one position, and stretches follow each other.
+/// Positions never go back, no key changes twice at one position, and intervals follow each other.
 fn check_positions(intervals: &[WatchInterval]) -> Result<(), WatchError> {
     let Some(mut was) = intervals.first().map(|interval| interval.after) else { return Ok(()) };
     for interval in intervals {
@@ -133,7 +133,7 @@ fn check_positions(intervals: &[WatchInterval]) -> Result<(), WatchError> {
 /// Judges a watcher of `range` that saw everything from the beginning to after the end of a history,
 /// where the order of changes is not known from elsewhere.
 ///
-/// Every answered write was seen once, every unknown one at most once, no failed one and nothing else;
+/// Every acknowledged write was seen once, every unknown one at most once, no failed one and nothing else;
 /// no write was seen after one that began when it was over. Values must be unique, as a
 /// [`Workload`](super::workload::Workload) makes them; removals are not counted, for one that finds
 /// nothing changes nothing; keys that are added to or are deques are left out.

@@ -98,7 +98,7 @@ enum Kind {
     Pop,
 }
 
-/// A stream of requests; give it the answers, so that conditional writes have a chance.
+/// A stream of requests; give it the responses, so that conditional writes can succeed.
 #[derive(Clone, Debug)]
 pub struct Workload {
     mix: Mix,
@@ -153,7 +153,7 @@ impl Workload {
         Request { key: self.key(key, number), action }
     }
 
-    /// Takes note of an answer.
+    /// Takes note of a response.
     pub fn observe(&mut self, request: &Request, response: &Response) {
         let value = match (&request.action, response) {
             (Action::Get(_), Response::Value(value)) => value.clone(),

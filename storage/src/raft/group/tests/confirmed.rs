@@ -25,7 +25,7 @@ async fn candidate(
     (node, group)
 }
 
-/// A caller that is told that the old leader leads would ask it for ever.
+/// A caller that hears that the old leader leads would call it for ever.
 #[tokio::test]
 async fn a_leader_that_was_taken_out_does_not_name_itself() {
     let voters = |_, request| -> ReplyFuture {
@@ -52,7 +52,7 @@ async fn a_leader_that_was_taken_out_does_not_name_itself() {
 /// Otherwise the follower that the leader still reaches would take its own state for new, however old it is.
 #[tokio::test]
 async fn a_leader_that_is_cut_off_from_the_quorum_does_not_confirm_its_leadership() {
-    // Voters that agree to everything, until all but node 1 are out of reach.
+    // Voters that agree to everything, until all but node 1 are unreachable.
     let is_cut_off = Arc::new(AtomicBool::new(false));
     let (sender, mut heard) = mpsc::unbounded_channel();
     let is_unreachable = Arc::clone(&is_cut_off);

@@ -35,13 +35,13 @@ fn snapshot(applied: LogId) -> RaftSnapshot {
 
 #[tokio::test]
 async fn a_snapshot_is_installed_once_however_long_that_takes() {
-    /// Time that the leader waits for an answer.
+    /// Time that the leader waits for a response.
     const TIMEOUT: Duration = genomdb_test_support::PATIENCE;
     let raft = RaftConfig { snapshot_timeout: Duration::from_millis(100), ..RaftConfig::default() };
     let made = state::Group::empty(&descriptor(), 9);
     let (node, group) = start(made, raft, Arc::new(NoTransport)).await;
 
-    // The leader's transport to the replica. The second question whether the snapshot is installed gets lost.
+    // The leader's transport to the replica. The second poll whether the snapshot is installed gets lost.
     let (sender, mut requests) = mpsc::unbounded_channel();
     let (receiver, count) = (Arc::clone(&group), std::sync::atomic::AtomicU64::new(0));
     let way = move |to, request: RaftRequest| -> ReplyFuture {
@@ -81,7 +81,7 @@ async fn a_snapshot_is_installed_once_however_long_that_takes() {
     };
     let meanwhile = async {
         while requests.recv().await.unwrap() < 3 {}
-        // The replica answers no heartbeats while it installs, and needs the log behind the snapshot.
+        // The replica responds to no heartbeats while it installs, and needs the log after the snapshot.
         assert!(receivers.is_heard(NodeId(4), TIMEOUT * 10));
         // Another leader would begin a new snapshot, and so would this one if it had given up.
         let meta = SnapshotMeta {

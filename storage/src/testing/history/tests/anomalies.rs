@@ -100,7 +100,7 @@ fn an_unknown_write_happens_late_or_never_but_once() {
         ok(3, 4, put("b"), Response::Done),
         ok(5, 6, GET, read_value("a")),
     ]);
-    // A swap that failed tells that another value was there.
+    // A swap that failed shows that another value was there.
     right(vec![
         ok(0, 1, put("a"), Response::Done),
         unknown(2, put("b")),

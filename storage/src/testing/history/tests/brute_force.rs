@@ -18,7 +18,7 @@ enum Cell {
     Deque(VecDeque<Value>),
 }
 
-/// Returns the cell after an action, and its answer; `None` if the action is not possible.
+/// Returns the cell after an action, and its response; `None` if the action is not possible.
 fn perform(cell: &Cell, action: &Action) -> Option<(Cell, Response)> {
     let value = || match cell {
         Cell::Absent => Some(None),
@@ -94,7 +94,7 @@ fn is_linearizable(history: &KeyHistory) -> bool {
     explains(&Cell::Absent, &possible)
 }
 
-/// A few calls with answers drawn from few values: some histories are right, most are not.
+/// A few calls with responses drawn from few values: some histories are right, most are not.
 fn draw(random: &mut SmallRng, kind: u8) -> KeyHistory {
     let calls = random.random_range(1..=7);
     (0..calls).map(|_| draw_call(random, kind)).collect()

@@ -84,7 +84,7 @@ fn bytes_that_are_no_text_survive_json() {
     }
 }
 
-/// Changes one answer to one that a store must not give; false if there is none to change.
+/// Changes one response to one that a store must not give; false if there is none to change.
 fn spoil(calls: &mut [Call<Request, Response>], random: &mut SmallRng) -> bool {
     let start = random.random_range(0..calls.len());
     for index in (start..calls.len()).chain(0..start) {
@@ -124,7 +124,7 @@ fn one_wrong_response_among_many_is_detected() {
     }
 }
 
-/// A read answers a value from long before.
+/// A read returns a value from long before.
 #[test]
 fn an_old_value_among_many_is_detected() {
     let mix = Mix { get: 50, put: 50, delete: 0, compare_and_set: 0, ..Mix::REGISTERS };
@@ -162,7 +162,7 @@ fn long_histories_are_judged_in_time() {
     let scale = std::env::var("SCALE").map_or(1, |scale| scale.parse().unwrap());
     let without_swaps = Mix { compare_and_set: 0, ..Mix::REGISTERS };
     let stale = Mix { get_stale: 40, stale_ticks: 500, ..Mix::REGISTERS };
-    // Deques are the hardest: an answer says little until the element is popped, long after.
+    // Deques are the hardest: a response says little until the element is popped, long after.
     for (name, mix, unknown, processes) in [
         ("registers", Mix::REGISTERS, 0.02, 50),
         ("registers without swaps", without_swaps, 0.1, 50),
