@@ -57,48 +57,14 @@ fn list(values: ArrayRef, lengths: &[usize], nulls: Option<NullBuffer>) -> Array
 
 /// Six rows of many types, some within others.
 fn columns() -> Vec<(&'static str, ArrayRef)> {
-    let strings = || StringArray::from(vec![Some("a"), None, Some(""), Some("é"), Some("a"), Some("zz")]);
-    let nulls = Some(NullBuffer::new(BooleanBuffer::from(vec![true, false, true, true, false, true])));
-    let keys = Int8Array::from(vec![Some(2), None, Some(0), Some(2), Some(1), Some(1)]);
-    let dictionary: ArrayRef = Arc::new(DictionaryArray::<Int8Type>::new(keys, Arc::new(strings())));
-    let fields: Fields = vec![
-        ArrowField::new("d", dictionary.data_type().clone(), true),
-        ArrowField::new("t", DataType::Utf8, true).with_metadata(HashMap::from([("k".into(), "v".into())])),
-    ]
-    .into();
-    let structs: ArrayRef =
-        Arc::new(StructArray::new(fields, vec![Arc::clone(&dictionary), Arc::new(strings())], nulls.clone()));
-    let mut maps = MapBuilder::new(None, StringBuilder::new(), Int64Builder::new());
-    let mut views = ListViewBuilder::new(Int64Builder::new());
-    for row in 0..6_i64 {
-        (0..row % 3).for_each(|n| {
-            maps.keys().append_value(format!("k{n}"));
-            maps.values().append_option((n != 1).then_some(n));
-            views.values().append_value(n * row);
-        });
-        maps.append(row != 4).unwrap();
-        views.append(row != 2);
-    }
-    let maps: MapArray = maps.finish();
-    let ends = Int32Array::from(vec![1, 4, 6]);
-    let runs = RunArray::<Int32Type>::try_new(&ends, &StringArray::from(vec![Some("x"), None, Some("y")]));
-    let unions = |dense: bool| -> ArrayRef {
-        let ids = ScalarBuffer::from(vec![0_i8, 5, 0, 5, 5, 0]);
-        let offsets = dense.then(|| ScalarBuffer::from(vec![0_i32, 0, 1, 1, 2, 2]));
-        let length = if dense { 3 } else { 6 };
-        let fields =
-            [ArrowField::new("i", DataType::Int64, true), ArrowField::new("t", DataType::Utf8, true)];
-        let children: Vec<ArrayRef> = vec![
-            Arc::new(Int64Array::from_iter_values(0..length)),
-            strings().slice(0, length as usize).into_data_ref(),
-        ];
-        Arc::new(
-            UnionArray::try_new(UnionFields::try_new([0, 5], fields).unwrap(), ids, offsets, children)
-                .unwrap(),
-        )
-    };
-    let item = Arc::new(ArrowField::new("item", DataType::Float64, true));
-    let pairs = Float64Array::from_iter((0..12).map(|n| (n % 5 != 0).then_some(f64::from(n) / 3.0)));
+    [flat_columns(), nested_columns()].concat()
+}
+
+fn strings() -> StringArray {
+    StringArray::from(vec![Some("a"), None, Some(""), Some("é"), Some("a"), Some("zz")])
+}
+
+fn flat_columns() -> Vec<(&'static str, ArrayRef)> {
     vec![
         ("null", Arc::new(NullArray::new(6))),
         (
@@ -163,6 +129,52 @@ fn columns() -> Vec<(&'static str, ArrayRef)> {
             ),
         ),
         ("interval", Arc::new(IntervalMonthDayNanoArray::from(vec![IntervalMonthDayNano::new(1, -2, 3); 6]))),
+    ]
+}
+
+fn nested_columns() -> Vec<(&'static str, ArrayRef)> {
+    let nulls = Some(NullBuffer::new(BooleanBuffer::from(vec![true, false, true, true, false, true])));
+    let keys = Int8Array::from(vec![Some(2), None, Some(0), Some(2), Some(1), Some(1)]);
+    let dictionary: ArrayRef = Arc::new(DictionaryArray::<Int8Type>::new(keys, Arc::new(strings())));
+    let fields: Fields = vec![
+        ArrowField::new("d", dictionary.data_type().clone(), true),
+        ArrowField::new("t", DataType::Utf8, true).with_metadata(HashMap::from([("k".into(), "v".into())])),
+    ]
+    .into();
+    let structs: ArrayRef =
+        Arc::new(StructArray::new(fields, vec![Arc::clone(&dictionary), Arc::new(strings())], nulls.clone()));
+    let mut maps = MapBuilder::new(None, StringBuilder::new(), Int64Builder::new());
+    let mut views = ListViewBuilder::new(Int64Builder::new());
+    for row in 0..6_i64 {
+        (0..row % 3).for_each(|n| {
+            maps.keys().append_value(format!("k{n}"));
+            maps.values().append_option((n != 1).then_some(n));
+            views.values().append_value(n * row);
+        });
+        maps.append(row != 4).unwrap();
+        views.append(row != 2);
+    }
+    let maps: MapArray = maps.finish();
+    let ends = Int32Array::from(vec![1, 4, 6]);
+    let runs = RunArray::<Int32Type>::try_new(&ends, &StringArray::from(vec![Some("x"), None, Some("y")]));
+    let unions = |dense: bool| -> ArrayRef {
+        let ids = ScalarBuffer::from(vec![0_i8, 5, 0, 5, 5, 0]);
+        let offsets = dense.then(|| ScalarBuffer::from(vec![0_i32, 0, 1, 1, 2, 2]));
+        let length = if dense { 3 } else { 6 };
+        let fields =
+            [ArrowField::new("i", DataType::Int64, true), ArrowField::new("t", DataType::Utf8, true)];
+        let children: Vec<ArrayRef> = vec![
+            Arc::new(Int64Array::from_iter_values(0..length)),
+            strings().slice(0, length as usize).into_data_ref(),
+        ];
+        Arc::new(
+            UnionArray::try_new(UnionFields::try_new([0, 5], fields).unwrap(), ids, offsets, children)
+                .unwrap(),
+        )
+    };
+    let item = Arc::new(ArrowField::new("item", DataType::Float64, true));
+    let pairs = Float64Array::from_iter((0..12).map(|n| (n % 5 != 0).then_some(f64::from(n) / 3.0)));
+    vec![
         ("dictionary", Arc::clone(&dictionary)),
         ("struct", Arc::clone(&structs)),
         ("list", list(structs.clone(), &[1, 0, 2, 0, 3, 0], nulls.clone())),

@@ -24,21 +24,7 @@ pub(crate) async fn every_operation(storage: &Storage, prefix: &str) {
     storage.delete(key("a")).await.unwrap();
     assert_eq!(storage.get(key("a")).await.unwrap(), None);
 
-    let mut batch = WriteBatch::new();
-    for number in 0..100 {
-        batch.put(key(&format!("scan/{number:03}")), format!("v{number}"));
-    }
-    storage.write(batch).await.unwrap();
-    let limit = ScanLimit { entries: 30, ..ScanLimit::default() };
-    let mut rest = Some(KeyRange::prefix(key("scan/")));
-    let mut found = Vec::new();
-    while let Some(range) = rest.take() {
-        let page = storage.scan(range, limit).await.unwrap();
-        found.extend(page.entries);
-        rest = page.next;
-    }
-    assert_eq!(found.len(), 100);
-    assert!(found.is_sorted());
+    scan_in_pages(storage, &key("scan/")).await;
 
     assert!(storage.compare_and_set(key("cas"), None, "1").await.unwrap());
     assert!(!storage.compare_and_set(key("cas"), None, "2").await.unwrap());
@@ -49,15 +35,7 @@ pub(crate) async fn every_operation(storage: &Storage, prefix: &str) {
     assert_eq!(storage.add(key("counter"), -7).await.unwrap(), -2);
     assert_eq!(storage.get(key("counter")).await.unwrap(), Some("-2".into()));
 
-    assert_eq!(storage.push(key("deque"), End::Back, "b").await.unwrap(), 1);
-    assert_eq!(storage.push(key("deque"), End::Front, "a").await.unwrap(), 2);
-    assert_eq!(storage.push(key("deque"), End::Back, "c").await.unwrap(), 3);
-    let (length, elements) = storage.deque(key("deque"), 0, ScanLimit::default()).await.unwrap();
-    assert_eq!((length, elements), (3, vec!["a".into(), "b".into(), "c".into()]));
-    assert_eq!(storage.pop(key("deque"), End::Back).await.unwrap(), Some("c".into()));
-    assert_eq!(storage.pop(key("deque"), End::Front).await.unwrap(), Some("a".into()));
-    assert_eq!(storage.pop(key("deque"), End::Front).await.unwrap(), Some("b".into()));
-    assert_eq!(storage.pop(key("deque"), End::Front).await.unwrap(), None);
+    deque_operations(storage, &key("deque")).await;
 
     let until = Timestamp(now() + 600);
     storage.put_until(key("short"), "x", until).await.unwrap();
@@ -105,6 +83,37 @@ pub(crate) async fn every_operation(storage: &Storage, prefix: &str) {
     });
     assert_eq!(storage.get(key("short")).await.unwrap(), None);
     assert!(storage.get(key("long")).await.unwrap().is_some());
+}
+
+async fn scan_in_pages(storage: &Storage, prefix: &str) {
+    let mut batch = WriteBatch::new();
+    for number in 0..100 {
+        batch.put(format!("{prefix}{number:03}"), format!("v{number}"));
+    }
+    storage.write(batch).await.unwrap();
+    let limit = ScanLimit { entries: 30, ..ScanLimit::default() };
+    let mut rest = Some(KeyRange::prefix(prefix.to_owned()));
+    let mut found = Vec::new();
+    while let Some(range) = rest.take() {
+        let page = storage.scan(range, limit).await.unwrap();
+        found.extend(page.entries);
+        rest = page.next;
+    }
+    assert_eq!(found.len(), 100);
+    assert!(found.is_sorted());
+}
+
+async fn deque_operations(storage: &Storage, name: &str) {
+    let key = || name.to_owned();
+    assert_eq!(storage.push(key(), End::Back, "b").await.unwrap(), 1);
+    assert_eq!(storage.push(key(), End::Front, "a").await.unwrap(), 2);
+    assert_eq!(storage.push(key(), End::Back, "c").await.unwrap(), 3);
+    let (length, elements) = storage.deque(key(), 0, ScanLimit::default()).await.unwrap();
+    assert_eq!((length, elements), (3, vec!["a".into(), "b".into(), "c".into()]));
+    assert_eq!(storage.pop(key(), End::Back).await.unwrap(), Some("c".into()));
+    assert_eq!(storage.pop(key(), End::Front).await.unwrap(), Some("a".into()));
+    assert_eq!(storage.pop(key(), End::Front).await.unwrap(), Some("b".into()));
+    assert_eq!(storage.pop(key(), End::Front).await.unwrap(), None);
 }
 
 /// Watches the keys while `act` runs, until there are three events.
