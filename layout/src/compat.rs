@@ -30,3 +30,12 @@ impl Grant {
         self.grantee()
     }
 }
+
+impl RowRanges {
+    /// The rows whose mask is true; the mask has one item a row.
+    pub fn from_mask(mask: impl IntoIterator<Item = bool>) -> Self {
+        let mask = Vec::from_iter(mask);
+        let rows = mask.iter().enumerate().filter(|(_, is_selected)| **is_selected);
+        Self::from_ranges(mask.len(), rows.map(|(row, _)| row..row + 1))
+    }
+}

@@ -9,7 +9,7 @@ use std::ops::Range;
 /// ```
 /// use genomdb_layout::block::RowRanges;
 ///
-/// let rows = RowRanges::from_mask([false, true, true, false, true]);
+/// let rows = RowRanges::from_ranges(5, [1..2, 2..3, 4..5]);
 /// assert_eq!(rows.ranges(), [1..3, 4..5]);
 /// assert_eq!(rows.len(), 3);
 /// ```
@@ -28,18 +28,6 @@ impl RowRanges {
             selected: total,
             ranges: std::iter::once(0..total).filter(|rows| !rows.is_empty()).collect(),
         }
-    }
-
-    /// The rows whose mask is true; the mask has one item a row.
-    pub fn from_mask(mask: impl IntoIterator<Item = bool>) -> Self {
-        let mut rows = Self { total: 0, selected: 0, ranges: Vec::new() };
-        for (row, keep) in mask.into_iter().enumerate() {
-            rows.total = row + 1;
-            if keep {
-                rows.push(row..row + 1);
-            }
-        }
-        rows
     }
 
     /// The rows of `ranges`, which must ascend and not overlap, in a block of `total` rows.
