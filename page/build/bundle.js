@@ -49,11 +49,11 @@ function built(stem) {
  * @returns {string}
  */
 function licences(inputs) {
-  const folders = new Set(inputs.flatMap((path) => /^node_modules\/(?:@[^/]+\/)?[^/]+/.exec(path) ?? []));
-  const texts = [...folders].sort().map((folder) => {
-    const file = readdirSync(folder).find((name) => /^licen[cs]e/i.test(name));
-    if (!file) throw new Error(`${folder} has no licence`);
-    return `== ${folder.replace("node_modules/", "")}\n\n${readFileSync(`${folder}/${file}`, "utf8")}`;
+  const directories = new Set(inputs.flatMap((path) => /^node_modules\/(?:@[^/]+\/)?[^/]+/.exec(path) ?? []));
+  const sections = [...directories].sort().map((directory) => {
+    const file = readdirSync(directory).find((name) => /^licen[cs]e/i.test(name));
+    if (!file) throw new Error(`${directory} has no licence`);
+    return `== ${directory.replace("node_modules/", "")}\n\n${readFileSync(`${directory}/${file}`, "utf8")}`;
   });
-  return texts.join("\n\n");
+  return sections.join("\n\n");
 }

@@ -2,24 +2,24 @@
 
 import type { ComponentType, VNode } from "preact";
 import { useEffect, useLayoutEffect } from "preact/hooks";
-import { Ask } from "./ask/ask";
-import { endSession } from "./ask/session";
+import { AdminView } from "./admin/admin";
 import { listTables } from "./catalog";
+import { GenomeBrowserView } from "./genome-browser/genome-browser";
 import { learnKeywords } from "./gql";
 import { useLoaded, useStored } from "./hooks";
-import { Load } from "./load/load";
+import { LoadView } from "./load/load";
 import { Login } from "./login";
-import { Look } from "./look/look";
-import { Operate } from "./operate/operate";
+import { QueryView } from "./query/query";
+import { endSession } from "./query/session";
 import { link, useView, VIEWS, type View, type ViewProps, visited } from "./route";
 import { api, authorization, data, REFUSED, setToken, type User } from "./server";
 import { Notice } from "./ui/notice";
 
 const COMPONENTS: Record<View, ComponentType<ViewProps>> = {
-  ask: Ask,
-  look: Look,
-  load: Load,
-  operate: Operate,
+  ask: QueryView,
+  look: GenomeBrowserView,
+  load: LoadView,
+  operate: AdminView,
 };
 
 export function App(): VNode {

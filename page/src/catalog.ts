@@ -1,7 +1,7 @@
 // The tables of the server, and their columns.
 
 import { tableName } from "./gql";
-import { ask, type Column } from "./rows";
+import { type Column, queryRows } from "./rows";
 
 export interface Table {
   /** The name as a statement writes it. */
@@ -15,7 +15,7 @@ export interface Table {
 }
 
 export async function listTables(): Promise<Table[]> {
-  return (await ask("SHOW TABLES")).map(({ dataset, name, kind, sources, records }) => ({
+  return (await queryRows("SHOW TABLES")).map(({ dataset, name, kind, sources, records }) => ({
     written: tableName(dataset ?? "", name ?? ""),
     label: dataset === "main" ? `${name}` : `${dataset}.${name}`,
     kind: kind ?? "",
@@ -26,7 +26,10 @@ export async function listTables(): Promise<Table[]> {
 
 /** Returns the columns of a table or a query, and the fields of their structs. */
 export async function columnsOf(subject: string): Promise<Column[]> {
-  return (await ask(`DESCRIBE ${subject}`)).map((row) => ({ name: row.column ?? "", type: row.type ?? "" }));
+  return (await queryRows(`DESCRIBE ${subject}`)).map((row) => ({
+    name: row.column ?? "",
+    type: row.type ?? "",
+  }));
 }
 
 const RECORDS = {

@@ -1,4 +1,4 @@
-// Names and texts as statements write them.
+// Names and strings as statements write them.
 
 import { api, data } from "./server";
 
@@ -38,7 +38,7 @@ export function byteLength(text: string): number {
   return new TextEncoder().encode(text).length;
 }
 
-/** Returns the place in a text that lies so many bytes from its beginning. */
+/** Returns the index in a string that is so many bytes from its beginning. */
 export function indexAt(text: string, offset: number): number {
   return new TextDecoder("utf-8", { ignoreBOM: true }).decode(
     new TextEncoder().encode(text).subarray(0, offset),

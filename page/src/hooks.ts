@@ -27,7 +27,7 @@ export function useLoaded<T>(
     const ended = (outcome: typeof state): void => {
       if (work.signal.aborted) return;
       setState(({ value }) => ({ value, ...outcome }));
-      // A hidden tab gets no frames, and so asks nothing.
+      // A hidden tab gets no frames, and so sends no requests.
       if (everyMs) timer = window.setTimeout(() => requestAnimationFrame(refresh), everyMs);
     };
     load(work.signal).then(

@@ -1,8 +1,8 @@
-// Places in a genome. Numbers are 0-based and half-open; texts are 1-based and closed, as in samtools.
+// Loci in a genome. Numbers are 0-based and half-open; strings are 1-based and closed, as in samtools.
 
 import { hasColumns } from "./catalog";
+import { number } from "./format";
 import type { Column, Row } from "./rows";
-import { number } from "./words";
 
 export interface Locus {
   chr: string;
@@ -28,11 +28,11 @@ export function withMargin({ chr, start, end }: Locus): Locus {
   return { chr, start: Math.max(start - margin, 0), end: end + margin };
 }
 
-export function hasPlaces(columns: Column[]): boolean {
+export function hasCoordinates(columns: Column[]): boolean {
   return hasColumns(columns, "chrom", "start") || hasColumns(columns, "chrom", "pos");
 }
 
-export function placeOf({ chrom, start, end, pos }: Row): Locus | undefined {
+export function rowLocus({ chrom, start, end, pos }: Row): Locus | undefined {
   const first = start ? Number(start) : Number(pos ?? Number.NaN) - 1;
   if (!chrom || !Number.isInteger(first)) return undefined;
   return { chr: chrom, start: first, end: Math.max(Number(end) || 0, first + 1) };

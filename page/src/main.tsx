@@ -2,7 +2,7 @@
 
 import { render } from "preact";
 import { App } from "./app";
-import { showControlCharacters } from "./visible";
+import { showControlCharacters } from "./control-characters";
 
 showControlCharacters();
 // The header of index.html stands in until this script has loaded.

@@ -50,8 +50,8 @@ export function link(view: View, changes: Changes = {}): string {
   return params.size ? `#${view}?${params}` : `#${view}`;
 }
 
-/** Returns the address that shows the answer to a question as a table. */
-export function question(q: string): string {
+/** Returns the address that shows the result of a query as a table. */
+export function queryLink(q: string): string {
   return `#ask?${new URLSearchParams({ q })}`;
 }
 

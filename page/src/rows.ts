@@ -1,4 +1,4 @@
-// Rows of answers. Values come as the server's text: JSON would round long numbers, and lose NaN.
+// Rows of results. Values come as the server's text: JSON would round long numbers, and lose NaN.
 
 import { request } from "./server";
 
@@ -41,7 +41,7 @@ export function named(names: Cell[], cells: Cell[]): Row {
 }
 
 /** Runs a statement of the page's own, and returns all its rows. */
-export async function ask(
+export async function queryRows(
   query: string,
   signal?: AbortSignal,
   headers?: Record<string, string>,

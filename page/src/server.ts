@@ -59,7 +59,7 @@ async function send(request: Request): Promise<Response> {
   if (Authorization && !request.headers.has("Authorization"))
     request.headers.set("Authorization", Authorization);
   const response = await fetch(request, {
-    // With credentials, the browser would answer a 401 with a dialog of its own.
+    // With credentials, the browser would react to a 401 with a dialog of its own.
     credentials: "omit",
     cache: "no-store",
     keepalive: request.method === "DELETE",

@@ -52,17 +52,17 @@ export async function beginLogin(settings: Schemas["LoginSettings"]): Promise<vo
 
 /** Completes the login, if the identity provider has just sent the browser back; returns whether it has. */
 export async function finishLogin(): Promise<boolean> {
-  const answer = new URLSearchParams(location.search);
-  if (!answer.has("state")) return false;
+  const response = new URLSearchParams(location.search);
+  if (!response.has("state")) return false;
   const begun: Begun | null = JSON.parse(sessionStorage.getItem(BEGUN) ?? "null");
   sessionStorage.removeItem(BEGUN);
   history.replaceState(null, "", location.pathname);
-  if (!begun || begun.state !== answer.get("state")) throw new Error("this tab has not begun that login");
+  if (!begun || begun.state !== response.get("state")) throw new Error("this tab has not begun that login");
   if (begun.hash) location.replace(begun.hash);
-  const code = answer.get("code");
+  const code = response.get("code");
   if (!code)
     throw new Error(
-      `the identity provider refuses: ${answer.get("error_description") ?? answer.get("error")}`,
+      `the identity provider refuses: ${response.get("error_description") ?? response.get("error")}`,
     );
   const body = { code, code_verifier: begun.verifier, redirect_uri: redirectUri() };
   const login = await data(api.POST("/v1/login/token", { body }));

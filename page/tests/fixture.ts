@@ -51,7 +51,10 @@ export const test = base.extend<{ fresh: () => Node }, { node: Node }>({
   page: async ({ page }, use) => {
     const faults: string[] = [];
     page.on("pageerror", (error) => faults.push(`${error.stack}`));
-    page.on("console", (said) => /Content.Security.Policy/i.test(said.text()) && faults.push(said.text()));
+    page.on(
+      "console",
+      (message) => /Content.Security.Policy/i.test(message.text()) && faults.push(message.text()),
+    );
     page.on(
       "request",
       (request) => /^http(?!:\/\/127\.0\.0\.1:)/.test(request.url()) && faults.push(request.url()),
@@ -65,7 +68,7 @@ export const button = (page: Page, name: string) => page.getByRole("button", { n
 export const editor = (page: Page) => page.getByRole("textbox", { name: "GQL" });
 export const cells = (page: Page, row: number) => page.locator(`#row-${row} td`);
 export const tracks = (page: Page) => page.getByRole("region", { name: "Tracks" });
-export const place = (page: Page) => page.getByLabel("Region, gene or rsID");
+export const locusField = (page: Page) => page.getByLabel("Region, gene or rsID");
 export const view = (page: Page, name: string) => page.getByRole("navigation").getByText(name).click();
 
 export async function logIn(page: Page, node: Node, hash = "", token = node.tokens.admin) {
@@ -85,18 +88,18 @@ export async function run(page: Page, text: string) {
   await editor(page).press("Control+Enter");
 }
 
-/** Goes to a place in the genome browser, once that shows one. */
+/** Goes to a locus in the genome browser, once that shows one. */
 export async function jump(page: Page, text: string) {
   await expect(page.locator(".genome")).toHaveAttribute("aria-busy", "false");
-  await place(page).fill(text);
-  await place(page).press("Enter");
+  await locusField(page).fill(text);
+  await locusField(page).press("Enter");
 }
 
-/** Drops files of a node's folder on the page, as from a file manager. */
+/** Drops files of a node's directory on the page, as from a file manager. */
 export async function drop(page: Page, node: Node, ...names: string[]) {
   await page.getByText("Drop files here").hover();
   const session = await page.context().newCDPSession(page);
-  const data = { items: [], files: names.map((name) => `${node.folder}/${name}`), dragOperationsMask: 1 };
+  const data = { items: [], files: names.map((name) => `${node.directory}/${name}`), dragOperationsMask: 1 };
   for (const type of ["dragEnter", "dragOver", "drop"] as const)
     await session.send("Input.dispatchDragEvent", { type, x: 300, y: 180, data });
 }

@@ -1,4 +1,4 @@
-// Processes of `genomdb serve`, each with a folder of its own.
+// Processes of `genomdb serve`, each with a directory of its own.
 
 import { type ChildProcess, execFileSync, spawn } from "node:child_process";
 import { once } from "node:events";
@@ -11,7 +11,7 @@ export const PROGRAM = resolve(process.env.GENOMDB_PROGRAM ?? "../target/debug/g
 const SETTINGS = "placement: {disk_used_percent_max: 99}\nusers: {reader: {query.timeout: 10min}}\n";
 
 export class Node {
-  readonly folder = mkdtempSync(join(tmpdir(), "genomdb-page-"));
+  readonly directory = mkdtempSync(join(tmpdir(), "genomdb-page-"));
   readonly tokens = { admin: "", reader: "" };
   /** The address of the page, and the one for other nodes. */
   url = "";
@@ -21,7 +21,7 @@ export class Node {
 
   run(program: string, ...args: string[]) {
     return execFileSync(program, args, {
-      cwd: this.folder,
+      cwd: this.directory,
       encoding: "utf8",
       stdio: "pipe",
       maxBuffer: 1 << 28,
@@ -33,17 +33,17 @@ export class Node {
   }
 
   write(name: string, text: string) {
-    writeFileSync(join(this.folder, name), text);
+    writeFileSync(join(this.directory, name), text);
     return name;
   }
 
   example(name: string) {
-    copyFileSync(`../examples/data/${name}`, join(this.folder, basename(name)));
+    copyFileSync(`../examples/data/${name}`, join(this.directory, basename(name)));
     return basename(name);
   }
 
   async start(...args: string[]) {
-    const places = [
+    const addresses = [
       "--listen",
       "127.0.0.1:0",
       "--http",
@@ -51,7 +51,7 @@ export class Node {
       "--config",
       this.write("node.yaml", this.settings),
     ];
-    const child = spawn(PROGRAM, ["serve", ...places, ...args], { cwd: this.folder });
+    const child = spawn(PROGRAM, ["serve", ...addresses, ...args], { cwd: this.directory });
     this.child = child;
     let log = "";
     child.stderr.on("data", (more) => {
@@ -65,7 +65,7 @@ export class Node {
     throw new Error(`the node has ended: ${log}`);
   }
 
-  /** Sends a request as the admin, and returns the JSON of the answer. */
+  /** Sends a request as the admin, and returns the JSON of the response. */
   async call(path: string, body?: string) {
     const headers = { Authorization: `Bearer ${this.tokens.admin}` };
     return (await fetch(this.url + path, { method: body ? "POST" : "GET", body, headers })).json();
@@ -77,6 +77,6 @@ export class Node {
 
   async remove() {
     await this.kill();
-    rmSync(this.folder, { recursive: true });
+    rmSync(this.directory, { recursive: true });
   }
 }

@@ -33,17 +33,17 @@ const test = base.extend<{ site: { node: Node; provider: Provider; records: numb
       "ALTER GROUP lab SET claim = '/lab'",
       "GRANT SELECT ON variants TO GROUP lab",
     ])
-      expect((await ask(node, node.tokens.admin, statement)).status).toBe(200);
+      expect((await postQuery(node, node.tokens.admin, statement)).status).toBe(200);
     const records = Number(node.run("grep", "-vc", "^#", "calls.vcf"));
     await use({ node, provider, records });
     await provider.stop();
   },
 });
 
-async function ask(node: Node, token: string, body = COUNT) {
+async function postQuery(node: Node, token: string, body = COUNT) {
   const headers = { Authorization: `Bearer ${token}`, Accept: "text/csv" };
-  const answer = await fetch(`${node.url}v1/query`, { method: "POST", headers, body });
-  return { status: answer.status, text: await answer.text() };
+  const response = await fetch(`${node.url}v1/query`, { method: "POST", headers, body });
+  return { status: response.status, text: await response.text() };
 }
 
 async function signIn(page: Page, name: string) {
@@ -64,7 +64,7 @@ test("a person logs in to the page, stays logged in, and has the rights of a gro
   expect(page.url()).toBe(`${node.url}#operate`);
 
   const first = await page.evaluate(() => sessionStorage.getItem("genomdb.token") ?? "");
-  await expect.poll(async () => (await ask(node, first)).text).toContain("it has expired");
+  await expect.poll(async () => (await postQuery(node, first)).text).toContain("it has expired");
   await page.goto(`${node.url}#ask`);
   await run(page, COUNT);
   await expect(cells(page, 0).last()).toHaveText(String(records));
@@ -82,27 +82,27 @@ test("the page refuses an unknown person, and a code that it has not asked for",
 test("a person logs in to the shell, whose login is renewed", async ({ page, site }) => {
   const { node, provider, records } = site;
   provider.tokenSeconds = 8;
-  const env = { ...process.env, XDG_STATE_HOME: node.folder, GENOMDB_HOST: node.url };
+  const env = { ...process.env, XDG_STATE_HOME: node.directory, GENOMDB_HOST: node.url };
   const start = (program: string, ...args: string[]) => {
     const child = spawn(program, args, { env });
-    const said = { out: "", err: "" };
-    child.stdout.on("data", (more) => (said.out += more));
-    child.stderr.on("data", (more) => (said.err += more));
-    return { said, ended: once(child, "close").then(([code]) => ({ code, ...said })) };
+    const output = { out: "", err: "" };
+    child.stdout.on("data", (more) => (output.out += more));
+    child.stderr.on("data", (more) => (output.err += more));
+    return { output, ended: once(child, "close").then(([code]) => ({ code, ...output })) };
   };
   const gql = () => start(PROGRAM.replace(/genomdb$/, "gql"), "--format", "csv", "-c", COUNT).ended;
   expect((await gql()).code).not.toBe(0);
 
   const login = start(PROGRAM, "login");
-  await expect.poll(() => login.said.err).toMatch(/open \S+ in a browser/);
-  await page.goto(/open (\S+)/.exec(login.said.err)?.[1] ?? "");
+  await expect.poll(() => login.output.err).toMatch(/open \S+ in a browser/);
+  await page.goto(/open (\S+)/.exec(login.output.err)?.[1] ?? "");
   await button(page, "Continue").click();
   await signIn(page, "ana");
   expect(await login.ended).toMatchObject({ code: 0, out: "logged in as ana (reader)\n" });
   expect(await gql()).toMatchObject({ code: 0, out: `n\n${records}\n` });
 
   const first = (await start(PROGRAM, "login", "--print-token").ended).out.trim();
-  await expect.poll(async () => (await ask(node, first)).status).toBe(401);
+  await expect.poll(async () => (await postQuery(node, first)).status).toBe(401);
   const both = await Promise.all([gql(), gql()]);
   expect(both.map(({ out }) => out)).toEqual([`n\n${records}\n`, `n\n${records}\n`]);
 
@@ -115,7 +115,7 @@ test("tokens that are expired, or have a wrong issuer, audience or algorithm, ar
 }) => {
   const { node, provider, records } = site;
   const ana = { sub: "ana", groups: ["/lab"] };
-  expect(await ask(node, provider.token(ana))).toEqual({ status: 200, text: `n\n${records}\n` });
+  expect(await postQuery(node, provider.token(ana))).toEqual({ status: 200, text: `n\n${records}\n` });
   const now = Math.floor(Date.now() / 1000);
   for (const [token, reason] of [
     [provider.token({ ...ana, exp: now - 2 }), "it has expired"],
@@ -129,10 +129,10 @@ test("tokens that are expired, or have a wrong issuer, audience or algorithm, ar
     [provider.token(ana, "RS512"), "the provider has no key for it"],
     [provider.token(ana, "RS256", Provider.newKey().privateKey), "its signature is wrong"],
   ] as const)
-    expect(await ask(node, token)).toEqual({ status: 401, text: expect.stringContaining(reason) });
+    expect(await postQuery(node, token)).toEqual({ status: 401, text: expect.stringContaining(reason) });
 
-  expect((await ask(node, provider.token({ sub: "stranger", groups: ["/other"] }))).status).toBe(403);
-  const left = await ask(node, provider.token({ sub: "ana", groups: [], iat: now + 1 }));
+  expect((await postQuery(node, provider.token({ sub: "stranger", groups: ["/other"] }))).status).toBe(403);
+  const left = await postQuery(node, provider.token({ sub: "ana", groups: [], iat: now + 1 }));
   expect(left.text).toContain("unknown table");
 });
 
@@ -140,11 +140,11 @@ test("Flight and gRPC take the token of a login, and refuse a wrong one", async 
   test.skip(!PYTHON, "GENOMDB_PYTHON names no Python with pyarrow");
   const { node, provider, records } = site;
   const ana = { sub: "ana", groups: ["/lab"] };
-  await ask(node, node.tokens.admin, "GRANT ALL ON KEYS 'a' TO GROUP lab");
+  await postQuery(node, node.tokens.admin, "GRANT ALL ON KEYS 'a' TO GROUP lab");
   const headers = { Authorization: `Bearer ${node.tokens.admin}` };
   await fetch(`${node.url}v1/kv/a`, { method: "PUT", headers, body: "value" });
-  // The node fetches the keys now: the provider cannot answer while this process waits for a client.
-  expect((await ask(node, provider.token(ana))).status).toBe(200);
+  // The node fetches the keys now: the provider cannot respond while this process waits for a client.
+  expect((await postQuery(node, provider.token(ana))).status).toBe(200);
   const { host } = new URL(node.url);
   const flight = (token: string) => node.run(PYTHON, "-c", READ_BY_FLIGHT, host, token).trim();
   const get = (token: string) => {
@@ -160,7 +160,7 @@ test("Flight and gRPC take the token of a login, and refuse a wrong one", async 
 test("the rotation of the provider's keys and its outage are survived", async ({ site }) => {
   const { node, provider } = site;
   const ana = { sub: "ana", groups: ["/lab"] };
-  const status = async (token: string) => (await ask(node, token)).status;
+  const status = async (token: string) => (await postQuery(node, token)).status;
   const old = provider.token(ana);
   expect(await status(old)).toBe(200);
   provider.rotate();

@@ -1,9 +1,9 @@
 // Fields as columns, and the search for the variants of a gene, against bcftools and samtools.
 
 import { expect, type Page } from "@playwright/test";
-import { shownCells, shownColumns } from "../src/ask/fields";
-import { referenceOf } from "../src/look/mismatches";
-import { BAM, button, cells, editor, logIn, place, run, test, tracks } from "./fixture";
+import { referenceOf } from "../src/genome-browser/mismatches";
+import { shownCells, shownColumns } from "../src/query/fields";
+import { BAM, button, cells, editor, locusField, logIn, run, test, tracks } from "./fixture";
 
 const shot = (page: Page, name: string) => page.screenshot({ path: `test-results/views/${name}.png` });
 
@@ -108,7 +108,7 @@ test("a click on a carrier shows its reads", async ({ page, node }) => {
   await logIn(page, node);
   await search(page, "DEMO1");
   await page.getByRole("grid").getByRole("link", { name: "NA12878" }).click();
-  await expect(place(page)).toHaveValue("chr11:5,012,950-5,013,050");
+  await expect(locusField(page)).toHaveValue("chr11:5,012,950-5,013,050");
   const reads = node.run("samtools", "view", "-c", "-F4", BAM, "11:5012950-5013050").trim();
   await expect(tracks(page).getByRole("link")).toHaveText(`${reads} mapped reads`);
   await expect(tracks(page)).toContainText("WHERE sample = 'NA12878'");

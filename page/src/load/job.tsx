@@ -1,12 +1,12 @@
 // The load of one file: its progress, and then its report or its error.
 
 import type { VNode } from "preact";
+import { count, duration, number, size } from "../format";
 import { tableName } from "../gql";
-import { question } from "../route";
+import { queryLink } from "../route";
 import type { Details } from "../server";
 import { Form } from "../ui/form";
 import { Notice } from "../ui/notice";
-import { count, duration, number, size } from "../words";
 import type { Report, Warning } from "./upload";
 
 export interface Job {
@@ -125,9 +125,9 @@ function stateOf({ file, sent, report, problem, isIndex, decide }: Job): [words:
 
 function Loaded({ report }: { report: Report }): VNode {
   const rows = (table: string): VNode => (
-    <a href={question(`SELECT * FROM ${tableName(report.dataset, table)} LIMIT 1000`)}>{table}</a>
+    <a href={queryLink(`SELECT * FROM ${tableName(report.dataset, table)} LIMIT 1000`)}>{table}</a>
   );
-  const place = ({ line, record }: Warning): string =>
+  const origin = ({ line, record }: Warning): string =>
     record ? `record ${number(record)}` : line ? `line ${number(line)}` : "the header";
   return (
     <>
@@ -145,8 +145,8 @@ function Loaded({ report }: { report: Report }): VNode {
       )}
       {report.warnings.map((warning) => (
         <p key={warning.kind} class="notice warn">
-          {warning.reason} ({warning.count > 1 && `${number(warning.count)} times, first `}in {place(warning)}
-          )
+          {warning.reason} ({warning.count > 1 && `${number(warning.count)} times, first `}in{" "}
+          {origin(warning)})
         </p>
       ))}
     </>

@@ -1,4 +1,4 @@
-// The view Load: dropped files are loaded one after the other.
+// The Load view: dropped files are loaded one after the other.
 
 import type { VNode } from "preact";
 import { useEffect, useRef, useState } from "preact/hooks";
@@ -12,7 +12,7 @@ import { upload } from "./upload";
 const INDEX = /\.(bai|crai|csi|tbi|fai|gzi)$/i;
 const FASTA = /\.(fa|fasta|fna|fas)(\.b?gz)?$/i;
 
-export function Load({ user, refreshTables, isActive }: ViewProps): VNode {
+export function LoadView({ user, refreshTables, isActive }: ViewProps): VNode {
   const form = useRef<HTMLFormElement>(null);
   const queue = useRef(Promise.resolve());
   const [jobs, setJobs] = useState<Job[]>([]);

@@ -25,7 +25,7 @@ export interface Report {
 /**
  * Loads a file, with the parameters of `/v1/load`. `fetch` would not tell how much of it is sent.
  *
- * The server's lines of progress are of no use here: of an answer that comes before the last byte is sent, Chromium
+ * The server's lines of progress are of no use here: of a response that comes before the last byte is sent, Chromium
  * reads only one with the status of an error.
  */
 export async function upload(

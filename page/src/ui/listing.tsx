@@ -2,7 +2,7 @@
 
 import type { ComponentChildren, VNode } from "preact";
 import { useState } from "preact/hooks";
-import { number } from "../words";
+import { number } from "../format";
 
 const ROWS_AT_FIRST = 12;
 
