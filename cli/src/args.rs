@@ -1,48 +1,75 @@
 //! The command lines of `genomdb` and `gql`, as types for clap.
+//!
+//! A command is a variant of `GenomdbCommand`, and a flag is a field. A new flag goes into a private struct: a public one
+//! cannot get fields, so a private one flattens it.
 
 pub mod backup;
 pub mod cluster;
 mod duckdb;
 pub mod encryption;
-mod export;
+pub(crate) mod export;
 pub mod kv;
-mod load;
+pub(crate) mod load;
+mod login;
 mod node_address;
 mod parameter;
 pub(crate) mod publication;
-pub(crate) mod read_only;
 pub mod serve;
 pub mod token;
 mod view;
 
-use std::{path::PathBuf, time::Duration};
+use std::{ffi::OsString, path::PathBuf, time::Duration};
 
 use clap::{
-    Args, Parser, Subcommand,
+    ArgMatches, Args, Parser, Subcommand,
     builder::{PossibleValue, PossibleValuesParser, TypedValueParser},
 };
 use genomdb_engine::output::Format;
 
 pub use export::Export;
-pub use load::Load;
-pub(crate) use load::{LinkOptions, ServerOptions};
+pub(crate) use export::ExportArgs;
+pub(crate) use load::LoadArgs;
+pub(crate) use login::Login;
 pub use node_address::node_address;
 pub use parameter::{Parameter, parse_duration};
 pub use view::View;
-pub(crate) use view::ViewOptions;
+pub(crate) use view::ViewArgs;
 
-use crate::connection::Reach;
+use self::encryption::KeySource;
+#[expect(deprecated)]
+pub use crate::compat::{Command, Genomdb, Gql, Load};
+use crate::connection::{OpenMode, Reach};
 
 /// Loads genomic files into tables, and queries them in GQL (SQL plus genomics).
 #[derive(Debug, Parser)]
 #[command(name = "genomdb", version = genomdb_engine::VERSION, propagate_version = true, after_help = GENOMDB_EXAMPLES)]
-pub struct Genomdb {
+pub(crate) struct GenomdbArgs {
     /// The command to run.
     #[command(subcommand)]
-    pub command: Command,
+    pub(crate) command: GenomdbCommand,
+    #[command(flatten)]
+    keys: KeySource,
 }
 
-const GENOMDB_EXAMPLES: &str = "\
+impl GenomdbArgs {
+    /// Parses a command line, and installs its key flags for the process. Exits if it is invalid.
+    pub(crate) fn from_command_line(words: Vec<OsString>) -> Self {
+        let (mut arguments, matches) = parse::<Self>(words);
+        if let (GenomdbCommand::Load(load), Some((_, own))) = (&mut arguments.command, matches.subcommand()) {
+            load.data_source = own.value_source("data").max(own.value_source("connect"));
+        }
+        arguments.keys.install();
+        arguments
+    }
+}
+
+/// Parses a command line; the matches have the origin and the position of each value. Exits if it is invalid.
+fn parse<Arguments: Parser>(words: Vec<OsString>) -> (Arguments, ArgMatches) {
+    let matches = Arguments::command().get_matches_from(words);
+    (Arguments::from_arg_matches(&matches).unwrap_or_else(|error| error.exit()), matches)
+}
+
+pub(crate) const GENOMDB_EXAMPLES: &str = "\
 Examples:
   genomdb load NA12878.bam                        into the table `reads` of ./genomdb-data
   samtools view -u x.cram | genomdb load - --name x
@@ -54,42 +81,66 @@ Examples:
 
 /// The commands of `genomdb`.
 #[derive(Debug, Subcommand)]
-pub enum Command {
+pub(crate) enum GenomdbCommand {
     /// Loads files into a table: SAM, BAM, CRAM, VCF, BCF, BED, GFF3, GTF, FASTA, FASTQ, CSV, TSV, XLSX, JSON
     /// lines, Parquet or Arrow; the format is detected from the content.
     #[command(after_help = load::EXAMPLES)]
-    Load(Load),
+    Load(LoadArgs),
     /// Writes a table as a file: SAM, BAM, VCF, BED, GFF3, FASTA, CSV, Parquet and others.
     #[command(after_help = export::EXAMPLES)]
-    Export(Export),
+    #[command(override_usage = usage_with_query("export [OPTIONS] <TABLE> <FILE>"))]
+    Export(ExportArgs),
     /// Runs GQL statements and prints their results.
     #[command(after_help = QUERY_EXAMPLES)]
-    Query(Query),
+    Query(QueryArgs),
     /// Runs a node of a cluster on a data directory.
     #[command(after_help = serve::EXAMPLES)]
-    Serve(serve::Serve),
+    Serve(serve::ServeArgs),
     /// Reads and changes keys and values, which are stored separately from the tables.
     #[command(after_help = kv::EXAMPLES)]
     Kv(kv::Kv),
     /// Shows and changes the state of a cluster.
     #[command(after_help = cluster::EXAMPLES)]
-    Cluster(cluster::Cluster),
+    Cluster(cluster::ClusterArgs),
     /// Creates, lists and revokes tokens, which identify the users of a server.
     #[command(after_help = token::EXAMPLES)]
-    Token(token::Token),
+    Token(token::TokenArgs),
     /// Copies tables, views, tokens and keys to a directory or an object store; only new data is sent.
     #[command(after_help = backup::EXAMPLES)]
     Backup(backup::Backup),
     /// Restores a backup, or one table of it, into a data directory or a cluster.
     #[command(after_help = backup::EXAMPLES)]
-    Restore(backup::Restore),
+    Restore(backup::RestoreArgs),
     /// Prints the records of a table or of regions with their header, as `samtools view -h` and `bcftools view` do.
-    View(View),
+    #[command(override_usage = usage_with_query("view [OPTIONS] <TABLE> [REGION]... [> FILE]"))]
+    View(ViewArgs),
     /// Encrypts an existing data directory that no process has open, also that of a stopped node.
     Encrypt(encryption::Encrypt),
+    /// Declares that no other copy of the database needs the backups or the archive of a target, so that files are deleted
+    /// there again.
+    #[command(after_help = backup::EXAMPLES)]
+    TakeOver(backup::TakeOver),
+    /// Writes tables and views to a directory or a bucket, from which others ATTACH them; only new data is sent.
+    #[command(after_help = publication::PUBLISH_EXAMPLES)]
+    Publish(publication::Publish),
+    /// Converts a file into a source file for `genomdb adopt`, without a database.
+    #[command(after_help = publication::PACK_EXAMPLES)]
+    Pack(publication::Pack),
+    /// Adds the source files of `genomdb pack` to a table, all or none, without encoding them again.
+    #[command(after_help = publication::PACK_EXAMPLES)]
+    Adopt(publication::Adopt),
+    /// Logs in at a server with single sign-on; `gql --host` then needs no token.
+    Login(Login),
 }
 
-const QUERY_EXAMPLES: &str = "\
+/// The error of an unknown flag prints the usage, which then shows how a query chooses records and samples.
+fn usage_with_query(usage: &str) -> String {
+    format!(
+        "genomdb {usage}\n       genomdb query --output <FILE> \"FROM <TABLE> [SAMPLES ('a', 'b')] WHERE interval INTERSECTS 'chr1:1-1000' AND …\""
+    )
+}
+
+pub(crate) const QUERY_EXAMPLES: &str = "\
 Examples:
   genomdb query 'SHOW TABLES'
   genomdb query \"SELECT qname, pos, cigar FROM reads WHERE interval INTERSECTS 'chr1:10,000-20,000'\"
@@ -122,7 +173,7 @@ pub struct Data {
 }
 
 /// Returns a parser of format names.
-fn format_parser() -> impl TypedValueParser<Value = Format> {
+pub(crate) fn format_parser() -> impl TypedValueParser<Value = Format> {
     let names = Format::ALL.map(|format| PossibleValue::new(format.name()).help(format.description()));
     PossibleValuesParser::new(names).try_map(|name| name.parse())
 }
@@ -139,16 +190,41 @@ pub struct Asking {
     pub timeout: Option<Duration>,
 }
 
-// No doc comment: clap would make it the description of the command.
+/// `--no-header`.
 #[derive(Args, Clone, Copy, Debug, Default)]
-pub(crate) struct HeaderOption {
+pub(crate) struct HeaderFlag {
     /// Leave out the line with the names of the columns, or the header of a SAM or VCF.
     #[arg(long)]
     pub(crate) no_header: bool,
 }
 
-/// `genomdb query`.
+/// `--read-only`.
+#[derive(Args, Clone, Copy, Debug, Default)]
+pub(crate) struct ReadOnlyFlag {
+    /// Only read the data directory: refuse every change, and never keep a writer waiting.
+    #[arg(long)]
+    pub(crate) read_only: bool,
+}
+
+impl ReadOnlyFlag {
+    pub(crate) const fn mode(self) -> OpenMode {
+        if self.read_only { OpenMode::ReadOnly } else { OpenMode::ReadWrite }
+    }
+}
+
+/// All arguments of `genomdb query`.
 #[derive(Args, Debug)]
+pub(crate) struct QueryArgs {
+    #[command(flatten)]
+    pub(crate) query: Query,
+    #[command(flatten)]
+    pub(crate) header: HeaderFlag,
+    #[command(flatten)]
+    pub(crate) read_only: ReadOnlyFlag,
+}
+
+/// The statements of `genomdb query`, and their output.
+#[derive(Args, Clone, Debug)]
 pub struct Query {
     /// One or more GQL statements, separated by `;`.
     #[arg(value_name = "GQL")]
@@ -170,22 +246,22 @@ pub struct Query {
 /// Runs GQL statements from a prompt, a file or a pipe.
 #[derive(Debug, Parser)]
 #[command(name = "gql", version = genomdb_engine::VERSION, after_help = GQL_EXAMPLES)]
-pub struct Gql {
+pub(crate) struct GqlArgs {
     /// Run these statements and commands, then exit; may be given several times.
     #[arg(long, short, value_name = "GQL", allow_hyphen_values = true)]
-    pub command: Vec<String>,
+    pub(crate) command: Vec<String>,
     /// Run the statements and commands of a file (`-` is standard input), then exit; all of `-c` and `-f` run in their order.
     #[arg(long, short, value_name = "FILE")]
-    pub file: Vec<PathBuf>,
+    pub(crate) file: Vec<PathBuf>,
     /// Format of the results.
     #[arg(long, short = 'F', value_name = "FORMAT", value_parser = format_parser(), ignore_case = true)]
-    pub format: Option<Format>,
+    pub(crate) format: Option<Format>,
     /// Write results into a file instead of standard output.
     #[arg(long, short, value_name = "FILE")]
-    pub output: Option<PathBuf>,
+    pub(crate) output: Option<PathBuf>,
     /// The parameters and the time limit of statements.
     #[command(flatten)]
-    pub asking: Asking,
+    pub(crate) statement: Asking,
     /// Stop a script at its first error; with `--bail=false`, the script continues and exits with the code of
     /// its first error. A script with a syntax error does not run at all.
     #[arg(
@@ -196,37 +272,42 @@ pub struct Gql {
         default_value = "true",
         default_missing_value = "true"
     )]
-    pub bail: bool,
+    pub(crate) bail: bool,
     /// Print no colours; NO_COLOR in the environment does the same.
     #[arg(long)]
-    pub no_color: bool,
+    pub(crate) no_color: bool,
     /// Print only results, warnings and errors.
     #[arg(long, short)]
-    pub quiet: bool,
+    pub(crate) quiet: bool,
     /// Settings file to read instead of ~/.config/genomdb/gql.toml; `none` reads no file.
     #[arg(long, value_name = "FILE", env = "GQL_CONFIG")]
-    pub config: Option<PathBuf>,
+    pub(crate) config: Option<PathBuf>,
     /// The location of the data.
     #[command(flatten)]
-    pub reach: Reach,
+    pub(crate) connection: Reach,
+    #[command(flatten)]
+    pub(crate) header: HeaderFlag,
+    #[command(flatten)]
+    pub(crate) read_only: ReadOnlyFlag,
+    #[command(flatten)]
+    pub(crate) keys: KeySource,
+    /// The index on the command line of each `-c`, then of each `-f`.
+    #[arg(skip)]
+    pub(crate) script_indices: Vec<usize>,
 }
 
-impl Gql {
-    /// Reads the arguments of the process, which may be written as for DuckDB: `gql DIR -csv`.
-    pub fn of_process() -> Self {
-        encryption::from_matches(&Self::matches(std::env::args_os()))
-    }
-
-    pub(crate) fn matches(arguments: impl IntoIterator<Item = std::ffi::OsString>) -> clap::ArgMatches {
-        let command =
-            read_only::extend(HeaderOption::augment_args(<Self as clap::CommandFactory>::command()));
-        let matches = encryption::matches(command, duckdb::translated(arguments));
-        read_only::note(&matches);
-        matches
+impl GqlArgs {
+    /// Parses a command line, which may be written as for DuckDB (`gql DIR -csv`), and installs its key flags for the
+    /// process. Exits if it is invalid.
+    pub(crate) fn from_command_line(words: impl IntoIterator<Item = OsString>) -> Self {
+        let (arguments, matches) = parse::<Self>(duckdb::translated(words));
+        arguments.keys.install();
+        let indices = ["command", "file"].into_iter().filter_map(|flag| matches.indices_of(flag));
+        Self { script_indices: indices.flatten().collect(), ..arguments }
     }
 }
 
-const GQL_EXAMPLES: &str = "\
+pub(crate) const GQL_EXAMPLES: &str = "\
 Examples:
   gql                                   a prompt; statements end in `;`, \\? lists its commands
   gql -c 'SHOW TABLES'

@@ -25,10 +25,9 @@ pub use place::{Place, PlaceError, Reach, Settings};
 pub use running::{Event, Progress, Running, Watcher};
 
 use self::{embedded::Embedded, remote::Remote};
-use crate::{
-    args::{encryption::add_keys, read_only},
-    exit,
-};
+#[expect(deprecated)]
+pub use crate::compat::open_connection as open;
+use crate::{args::encryption::add_keys, exit};
 
 /// A statement with its parameters and options.
 #[derive(Clone, Debug)]
@@ -52,6 +51,16 @@ impl Question {
     }
 }
 
+/// Whether a connection may change a data directory.
+#[doc(hidden)]
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub enum OpenMode {
+    /// Statements may write.
+    ReadWrite,
+    /// Every change is refused, and no writer has to wait.
+    ReadOnly,
+}
+
 /// A connection to the data.
 #[derive(Debug)]
 pub enum Connection {
@@ -68,18 +77,10 @@ impl Connection {
     ///
     /// If the folder cannot be opened, or the address is wrong. A server that does not answer is an error of
     /// the first statement.
-    pub fn open(place: &Place) -> Result<Self, OpenFailure> {
-        Self::open_with(place, &Config::default())
-    }
-
-    /// As [`Connection::open`], with the configuration of the engine in this process.
-    ///
-    /// # Errors
-    ///
-    /// As [`Connection::open`].
-    pub fn open_with(place: &Place, config: &Config) -> Result<Self, OpenFailure> {
+    #[doc(hidden)]
+    pub fn new(place: &Place, mode: OpenMode, config: &Config) -> Result<Self, OpenFailure> {
         let node = match place {
-            Place::Folder(folder) if read_only::is_set() => {
+            Place::Folder(folder) if mode == OpenMode::ReadOnly => {
                 Node::share_read_only(folder, &with_keys(config, folder)?)?
             }
             Place::Folder(folder) => Node::share(folder, &with_keys(config, folder)?)?,
@@ -200,22 +201,22 @@ pub enum OpenFailure {
 /// # Errors
 ///
 /// With the exit code; the reason has been printed.
-pub fn open(place: &Place) -> Result<(Runtime, Connection), ExitCode> {
-    open_with(place, &Config::default())
+pub(crate) fn start(place: &Place, mode: OpenMode) -> Result<(Runtime, Connection), ExitCode> {
+    start_with(place, mode, &Config::default())
 }
 
-/// As [`open`], for a process that reads most pages once: memory to keep them costs more time than it saves.
-pub(crate) fn open_briefly(place: &Place) -> Result<(Runtime, Connection), ExitCode> {
+/// As [`start`], for a process that reads most pages once: memory to keep them costs more time than it saves.
+pub(crate) fn start_briefly(place: &Place, mode: OpenMode) -> Result<(Runtime, Connection), ExitCode> {
     let mut config = Config::default();
     config.storage.cache_bytes = 4 << 20;
-    open_with(place, &config)
+    start_with(place, mode, &config)
 }
 
-fn open_with(place: &Place, config: &Config) -> Result<(Runtime, Connection), ExitCode> {
+fn start_with(place: &Place, mode: OpenMode, config: &Config) -> Result<(Runtime, Connection), ExitCode> {
     if matches!(place, Place::Folder(folder) if folder.as_os_str() == ":memory:") {
         eprintln!("warning: using the directory `./:memory:`; only `genomdb serve` keeps its data in memory");
     }
-    if read_only::is_set() && !matches!(place, Place::Folder(_)) {
+    if mode == OpenMode::ReadOnly && !matches!(place, Place::Folder(_)) {
         eprintln!(
             "error: --read-only is for a data directory; on a server, a token with the role `reader` only reads"
         );
@@ -225,7 +226,7 @@ fn open_with(place: &Place, config: &Config) -> Result<(Runtime, Connection), Ex
     let runtime = tokio::runtime::Builder::new_multi_thread().enable_all().build();
     let runtime = runtime.map_err(exit::failing(exit::FAILED))?;
     let entered = runtime.enter();
-    let connection = Connection::open_with(place, config).map_err(exit::failing(exit::UNREACHABLE))?;
+    let connection = Connection::new(place, mode, config).map_err(exit::failing(exit::UNREACHABLE))?;
     drop(entered);
     Ok((runtime, connection))
 }

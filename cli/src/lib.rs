@@ -8,6 +8,8 @@ mod print;
 
 pub mod args;
 pub mod command;
+#[deprecated(note = "only programs of earlier releases use this")]
+mod compat;
 pub mod connection;
 pub mod exit;
 pub mod last_result;

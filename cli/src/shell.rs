@@ -28,8 +28,10 @@ use self::{
     prompt::Looks,
     settings_file::SettingsFile,
 };
+#[expect(deprecated)]
+pub use crate::compat::run_shell as run;
 use crate::{
-    args::{Gql, HeaderOption, encryption::from_matches},
+    args::GqlArgs,
     connection::{self, Connection},
     exit,
     printer::{Printer, RunError, Style},
@@ -39,20 +41,12 @@ use crate::{
 /// The time that a server has to answer before the prompt appears.
 const READY_WITHIN: Duration = Duration::from_millis(50);
 
-/// Runs `gql`, with all of `-c` before all of `-f`.
-pub fn run(arguments: &Gql) -> ExitCode {
-    prepared(arguments, &[], HeaderOption::default()).unwrap_or_else(|code| code)
-}
-
 /// Runs `gql` with a command line, in whose order `-c` and `-f` run.
 pub fn run_command_line(arguments: Vec<OsString>) -> ExitCode {
-    let matches = Gql::matches(arguments);
-    let positions =
-        Vec::from_iter(["command", "file"].into_iter().filter_map(|flag| matches.indices_of(flag)).flatten());
-    prepared(&from_matches(&matches), &positions, from_matches(&matches)).unwrap_or_else(|code| code)
+    execute(&GqlArgs::from_command_line(arguments)).unwrap_or_else(|code| code)
 }
 
-fn prepared(arguments: &Gql, positions: &[usize], header: HeaderOption) -> Result<ExitCode, ExitCode> {
+pub(crate) fn execute(arguments: &GqlArgs) -> Result<ExitCode, ExitCode> {
     let usage = |reason: String| {
         eprintln!("error: {reason}");
         ExitCode::from(exit::USAGE)
@@ -60,8 +54,8 @@ fn prepared(arguments: &Gql, positions: &[usize], header: HeaderOption) -> Resul
     let file = SettingsFile::read(arguments.config.as_deref()).map_err(usage)?;
     let style = file.style().map_err(usage)?;
     let timeout = file.timeout().map_err(usage)?;
-    let place = arguments.reach.place(&file.place()).map_err(exit::failing(exit::USAGE))?;
-    let texts = inputs::read(arguments, positions).map_err(usage)?;
+    let place = arguments.connection.place(&file.place()).map_err(exit::failing(exit::USAGE))?;
+    let texts = inputs::read(arguments).map_err(usage)?;
     let mode = if texts.is_some() { Mode::Script { bail: arguments.bail } } else { Mode::Prompt };
     let style = Style {
         format: arguments.format,
@@ -70,15 +64,15 @@ fn prepared(arguments: &Gql, positions: &[usize], header: HeaderOption) -> Resul
         quiet: arguments.quiet,
         ..style
     };
-    let mut context = Context::from(&arguments.asking);
+    let mut context = Context::from(&arguments.statement);
     context.timeout = context.timeout.or(timeout);
     let mut printer = Printer::new(style, arguments.output.as_deref()).map_err(|error| error.report())?;
     if let Some([text]) = texts.as_deref() {
         printer.expect_only(text, &context, arguments.output.as_deref());
     }
-    printer.has_header = !header.no_header;
+    printer.has_header = !arguments.header.no_header;
     printer.keep_last();
-    let (runtime, connection) = connection::open(&place)?;
+    let (runtime, connection) = connection::start(&place, arguments.read_only.mode())?;
     let connection = Arc::new(connection);
     let mut shell = Shell::new(&runtime, Arc::clone(&connection), place.to_string(), printer, context, mode);
     shell.timing = mode == Mode::Prompt && file.timing.unwrap_or(true);

@@ -7,7 +7,7 @@ use arrow::{
     datatypes::{DataType, SchemaRef},
 };
 use arrow_pyarrow::PyArrowType;
-use genomdb_cli::connection::{Connection, Download, Place, Question, Reach, Settings};
+use genomdb_cli::connection::{Connection, Download, OpenMode, Place, Question, Reach, Settings};
 use genomdb_engine::{Config, ErrorClass, MemoryTable, OwnedTask};
 use parking_lot::Mutex;
 use pyo3::prelude::*;
@@ -122,7 +122,10 @@ impl Session {
             Arc::new(Threads { handle: runtime.handle().clone(), runtime: Mutex::new(Some(runtime)) });
         let (words, mut config) = (place.to_string(), Config::default());
         (config.admission.light_max, config.admission.heavy_max) = (QUERIES_MAX, QUERIES_MAX);
-        let opened = wait(py, threads.handle.spawn_blocking(move || Connection::open_with(&place, &config)))?;
+        let opened = wait(
+            py,
+            threads.handle.spawn_blocking(move || Connection::new(&place, OpenMode::ReadWrite, &config)),
+        )?;
         let connection = opened.map_err(lost)?.map_err(|error| Error::of(ErrorClass::Unavailable, &error))?;
         Ok(Self {
             open: OfProcess::new(Open { connection: Arc::new(connection), threads }),

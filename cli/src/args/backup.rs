@@ -1,6 +1,6 @@
 //! The command lines of `genomdb backup`, `genomdb restore` and `genomdb take-over`.
 
-use clap::{Args, Command, Subcommand};
+use clap::{Args, Subcommand};
 
 use super::Data;
 
@@ -48,7 +48,7 @@ pub enum Action {
     },
 }
 
-/// `genomdb restore`.
+/// The backup that `genomdb restore` reads, and its destination.
 #[derive(Args, Clone, Debug)]
 pub struct Restore {
     /// The directory or URL of the backups.
@@ -67,30 +67,23 @@ pub struct Restore {
     pub data: Data,
 }
 
-// No doc comment: clap would make it the description of the command.
-#[derive(Args, Clone, Debug, Default)]
-pub(crate) struct RestoreOptions {
+/// All arguments of `genomdb restore`.
+#[derive(Args, Debug)]
+pub(crate) struct RestoreArgs {
+    #[command(flatten)]
+    pub(crate) restore: Restore,
     /// Leave the rows of archived sources in their archives, instead of copying them into the database.
     #[arg(long, conflicts_with = "table")]
     pub(crate) keep_archives: bool,
 }
 
-/// Declares that no other copy of the database needs the backups or the archive of a target, so that files are deleted
-/// there again.
+/// `genomdb take-over`.
 #[derive(Args, Clone, Debug)]
 pub(crate) struct TakeOver {
     /// The directory or URL of the backups, the archive or the publication.
     pub(crate) target: String,
     #[command(flatten)]
     pub(crate) data: Data,
-}
-
-pub(crate) const TAKE_OVER: &str = "take-over";
-
-/// Adds the arguments that the public types cannot get without breaking programs.
-pub(crate) fn extend(genomdb: Command) -> Command {
-    let take_over = TakeOver::augment_args(Command::new(TAKE_OVER)).after_help(EXAMPLES);
-    genomdb.mut_subcommand("restore", RestoreOptions::augment_args).subcommand(take_over)
 }
 
 pub(crate) const EXAMPLES: &str = "\

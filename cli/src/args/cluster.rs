@@ -2,15 +2,18 @@
 
 use std::{path::PathBuf, time::Duration};
 
-use clap::{Args, Command, Subcommand};
+use clap::{Args, Subcommand};
 use genomdb_engine::ByteCount;
 
+#[expect(deprecated)]
+pub use crate::compat::{Cluster, ClusterAction as Action};
+
 /// `genomdb cluster`.
-#[derive(Args, Clone, Debug)]
-pub struct Cluster {
+#[derive(Args, Debug)]
+pub(crate) struct ClusterArgs {
     /// The command to run.
     #[command(subcommand)]
-    pub action: Action,
+    pub(crate) command: ClusterCommand,
     /// Addresses of one or more nodes of the cluster.
     #[arg(
         long,
@@ -21,18 +24,18 @@ pub struct Cluster {
         default_value = "127.0.0.1:7400",
         global = true
     )]
-    pub connect: Vec<String>,
+    pub(crate) connect: Vec<String>,
     /// Directory with the certificate that the nodes require; `genomdb cluster certs` creates it.
     #[arg(long, value_name = "DIR", env = "GENOMDB_CLUSTER_TLS", global = true)]
-    pub cluster_tls: Option<PathBuf>,
+    pub(crate) cluster_tls: Option<PathBuf>,
     /// Print JSON, for programs.
     #[arg(long, global = true)]
-    pub json: bool,
+    pub(crate) json: bool,
 }
 
 /// The commands of `genomdb cluster`.
-#[derive(Clone, Debug, Subcommand)]
-pub enum Action {
+#[derive(Debug, Subcommand)]
+pub(crate) enum ClusterCommand {
     /// Creates a cluster in a data directory, even if the directory's earlier data is lost.
     Init(super::Data),
     /// Creates or renews the certificates for mutual TLS between nodes.
@@ -66,14 +69,8 @@ pub enum Action {
     Recover(Recover),
     /// Makes the nodes at these addresses the only members: drains all others, and removes them once they stop.
     Resize(Resize),
-}
-
-pub(crate) const PROMOTE: &str = "promote";
-
-/// Adds the command that [`Action`] cannot get without breaking programs.
-pub(crate) fn extend(cluster: Command) -> Command {
-    let promote = Node::augment_args(Command::new(PROMOTE));
-    cluster.subcommand(promote.about("Makes a read replica a node that may vote"))
+    /// Makes a read replica a node that may vote.
+    Promote(Node),
 }
 
 /// `genomdb cluster resize`.
@@ -124,7 +121,7 @@ pub struct Certs {
     pub days: u16,
 }
 
-const CERTS: &str = "\
+pub(crate) const CERTS: &str = "\
 Examples:
   genomdb cluster certs node1 node2 node3 admin
   genomdb serve --data DIR --cluster-tls genomdb-certs/node1
@@ -140,7 +137,7 @@ pub struct Recover {
     pub directories: Vec<PathBuf>,
 }
 
-const RECOVER: &str = "\
+pub(crate) const RECOVER: &str = "\
 The first directory becomes the only node of a new cluster, with the newest replica of each range that any of the
 directories has; it needs room for a copy of all data. The others are emptied, and can join it. Nodes of the old
 cluster are refused from then on. The old files stay in `damaged-*` until VACUUM.";
@@ -231,7 +228,7 @@ pub struct Check {
     pub all: bool,
 }
 
-const JOIN: &str = "\
+pub(crate) const JOIN: &str = "\
 A node joins by itself when it is started:
   genomdb serve --data DIR --node-id 4 --listen HOST:PORT --join 127.0.0.1:7400
 This command waits until the node is a member and holds replicas, so that a script can continue.";

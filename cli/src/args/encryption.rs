@@ -1,17 +1,17 @@
 //! The source of the encryption keys, which holds for the whole process, and `genomdb encrypt`.
 
-use std::{env, ffi::OsString, path::PathBuf, sync::OnceLock};
+use std::{env, path::PathBuf, sync::OnceLock};
 
-use clap::{ArgMatches, Args, Command, FromArgMatches};
+use clap::Args;
 use genomdb_engine::{KeyError, Keyring};
 use genomdb_server::cluster::StorageConfig;
 
 /// The flags of this process, if it was started with one of them.
 static FLAGS: OnceLock<KeySource> = OnceLock::new();
 
-// No doc comment: clap would make it the description of the program.
-#[derive(Args, Clone, Debug)]
-struct KeySource {
+/// The flags that name the encryption keys.
+#[derive(Args, Clone, Debug, Default)]
+pub(crate) struct KeySource {
     /// File with the key for encryption at rest, as `openssl rand -hex 32` writes it; further lines are former
     /// keys. [env: GENOMDB_ENCRYPTION_KEY_FILE]
     #[arg(long, value_name = "FILE", global = true, help_heading = "Encryption")]
@@ -21,27 +21,21 @@ struct KeySource {
     encryption_key_command: Option<String>,
 }
 
+impl KeySource {
+    /// Keeps the flags for [`keys`], if one of them is given.
+    pub(super) fn install(&self) {
+        if self.encryption_key_file.is_some() || self.encryption_key_command.is_some() {
+            FLAGS.get_or_init(|| self.clone());
+        }
+    }
+}
+
 /// `genomdb encrypt`.
 #[derive(Args, Debug)]
 pub struct Encrypt {
     /// The data directory; its disk needs room for a copy.
     #[arg(long, value_name = "DIR", env = "GENOMDB_DATA", default_value = "./genomdb-data")]
     pub data: PathBuf,
-}
-
-/// Returns the arguments that a command line has matched. Exits if they are wrong.
-pub(crate) fn from_matches<A: FromArgMatches>(matches: &ArgMatches) -> A {
-    A::from_arg_matches(matches).unwrap_or_else(|error| error.exit())
-}
-
-/// Parses a command line that may also have the key flags, and keeps these for [`keys`]. Exits if it is wrong.
-pub(crate) fn matches(command: Command, arguments: Vec<OsString>) -> ArgMatches {
-    let matches = KeySource::augment_args(command).get_matches_from(arguments);
-    let source: KeySource = from_matches(&matches);
-    if source.encryption_key_file.is_some() || source.encryption_key_command.is_some() {
-        FLAGS.get_or_init(|| source);
-    }
-    matches
 }
 
 /// Whether the command line names a key.

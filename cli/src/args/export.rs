@@ -6,8 +6,17 @@ use clap::Args;
 
 use crate::connection::Reach;
 
-/// `genomdb export`.
+/// All arguments of `genomdb export`.
 #[derive(Args, Debug)]
+pub(crate) struct ExportArgs {
+    #[command(flatten)]
+    pub(crate) export: Export,
+    #[command(flatten)]
+    pub(crate) read_only: super::ReadOnlyFlag,
+}
+
+/// The table and the file of `genomdb export`.
+#[derive(Args, Clone, Debug)]
 pub struct Export {
     /// The table, as statements name it.
     #[arg(value_name = "TABLE")]
@@ -44,7 +53,7 @@ pub struct Export {
     pub reach: Reach,
 }
 
-pub(super) const EXAMPLES: &str = "\
+pub(crate) const EXAMPLES: &str = "\
 Examples:
   genomdb export reads NA12878.bam                with its index, NA12878.bam.bai
   genomdb export variants trio.vcf.gz --samples NA12878,NA12891,NA12892

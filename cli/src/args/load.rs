@@ -5,6 +5,7 @@ use std::path::PathBuf;
 use clap::{
     Args,
     builder::{PossibleValue, PossibleValuesParser, TypedValueParser},
+    parser::ValueSource,
 };
 use genomdb_formats::{FileType, OnBadRecord};
 
@@ -12,71 +13,69 @@ use super::Data;
 
 /// `genomdb load`.
 #[derive(Args, Debug)]
-pub struct Load {
+pub(crate) struct LoadArgs {
     /// SAM, BAM, CRAM, VCF, BCF, BED, bigWig, GFF3, GTF, PAF, FASTA, FASTQ, CSV, TSV, XLSX, JSON lines, Parquet or Arrow files;
     /// `-` is standard input.
-    #[arg(required = true, value_name = "FILE")]
-    pub files: Vec<PathBuf>,
+    #[arg(required_unless_present = "file_list", value_name = "FILE")]
+    pub(crate) files: Vec<PathBuf>,
     /// The table, created if it does not exist; by default `reads`, `variants`, `features`, or the name of a
     /// tabular file.
     #[arg(long, value_name = "TABLE")]
-    pub into: Option<String>,
+    pub(crate) into: Option<String>,
     /// The dataset of the table; by default `main`.
     #[arg(long, value_name = "NAME")]
-    pub dataset: Option<String>,
+    pub(crate) dataset: Option<String>,
     /// Keep loading: the files that appear in a directory, or the records of a pipe in batches.
     #[arg(long, requires = "into", conflicts_with_all = ["name", "replace", "force"])]
-    pub follow: bool,
+    pub(crate) follow: bool,
     /// The files of a followed directory, by the ends of their names; by default FASTQ, SAM, BAM, CRAM, VCF and BCF.
     #[arg(long, value_name = "SUFFIX", requires = "follow", value_delimiter = ',')]
-    pub suffix: Vec<String>,
+    pub(crate) suffix: Vec<String>,
     /// The reference sequences (FASTA) of a CRAM that does not carry its own.
     #[arg(long, short = 'T', value_name = "FASTA")]
-    pub reference: Option<PathBuf>,
+    pub(crate) reference: Option<PathBuf>,
     /// The name of the source, instead of the name of the file; only with a single file.
     #[arg(long, value_name = "NAME")]
-    pub name: Option<String>,
+    pub(crate) name: Option<String>,
     /// The sample of every read, instead of the sample of its read group.
     #[arg(long, value_name = "SAMPLE")]
-    pub sample: Option<String>,
+    pub(crate) sample: Option<String>,
     /// Whether the first row of a tabular file names its columns; detected by default.
     #[arg(long, value_name = "yes|no", value_parser = clap::builder::BoolishValueParser::new())]
-    pub header: Option<bool>,
+    pub(crate) header: Option<bool>,
     /// The format of a text with columns, such as `bed` or `tsv`; detected by default.
     #[arg(long, value_name = "FORMAT", value_parser = format_parser(), ignore_case = true, hide_possible_values = true)]
-    pub format: Option<String>,
+    pub(crate) format: Option<String>,
     /// The character between the cells of a tabular file; detected by default.
     #[arg(long, value_name = "CHARACTER")]
-    pub delimiter: Option<String>,
+    pub(crate) delimiter: Option<String>,
     /// The worksheet of a workbook; by default the first one with values.
     #[arg(long, value_name = "NAME")]
-    pub sheet: Option<String>,
+    pub(crate) sheet: Option<String>,
     /// Load the file in place of the table's source with the same name.
     #[arg(long)]
-    pub replace: bool,
+    pub(crate) replace: bool,
     /// Load even if the table holds the same content already.
     #[arg(long)]
-    pub force: bool,
+    pub(crate) force: bool,
     /// Refuse what the specification of the format forbids, also where nothing would be lost.
     #[arg(long)]
-    pub strict: bool,
+    pub(crate) strict: bool,
     /// Treatment of unreadable records, and of truncated files.
     #[arg(long, value_name = "WHAT", value_parser = on_bad_record_parser(), default_value = "fail")]
-    pub on_bad_record: OnBadRecord,
+    pub(crate) on_bad_record: OnBadRecord,
     /// Number of threads that read and encode, at most 64; by default one for each processor.
     #[arg(long, short = '@', value_name = "N")]
-    pub threads: Option<usize>,
+    pub(crate) threads: Option<usize>,
     /// Print only errors.
     #[arg(long, short)]
-    pub quiet: bool,
+    pub(crate) quiet: bool,
     /// The data directory.
     #[command(flatten)]
-    pub data: Data,
-}
-
-// No doc comment: clap would make it the description of the command.
-#[derive(Args, Clone, Debug, Default)]
-pub(crate) struct ServerOptions {
+    pub(crate) data: Data,
+    /// The origin of `--data` or `--connect`, whichever is more explicit.
+    #[arg(skip)]
+    pub(crate) data_source: Option<ValueSource>,
     /// HTTP address of a server to send the files to, instead of using a data directory. [env: GENOMDB_HOST]
     #[arg(long, value_name = "URL")]
     pub(crate) host: Option<String>,
@@ -89,11 +88,6 @@ pub(crate) struct ServerOptions {
     /// A file with the token. [env: GENOMDB_TOKEN_FILE]
     #[arg(long, value_name = "FILE")]
     pub(crate) token_file: Option<PathBuf>,
-}
-
-// No doc comment, as above.
-#[derive(Args, Clone, Debug, Default)]
-pub(crate) struct LinkOptions {
     /// Register indexed BAM, CRAM, VCF or BCF files, which queries then read in place, instead of copying them.
     #[arg(long, conflicts_with_all = ["follow", "name", "header", "format", "delimiter", "sheet", "strict", "on_bad_record", "host"])]
     pub(crate) link: bool,
@@ -102,12 +96,12 @@ pub(crate) struct LinkOptions {
     pub(crate) file_list: Option<PathBuf>,
 }
 
-fn format_parser() -> PossibleValuesParser {
+pub(crate) fn format_parser() -> PossibleValuesParser {
     let value = |known: &FileType| PossibleValue::new(known.name).aliases(known.extensions);
     PossibleValuesParser::new(FileType::all().iter().map(value))
 }
 
-fn on_bad_record_parser() -> impl TypedValueParser<Value = OnBadRecord> {
+pub(crate) fn on_bad_record_parser() -> impl TypedValueParser<Value = OnBadRecord> {
     let help = [
         "Load nothing from the file",
         "Reject unreadable records into the table TABLE_set_aside, and load the rest",
@@ -117,7 +111,7 @@ fn on_bad_record_parser() -> impl TypedValueParser<Value = OnBadRecord> {
     PossibleValuesParser::new(values).map(|name| OnBadRecord::of_name(&name).unwrap_or_default())
 }
 
-pub(super) const EXAMPLES: &str = "\
+pub(crate) const EXAMPLES: &str = "\
 Examples:
   genomdb load *.bam --into wgs
   genomdb load tumour.cram --reference GRCh38.fa

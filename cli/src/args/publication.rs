@@ -2,15 +2,11 @@
 
 use std::path::PathBuf;
 
-use clap::{Args, Command};
+use clap::Args;
 
 use super::Data;
 
-pub(crate) const PUBLISH: &str = "publish";
-pub(crate) const PACK: &str = "pack";
-pub(crate) const ADOPT: &str = "adopt";
-
-/// Writes tables and views to a directory or a bucket, from which others ATTACH them; only new data is sent.
+/// `genomdb publish`.
 #[derive(Args, Clone, Debug)]
 pub(crate) struct Publish {
     /// A directory, or an `s3://`, `gs://` or `az://` URL. A publication that is there is replaced.
@@ -22,7 +18,7 @@ pub(crate) struct Publish {
     pub(crate) data: Data,
 }
 
-/// Converts a file into a source file for `genomdb adopt`, without a database.
+/// `genomdb pack`.
 #[derive(Args, Clone, Debug)]
 pub(crate) struct Pack {
     /// A file that `genomdb load` reads; `-` is standard input.
@@ -49,7 +45,7 @@ pub(crate) struct Pack {
     pub(crate) quiet: bool,
 }
 
-/// Adds the source files of `genomdb pack` to a table, all or none, without encoding them again.
+/// `genomdb adopt`.
 #[derive(Args, Clone, Debug)]
 pub(crate) struct Adopt {
     /// The source files. Those that the table has already are skipped.
@@ -65,21 +61,13 @@ pub(crate) struct Adopt {
     pub(crate) data: Data,
 }
 
-/// Adds the commands, for which the public enum cannot get variants without breaking programs.
-pub(crate) fn extend(genomdb: Command) -> Command {
-    genomdb
-        .subcommand(Publish::augment_args(Command::new(PUBLISH)).after_help(PUBLISH_EXAMPLES))
-        .subcommand(Pack::augment_args(Command::new(PACK)).after_help(PACK_EXAMPLES))
-        .subcommand(Adopt::augment_args(Command::new(ADOPT)).after_help(PACK_EXAMPLES))
-}
-
-const PUBLISH_EXAMPLES: &str = "\
+pub(super) const PUBLISH_EXAMPLES: &str = "\
 Examples:
   genomdb publish /shared/cohort --table variants samples
   genomdb publish s3://lab/cohort --table consented_variants
   genomdb query \"ATTACH '/shared/cohort' AS cohort; FROM cohort.samples\"      in another database";
 
-const PACK_EXAMPLES: &str = "\
+pub(super) const PACK_EXAMPLES: &str = "\
 Examples:
   genomdb pack S1.bam packed/S1.gdb           in each job, on any host
   genomdb adopt packed/*.gdb --into reads     once, where the database is";

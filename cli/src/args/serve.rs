@@ -6,7 +6,7 @@ use std::path::PathBuf;
 use clap::{Args, ValueEnum};
 use serde::Deserialize;
 
-/// `genomdb serve`.
+/// The addresses, directories and certificates of `genomdb serve`.
 #[derive(Args, Clone, Debug, Default)]
 pub struct Serve {
     /// The data directory; a directory made by `genomdb load` becomes node 1 of a cluster. `:memory:` runs a
@@ -90,9 +90,11 @@ pub struct Serve {
     pub config: Option<PathBuf>,
 }
 
-// The arguments that `Serve` cannot get without breaking programs.
+/// All arguments of `genomdb serve`.
 #[derive(Args, Debug, Default)]
-pub(crate) struct ServeOptions {
+pub(crate) struct ServeArgs {
+    #[command(flatten)]
+    pub(crate) serve: Serve,
     /// Join as a node that gets all data and serves reads, but never votes, and so delays no write; `genomdb cluster
     /// promote` ends that.
     #[arg(long, value_name = "BOOL", env = "GENOMDB_READ_REPLICA", num_args = 0..=1, require_equals = true, default_missing_value = "true")]

@@ -6,35 +6,55 @@ use clap::{Args, Subcommand};
 use genomdb_engine::Role;
 
 use super::Data;
+#[expect(deprecated)]
+pub use crate::compat::{Token, TokenAction as Action};
 
 /// `genomdb token`.
-#[derive(Args, Clone, Debug)]
-pub struct Token {
+#[derive(Args, Debug)]
+pub(crate) struct TokenArgs {
     /// The command to run.
     #[command(subcommand)]
-    pub action: Action,
+    pub(crate) command: TokenCommand,
     /// Print JSON, for programs.
     #[arg(long, global = true)]
-    pub json: bool,
+    pub(crate) json: bool,
     /// The data directory.
     #[command(flatten)]
-    pub data: Data,
+    pub(crate) data: Data,
 }
 
 /// The commands of `genomdb token`.
-#[derive(Clone, Debug, Subcommand)]
-pub enum Action {
+#[derive(Debug, Subcommand)]
+pub(crate) enum TokenCommand {
     /// Creates a token and prints it; the token cannot be shown again.
-    Create(Create),
+    Create(CreateArgs),
     /// Lists the tokens, without their secrets.
     List,
     /// Revokes a token; within two seconds, every node refuses it.
     Revoke(Revoke),
     /// Registers an existing token, such as one from a secret store; succeeds if it is registered already.
-    Import(Import),
+    Import(ImportArgs),
 }
 
-/// `genomdb token import`.
+/// All arguments of `genomdb token create`.
+#[derive(Args, Debug)]
+pub(crate) struct CreateArgs {
+    #[command(flatten)]
+    pub(crate) create: Create,
+    #[command(flatten)]
+    pub(crate) owner: UserFlag,
+}
+
+/// All arguments of `genomdb token import`.
+#[derive(Args, Debug)]
+pub(crate) struct ImportArgs {
+    #[command(flatten)]
+    pub(crate) import: Import,
+    #[command(flatten)]
+    pub(crate) owner: UserFlag,
+}
+
+/// A token in a file, and its account.
 #[derive(Args, Clone, Debug)]
 pub struct Import {
     /// The name, role and lifetime of the token.
@@ -45,7 +65,7 @@ pub struct Import {
     pub file: PathBuf,
 }
 
-/// `genomdb token create`.
+/// The account of a token.
 #[derive(Args, Clone, Debug)]
 pub struct Create {
     /// Name of the token; lists of queries show it as the user.
@@ -60,9 +80,9 @@ pub struct Create {
     pub expires: Option<Duration>,
 }
 
-// The arguments that `Create` cannot get without breaking programs.
+/// `--user`.
 #[derive(Args, Debug, Default)]
-pub(crate) struct TokenOptions {
+pub(crate) struct UserFlag {
     /// The user whose rights the token has, beside its other tokens; by default, the user of the token's name.
     #[arg(long, value_name = "NAME")]
     pub(crate) user: Option<String>,

@@ -4,8 +4,8 @@ use clap::Args;
 
 use crate::connection::Reach;
 
-/// `genomdb view`.
-#[derive(Args, Debug)]
+/// The table and the regions of `genomdb view`.
+#[derive(Args, Clone, Debug)]
 pub struct View {
     /// A table of alignments, variants or features, as statements name it.
     #[arg(value_name = "TABLE")]
@@ -21,9 +21,11 @@ pub struct View {
     pub reach: Reach,
 }
 
-// No doc comment: clap would make it the description of the command.
-#[derive(Args, Debug, Default)]
-pub(crate) struct ViewOptions {
+/// All arguments of `genomdb view`.
+#[derive(Args, Debug)]
+pub(crate) struct ViewArgs {
+    #[command(flatten)]
+    pub(crate) view: View,
     /// Write BAM, as --format bam does.
     #[arg(long, short, conflicts_with_all = ["count", "format"])]
     pub(crate) bam: bool,
@@ -46,5 +48,7 @@ pub(crate) struct ViewOptions {
     #[arg(long, short = 'L', value_name = "FILE", alias = "targets-file")]
     pub(crate) target_file: Option<String>,
     #[command(flatten)]
-    pub(crate) header: super::HeaderOption,
+    pub(crate) header: super::HeaderFlag,
+    #[command(flatten)]
+    pub(crate) read_only: super::ReadOnlyFlag,
 }

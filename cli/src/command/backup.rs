@@ -11,10 +11,12 @@ use genomdb_engine::{
 use genomdb_server::cluster::StorageError;
 use indicatif::{HumanBytes, ProgressBar, ProgressStyle};
 
+#[expect(deprecated)]
+pub use crate::compat::run_restore as restore;
 use crate::{
     args::{
         Data,
-        backup::{Action, Backup, Restore, RestoreOptions, TakeOver},
+        backup::{Action, Backup, RestoreArgs, TakeOver},
         encryption,
     },
     command, exit,
@@ -79,17 +81,13 @@ fn require_key(node: &Node) -> Result<(), LoadError> {
 }
 
 /// Runs `genomdb restore`.
-pub fn restore(arguments: &Restore) -> ExitCode {
-    restore_with(arguments, &RestoreOptions::default())
-}
-
-pub(crate) fn restore_with(arguments: &Restore, options: &RestoreOptions) -> ExitCode {
+pub(crate) fn restore_backup(RestoreArgs { restore, keep_archives }: &RestoreArgs) -> ExitCode {
     let mut request = RestoreRequest::default();
-    (request.backup, request.keeps_archives) = (arguments.backup.clone(), options.keep_archives);
+    (request.backup, request.keeps_archives) = (restore.backup.clone(), *keep_archives);
     (request.table, request.rename) =
-        (arguments.table.as_deref().map(qualified), arguments.rename.as_deref().map(qualified));
-    copy(&arguments.data, |node, watch| {
-        let restored = node.restore_with_warnings(&target(&arguments.target)?, &request, watch)?;
+        (restore.table.as_deref().map(qualified), restore.rename.as_deref().map(qualified));
+    copy(&restore.data, |node, watch| {
+        let restored = node.restore_with_warnings(&target(&restore.target)?, &request, watch)?;
         let line = match &restored.value {
             (info, true) => format!("restored {}", summary(info)),
             (info, false) => {

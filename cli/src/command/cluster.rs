@@ -7,12 +7,11 @@ mod show;
 
 use std::{
     cell::OnceCell,
-    path::{Path, PathBuf},
+    path::Path,
     process::ExitCode,
     time::{Duration, Instant},
 };
 
-use clap::ArgMatches;
 use genomdb_server::cluster::{
     Admin, ClusterNode, NodeConfig, NodeId, NodeState, RangeId, ReplicaChecksum, Status, StorageError,
     key_text::{self, BadKey},
@@ -20,11 +19,10 @@ use genomdb_server::cluster::{
 };
 use serde_json::{Value, json};
 
+#[expect(deprecated)]
+pub use crate::compat::run_cluster as run;
 use crate::{
-    args::{
-        cluster::{Action, Check, Cluster, Drain, Join, Node, Settings, Split},
-        encryption::from_matches,
-    },
+    args::cluster::{self, Check, ClusterArgs, ClusterCommand, Drain, Join, Settings, Split},
     command::serve::remembered,
     exit,
 };
@@ -77,50 +75,68 @@ impl ClusterError {
 }
 
 /// Runs `genomdb cluster`.
-pub fn run(arguments: &Cluster) -> ExitCode {
-    match &arguments.action {
-        Action::Init(data) => return found(&data.data),
-        Action::Certs(options) => return certs::run(options, Say { json: arguments.json }),
-        Action::Recover(options) => return recover::run(options, Say { json: arguments.json }),
-        _ => {}
-    }
-    connect(&arguments.connect, arguments.cluster_tls.as_deref(), |admin, addresses| {
-        act(admin, arguments, addresses)
-    })
-}
-
-/// Runs `genomdb cluster promote`.
-pub(crate) fn promote(arguments: &ArgMatches) -> ExitCode {
-    let Node { node } = from_matches(arguments);
-    let addresses = Vec::from_iter(arguments.get_many::<String>("connect").into_iter().flatten().cloned());
-    connect(&addresses, arguments.get_one("cluster_tls").map(PathBuf::as_path), |admin, _| {
-        if !admin.status()?.nodes.iter().any(|member| member.id.0 == node && member.is_read_replica()) {
-            return Err(ClusterError::NoReadReplica(node));
+pub(crate) fn execute(arguments: &ClusterArgs) -> ExitCode {
+    let say = Say { json: arguments.json };
+    match &arguments.command {
+        ClusterCommand::Init(data) => found(&data.data),
+        ClusterCommand::Certs(options) => certs::run(options, say),
+        ClusterCommand::Recover(options) => recover::run(options, say),
+        ClusterCommand::Settings(options) => connect(arguments, |admin| settings(admin, options, say)),
+        ClusterCommand::Status(options) => connect(arguments, |admin| status(admin, options, say)),
+        ClusterCommand::Ranges => connect(arguments, |admin| {
+            let status = admin.status()?;
+            say.both(|| show::ranges(&status), || json!(report::Ranges::from(&status)));
+            Ok(())
+        }),
+        ClusterCommand::Join(options) => {
+            let addresses = super::present(&arguments.connect).join(",");
+            connect(arguments, |admin| join(admin, options, &addresses, say))
         }
-        admin.promote(NodeId(node))?;
-        Say { json: arguments.get_flag("json") }.done(&format!("node {node} may now vote"));
-        Ok(())
-    })
+        ClusterCommand::Remove(options) => connect(arguments, |admin| {
+            if options.force {
+                warn_of_lost_majorities(&admin.status()?, NodeId(options.node));
+            }
+            admin.remove(NodeId(options.node), options.force)?;
+            say.done(&format!("node {} is no longer a member", options.node));
+            Ok(())
+        }),
+        ClusterCommand::Drain(options) => connect(arguments, |admin| drain(admin, options, say)),
+        ClusterCommand::Resize(options) => connect(arguments, |admin| resize::run(admin, options, say)),
+        ClusterCommand::Undrain(options) => connect(arguments, |admin| {
+            admin.drain(NodeId(options.node), false)?;
+            say.done(&format!("node {} is back in service", options.node));
+            Ok(())
+        }),
+        ClusterCommand::Split(options) => connect(arguments, |admin| split(admin, options, say)),
+        ClusterCommand::Merge(options) => connect(arguments, |admin| {
+            admin.merge(RangeId(options.range))?;
+            say.done(&format!("range {} is being merged", options.range));
+            Ok(())
+        }),
+        ClusterCommand::TransferLeader(options) => connect(arguments, |admin| {
+            let (range, node) = (RangeId(options.range), NodeId(options.node));
+            admin.transfer_leader(range, node)?;
+            say.done(&format!("range {range} is being handed to node {node}"));
+            Ok(())
+        }),
+        ClusterCommand::Check(options) => connect(arguments, |admin| check(admin, options, say)),
+        ClusterCommand::Promote(options) => connect(arguments, |admin| promote(admin, options.node, say)),
+    }
 }
 
-/// Runs a command on the cluster at some addresses.
-fn connect(
-    addresses: &[String],
-    tls: Option<&Path>,
-    command: impl FnOnce(&Admin, &str) -> Result<(), ClusterError>,
-) -> ExitCode {
-    let addresses = super::present(addresses);
+/// Runs a command on the cluster of `--connect`.
+fn connect(arguments: &ClusterArgs, command: impl FnOnce(&Admin) -> Result<(), ClusterError>) -> ExitCode {
+    let addresses = super::present(&arguments.connect);
     if addresses.is_empty() {
         eprintln!("error: --connect (GENOMDB_CONNECT) names no node");
         return ExitCode::from(exit::USAGE);
     }
-    let tls = match super::cluster_tls(tls) {
+    let tls = match super::cluster_tls(arguments.cluster_tls.as_deref()) {
         Ok(tls) => tls,
         Err(error) => return exit::fail(exit::USAGE, &error),
     };
-    let answer = Admin::connect_with(&addresses, tls)
-        .map_err(ClusterError::from)
-        .and_then(|admin| command(&admin, &addresses.join(",")));
+    let answer =
+        Admin::connect_with(&addresses, tls).map_err(ClusterError::from).and_then(|admin| command(&admin));
     match answer {
         Ok(()) => ExitCode::from(exit::DONE),
         Err(error) => error.report(),
@@ -152,61 +168,28 @@ fn found(folder: &Path) -> ExitCode {
     }
 }
 
-fn act(admin: &Admin, arguments: &Cluster, addresses: &str) -> Result<(), ClusterError> {
-    let say = Say { json: arguments.json };
-    match &arguments.action {
-        // These ask no cluster.
-        Action::Init(_) | Action::Certs(_) | Action::Recover(_) => Ok(()),
-        Action::Settings(options) => settings(admin, options, say),
-        Action::Status(options) => {
-            let status = match options.wait {
-                Some(seconds) => wait_until_settled(admin, seconds).inspect_err(|_| explain(admin))?,
-                None => admin.status()?,
-            };
-            let report = report::Cluster::with_versions(&status, admin);
-            say.both(|| show::status(&status, &report, &admin.lags().unwrap_or_default()), || json!(report));
-            let Status { under_replicated, unavailable, .. } = status;
-            let healthy = under_replicated == 0 && unavailable == 0;
-            if options.healthy && !healthy {
-                return Err(ClusterError::Unhealthy { under_replicated, unavailable });
-            }
-            Ok(())
-        }
-        Action::Ranges => {
-            let status = admin.status()?;
-            say.both(|| show::ranges(&status), || json!(report::Ranges::from(&status)));
-            Ok(())
-        }
-        Action::Join(options) => join(admin, options, addresses, say),
-        Action::Remove(options) => {
-            if options.force {
-                warn_of_lost_majorities(&admin.status()?, NodeId(options.node));
-            }
-            admin.remove(NodeId(options.node), options.force)?;
-            say.done(&format!("node {} is no longer a member", options.node));
-            Ok(())
-        }
-        Action::Drain(options) => drain(admin, options, say),
-        Action::Resize(options) => resize::run(admin, options, say),
-        Action::Undrain(options) => {
-            admin.drain(NodeId(options.node), false)?;
-            say.done(&format!("node {} is back in service", options.node));
-            Ok(())
-        }
-        Action::Split(options) => split(admin, options, say),
-        Action::Merge(options) => {
-            admin.merge(RangeId(options.range))?;
-            say.done(&format!("range {} is being merged", options.range));
-            Ok(())
-        }
-        Action::TransferLeader(options) => {
-            let (range, node) = (RangeId(options.range), NodeId(options.node));
-            admin.transfer_leader(range, node)?;
-            say.done(&format!("range {range} is being handed to node {node}"));
-            Ok(())
-        }
-        Action::Check(options) => check(admin, options, say),
+fn status(admin: &Admin, options: &cluster::Status, say: Say) -> Result<(), ClusterError> {
+    let status = match options.wait {
+        Some(seconds) => wait_until_settled(admin, seconds).inspect_err(|_| explain(admin))?,
+        None => admin.status()?,
+    };
+    let report = report::Cluster::with_versions(&status, admin);
+    say.both(|| show::status(&status, &report, &admin.lags().unwrap_or_default()), || json!(report));
+    let Status { under_replicated, unavailable, .. } = status;
+    let healthy = under_replicated == 0 && unavailable == 0;
+    if options.healthy && !healthy {
+        return Err(ClusterError::Unhealthy { under_replicated, unavailable });
     }
+    Ok(())
+}
+
+fn promote(admin: &Admin, node: u64, say: Say) -> Result<(), ClusterError> {
+    if !admin.status()?.nodes.iter().any(|member| member.id.0 == node && member.is_read_replica()) {
+        return Err(ClusterError::NoReadReplica(node));
+    }
+    admin.promote(NodeId(node))?;
+    say.done(&format!("node {node} may now vote"));
+    Ok(())
 }
 
 /// Names the ranges whose other voters are no running majority.

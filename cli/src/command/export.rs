@@ -5,11 +5,13 @@ use std::process::ExitCode;
 use genomdb_engine::ExportRequest;
 
 use super::query::run_made;
-use crate::args::Export;
+use crate::args::{Export, ExportArgs};
+#[expect(deprecated)]
+pub use crate::compat::run_export as run;
 
 /// Runs `genomdb export`.
-pub fn run(arguments: &Export) -> ExitCode {
-    run_made(&arguments.reach, true, async |_| Ok(statement(arguments)))
+pub(crate) fn execute(ExportArgs { export, read_only }: &ExportArgs) -> ExitCode {
+    run_made(&export.reach, read_only.mode(), true, async |_| Ok(statement(export)))
 }
 
 /// Returns the statement that the arguments stand for.

@@ -15,29 +15,19 @@ use genomdb_engine::{CancelToken, LoadError, LoadOptions, LoadReport, LoadReques
 use genomdb_formats::{OnBadRecord, Source};
 use indicatif::{HumanBytes, HumanCount};
 
-use crate::{
-    args::{LinkOptions, Load, encryption::from_matches},
-    command,
-    connection::Place,
-    exit,
-    progress::LoadBar,
-};
+#[expect(deprecated)]
+pub use crate::compat::run_load as run;
+use crate::{args::LoadArgs, command, connection::Place, exit, progress::LoadBar};
 
 /// Runs `genomdb load`.
-pub fn run(arguments: &Load) -> ExitCode {
-    run_at(arguments, None)
-}
-
-/// As [`run`], with the further flags that the command line has matched.
-pub(crate) fn run_with(arguments: &Load, matches: &clap::ArgMatches) -> ExitCode {
-    let options: LinkOptions = from_matches(matches);
-    if options.link {
-        return link::run(arguments, &options);
+pub(crate) fn execute(arguments: &LoadArgs) -> ExitCode {
+    if arguments.link {
+        return link::run(arguments);
     }
-    server::place(arguments, matches).map_or_else(|code| code, |server| run_at(arguments, server))
+    server::place(arguments).map_or_else(|code| code, |server| run_at(arguments, server))
 }
 
-fn run_at(arguments: &Load, server: Option<Place>) -> ExitCode {
+fn run_at(arguments: &LoadArgs, server: Option<Place>) -> ExitCode {
     if arguments.name.is_some() && arguments.files.len() > 1 {
         eprintln!("error: --name gives one source its name, and there are {} files", arguments.files.len());
         return ExitCode::from(exit::USAGE);
@@ -73,7 +63,7 @@ fn run_at(arguments: &Load, server: Option<Place>) -> ExitCode {
     }
 }
 
-fn options(arguments: &Load) -> Result<LoadOptions, String> {
+fn options(arguments: &LoadArgs) -> Result<LoadOptions, String> {
     let mut options = LoadOptions::default();
     options.replace = arguments.replace;
     for (name, value) in
@@ -96,7 +86,7 @@ pub(super) async fn watch(cancel: CancelToken) {
 /// The loads of one command.
 struct Loader<'a> {
     node: &'a Node,
-    arguments: &'a Load,
+    arguments: &'a LoadArgs,
     options: LoadOptions,
     cancel: CancelToken,
 }
@@ -163,7 +153,7 @@ fn failed(error: impl std::error::Error + 'static) -> ExitCode {
 }
 
 /// Returns a hint on how the file loads all the same, if it can.
-fn hint(error: &LoadError, arguments: &Load) -> Option<&'static str> {
+fn hint(error: &LoadError, arguments: &LoadArgs) -> Option<&'static str> {
     if arguments.strict && error.may_be_slip() {
         return Some(
             "without --strict, files that samtools reads are loaded, with warnings for violations of the \

@@ -8,29 +8,9 @@ use std::{
     process::ExitCode,
 };
 
-use clap::Args;
 use genomdb_client::{Client, Config};
 
-use crate::exit;
-
-pub(crate) const NAME: &str = "login";
-
-/// Logs in at a server with single sign-on; `gql --host` then needs no token.
-#[derive(Args, Debug)]
-pub(crate) struct Login {
-    /// HTTP address of the server.
-    #[arg(long, value_name = "URL", env = "GENOMDB_HOST")]
-    host: String,
-    /// PEM file with the certificates to trust for https, instead of those of the machine.
-    #[arg(long, value_name = "FILE", env = "GENOMDB_CA_FILE")]
-    ca_file: Option<PathBuf>,
-    /// Print the current token of the saved login, for other clients.
-    #[arg(long)]
-    print_token: bool,
-    /// Delete the saved login.
-    #[arg(long, conflicts_with = "print_token")]
-    forget: bool,
-}
+use crate::{args::Login, exit};
 
 /// Returns the file for the login at a server; `None` if the user has no home.
 pub(crate) fn file_of(client: &Client) -> Option<PathBuf> {

@@ -4,39 +4,41 @@ use std::{path::Path, process::ExitCode};
 
 use genomdb_engine::output::Format;
 
+#[expect(deprecated)]
+pub use crate::compat::run_query as run;
 use crate::{
-    args::{HeaderOption, Query},
-    connection::{self, Connection, Failure, Reach, Settings},
+    args::{Query, QueryArgs},
+    connection::{self, Connection, Failure, OpenMode, Reach, Settings},
     exit,
     printer::{Printer, RunError, Style},
     script::{self, Context},
 };
 
 /// Runs `genomdb query`.
-pub fn run(arguments: &Query) -> ExitCode {
-    run_with_options(arguments, HeaderOption::default())
-}
-
-pub(crate) fn run_with_options(arguments: &Query, header: HeaderOption) -> ExitCode {
-    let (Query { text, format, output, reach, .. }, context) = (arguments, Context::from(&arguments.asking));
+pub(crate) fn execute(QueryArgs { query, header, read_only }: &QueryArgs) -> ExitCode {
+    let (Query { text, format, output, reach, .. }, context) = (query, Context::from(&query.asking));
     let prepare = |printer: &mut Printer| {
         printer.has_header = !header.no_header;
         printer.expect_only(text, &context, output.as_deref());
     };
-    run_with(reach, (*format, output.as_deref()), &context, prepare, async |_| Ok(text.clone()))
+    run_with(reach, read_only.mode(), (*format, output.as_deref()), &context, prepare, async |_| {
+        Ok(text.clone())
+    })
 }
 
 /// Runs the statements that `make` writes when it has looked at the data.
 pub(super) fn run_made(
     reach: &Reach,
+    mode: OpenMode,
     has_header: bool,
     make: impl AsyncFnOnce(&Connection) -> Result<String, Failure>,
 ) -> ExitCode {
-    run_with(reach, (None, None), &Context::default(), |printer| printer.has_header = has_header, make)
+    run_with(reach, mode, (None, None), &Context::default(), |printer| printer.has_header = has_header, make)
 }
 
 fn run_with(
     reach: &Reach,
+    mode: OpenMode,
     (format, output): (Option<Format>, Option<&Path>),
     context: &Context,
     prepare: impl FnOnce(&mut Printer),
@@ -53,7 +55,7 @@ fn run_with(
         Err(error) => return error.report(),
     };
     prepare(&mut printer);
-    let (runtime, connection) = match connection::open_briefly(&place) {
+    let (runtime, connection) = match connection::start_briefly(&place, mode) {
         Ok(opened) => opened,
         Err(code) => return code,
     };

@@ -27,11 +27,10 @@ use self::{
     members::StartError,
     settings::{Http, Settings},
 };
+#[expect(deprecated)]
+pub use crate::compat::run_serve as run;
 use crate::{
-    args::{
-        encryption::add_keys,
-        serve::{Serve, ServeOptions},
-    },
+    args::{encryption::add_keys, serve::ServeArgs},
     exit, logging,
 };
 
@@ -39,12 +38,8 @@ use crate::{
 const START_GRACE: Duration = Duration::from_secs(2);
 
 /// Runs `genomdb serve`.
-pub fn run(arguments: &Serve) -> ExitCode {
-    run_with(arguments, &ServeOptions::default())
-}
-
-pub(crate) fn run_with(arguments: &Serve, options: &ServeOptions) -> ExitCode {
-    serve(arguments, options).unwrap_or_else(|code| code)
+pub(crate) fn execute(arguments: &ServeArgs) -> ExitCode {
+    serve(arguments).unwrap_or_else(|code| code)
 }
 
 fn node_options(settings: &Settings) -> Result<NodeOptions, ExitCode> {
@@ -62,9 +57,8 @@ fn node_options(settings: &Settings) -> Result<NodeOptions, ExitCode> {
     Ok(options)
 }
 
-fn serve(arguments: &Serve, options: &ServeOptions) -> Result<ExitCode, ExitCode> {
-    let (mut settings, further) =
-        Settings::with_further(arguments, options).map_err(exit::failing(exit::USAGE))?;
+fn serve(arguments: &ServeArgs) -> Result<ExitCode, ExitCode> {
+    let (mut settings, further) = Settings::from_arguments(arguments).map_err(exit::failing(exit::USAGE))?;
     let is_production = further.is_production;
     if is_production {
         rustix::process::umask(rustix::fs::Mode::RWXG | rustix::fs::Mode::RWXO);

@@ -11,8 +11,10 @@ use std::{
 use genomdb_engine::{Account, AccountError, ErrorClass, NoToken, Node, QueryError, Role};
 use serde_json::{Value, json};
 
+#[expect(deprecated)]
+pub use crate::compat::run_token as run;
 use crate::{
-    args::token::{Action, Create, Import, Token, TokenOptions},
+    args::token::{Create, CreateArgs, Import, ImportArgs, TokenArgs, TokenCommand},
     command, exit, logging,
 };
 
@@ -49,21 +51,17 @@ impl TokenError {
 }
 
 /// Runs `genomdb token`.
-pub fn run(arguments: &Token) -> ExitCode {
-    run_with(arguments, &TokenOptions::default())
-}
-
-pub(crate) fn run_with(arguments: &Token, options: &TokenOptions) -> ExitCode {
+pub(crate) fn execute(arguments: &TokenArgs) -> ExitCode {
     let (runtime, node) = match command::open(&arguments.data) {
         Ok(opened) => opened,
         Err(code) => return code,
     };
-    if let (Action::List | Action::Revoke(_), Err(absent)) =
-        (&arguments.action, node.storage().expect_folder())
+    if let (TokenCommand::List | TokenCommand::Revoke(_), Err(absent)) =
+        (&arguments.command, node.storage().expect_folder())
     {
         return exit::fail(exit::UNREACHABLE, &absent);
     }
-    let done = runtime.block_on(act(&node, arguments, options.user.as_deref()));
+    let done = runtime.block_on(act(&node, arguments));
     let closed = runtime.block_on(node.close());
     match (done, closed) {
         (Err(error), _) => exit::fail(error.code(), &error),
@@ -85,10 +83,11 @@ async fn warn_without_user(node: &Node, Account { name, role, .. }: &Account) {
     }
 }
 
-async fn act(node: &Node, arguments: &Token, user: Option<&str>) -> Result<(), TokenError> {
+async fn act(node: &Node, arguments: &TokenArgs) -> Result<(), TokenError> {
     let accounts = node.accounts();
-    match &arguments.action {
-        Action::Create(create) => {
+    match &arguments.command {
+        TokenCommand::Create(CreateArgs { create, owner }) => {
+            let user = owner.user.as_deref();
             let token =
                 genomdb_engine::Token::random().map_err(|error| AccountError::Chance(error.into()))?;
             let account = register(node, create, user, &token).await?;
@@ -107,19 +106,21 @@ async fn act(node: &Node, arguments: &Token, user: Option<&str>) -> Result<(), T
                 eprintln!("created `{}`, {role}; the token is shown only once", account.name);
             }
         }
-        Action::Import(options) => match (import(node, options, user).await?, arguments.json) {
-            (true, true) => println!("{:#}", json!({ "imported": options.account.name })),
-            (true, false) => println!("imported `{}`", options.account.name),
-            (false, is_json) => {
-                eprintln!(
-                    "warning: the token was revoked, and is not imported; `genomdb token create` makes a new one"
-                );
-                if is_json {
-                    println!("{:#}", json!({ "imported": null }));
+        TokenCommand::Import(ImportArgs { import: options, owner }) => {
+            match (import(node, options, owner.user.as_deref()).await?, arguments.json) {
+                (true, true) => println!("{:#}", json!({ "imported": options.account.name })),
+                (true, false) => println!("imported `{}`", options.account.name),
+                (false, is_json) => {
+                    eprintln!(
+                        "warning: the token was revoked, and is not imported; `genomdb token create` makes a new one"
+                    );
+                    if is_json {
+                        println!("{:#}", json!({ "imported": null }));
+                    }
                 }
             }
-        },
-        Action::List => {
+        }
+        TokenCommand::List => {
             let list = accounts.list_with_users().await?;
             match arguments.json {
                 true => println!(
@@ -131,7 +132,7 @@ async fn act(node: &Node, arguments: &Token, user: Option<&str>) -> Result<(), T
                 false => print!("{}", table(&list)),
             }
         }
-        Action::Revoke(revoke) => {
+        TokenCommand::Revoke(revoke) => {
             if !accounts.revoke(&revoke.name).await? {
                 return Err(TokenError::None);
             }

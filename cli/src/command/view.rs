@@ -6,32 +6,32 @@ use arrow::array::AsArray as _;
 use genomdb_engine::{ExportRequest, grammar::Quoted};
 
 use super::query::run_made;
+#[expect(deprecated)]
+pub use crate::compat::run_view as run;
 use crate::{
-    args::{View, ViewOptions},
+    args::{View, ViewArgs},
     connection::{Connection, Failure},
 };
 
 /// Runs `genomdb view`.
-pub fn run(arguments: &View) -> ExitCode {
-    run_with(arguments, &ViewOptions::default())
+pub(crate) fn execute(arguments: &ViewArgs) -> ExitCode {
+    let (mode, has_header) = (arguments.read_only.mode(), !arguments.header.no_header && !arguments.count);
+    run_made(&arguments.view.reach, mode, has_header, async |connection| {
+        statement(arguments, connection).await
+    })
 }
 
-pub(crate) fn run_with(arguments: &View, options: &ViewOptions) -> ExitCode {
-    let has_header = !options.header.no_header && !options.count;
-    run_made(&arguments.reach, has_header, async |connection| statement(arguments, options, connection).await)
-}
-
-async fn statement(view: &View, options: &ViewOptions, connection: &Connection) -> Result<String, Failure> {
-    let rows = chosen_rows(view, options);
-    if options.count {
+async fn statement(arguments: &ViewArgs, connection: &Connection) -> Result<String, Failure> {
+    let (view, rows) = (&arguments.view, chosen_rows(arguments));
+    if arguments.count {
         return Ok(format!("SELECT count(*) {rows}"));
     }
     let format = match &view.format {
         Some(format) => format,
-        None if options.bam => "bam",
+        None if arguments.bam => "bam",
         None => text_format(&view.table, connection).await?,
     };
-    if options.header_only && format == "vcf" && !view.regions.is_empty() {
+    if arguments.header_only && format == "vcf" && !view.regions.is_empty() {
         eprintln!("warning: -H prints only the header, as in samtools; the -H of bcftools is --no-header");
     }
     let request = match rows.strip_prefix("FROM ") == Some(&view.table) {
@@ -42,10 +42,11 @@ async fn statement(view: &View, options: &ViewOptions, connection: &Connection) 
 }
 
 /// Returns the FROM and the WHERE of the records that the arguments choose.
-fn chosen_rows(View { table, regions, .. }: &View, options: &ViewOptions) -> String {
+fn chosen_rows(arguments: &ViewArgs) -> String {
+    let View { table, regions, .. } = &arguments.view;
     let quoted = |text: &String| Quoted(text, '\'').to_string();
     let (mut rows, regions) = (format!("FROM {table}"), Vec::from_iter(regions.iter().map(quoted)));
-    if let Some(file) = &options.target_file {
+    if let Some(file) = &arguments.target_file {
         rows +=
             &format!(" AS r SEMI JOIN read_bed({}) AS t ON r.interval INTERSECTS t.interval", quoted(file));
     }
@@ -54,14 +55,15 @@ fn chosen_rows(View { table, regions, .. }: &View, options: &ViewOptions) -> Str
         let octal = text.strip_prefix('0').and_then(|digits| u16::from_str_radix(digits, 8).ok());
         octal.map_or_else(|| quoted(text), |bits| bits.to_string())
     };
-    let own = if options.target_file.is_some() { "r." } else { "" };
+    let own = if arguments.target_file.is_some() { "r." } else { "" };
     let mut conditions = Vec::from_iter(
         (!regions.is_empty()).then(|| format!("{own}interval INTERSECTS ANY({})", regions.join(", "))),
     );
-    conditions.extend(options.min_mapq.map(|least| format!("mapq >= {least}")));
-    conditions.extend(options.require_flags.iter().map(|text| format!("flags_all(flag, {})", flags(text))));
-    conditions.extend(options.exclude_flags.iter().map(|text| format!("flags_none(flag, {})", flags(text))));
-    conditions.extend(options.header_only.then(|| "false".to_owned()));
+    conditions.extend(arguments.min_mapq.map(|least| format!("mapq >= {least}")));
+    conditions.extend(arguments.require_flags.iter().map(|text| format!("flags_all(flag, {})", flags(text))));
+    conditions
+        .extend(arguments.exclude_flags.iter().map(|text| format!("flags_none(flag, {})", flags(text))));
+    conditions.extend(arguments.header_only.then(|| "false".to_owned()));
     if conditions.is_empty() { rows } else { format!("{rows} WHERE {}", conditions.join(" AND ")) }
 }
 

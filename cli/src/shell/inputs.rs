@@ -10,20 +10,20 @@ use super::{
     segment::{self, Segment},
     variables::Variables,
 };
-use crate::{args::Gql, connection::Failure, script};
+use crate::{args::GqlArgs, connection::Failure, script};
 
 /// The most texts over which a statement is looked for.
 const PARTS_MAX: usize = 16;
 
-/// Reads the texts; `None` means that the user wants a prompt. `positions` has that of each `-c`, then of each `-f`.
-pub(super) fn read(arguments: &Gql, positions: &[usize]) -> Result<Option<Vec<String>>, String> {
+/// Reads the texts; `None` means that the user wants a prompt.
+pub(super) fn read(arguments: &GqlArgs) -> Result<Option<Vec<String>>, String> {
     let standard = || script::read_stdin().map_err(|error| format!("cannot read standard input: {error}"));
     let files = arguments.file.iter().map(|path| match path == Path::new("-") {
         true => standard(),
         false => script::read(path).map_err(|error| format!("cannot read {}: {error}", path.display())),
     });
     let mut texts = Vec::from_iter(arguments.command.iter().cloned().map(Ok).chain(files).enumerate());
-    texts.sort_by_key(|(index, _)| positions.get(*index));
+    texts.sort_by_key(|(index, _)| arguments.script_indices.get(*index));
     if texts.is_empty() {
         return (!std::io::stdin().is_terminal()).then(|| Ok(vec![standard()?])).transpose();
     }

@@ -5,15 +5,15 @@ use std::{fs, process::ExitCode};
 use genomdb_engine::{LoadError, backup::Warned, publication::LinkRequest};
 
 use crate::{
-    args::{LinkOptions, Load},
+    args::LoadArgs,
     command::backup::{copy, counted},
 };
 
-pub(super) fn run(arguments: &Load, options: &LinkOptions) -> ExitCode {
+pub(super) fn run(arguments: &LoadArgs) -> ExitCode {
     copy(&arguments.data, |node, watch| {
         let mut addresses =
             Vec::from_iter(arguments.files.iter().map(|file| file.to_string_lossy().into_owned()));
-        if let Some(list) = &options.file_list {
+        if let Some(list) = &arguments.file_list {
             let refused =
                 |error| LoadError::Refused { reason: format!("cannot read {}: {error}", list.display()) };
             let text = fs::read_to_string(list).map_err(refused)?;

@@ -2,26 +2,27 @@
 
 use std::{path::Path, process::ExitCode};
 
-use clap::{ArgMatches, parser::ValueSource};
+use clap::parser::ValueSource;
 use genomdb_formats::OnBadRecord;
 use indicatif::{HumanBytes, HumanCount};
 
 use crate::{
-    args::{Load, ServerOptions, encryption::from_matches},
-    connection::{self, Place, Reach, Settings},
+    args::LoadArgs,
+    connection::{self, OpenMode, Place, Reach, Settings},
     exit,
 };
 
 /// Returns the server of a load: that of `--host`, or of the environment if nothing names another place.
-pub(super) fn place(arguments: &Load, matches: &ArgMatches) -> Result<Option<Place>, ExitCode> {
-    let ServerOptions { host, ca_file, token, token_file } = from_matches(matches);
-    let given = |source| ["data", "connect"].iter().any(|id| matches.value_source(id) == Some(source));
-    if host.is_some() && given(ValueSource::CommandLine) {
+pub(super) fn place(arguments: &LoadArgs) -> Result<Option<Place>, ExitCode> {
+    let LoadArgs { host, ca_file, token, token_file, data_source, .. } = arguments;
+    if host.is_some() && *data_source == Some(ValueSource::CommandLine) {
         return Err(usage("--host cannot be used with --data or --connect"));
     }
-    if host.is_none() && (given(ValueSource::CommandLine) || given(ValueSource::EnvVariable)) {
+    if host.is_none() && matches!(data_source, Some(ValueSource::CommandLine | ValueSource::EnvVariable)) {
         return Ok(None);
     }
+    let (host, ca_file, token, token_file) =
+        (host.clone(), ca_file.clone(), token.clone(), token_file.clone());
     let reach = Reach { host, ca_file, token, token_file, ..Reach::default() };
     match reach.place(&Settings::default()).map_err(exit::failing(exit::USAGE))? {
         Place::Server(_) if arguments.follow => {
@@ -41,8 +42,8 @@ fn usage(reason: &str) -> ExitCode {
 }
 
 /// Sends the files in turn. At Ctrl-C, the server takes back the rows of the current one.
-pub(super) fn load(arguments: &Load, place: &Place) -> Result<(), ExitCode> {
-    let (runtime, connection) = connection::open(place)?;
+pub(super) fn load(arguments: &LoadArgs, place: &Place) -> Result<(), ExitCode> {
+    let (runtime, connection) = connection::start(place, OpenMode::ReadWrite)?;
     let client = connection.client().ok_or_else(|| usage("--host names no server"))?;
     let flag = |is_set: bool, value: &str| is_set.then(|| value.to_owned());
     let options = [

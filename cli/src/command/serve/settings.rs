@@ -24,7 +24,7 @@ use self::{
     http::{HttpLimits, TlsFiles},
     queries::{Queries, SessionSettings},
 };
-use crate::args::serve::{Serve, ServeOptions, Switch};
+use crate::args::serve::{Serve, ServeArgs, Switch};
 
 const DATA: &str = "./genomdb-data";
 const LISTEN: &str = "127.0.0.1:7400";
@@ -126,7 +126,7 @@ pub struct Settings {
 }
 
 /// The settings that [`Settings`] cannot get without breaking programs.
-pub(super) struct FurtherSettings {
+pub(crate) struct FurtherSettings {
     /// The addresses that the file lists.
     pub(super) members: Vec<String>,
     pub(super) oidc: Option<OidcSettings>,
@@ -195,27 +195,20 @@ impl Settings {
     /// # Errors
     ///
     /// If one of them is wrong; the message says which.
-    pub fn of(arguments: &Serve) -> Result<Self, SettingsError> {
-        Self::with_further(arguments, &ServeOptions::default()).map(|(settings, _)| settings)
-    }
-
-    /// As [`Self::of`], with the further settings.
-    pub(super) fn with_further(
-        arguments: &Serve,
-        options: &ServeOptions,
-    ) -> Result<(Self, FurtherSettings), SettingsError> {
-        let path = arguments.config.as_deref().filter(|path| !path.as_os_str().is_empty());
+    pub(crate) fn from_arguments(arguments: &ServeArgs) -> Result<(Self, FurtherSettings), SettingsError> {
+        let ServeArgs { serve, read_replica, production } = arguments;
+        let path = serve.config.as_deref().filter(|path| !path.as_os_str().is_empty());
         let mut file = path.map_or_else(|| Ok(File::default()), read)?;
-        if options.read_replica.unwrap_or(file.read_replica) {
+        if read_replica.unwrap_or(file.read_replica) {
             file.labels.insert(READ_REPLICA.to_owned(), "true".to_owned());
         }
         let members = super::super::present(&file.members);
         for member in &members {
             crate::args::node_address(member).map_err(SettingsError::Members)?;
         }
-        let (oidc, is_production) = (file.oidc.take(), options.production.unwrap_or(file.production));
+        let (oidc, is_production) = (file.oidc.take(), production.unwrap_or(file.production));
         file.auth = file.auth.or((is_production || oidc.is_some()).then_some(Switch::On));
-        let settings = merge(arguments, file)?;
+        let settings = merge(serve, file)?;
         if !members.is_empty() && !settings.node.join.is_empty() {
             return Err(SettingsError::Members("cannot be combined with --join".to_owned()));
         }

@@ -1,0 +1,14 @@
+//! The items of earlier releases that the programs no longer use. They only convert and forward.
+
+mod args;
+mod cluster;
+mod entry_points;
+mod token;
+
+pub use args::{Command, Genomdb, Gql, Load};
+pub use cluster::{Action as ClusterAction, Cluster};
+pub use entry_points::{
+    open_connection, run_cluster, run_export, run_load, run_query, run_restore, run_serve, run_shell,
+    run_token, run_view,
+};
+pub use token::{Action as TokenAction, Token};
