@@ -6,6 +6,7 @@ use bytes::{Bytes, BytesMut};
 use futures_util::{StreamExt as _, stream};
 use http_body_util::{BodyExt as _, StreamBody};
 use hyper::body::Frame;
+use percent_encoding::{AsciiSet, NON_ALPHANUMERIC, utf8_percent_encode};
 use serde::Deserialize;
 use tokio::{fs::File, io::AsyncReadExt as _};
 
@@ -13,6 +14,8 @@ use crate::{Error, connection::Body};
 
 /// The bytes that are read at once.
 const CHUNK_BYTES: usize = 256 << 10;
+/// All but the unreserved characters of RFC 3986 § 2.3.
+const ESCAPED: &AsciiSet = &NON_ALPHANUMERIC.remove(b'-').remove(b'.').remove(b'_').remove(b'~');
 
 /// The target and the options of a load.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
@@ -96,23 +99,10 @@ impl Load {
         ];
         let own = own.into_iter().filter_map(|(key, value)| Some((key, value?)));
         let all = own.chain(options.iter().map(|(key, value)| (key.as_str(), value.as_str())));
+        let encoded = |text| utf8_percent_encode(text, ESCAPED);
         let pairs: Vec<_> = all.map(|(key, value)| format!("{}={}", encoded(key), encoded(value))).collect();
         format!("/v1/load?{}", pairs.join("&"))
     }
-}
-
-/// Encodes a text for the query string.
-fn encoded(text: &str) -> String {
-    let mut encoded = String::with_capacity(text.len());
-    for byte in text.bytes() {
-        match byte {
-            b'A'..=b'Z' | b'a'..=b'z' | b'0'..=b'9' | b'-' | b'.' | b'_' | b'~' => {
-                encoded.push(char::from(byte))
-            }
-            _ => encoded.push_str(&format!("%{byte:02X}")),
-        }
-    }
-    encoded
 }
 
 /// Returns a file as the body of a request, read as fast as it is sent.
@@ -135,5 +125,6 @@ mod tests {
         assert_eq!(Load::into_table("reads").path(&[]), "/v1/load?table=reads");
         let load = Load { name: Some("a b&c=é".to_owned()), force: true, ..Load::into_table("t") };
         assert_eq!(load.path(&[]), "/v1/load?table=t&name=a%20b%26c%3D%C3%A9&force=true");
+        assert_eq!(Load::into_table("a-b.c_d~+%/").path(&[]), "/v1/load?table=a-b.c_d~%2B%25%2F");
     }
 }
