@@ -30,7 +30,7 @@ impl Address {
             return Err(fail("it must be a host, a port and a path, nothing else"));
         }
         let (rest, prefix) = rest.split_at(rest.find('/').unwrap_or(rest.len()));
-        // An IPv6 address stands in brackets: its colons do not begin the port.
+        // An IPv6 address is in brackets: its colons do not begin the port.
         let (host, port) = match rest.strip_prefix('[').map(|rest| rest.split_once(']')) {
             Some(Some((host, port))) => (host, port.strip_prefix(':').or(port.is_empty().then_some(""))),
             Some(None) => return Err(fail("its bracket is never closed")),

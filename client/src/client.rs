@@ -23,9 +23,9 @@ use crate::{
 /// The media type of results.
 const ARROW: &str = "application/vnd.apache.arrow.stream";
 const QUERY_ID: &str = "x-genomdb-query-id";
-/// The longest answer without rows or stored values.
+/// The longest response without rows or stored values.
 pub(crate) const TEXT_BYTES_MAX: usize = 4 << 20;
-/// The characters that are quoted of an unexpected answer.
+/// The characters that are quoted of an unexpected response.
 const QUOTE_CHARACTERS: usize = 200;
 
 /// The client of a server. Clones share their connections and their session.
@@ -37,9 +37,9 @@ pub struct Client {
     pub(crate) session: Session,
 }
 
-/// The answer to a statement.
+/// The result of a statement.
 #[derive(Debug)]
-pub enum Answer {
+pub enum StatementResult {
     /// Rows, as they come.
     Rows(Box<Rows>),
     /// The report of a statement without rows, in the words of psql: `CREATE TABLE`.
@@ -80,7 +80,7 @@ impl Client {
     /// # Errors
     ///
     /// If the server cannot be reached or refuses, or the query fails before its first row.
-    pub async fn query(&self, request: &Request) -> Result<Answer, Error> {
+    pub async fn query(&self, request: &Request) -> Result<StatementResult, Error> {
         Ok(self.query_with_warnings(request).await?.0)
     }
 
@@ -89,7 +89,10 @@ impl Client {
     /// # Errors
     ///
     /// As [`Client::query`].
-    pub async fn query_with_warnings(&self, request: &Request) -> Result<(Answer, Vec<Warning>), Error> {
+    pub async fn query_with_warnings(
+        &self,
+        request: &Request,
+    ) -> Result<(StatementResult, Vec<Warning>), Error> {
         // A request is made of strings, numbers and maps of strings, which can always be written.
         let body = serde_json::to_vec(request).map_err(|_| Error::Request("the statement"))?;
         let mut http = self.request(Method::POST, "/v1/query", body)?;
@@ -106,14 +109,14 @@ impl Client {
         let warnings = warning::from_headers(response.headers()).unwrap_or_default();
         if response.status().is_success() && media_type(&response) == ARROW {
             let rows = Rows::begin(id, response.into_body(), lease, warnings.clone()).await?;
-            return Ok((Answer::Rows(Box::new(rows)), warnings));
+            return Ok((StatementResult::Rows(Box::new(rows)), warnings));
         }
         #[derive(Deserialize)]
         struct Done {
             message: String,
         }
         let done: Done = json(response, lease, TEXT_BYTES_MAX).await?;
-        Ok((Answer::Done(done.message), warnings))
+        Ok((StatementResult::Done(done.message), warnings))
     }
 
     /// Sends a file into a table: all of it becomes visible at once, or nothing.
@@ -196,7 +199,7 @@ impl Client {
         }
     }
 
-    /// Checks that the server can answer statements.
+    /// Checks that the server can execute statements.
     ///
     /// # Errors
     ///
@@ -252,13 +255,13 @@ fn bearer(token: &str) -> Result<HeaderValue, Error> {
 
 const QUERY_ID_NAME: header::HeaderName = header::HeaderName::from_static(QUERY_ID);
 
-/// Returns the media type of an answer, without parameters.
+/// Returns the media type of a response, without parameters.
 fn media_type(response: &Response<Incoming>) -> &str {
     let value = response.headers().get(header::CONTENT_TYPE).and_then(|value| value.to_str().ok());
     value.unwrap_or_default().split(';').next().unwrap_or_default().trim()
 }
 
-/// Reads an answer to its end.
+/// Reads a response to its end.
 pub(crate) async fn text(
     response: Response<Incoming>,
     lease: Lease,
@@ -278,7 +281,7 @@ pub(crate) async fn text(
     Ok(bytes.freeze())
 }
 
-/// Reads an answer in JSON; any status but success is an error.
+/// Reads a response in JSON; any status but success is an error.
 pub(crate) async fn json<T: for<'de> Deserialize<'de>>(
     response: Response<Incoming>,
     lease: Lease,
@@ -292,7 +295,7 @@ pub(crate) async fn json<T: for<'de> Deserialize<'de>>(
     serde_json::from_slice(&bytes).map_err(|_| unexpected(status, &bytes))
 }
 
-/// Reads the error from an answer without success.
+/// Reads the error from a response without success.
 pub(crate) async fn refusal(response: Response<Incoming>, lease: Lease) -> Error {
     let status = response.status();
     let is_problem = media_type(&response) == "application/problem+json";

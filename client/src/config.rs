@@ -7,7 +7,7 @@ use std::{fmt, path::PathBuf, time::Duration};
 pub struct Config {
     /// `http://host:port` or `https://host:port`; without a scheme it is http, without a port 7480.
     pub address: String,
-    /// The token, for a server that asks for one.
+    /// The token, for a server that requires one.
     pub token: Option<Token>,
     /// PEM file with the certificates that are trusted for https, instead of those of the machine.
     pub ca_file: Option<PathBuf>,
@@ -44,7 +44,7 @@ impl Token {
         Self(text.trim().to_owned())
     }
 
-    /// Returns the text behind `Bearer`.
+    /// Returns the text after `Bearer`.
     pub(crate) fn secret(&self) -> &str {
         &self.0
     }

@@ -19,11 +19,11 @@ use tokio_rustls::{TlsConnector, rustls::pki_types::ServerName};
 
 use crate::{Config, Error, address::Address, early_response::StallWhenClosed, trust};
 
-/// Message for a port that answers, but not in HTTP/1.1.
+/// Message for a port that responds, but not in HTTP/1.1.
 const NO_HTTP: &str = "\
     it responds, but not as a query server: this may be the inter-node port, which `--connect` takes; the \
     HTTP port is 80 higher unless `serve --http` sets another";
-/// Message for a port that answers https without TLS.
+/// Message for a port that responds to https without TLS.
 const NO_TLS: &str = "it does not use TLS: its address begins with http://";
 
 /// The body of a request.
@@ -48,15 +48,15 @@ struct Shared {
     idle: Mutex<Vec<Sender>>,
 }
 
-/// A connection whose answer is being read. Dropped before [`Lease::give_back`], it is closed, and the server
-/// ends its work on the answer.
+/// A connection whose response is being read. Dropped before [`Lease::give_back`], it is closed, and the server
+/// ends its work on the response.
 pub(crate) struct Lease {
     sender: Sender,
     shared: Arc<Shared>,
 }
 
 impl Lease {
-    /// Keeps the connection for the next request, after its answer was read to the end.
+    /// Keeps the connection for the next request, after its response was read to the end.
     pub(crate) fn give_back(self) {
         if self.sender.requests.is_closed() {
             return;
@@ -83,7 +83,7 @@ impl Connections {
         &self.0.address
     }
 
-    /// Sends a request, and waits for the head of the answer.
+    /// Sends a request, and waits for the head of the response.
     pub(crate) async fn send(
         &self,
         mut request: Request<Body>,
@@ -104,13 +104,13 @@ impl Connections {
         }
         let mut sender = self.connect().await?;
         let response = sender.requests.send_request(request).await;
-        let response = response.map_err(|error| self.no_answer(error))?;
+        let response = response.map_err(|error| self.no_response(error))?;
         Ok((response, self.lease(sender)))
     }
 
-    /// Returns the error of a first request that got no answer.
-    fn no_answer(&self, error: hyper::Error) -> Error {
-        // The port for nodes speaks HTTP/2 alone. Its first frame arrives as an answer that cannot be read,
+    /// Returns the error of a first request that got no response.
+    fn no_response(&self, error: hyper::Error) -> Error {
+        // The port for nodes speaks HTTP/2 alone. Its first frame arrives as a response that cannot be read,
         // or, if it is faster than the request, as an unexpected message.
         let is_early = std::error::Error::source(&error)
             .is_some_and(|cause| cause.to_string().contains("received unexpected message"));
@@ -154,7 +154,7 @@ impl Connections {
     }
 }
 
-/// Names the cause if the port answers without TLS: rustls then fails to read the plain text as a record.
+/// Names the cause if the port responds without TLS: rustls then fails to read the plain text as a record.
 fn name_of_plain_port(error: io::Error) -> io::Error {
     let inner = error.get_ref().and_then(|inner| inner.downcast_ref::<tokio_rustls::rustls::Error>());
     match inner {

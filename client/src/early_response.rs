@@ -1,4 +1,4 @@
-//! The sending side of a connection whose server may answer before the request has ended.
+//! The sending side of a connection whose server may respond before the request has ended.
 
 use std::{
     io::{ErrorKind, Result},

@@ -1,4 +1,4 @@
-//! The errors between a request and the end of its answer.
+//! The errors between a request and the end of its response.
 
 use std::{path::PathBuf, time::Duration};
 
@@ -24,7 +24,7 @@ pub enum Error {
         /// The reason.
         reason: String,
     },
-    /// A value cannot stand in a request.
+    /// A value is invalid in a request.
     #[error("{0} cannot be sent")]
     Request(&'static str),
     /// The server cannot be reached.
@@ -36,7 +36,7 @@ pub enum Error {
         #[source]
         source: std::io::Error,
     },
-    /// The server does not answer in time.
+    /// The server does not respond in time.
     #[error("cannot reach {address} within {} s", within.as_secs_f32())]
     ConnectTimeout {
         /// Its address.
@@ -44,18 +44,18 @@ pub enum Error {
         /// The time that the server had.
         within: Duration,
     },
-    /// The connection broke before the answer began.
+    /// The connection broke before the response began.
     #[error("the server closed the connection without a response")]
     NoAnswer(#[source] hyper::Error),
-    /// The connection broke in the middle of the answer: the rows so far are not the whole result.
+    /// The connection broke in the middle of the response: the rows so far are not the whole result.
     #[error(
         "the response is truncated: the server disconnected, or the query failed after its first rows (see system.query_log)"
     )]
     Broken(#[source] hyper::Error),
-    /// The answer ended without an error of the connection, but it is not complete.
+    /// The response ended without an error of the connection, but it is not complete.
     #[error("the response is incomplete: {0}")]
     Truncated(&'static str),
-    /// Bytes of the answer are no Arrow stream.
+    /// Bytes of the response are no Arrow stream.
     #[error("the response cannot be read")]
     Decode(#[source] ArrowError),
     /// A file that was to be sent cannot be read.
@@ -70,7 +70,7 @@ pub enum Error {
     /// The server refuses the request.
     #[error("{}", .0.detail)]
     Refused(Box<Problem>),
-    /// The answer is not one of GenomDB.
+    /// The response is not one of GenomDB.
     #[error("the server returned {status}, which is not a GenomDB response: {detail}")]
     Unexpected {
         /// The status of HTTP.
@@ -113,7 +113,7 @@ pub struct Problem {
     pub column: Option<u32>,
     /// The byte of the statement at which the error begins, from 0.
     pub offset: Option<u32>,
-    /// The byte of the statement behind the error.
+    /// The byte of the statement after the error.
     pub end: Option<u32>,
     /// A suggestion.
     pub hint: Option<String>,

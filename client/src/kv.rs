@@ -20,7 +20,7 @@ use crate::{
     connection::Lease,
 };
 
-/// The longest answer with stored values: a page of them, whose bytes may take six characters each in JSON.
+/// The longest response with stored values: a page of them, whose bytes may take six characters each in JSON.
 const VALUES_BYTES_MAX: usize = 128 << 20;
 
 /// The keys and values of a server. Each method fails if the server cannot be reached, or refuses.

@@ -26,7 +26,7 @@ pub struct Load {
     pub dataset: Option<String>,
     /// The name of the source.
     pub name: Option<String>,
-    /// The sample of every read, whatever its read group says.
+    /// The sample of every read, regardless of its read group.
     pub sample: Option<String>,
     /// Loads the file even if the table has the same content already.
     pub force: bool,
@@ -51,7 +51,7 @@ pub struct Loaded {
 #[serde(default)]
 #[non_exhaustive]
 pub struct LoadReport {
-    /// The source and its figures.
+    /// The source and its metrics.
     #[serde(flatten)]
     pub loaded: Loaded,
     /// The table.
@@ -121,7 +121,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn what_is_said_stands_in_the_address() {
+    fn options_are_in_the_query_string() {
         assert_eq!(Load::into_table("reads").path(&[]), "/v1/load?table=reads");
         let load = Load { name: Some("a b&c=é".to_owned()), force: true, ..Load::into_table("t") };
         assert_eq!(load.path(&[]), "/v1/load?table=t&name=a%20b%26c%3D%C3%A9&force=true");

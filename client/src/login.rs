@@ -141,7 +141,7 @@ impl Client {
                     write(file, &renewed).map_err(unreadable)?;
                     tokens = renewed;
                 }
-                // The server's refusal of the old token says how to log in.
+                // The server's refusal of the old token explains how to log in.
                 Err(Error::Refused(problem)) if problem.code == "login_refused" => {}
                 Err(error) if !tokens.lasts(0) => return Err(error),
                 Err(_) => {}

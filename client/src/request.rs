@@ -62,7 +62,7 @@ impl Request {
         self
     }
 
-    /// Sets the id of the query, by which it can be watched and stopped before it answers.
+    /// Sets the id of the query, by which it can be watched and stopped before its result arrives.
     pub fn with_id(mut self, id: QueryId) -> Self {
         self.id = Some(id);
         self
@@ -74,7 +74,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn only_what_was_said_is_sent() {
+    fn only_options_that_are_set_are_sent() {
         let json = |request: &Request| serde_json::to_string(request).unwrap();
         assert_eq!(json(&Request::new("SELECT 1")), r#"{"query":"SELECT 1"}"#);
         let request = Request::new("SELECT $1, $2")

@@ -25,7 +25,7 @@ pub struct Rows {
     first: Option<RecordBatch>,
 }
 
-/// The server's totals of a result, sent behind its last row.
+/// The server's totals of a result, sent after its last row.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 pub struct Totals {
     /// The number of rows.
@@ -164,7 +164,7 @@ impl Source {
     fn end(&mut self) -> Result<(), Error> {
         self.decoder.finish().map_err(|_| Error::Truncated("it ends in the middle of a batch"))?;
         // The decoder accepts an end between two batches. To tell whether the mark of the end was there, it
-        // gets one more byte: behind the mark it refuses any.
+        // gets one more byte: after the mark it refuses any.
         let mut probe = Buffer::from(vec![0_u8]);
         let is_marked = matches!(self.decoder.decode(&mut probe), Err(ArrowError::IpcError(_)));
         if !is_marked {

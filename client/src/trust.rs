@@ -29,7 +29,7 @@ pub(crate) fn connector(ca_file: Option<&Path>) -> Result<TlsConnector, Error> {
         .map_err(|_| Error::Request("a request over TLS"))?;
     let config = match ca_file {
         Some(path) => {
-            let verifier = Named::read(path, provider)?;
+            let verifier = PinnedVerifier::read(path, provider)?;
             config.dangerous().with_custom_certificate_verifier(Arc::new(verifier))
         }
         None => {
@@ -47,12 +47,12 @@ pub(crate) fn connector(ca_file: Option<&Path>) -> Result<TlsConnector, Error> {
 /// `openssl req -x509` marks each certificate as an authority, and by RFC 5280 such a certificate is no
 /// server's. A user who names it in a file means this server all the same; curl and browsers accept it, too.
 #[derive(Debug)]
-struct Named {
+struct PinnedVerifier {
     usual: Arc<WebPkiServerVerifier>,
     certificates: Vec<CertificateDer<'static>>,
 }
 
-impl Named {
+impl PinnedVerifier {
     fn read(path: &Path, provider: Arc<CryptoProvider>) -> Result<Self, Error> {
         let fail = |reason: String| Error::Certificates { path: path.to_owned(), reason };
         let bytes = std::fs::read(path).map_err(|error| fail(error.to_string()))?;
@@ -79,7 +79,7 @@ fn is_of_an_authority(error: &TlsError) -> bool {
         if reason.to_string() == "CaUsedAsEndEntity")
 }
 
-impl ServerCertVerifier for Named {
+impl ServerCertVerifier for PinnedVerifier {
     fn verify_server_cert(
         &self,
         shown: &CertificateDer<'_>,
@@ -131,7 +131,7 @@ mod tests {
         let text = format!("\u{feff}{}", made.cert.pem().replace('\n', "\r\n"));
         let file = tempfile::NamedTempFile::new().unwrap();
         std::fs::write(file.path(), text).unwrap();
-        let named = Named::read(file.path(), Arc::new(ring::default_provider())).unwrap();
+        let named = PinnedVerifier::read(file.path(), Arc::new(ring::default_provider())).unwrap();
         assert_eq!(named.certificates, [made.cert.der().clone()]);
     }
 }

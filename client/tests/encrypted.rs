@@ -56,23 +56,23 @@ async fn serve(name: &str, is_authority: bool) -> (u16, String, JoinSet<()>) {
     (port, certificate.pem(), server)
 }
 
-fn file(folder: &std::path::Path, name: &str, text: &str) -> PathBuf {
-    let path = folder.join(name);
+fn file(directory: &std::path::Path, name: &str, text: &str) -> PathBuf {
+    let path = directory.join(name);
     std::fs::write(&path, text).unwrap();
     path
 }
 
 #[tokio::test]
-async fn only_who_is_trusted_is_asked() {
-    let folder = std::env::temp_dir().join(format!("genomdb-client-{}", std::process::id()));
-    std::fs::create_dir_all(&folder).unwrap();
+async fn only_a_trusted_server_gets_the_request() {
+    let directory = std::env::temp_dir().join(format!("genomdb-client-{}", std::process::id()));
+    std::fs::create_dir_all(&directory).unwrap();
     for is_authority in [false, true] {
         let (port, pem, _server) = serve("localhost", is_authority).await;
         let (_, other, _other_server) = serve("localhost", is_authority).await;
         let mut config = Config::new(format!("https://localhost:{port}"));
-        config.ca_file = Some(file(&folder, "ca.pem", &pem));
+        config.ca_file = Some(file(&directory, "ca.pem", &pem));
         Client::new(&config).unwrap().ready().await.unwrap();
-        config.ca_file = Some(file(&folder, "other.pem", &other));
+        config.ca_file = Some(file(&directory, "other.pem", &other));
         let refused = Client::new(&config).unwrap().ready().await;
         assert!(matches!(refused, Err(Error::Connect { .. })), "{refused:?}");
         config.ca_file = None;
@@ -81,11 +81,11 @@ async fn only_who_is_trusted_is_asked() {
         // The certificate in the file is that of the server, but it names another host.
         let (port, pem, _server) = serve("elsewhere", is_authority).await;
         let mut config = Config::new(format!("https://localhost:{port}"));
-        config.ca_file = Some(file(&folder, "ca.pem", &pem));
+        config.ca_file = Some(file(&directory, "ca.pem", &pem));
         let refused = Client::new(&config).unwrap().ready().await;
         assert!(matches!(refused, Err(Error::Connect { .. })), "{refused:?}");
     }
-    std::fs::remove_dir_all(&folder).unwrap();
+    std::fs::remove_dir_all(&directory).unwrap();
 }
 
 #[tokio::test]
@@ -96,7 +96,7 @@ async fn a_port_without_tls_is_named() {
     server.spawn(async move {
         let (mut stream, _) = listener.accept().await.unwrap();
         stream.write_all(b"HTTP/1.1 400 Bad Request\r\nConnection: close\r\n\r\n").await.unwrap();
-        // The client's first bytes are unread: closing the connection with them would discard the answer.
+        // The client's first bytes are unread: closing the connection with them would discard the response.
         let _until_it_leaves = stream.read_to_end(&mut Vec::new()).await;
     });
     let refused = Client::new(&Config::new(format!("https://localhost:{port}"))).unwrap().ready().await;

@@ -1,4 +1,4 @@
-//! Tests the client against a small server whose answers each test chooses, also answers that no good server
+//! Tests the client against a small server whose responses each test chooses, also responses that no good server
 //! gives.
 
 #![expect(clippy::unwrap_used, reason = "a test may panic")]
@@ -15,25 +15,25 @@ use arrow::{
     ipc::writer::StreamWriter,
 };
 use futures_util::TryStreamExt as _;
-use genomdb_client::{Answer, Client, Config, Error, QueryId, Request, Token};
+use genomdb_client::{Client, Config, Error, QueryId, Request, StatementResult, Token};
 
-/// Starts a server for one connection: it answers each request in turn, then closes. Returns the requests.
-fn serve(answers: Vec<Vec<u8>>) -> (String, JoinHandle<Vec<String>>) {
+/// Starts a server for one connection: it responds to each request in turn, then closes. Returns the requests.
+fn serve(responses: Vec<Vec<u8>>) -> (String, JoinHandle<Vec<String>>) {
     let listener = TcpListener::bind("127.0.0.1:0").unwrap();
     let address = format!("http://{}", listener.local_addr().unwrap());
     let thread = std::thread::spawn(move || {
         let (mut stream, _) = listener.accept().unwrap();
-        let asked = answers.into_iter().map(|answer| {
-            let asked = request(&mut stream);
-            stream.write_all(&answer).unwrap();
-            asked
+        let received = responses.into_iter().map(|response| {
+            let received = request(&mut stream);
+            stream.write_all(&response).unwrap();
+            received
         });
-        asked.collect()
+        received.collect()
     });
     (address, thread)
 }
 
-/// Reads one request: its head, and as much body as the head says.
+/// Reads one request: its head, and as much body as the head declares.
 fn request(stream: &mut impl std::io::Read) -> String {
     let mut bytes = Vec::new();
     let mut stream = BufReader::new(stream).bytes().map(Result::unwrap);
@@ -57,20 +57,20 @@ fn stream_of_rows(rows: i64, with_end: bool) -> Vec<u8> {
     if with_end { writer.into_inner().unwrap() } else { unfinished }
 }
 
-/// Returns an answer in chunks, with trailers unless it is cut off.
+/// Returns a response in chunks, with trailers unless it is cut off.
 fn chunked(body: &[u8], trailers: Option<&str>) -> Vec<u8> {
-    let mut answer = b"HTTP/1.1 200 OK\r\nContent-Type: application/vnd.apache.arrow.stream\r\n\
+    let mut response = b"HTTP/1.1 200 OK\r\nContent-Type: application/vnd.apache.arrow.stream\r\n\
         X-GenomDB-Query-Id: 00000000000000ab\r\nTransfer-Encoding: chunked\r\nTrailer: X-GenomDB-Rows\r\n\r\n"
         .to_vec();
     for piece in body.chunks(100) {
-        answer.extend(format!("{:x}\r\n", piece.len()).into_bytes());
-        answer.extend_from_slice(piece);
-        answer.extend(b"\r\n");
+        response.extend(format!("{:x}\r\n", piece.len()).into_bytes());
+        response.extend_from_slice(piece);
+        response.extend(b"\r\n");
     }
     if let Some(trailers) = trailers {
-        answer.extend(format!("0\r\n{trailers}\r\n").into_bytes());
+        response.extend(format!("0\r\n{trailers}\r\n").into_bytes());
     }
-    answer
+    response
 }
 
 fn plain(status: &str, media_type: &str, body: &str) -> Vec<u8> {
@@ -79,11 +79,11 @@ fn plain(status: &str, media_type: &str, body: &str) -> Vec<u8> {
         .into_bytes()
 }
 
-/// Returns the rows, the total and the id of the answer, or the error.
+/// Returns the rows, the total and the id of the response, or the error.
 async fn count(client: &Client) -> Result<(usize, Option<u64>, Option<QueryId>), Error> {
     match client.query(&Request::new("SELECT n")).await? {
-        Answer::Done(message) => panic!("{message}"),
-        Answer::Rows(mut rows) => {
+        StatementResult::Done(message) => panic!("{message}"),
+        StatementResult::Rows(mut rows) => {
             let mut count = 0;
             while let Some(batch) = rows.try_next().await? {
                 count += batch.num_rows();
@@ -107,11 +107,11 @@ async fn rows_come_whole_and_the_connection_serves_again() {
     let id = QueryId::random();
     let request = Request::new("CREATE VIEW v AS SELECT 1").with_parameter("x").with_id(id);
     match client.query(&request).await.unwrap() {
-        Answer::Done(message) => assert_eq!(message, "CREATE VIEW"),
-        Answer::Rows(rows) => panic!("{rows:?}"),
+        StatementResult::Done(message) => assert_eq!(message, "CREATE VIEW"),
+        StatementResult::Rows(rows) => panic!("{rows:?}"),
     }
-    let asked = server.join().unwrap();
-    let last = asked.last().unwrap().to_lowercase();
+    let received = server.join().unwrap();
+    let last = received.last().unwrap().to_lowercase();
     for part in [
         "post /v1/query http/1.1",
         "authorization: bearer secret",
@@ -136,8 +136,8 @@ async fn a_short_result_is_never_taken_for_the_whole() {
         ("with bytes behind the mark", chunked(&[whole.as_slice(), b"more"].concat(), Some(""))),
         ("without a schema", chunked(b"", Some(""))),
     ];
-    for (what, answer) in cases {
-        let (address, server) = serve(vec![answer]);
+    for (what, response) in cases {
+        let (address, server) = serve(vec![response]);
         let client = Client::new(&Config::new(address)).unwrap();
         let result = count(&client).await;
         let is_named = matches!(result, Err(Error::Broken(_) | Error::Truncated(_) | Error::Decode(_)));

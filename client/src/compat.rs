@@ -1,0 +1,3 @@
+//! The names of earlier releases.
+
+pub use crate::client::StatementResult as Answer;
