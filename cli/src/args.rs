@@ -37,8 +37,8 @@ pub(crate) use view::ViewArgs;
 
 use self::encryption::KeySource;
 #[expect(deprecated)]
-pub use crate::compat::{Command, Genomdb, Gql, Load};
-use crate::connection::{OpenMode, Reach};
+pub use crate::compat::{Asking, Command, Genomdb, Gql, Load};
+use crate::connection::{ConnectionArgs, OpenMode};
 
 /// Loads genomic files into tables, and queries them in GQL (SQL plus genomics).
 #[derive(Debug, Parser)]
@@ -180,7 +180,7 @@ pub(crate) fn format_parser() -> impl TypedValueParser<Value = Format> {
 
 /// The parameters and the time limit of statements.
 #[derive(Args, Clone, Debug, Default)]
-pub struct Asking {
+pub struct StatementArgs {
     /// Value of `$NAME` in the statements: a number, true, false, null, or a string; it never becomes part of
     /// the statement's text.
     #[arg(long = "param", value_name = "NAME=VALUE")]
@@ -237,10 +237,10 @@ pub struct Query {
     pub output: Option<PathBuf>,
     /// The parameters and the time limit of statements.
     #[command(flatten)]
-    pub asking: Asking,
+    pub asking: StatementArgs,
     /// The location of the data.
     #[command(flatten)]
-    pub reach: Reach,
+    pub reach: ConnectionArgs,
 }
 
 /// Runs GQL statements from a prompt, a file or a pipe.
@@ -261,7 +261,7 @@ pub(crate) struct GqlArgs {
     pub(crate) output: Option<PathBuf>,
     /// The parameters and the time limit of statements.
     #[command(flatten)]
-    pub(crate) statement: Asking,
+    pub(crate) statement: StatementArgs,
     /// Stop a script at its first error; with `--bail=false`, the script continues and exits with the code of
     /// its first error. A script with a syntax error does not run at all.
     #[arg(
@@ -284,7 +284,7 @@ pub(crate) struct GqlArgs {
     pub(crate) config: Option<PathBuf>,
     /// The location of the data.
     #[command(flatten)]
-    pub(crate) connection: Reach,
+    pub(crate) connection: ConnectionArgs,
     #[command(flatten)]
     pub(crate) header: HeaderFlag,
     #[command(flatten)]

@@ -24,11 +24,11 @@ use crate::{
     exit,
 };
 
-/// Builds the runtime, and opens the data folder or connects to the cluster.
+/// Builds the runtime, and opens the data directory or connects to the cluster.
 ///
 /// # Errors
 ///
-/// With the exit code, when the system refuses threads or the folder cannot be opened; the reason has been
+/// With the exit code, when the system refuses threads or the directory cannot be opened; the reason has been
 /// printed.
 pub fn open(data: &Data) -> Result<(Runtime, Node), ExitCode> {
     let runtime = tokio::runtime::Builder::new_multi_thread().enable_all().build();

@@ -1,10 +1,13 @@
 //! The items of earlier releases that the programs no longer use. They only convert and forward.
 
+mod aliases;
 mod args;
 mod cluster;
 mod entry_points;
 mod token;
 
+#[allow(deprecated)]
+pub use aliases::{Asking, Place, PlaceError, Question, Reach, questions};
 pub use args::{Command, Genomdb, Gql, Load};
 pub use cluster::{Action as ClusterAction, Cluster};
 pub use entry_points::{

@@ -1,13 +1,13 @@
-//! The connection to the data: a folder open in this process, a cluster, or a server over HTTP, all behind
+//! The connection to the data: a directory open in this process, a cluster, or a server over HTTP, all behind
 //! one interface.
 
 mod download;
 mod embedded;
 mod failure;
-mod place;
 mod remote;
 mod remote_session;
 mod running;
+mod target;
 mod warnings;
 
 use std::{path::Path, process::ExitCode, sync::Arc, time::Duration};
@@ -21,17 +21,18 @@ use tokio::runtime::Runtime;
 
 pub use download::Download;
 pub use failure::Failure;
-pub use place::{Place, PlaceError, Reach, Settings};
 pub use running::{Event, Progress, Running, Watcher};
+pub use target::{ConnectionArgs, ConnectionTarget, ConnectionTargetError, Settings};
 
-use self::{embedded::Embedded, remote::Remote};
+pub(crate) use self::embedded::Embedded;
+use self::remote::Remote;
 #[expect(deprecated)]
-pub use crate::compat::open_connection as open;
+pub use crate::compat::{Place, PlaceError, Question, Reach, open_connection as open};
 use crate::{args::encryption::add_keys, exit};
 
 /// A statement with its parameters and options.
 #[derive(Clone, Debug)]
-pub struct Question {
+pub struct QueryRequest {
     /// The statement.
     pub statement: Statement,
     /// The values of `$1`, `$2`, …, as in [`Parameter`](crate::args::Parameter).
@@ -44,8 +45,8 @@ pub struct Question {
     pub setting: Option<(&'static str, &'static str)>,
 }
 
-impl Question {
-    /// Creates a question without parameters and options.
+impl QueryRequest {
+    /// Creates a request without parameters and options.
     pub const fn new(statement: Statement) -> Self {
         Self { statement, parameters: Vec::new(), timeout: None, quiet: false, setting: None }
     }
@@ -64,31 +65,33 @@ pub enum OpenMode {
 /// A connection to the data.
 #[derive(Debug)]
 pub enum Connection {
-    /// A folder or cluster, queried in this process.
+    /// A directory or cluster, queried in this process.
     Embedded(Embedded),
     /// A server over HTTP.
     Remote(Remote),
 }
 
 impl Connection {
-    /// Opens a data folder, or connects to a cluster or server. It must be called on a runtime.
+    /// Opens a data directory, or connects to a cluster or server. It must be called on a runtime.
     ///
     /// # Errors
     ///
-    /// If the folder cannot be opened, or the address is wrong. A server that does not answer is an error of
+    /// If the directory cannot be opened, or the address is wrong. A server that does not respond is an error of
     /// the first statement.
     #[doc(hidden)]
-    pub fn new(place: &Place, mode: OpenMode, config: &Config) -> Result<Self, OpenFailure> {
-        let node = match place {
-            Place::Folder(folder) if mode == OpenMode::ReadOnly => {
-                Node::share_read_only(folder, &with_keys(config, folder)?)?
+    pub fn new(target: &ConnectionTarget, mode: OpenMode, config: &Config) -> Result<Self, OpenFailure> {
+        let node = match target {
+            ConnectionTarget::Folder(directory) if mode == OpenMode::ReadOnly => {
+                Node::share_read_only(directory, &with_keys(config, directory)?)?
             }
-            Place::Folder(folder) => Node::share(folder, &with_keys(config, folder)?)?,
-            Place::Cluster(addresses) => Node::connect(addresses, &with_keys(config, addresses.join(","))?)?,
-            Place::ClusterWithTls(addresses, tls) => {
+            ConnectionTarget::Folder(directory) => Node::share(directory, &with_keys(config, directory)?)?,
+            ConnectionTarget::Cluster(addresses) => {
+                Node::connect(addresses, &with_keys(config, addresses.join(","))?)?
+            }
+            ConnectionTarget::ClusterWithTls(addresses, tls) => {
                 Node::connect_with(addresses, &with_keys(config, addresses.join(","))?, Some(tls.clone()))?
             }
-            Place::Server(server) => {
+            ConnectionTarget::Server(server) => {
                 let client = Client::new(server)?;
                 let login = crate::command::login::file_of(&client)
                     .filter(|file| server.token.is_none() && file.is_file());
@@ -99,11 +102,11 @@ impl Connection {
         Ok(Self::Embedded(Embedded::new(Arc::new(node), session)))
     }
 
-    /// Starts to answer a question. It must be called on a runtime.
-    pub fn ask(&self, question: Question) -> Running {
+    /// Starts to execute a request. It must be called on a runtime.
+    pub fn execute(&self, request: QueryRequest) -> Running {
         match self {
-            Self::Embedded(embedded) => embedded.ask(question),
-            Self::Remote(remote) => remote.ask(question),
+            Self::Embedded(embedded) => embedded.execute(request),
+            Self::Remote(remote) => remote.execute(request),
         }
     }
 
@@ -114,7 +117,7 @@ impl Connection {
     /// If the statement is wrong or fails.
     pub async fn rows(&self, text: &str) -> Result<Vec<RecordBatch>, Failure> {
         let statement = Statement::parse(text).map_err(|error| Failure::of_statement(&error))?;
-        let mut running = self.ask(Question::new(statement));
+        let mut running = self.execute(QueryRequest::new(statement));
         let mut batches = Vec::new();
         loop {
             match running.next().await {
@@ -159,7 +162,7 @@ impl Connection {
         }
     }
 
-    /// Rolls back an open transaction, ends the work of this process on a data folder, and releases it.
+    /// Rolls back an open transaction, ends the work of this process on a data directory, and releases it.
     ///
     /// # Errors
     ///
@@ -178,17 +181,17 @@ impl Connection {
     }
 }
 
-/// Returns a configuration with the encryption keys of the flags or the environment; an error names `place`.
-fn with_keys(config: &Config, place: impl AsRef<Path>) -> Result<Config, OpenError> {
+/// Returns a configuration with the encryption keys of the flags or the environment; an error names `path`.
+fn with_keys(config: &Config, path: impl AsRef<Path>) -> Result<Config, OpenError> {
     let mut config = config.clone();
-    add_keys(&mut config.storage).map_err(|error| StorageError::from_key_error(place.as_ref(), error))?;
+    add_keys(&mut config.storage).map_err(|error| StorageError::from_key_error(path.as_ref(), error))?;
     Ok(config)
 }
 
 /// The connection cannot be opened.
 #[derive(Debug, thiserror::Error)]
 pub enum OpenFailure {
-    /// The folder cannot be opened, or the cluster cannot be reached.
+    /// The directory cannot be opened, or the cluster cannot be reached.
     #[error(transparent)]
     Node(#[from] OpenError),
     /// The client for the server cannot be made.
@@ -201,22 +204,29 @@ pub enum OpenFailure {
 /// # Errors
 ///
 /// With the exit code; the reason has been printed.
-pub(crate) fn start(place: &Place, mode: OpenMode) -> Result<(Runtime, Connection), ExitCode> {
-    start_with(place, mode, &Config::default())
+pub(crate) fn start(target: &ConnectionTarget, mode: OpenMode) -> Result<(Runtime, Connection), ExitCode> {
+    start_with(target, mode, &Config::default())
 }
 
 /// As [`start`], for a process that reads most pages once: memory to keep them costs more time than it saves.
-pub(crate) fn start_briefly(place: &Place, mode: OpenMode) -> Result<(Runtime, Connection), ExitCode> {
+pub(crate) fn start_briefly(
+    target: &ConnectionTarget,
+    mode: OpenMode,
+) -> Result<(Runtime, Connection), ExitCode> {
     let mut config = Config::default();
     config.storage.cache_bytes = 4 << 20;
-    start_with(place, mode, &config)
+    start_with(target, mode, &config)
 }
 
-fn start_with(place: &Place, mode: OpenMode, config: &Config) -> Result<(Runtime, Connection), ExitCode> {
-    if matches!(place, Place::Folder(folder) if folder.as_os_str() == ":memory:") {
+fn start_with(
+    target: &ConnectionTarget,
+    mode: OpenMode,
+    config: &Config,
+) -> Result<(Runtime, Connection), ExitCode> {
+    if matches!(target, ConnectionTarget::Folder(directory) if directory.as_os_str() == ":memory:") {
         eprintln!("warning: using the directory `./:memory:`; only `genomdb serve` keeps its data in memory");
     }
-    if mode == OpenMode::ReadOnly && !matches!(place, Place::Folder(_)) {
+    if mode == OpenMode::ReadOnly && !matches!(target, ConnectionTarget::Folder(_)) {
         eprintln!(
             "error: --read-only is for a data directory; on a server, a token with the role `reader` only reads"
         );
@@ -226,7 +236,7 @@ fn start_with(place: &Place, mode: OpenMode, config: &Config) -> Result<(Runtime
     let runtime = tokio::runtime::Builder::new_multi_thread().enable_all().build();
     let runtime = runtime.map_err(exit::failing(exit::FAILED))?;
     let entered = runtime.enter();
-    let connection = Connection::new(place, mode, config).map_err(exit::failing(exit::UNREACHABLE))?;
+    let connection = Connection::new(target, mode, config).map_err(exit::failing(exit::UNREACHABLE))?;
     drop(entered);
     Ok((runtime, connection))
 }

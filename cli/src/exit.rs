@@ -2,13 +2,13 @@
 
 use std::process::ExitCode;
 
-/// Everything that was asked for was done.
+/// Everything that was requested was done.
 pub const DONE: u8 = 0;
 /// A statement or a load failed.
 pub const FAILED: u8 = 1;
 /// The command line is wrong (clap exits with it, too).
 pub const USAGE: u8 = 2;
-/// The data folder cannot be opened, or the cluster does not answer.
+/// The data directory cannot be opened, or the cluster does not respond.
 pub const UNREACHABLE: u8 = 3;
 /// Ctrl-C: 128 plus the number of SIGINT, as shells expect.
 pub const INTERRUPTED: u8 = 130;

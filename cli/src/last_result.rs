@@ -65,7 +65,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn the_kept_rows_fit_a_memory_limit() {
+    fn the_retained_rows_fit_a_memory_limit() {
         assert_eq!([Some(512 << 20), Some(64 << 30), None].map(bytes_max), [32 << 20, 512 << 20, 512 << 20]);
     }
 

@@ -37,7 +37,7 @@ pub fn begin() -> Result<(), String> {
     };
     let lines = tracing_subscriber::fmt::layer().event_format(Line).with_writer(std::io::stderr);
     let filter = filter_fn(move |metadata| is_logged(metadata, level)).with_max_level_hint(level);
-    // A closed standard error leaves no place to report it.
+    // A closed standard error leaves no way to report it.
     let subscriber = tracing_subscriber::registry().with(filter).with(lines.log_internal_errors(false));
     // A program that embeds this one may have a subscriber already; that one then gets the events.
     let _taken = tracing::subscriber::set_global_default(subscriber);

@@ -1,8 +1,8 @@
 //! Writes the results of statements: on a terminal as they fit the screen, elsewhere in full.
 
+mod control_filter;
 mod copying;
 mod error;
-mod harmless;
 mod header;
 mod lines;
 mod messages;
@@ -28,15 +28,15 @@ pub use self::{
 };
 
 use self::{
-    copying::{Copying, Whole, next, print_as_it_is},
-    harmless::Harmless,
-    header::{Header, Without},
+    control_filter::ControlFilter,
+    copying::{Completeness, RowCopier, next, print_as_it_is},
+    header::{Header, HeaderSkipper},
     lines::Lines,
     receive::receive,
     screen::{screen, screen_writer},
 };
 use crate::{
-    connection::{Connection, Event, Question, Running},
+    connection::{Connection, Event, QueryRequest, Running},
     last_result::LastResult,
     pager::Paged,
     progress_line::ProgressLine,
@@ -104,7 +104,7 @@ impl Printer {
         Ok(printer)
     }
 
-    /// Tells the printer that `text` is all that is asked for the file at `path`. A single query then writes a BED
+    /// Tells the printer that `text` is all that is to run for the file at `path`. A single query then writes a BED
     /// as COPY does, with the lines and the header of whole features.
     pub fn expect_only(&mut self, text: &str, _: &Context, path: Option<&Path>) {
         let is_bed = self.style.format.is_none()
@@ -247,14 +247,18 @@ impl Printer {
         }
     }
 
-    /// Asks a question, and writes its result.
+    /// Executes a request, and writes its result.
     ///
     /// # Errors
     ///
     /// As [`Printer::print`].
-    pub async fn answer(&mut self, connection: &Connection, mut question: Question) -> Result<(), RunError> {
+    pub async fn execute(
+        &mut self,
+        connection: &Connection,
+        mut request: QueryRequest,
+    ) -> Result<(), RunError> {
         if let Target::Records(path, is_written) = &mut self.target
-            && let Some(statement) = question.statement.into_file(&path.to_string_lossy())
+            && let Some(statement) = request.statement.into_file(&path.to_string_lossy())
         {
             if !self.has_header {
                 return Err(RunError::Usage(
@@ -265,25 +269,25 @@ impl Printer {
             if std::mem::replace(is_written, true) {
                 return Err(RunError::Usage("a file of this format holds the rows of one query".to_owned()));
             }
-            question.statement = statement;
+            request.statement = statement;
         }
         if connection.client().is_some()
-            && let Some((statement, path)) = question.statement.to_client()
+            && let Some((statement, path)) = request.statement.to_client()
         {
-            let question = Question { statement, quiet: self.style.quiet, ..question };
-            let records = receive(connection.ask(question), &path, self.style.quiet).await?;
-            return self.say(&format!("COPY {records}"));
+            let request = QueryRequest { statement, quiet: self.style.quiet, ..request };
+            let records = receive(connection.execute(request), &path, self.style.quiet).await?;
+            return self.print_status(&format!("COPY {records}"));
         }
-        self.sent = question.statement.sent_format();
+        self.sent = request.statement.sent_format();
         if self.sent.is_some() {
             let style = Style { format: Some(Format::Bytes), ..self.style.clone() };
             let style = std::mem::replace(&mut self.style, style);
-            let printed = self.print(connection.ask(question)).await;
+            let printed = self.print(connection.execute(request)).await;
             (self.style, self.sent) = (style, None);
             return printed;
         }
         let (quiet, setting) = (self.style.quiet, self.format().setting());
-        self.print(connection.ask(Question { quiet, setting, ..question })).await
+        self.print(connection.execute(QueryRequest { quiet, setting, ..request })).await
     }
 
     /// Writes the result of a statement. Ctrl-C ends the statement.
@@ -305,7 +309,7 @@ impl Printer {
         match event {
             Some(Event::Columns(schema)) => {
                 let end = self.print_rows(&schema, &mut running, &mut line, &mut interrupts).await;
-                if matches!(end, Err(RunError::Interrupted | RunError::Output(_)) | Ok(Whole::No)) {
+                if matches!(end, Err(RunError::Interrupted | RunError::Output(_)) | Ok(Completeness::No)) {
                     line.end();
                     let _only_reads = running.cancel().await;
                 }
@@ -313,7 +317,7 @@ impl Printer {
             }
             Some(Event::Done(message)) => {
                 line.end();
-                self.say(&message)
+                self.print_status(&message)
             }
             Some(Event::Failed(failure)) => Err(failure.into()),
             Some(Event::Batch(_) | Event::End) => Ok(()),
@@ -324,7 +328,7 @@ impl Printer {
                     _ = interrupts.recv() => None,
                 };
                 match last {
-                    Some(Event::Done(message)) => self.say(&message)?,
+                    Some(Event::Done(message)) => self.print_status(&message)?,
                     Some(Event::Failed(failure)) => eprintln!("{failure}"),
                     _ => {}
                 }
@@ -340,7 +344,7 @@ impl Printer {
         running: &mut Running,
         line: &mut ProgressLine,
         interrupts: &mut Signal,
-    ) -> Result<Whole, RunError> {
+    ) -> Result<Completeness, RunError> {
         let format = self.format();
         output::check(format, schema)?;
         self.begin_result(format)?;
@@ -355,7 +359,7 @@ impl Printer {
             Header::of(self.sent.as_deref().unwrap_or(format.name()))?
         };
         let mut copying =
-            Copying { checked, header, running, last: last.as_mut(), rows: 0, line, interrupts };
+            RowCopier { checked, header, running, last: last.as_mut(), rows: 0, line, interrupts };
         let done = if self.is_on_terminal() {
             self.print_on_screen(format, schema, &mut copying).await
         } else {
@@ -379,7 +383,7 @@ impl Printer {
         };
         self.rows = copying.rows;
         let whole = done?;
-        if let Whole::Yes = whole {
+        if let Completeness::Yes = whole {
             self.last = last;
         }
         Ok(whole)
@@ -390,11 +394,12 @@ impl Printer {
         &self,
         format: Format,
         schema: &SchemaRef,
-        copying: &mut Copying<'_>,
-    ) -> Result<Whole, RunError> {
+        copying: &mut RowCopier<'_>,
+    ) -> Result<Completeness, RunError> {
         let mut paged = self.paged();
-        let mut lines = Lines::new(Harmless::new(&mut paged, true));
-        let mut writer = screen_writer(&self.style, format, schema, Without(copying.header, &mut lines))?;
+        let mut lines = Lines::new(ControlFilter::new(&mut paged, true));
+        let mut writer =
+            screen_writer(&self.style, format, schema, HeaderSkipper(copying.header, &mut lines))?;
         // The progress line would run into rows that are written at once.
         let waits = format == Format::Table && self.style.rows_max.is_some();
         if !waits {
@@ -414,12 +419,14 @@ impl Printer {
         let was_left = |error: &OutputError| paged.is_paged() && error.is_broken_pipe();
         match (copied, finished) {
             // A reader who leaves the pager has seen enough.
-            (Err(RunError::Output(error)), _) | (Ok(()), Err(error)) if was_left(&error) => Ok(Whole::No),
+            (Err(RunError::Output(error)), _) | (Ok(()), Err(error)) if was_left(&error) => {
+                Ok(Completeness::No)
+            }
             (Err(error), _) => Err(error),
             (Ok(()), Err(error)) => Err(error.into()),
             (Ok(()), Ok(())) => {
                 paged.end()?;
-                Ok(Whole::Yes)
+                Ok(Completeness::Yes)
             }
         }
     }
@@ -438,7 +445,7 @@ impl Printer {
         }
         let is_on_terminal = self.is_on_terminal();
         let mut paged = if is_on_terminal { self.paged() } else { Paged::new(None) };
-        let mut lines = Lines::new(Harmless::new(&mut paged, is_on_terminal));
+        let mut lines = Lines::new(ControlFilter::new(&mut paged, is_on_terminal));
         let mut writer = match &mut self.target {
             Target::File(file) => output::writer(format, schema.clone(), &mut **file)?,
             _ if is_on_terminal => screen_writer(&self.style, format, schema, &mut lines)?,

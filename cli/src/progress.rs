@@ -35,7 +35,7 @@ impl Observer for LoadBar {
         if std::io::stderr().is_terminal() {
             state.draw(source, progress);
         } else {
-            state.say(source, progress);
+            state.update(source, progress);
         }
     }
 }
@@ -68,7 +68,7 @@ impl State {
         bar.set_message(words(progress, self.begin.elapsed()));
     }
 
-    fn say(&mut self, source: &str, progress: &Progress) {
+    fn update(&mut self, source: &str, progress: &Progress) {
         if self.last_line.elapsed() < LINE_INTERVAL {
             return;
         }

@@ -82,7 +82,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn only_what_is_known_is_said() {
+    fn only_known_values_are_shown() {
         let elapsed = Duration::from_millis(1250);
         let rows = Progress { rows: 12_345, ..Progress::default() };
         assert_eq!(words(&rows, elapsed), "12,345 rows, 1.2 s; Ctrl-C cancels");

@@ -12,9 +12,11 @@ use genomdb_engine::{Statement, script_text};
 
 pub use parameters::bind;
 
+#[expect(deprecated)]
+pub use crate::compat::questions;
 use crate::{
-    args::{Asking, Parameter},
-    connection::{Connection, Failure, Question},
+    args::{Parameter, StatementArgs},
+    connection::{Connection, Failure, QueryRequest},
     printer::{Printer, RunError},
 };
 
@@ -27,9 +29,9 @@ pub struct Context {
     pub timeout: Option<Duration>,
 }
 
-impl From<&Asking> for Context {
-    fn from(asking: &Asking) -> Self {
-        Self { parameters: asking.parameters.clone(), timeout: asking.timeout }
+impl From<&StatementArgs> for Context {
+    fn from(arguments: &StatementArgs) -> Self {
+        Self { parameters: arguments.parameters.clone(), timeout: arguments.timeout }
     }
 }
 
@@ -71,11 +73,11 @@ pub async fn run(
     text: &str,
     context: &Context,
 ) -> Result<(), RunError> {
-    let mut questions = questions(text, context)?.into_iter().peekable();
-    while let Some(question) = questions.next() {
-        match printer.answer(connection, question).await {
-            Err(error) if error.is_broken_pipe() && questions.peek().is_some() => {
-                return Err(Failure::of_closed_output().into());
+    let mut requests = requests(text, context)?.into_iter().peekable();
+    while let Some(request) = requests.next() {
+        match printer.execute(connection, request).await {
+            Err(error) if error.is_broken_pipe() && requests.peek().is_some() => {
+                return Err(Failure::closed_output().into());
             }
             printed => printed?,
         }
@@ -88,14 +90,14 @@ pub async fn run(
 /// # Errors
 ///
 /// If one of them is wrong, or a parameter has no value.
-pub fn questions(text: &str, context: &Context) -> Result<Vec<Question>, Failure> {
+pub fn requests(text: &str, context: &Context) -> Result<Vec<QueryRequest>, Failure> {
     let bound = bind(text, &context.parameters)?;
     let statements = Statement::parse_script(&bound.text).map_err(|error| Failure::of_statement(&error))?;
-    let question = |statement: Statement| {
+    let request = |statement: Statement| {
         let parameters = bound.values_of(statement.span());
-        Question { parameters, timeout: context.timeout, ..Question::new(statement) }
+        QueryRequest { parameters, timeout: context.timeout, ..QueryRequest::new(statement) }
     };
-    Ok(statements.into_iter().map(question).collect())
+    Ok(statements.into_iter().map(request).collect())
 }
 
 #[cfg(test)]

@@ -4,12 +4,12 @@ mod arguments;
 mod complete;
 mod execute;
 mod external_editor;
+mod foreign_commands;
 mod highlight;
 mod inputs;
 mod meta;
 mod names;
 mod options;
-mod plain_words;
 mod plot;
 mod prompt;
 mod segment;
@@ -25,7 +25,7 @@ use tokio::runtime::Runtime;
 
 use self::{
     execute::{Mode, Shell, Stop},
-    prompt::Looks,
+    prompt::PromptStyle,
     settings_file::SettingsFile,
 };
 #[expect(deprecated)]
@@ -38,7 +38,7 @@ use crate::{
     script::Context,
 };
 
-/// The time that a server has to answer before the prompt appears.
+/// The time that a server has to respond before the prompt appears.
 const READY_WITHIN: Duration = Duration::from_millis(50);
 
 /// Runs `gql` with a command line, in whose order `-c` and `-f` run.
@@ -54,9 +54,9 @@ pub(crate) fn execute(arguments: &GqlArgs) -> Result<ExitCode, ExitCode> {
     let file = SettingsFile::read(arguments.config.as_deref()).map_err(usage)?;
     let style = file.style().map_err(usage)?;
     let timeout = file.timeout().map_err(usage)?;
-    let place = arguments.connection.place(&file.place()).map_err(exit::failing(exit::USAGE))?;
-    let texts = inputs::read(arguments).map_err(usage)?;
-    let mode = if texts.is_some() { Mode::Script { bail: arguments.bail } } else { Mode::Prompt };
+    let target = arguments.connection.target(&file.connection()).map_err(exit::failing(exit::USAGE))?;
+    let scripts = inputs::read(arguments).map_err(usage)?;
+    let mode = if scripts.is_some() { Mode::Script { bail: arguments.bail } } else { Mode::Prompt };
     let style = Style {
         format: arguments.format,
         format_usual: style.format,
@@ -67,21 +67,21 @@ pub(crate) fn execute(arguments: &GqlArgs) -> Result<ExitCode, ExitCode> {
     let mut context = Context::from(&arguments.statement);
     context.timeout = context.timeout.or(timeout);
     let mut printer = Printer::new(style, arguments.output.as_deref()).map_err(|error| error.report())?;
-    if let Some([text]) = texts.as_deref() {
+    if let Some([text]) = scripts.as_deref() {
         printer.expect_only(text, &context, arguments.output.as_deref());
     }
     printer.has_header = !arguments.header.no_header;
     printer.keep_last();
-    let (runtime, connection) = connection::start(&place, arguments.read_only.mode())?;
+    let (runtime, connection) = connection::start(&target, arguments.read_only.mode())?;
     let connection = Arc::new(connection);
-    let mut shell = Shell::new(&runtime, Arc::clone(&connection), place.to_string(), printer, context, mode);
+    let mut shell = Shell::new(&runtime, Arc::clone(&connection), target.to_string(), printer, context, mode);
     shell.timing = mode == Mode::Prompt && file.timing.unwrap_or(true);
-    let code = match texts {
-        Some(texts) => run_texts(&mut shell, &texts),
+    let code = match scripts {
+        Some(scripts) => run_scripts(&mut shell, &scripts),
         None => {
             let has_color = !arguments.no_color && wants_color() && file.color.unwrap_or(true);
-            answers(&runtime, &connection)?;
-            let code = prompt::run(&mut shell, Looks { has_color, edit_mode: file.edit_mode });
+            check_server(&runtime, &connection)?;
+            let code = prompt::run(&mut shell, PromptStyle { has_color, edit_mode: file.edit_mode });
             connection
                 .expect_no_transaction()
                 .map_or_else(|failure| RunError::from(failure).report(), |()| code)
@@ -96,9 +96,9 @@ pub(crate) fn execute(arguments: &GqlArgs) -> Result<ExitCode, ExitCode> {
     }
 }
 
-fn run_texts(shell: &mut Shell<'_>, texts: &[String]) -> ExitCode {
-    let whole = inputs::expect_whole_statements(texts).map_err(Stop::from);
-    let ended = match whole.and_then(|()| texts.iter().try_for_each(|text| shell.run(text))) {
+fn run_scripts(shell: &mut Shell<'_>, scripts: &[String]) -> ExitCode {
+    let whole = inputs::expect_whole_statements(scripts).map_err(Stop::from);
+    let ended = match whole.and_then(|()| scripts.iter().try_for_each(|text| shell.run(text))) {
         Ok(()) | Err(Stop::Quit) => shell.connection.expect_no_transaction().map_err(RunError::from),
         Err(Stop::Failed(error)) => Err(error),
     };
@@ -114,7 +114,7 @@ fn wants_color() -> bool {
 }
 
 /// Fails if no server can be reached; one that is slower than [`READY_WITHIN`] passes.
-fn answers(runtime: &Runtime, connection: &Connection) -> Result<(), ExitCode> {
+fn check_server(runtime: &Runtime, connection: &Connection) -> Result<(), ExitCode> {
     let Some(client) = connection.client() else { return Ok(()) };
     let ready = async { tokio::time::timeout(READY_WITHIN, client.ready()).await };
     match runtime.block_on(ready) {

@@ -18,7 +18,7 @@ impl Error {
         Self { code: code.to_owned(), message: message.into(), missing_table: None }
     }
 
-    pub(crate) fn of(class: ErrorClass, error: &dyn std::error::Error) -> Self {
+    pub(crate) fn with_class(class: ErrorClass, error: &dyn std::error::Error) -> Self {
         Self::new(class.code(), exit::chain(error))
     }
 

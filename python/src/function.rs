@@ -9,7 +9,7 @@ use genomdb_engine::HostFunction;
 use pyo3::prelude::*;
 
 /// Returns the function that calls `callable` with a list of pyarrow arrays.
-pub(crate) fn of_python(
+pub(crate) fn from_callable(
     name: String,
     callable: Py<PyAny>,
     returns: DataType,

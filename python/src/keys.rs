@@ -12,7 +12,7 @@ use genomdb_engine::{
 };
 use pyo3::prelude::*;
 
-use crate::{error::Error, of_process::OfProcess, session::Open};
+use crate::{error::Error, process_local::ProcessLocal, session::Open};
 
 const PAGE: ScanLimit = ScanLimit { entries: 1_000, bytes: 4 << 20 };
 
@@ -20,7 +20,7 @@ type Bytes = Vec<u8>;
 
 /// The key-value store of a connection.
 #[pyclass(frozen, module = "genomdb._native")]
-pub(crate) struct Keys(pub(crate) OfProcess<Open>);
+pub(crate) struct Keys(pub(crate) ProcessLocal<Open>);
 
 /// The store of a connection.
 enum Store {
@@ -35,7 +35,7 @@ impl From<KvError> for Error {
         } else {
             ErrorClass::Invalid
         };
-        Self::of(class, &error)
+        Self::with_class(class, &error)
     }
 }
 

@@ -9,7 +9,7 @@ mod error;
 mod function;
 mod keys;
 mod load;
-mod of_process;
+mod process_local;
 mod rows;
 mod session;
 mod statement;

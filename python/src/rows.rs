@@ -10,7 +10,7 @@ use pyo3::{IntoPyObjectExt as _, prelude::*};
 
 use crate::{
     error::Error,
-    of_process::OfProcess,
+    process_local::ProcessLocal,
     session::Threads,
     wait::{wait, wait_briefly},
 };
@@ -19,7 +19,7 @@ use crate::{
 #[pyclass(module = "genomdb._native")]
 pub(crate) struct Rows(
     /// Never locked: it only makes the class `Sync`.
-    Mutex<OfProcess<Option<Run>>>,
+    Mutex<ProcessLocal<Option<Run>>>,
 );
 
 struct Run {
@@ -32,7 +32,7 @@ struct Run {
 
 impl Rows {
     pub(crate) fn new(running: Running, download: Option<Download>, threads: Arc<Threads>) -> Self {
-        Self(Mutex::new(OfProcess::new(Some(Run { running, download, watcher: None, threads }))))
+        Self(Mutex::new(ProcessLocal::new(Some(Run { running, download, watcher: None, threads }))))
     }
 
     fn run(&mut self) -> Result<&mut Run, Error> {
@@ -45,17 +45,17 @@ impl Rows {
 }
 
 impl Run {
-    /// Waits for the next event, and tells the progress while none comes.
+    /// Waits for the next event, and reports the progress while none comes.
     fn event(&mut self, py: Python<'_>, progress: &Bound<'_, PyAny>) -> PyResult<Event> {
         loop {
             if let Some(event) = wait_briefly(py, self.running.next())? {
                 return Ok(event);
             }
-            self.tell(progress)?;
+            self.report_progress(progress)?;
         }
     }
 
-    fn tell(&mut self, progress: &Bound<'_, PyAny>) -> PyResult<()> {
+    fn report_progress(&mut self, progress: &Bound<'_, PyAny>) -> PyResult<()> {
         let _entered = self.threads.handle.enter();
         let known = self.watcher.get_or_insert_with(|| self.running.watch()).progress();
         progress.call1((known.rows, known.bytes_read, None::<u64>)).map(drop)
@@ -67,7 +67,7 @@ impl Rows {
     /// Returns what comes next: the schema and then batches, or the message of a statement without rows; `None` at the end.
     fn next(&mut self, py: Python<'_>, progress: &Bound<'_, PyAny>) -> PyResult<Py<PyAny>> {
         let run = self.run()?;
-        let unwritten = |error: &dyn std::error::Error| Error::of(ErrorClass::Storage, error);
+        let unwritten = |error: &dyn std::error::Error| Error::with_class(ErrorClass::Storage, error);
         loop {
             return match (run.event(py, progress)?, &mut run.download) {
                 (Event::Failed(failure), _) => Err(Error::from(failure).into()),
@@ -93,7 +93,7 @@ impl Rows {
 
     /// Returns the warnings so far.
     fn warnings(&mut self) -> Result<Vec<String>, Error> {
-        Ok(self.run()?.running.warning_texts())
+        Ok(self.run()?.running.warning_messages())
     }
 
     /// Stops the statement. One that writes is waited for; its message is returned if it took effect all the same.

@@ -7,18 +7,20 @@ use arrow::{
     datatypes::{DataType, SchemaRef},
 };
 use arrow_pyarrow::PyArrowType;
-use genomdb_cli::connection::{Connection, Download, OpenMode, Place, Question, Reach, Settings};
+use genomdb_cli::connection::{
+    Connection, ConnectionArgs, ConnectionTarget, Download, OpenMode, QueryRequest, Settings,
+};
 use genomdb_engine::{Config, ErrorClass, MemoryTable, OwnedTask};
 use parking_lot::Mutex;
 use pyo3::prelude::*;
 use tokio::runtime::{Builder, Handle, Runtime};
 
 use crate::{
-    error::Error, function, keys::Keys, load, of_process::OfProcess, rows::Rows, statement::Statement,
+    error::Error, function, keys::Keys, load, process_local::ProcessLocal, rows::Rows, statement::Statement,
     wait::wait,
 };
 
-/// The most queries of each kind that run at a time. A result that nobody reads keeps its place.
+/// The most queries of each kind that run at a time. A result that nobody reads keeps its permit.
 const QUERIES_MAX: usize = 1 << 16;
 /// The time that running queries have to release Python's objects when their connection is closed.
 const STOP_WITHIN: Duration = Duration::from_secs(5);
@@ -36,7 +38,7 @@ impl Table {
     }
 }
 
-/// The flags that name the place of the data.
+/// The flags that name the location of the data.
 #[derive(FromPyObject)]
 #[pyo3(from_item_all)]
 struct Flags {
@@ -81,7 +83,7 @@ impl Drop for Threads {
 
 /// Returns the error of a task that did not come to its end.
 pub(crate) fn lost(error: tokio::task::JoinError) -> Error {
-    if error.is_cancelled() { Error::closed() } else { Error::of(ErrorClass::Internal, &error) }
+    if error.is_cancelled() { Error::closed() } else { Error::with_class(ErrorClass::Internal, &error) }
 }
 
 /// A connection, and the threads that work for it.
@@ -94,11 +96,11 @@ pub(crate) struct Open {
 /// A connection to a data directory, a cluster or a server.
 #[pyclass(frozen, module = "genomdb._native")]
 pub(crate) struct Session {
-    open: OfProcess<Open>,
+    open: ProcessLocal<Open>,
     /// The data directory, as an absolute path.
     #[pyo3(get)]
     directory: Option<PathBuf>,
-    /// The place in words.
+    /// The target in words.
     #[pyo3(get)]
     place: String,
 }
@@ -108,27 +110,29 @@ impl Session {
     #[new]
     fn new(py: Python<'_>, flags: Flags) -> PyResult<Self> {
         let Flags { data, host, connect, token, ca_file, cluster_tls } = flags;
-        let reach = Reach { data, connect, cluster_tls, host, ca_file, token, token_file: None };
-        let mut place =
-            reach.place(&Settings::default()).map_err(|error| Error::of(ErrorClass::Unavailable, &error))?;
+        let arguments = ConnectionArgs { data, connect, cluster_tls, host, ca_file, token, token_file: None };
+        let mut target = arguments
+            .target(&Settings::default())
+            .map_err(|error| Error::with_class(ErrorClass::Unavailable, &error))?;
         let mut directory = None;
-        if let Place::Folder(folder) = &mut place {
+        if let ConnectionTarget::Folder(path) = &mut target {
             // A notebook may change its working directory.
-            *folder = std::path::absolute(&folder)?;
-            directory = Some(folder.clone());
+            *path = std::path::absolute(&path)?;
+            directory = Some(path.clone());
         }
         let runtime = Builder::new_multi_thread().thread_name("genomdb").enable_all().build()?;
         let threads =
             Arc::new(Threads { handle: runtime.handle().clone(), runtime: Mutex::new(Some(runtime)) });
-        let (words, mut config) = (place.to_string(), Config::default());
+        let (words, mut config) = (target.to_string(), Config::default());
         (config.admission.light_max, config.admission.heavy_max) = (QUERIES_MAX, QUERIES_MAX);
         let opened = wait(
             py,
-            threads.handle.spawn_blocking(move || Connection::new(&place, OpenMode::ReadWrite, &config)),
+            threads.handle.spawn_blocking(move || Connection::new(&target, OpenMode::ReadWrite, &config)),
         )?;
-        let connection = opened.map_err(lost)?.map_err(|error| Error::of(ErrorClass::Unavailable, &error))?;
+        let connection =
+            opened.map_err(lost)?.map_err(|error| Error::with_class(ErrorClass::Unavailable, &error))?;
         Ok(Self {
-            open: OfProcess::new(Open { connection: Arc::new(connection), threads }),
+            open: ProcessLocal::new(Open { connection: Arc::new(connection), threads }),
             directory,
             place: words,
         })
@@ -137,25 +141,27 @@ impl Session {
     /// Starts a statement. The `tables` are for this statement alone.
     fn ask(&self, py: Python<'_>, statement: &Statement, tables: Vec<(String, Py<Table>)>) -> PyResult<Rows> {
         let Open { connection, threads } = self.open.get()?.clone();
-        let mut question = Question { quiet: true, ..Question::new(statement.0.clone()) };
+        let mut request = QueryRequest { quiet: true, ..QueryRequest::new(statement.0.clone()) };
         let mut download = None;
-        if let Some((statement, path)) = connection.client().and_then(|_| question.statement.to_client()) {
-            question.statement = statement;
-            download = Some(Download::create(&path).map_err(|error| Error::of(ErrorClass::Storage, &error))?);
+        if let Some((statement, path)) = connection.client().and_then(|_| request.statement.to_client()) {
+            request.statement = statement;
+            download = Some(
+                Download::create(&path).map_err(|error| Error::with_class(ErrorClass::Storage, &error))?,
+            );
         }
         let table = |(name, table): (String, Py<Table>)| {
             let Table(schema, batches) = table.get();
             MemoryTable { name, schema: Arc::clone(schema), batches: batches.clone() }
         };
         let tables: Vec<_> = tables.into_iter().map(table).collect();
-        if !tables.is_empty() && !question.statement.writes() && question.statement.sent_format().is_none() {
+        if !tables.is_empty() && !request.statement.writes() && request.statement.sent_format().is_none() {
             // The strings of polars go back to it without a conversion.
-            question.setting = Some(("datafusion.optimizer.expand_views_at_output", "false"));
+            request.setting = Some(("datafusion.optimizer.expand_views_at_output", "false"));
         }
         let running = threads.run(py, async move {
             match (&*connection, tables.first()) {
-                (_, None) => Ok(connection.ask(question)),
-                (Connection::Embedded(own), _) => Ok(own.ask_in(own.session().with_tables(tables)?.into(), question)),
+                (_, None) => Ok(connection.execute(request)),
+                (Connection::Embedded(own), _) => Ok(own.execute_in(own.session().with_tables(tables)?.into(), request)),
                 (Connection::Remote(_), Some(MemoryTable { name, .. })) => {
                     let message = format!("a server cannot read the data frame `{name}`; store it there with load({name}, \"{name}\")");
                     Err(Error::new(ErrorClass::NotImplemented.code(), message))
@@ -189,7 +195,7 @@ impl Session {
             let message = "a server cannot call Python functions; CREATE MACRO defines a function in GQL";
             return Err(Error::new(ErrorClass::NotImplemented.code(), message));
         };
-        let function = function::of_python(name, callable, returns.0, is_volatile);
+        let function = function::from_callable(name, callable, returns.0, is_volatile);
         Ok(py.detach(|| own.session().add_function(function))?)
     }
 
@@ -206,14 +212,14 @@ impl Session {
 
     /// Returns the key-value store.
     fn keys(&self) -> Result<Keys, Error> {
-        Ok(Keys(OfProcess::new(self.open.get()?.clone())))
+        Ok(Keys(ProcessLocal::new(self.open.get()?.clone())))
     }
 
     /// Waits for the loads that run, releases the data directory, and ends the queries.
     fn close(&self, py: Python<'_>) -> PyResult<()> {
         let Ok(Open { connection, threads }) = self.open.get().cloned() else { return Ok(()) };
         let closed = threads.run(py, async move {
-            connection.close().await.map_err(|error| Error::of(ErrorClass::Storage, &error))
+            connection.close().await.map_err(|error| Error::with_class(ErrorClass::Storage, &error))
         });
         let runtime = threads.runtime.lock().take();
         py.detach(|| runtime.into_iter().for_each(|runtime| runtime.shutdown_timeout(STOP_WITHIN)));

@@ -4,7 +4,7 @@ use std::path::PathBuf;
 
 use clap::Args;
 
-use crate::connection::Reach;
+use crate::connection::ConnectionArgs;
 
 /// All arguments of `genomdb export`.
 #[derive(Args, Debug)]
@@ -50,7 +50,7 @@ pub struct Export {
     pub no_index: bool,
     /// The location of the data.
     #[command(flatten)]
-    pub reach: Reach,
+    pub reach: ConnectionArgs,
 }
 
 pub(crate) const EXAMPLES: &str = "\

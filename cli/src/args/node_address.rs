@@ -4,7 +4,7 @@
 ///
 /// # Errors
 ///
-/// With a message that says what was probably meant, if the text is no address.
+/// With a message that suggests what was probably meant, if the text is no address.
 pub fn node_address(text: &str) -> Result<String, String> {
     let text = text.trim();
     if text.contains("://") {
@@ -27,7 +27,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn what_is_no_address_of_a_node_is_told_at_once() {
+    fn an_invalid_node_address_is_refused() {
         for right in ["127.0.0.1:7400", "node1:7400", "[::1]:7400", " a:1 ", ""] {
             assert_eq!(node_address(right).as_deref(), Ok(right.trim()));
         }

@@ -9,7 +9,7 @@ const NUMBER: &str = "number";
 /// `NAME=VALUE`: the value of `$NAME`.
 #[derive(Clone, Debug, PartialEq)]
 pub struct Parameter {
-    /// The name behind the `$`.
+    /// The name after the `$`.
     pub name: String,
     /// The value. A number that would lose characters, as `1.10` would, is `{"number": "1.10"}`.
     pub value: Value,

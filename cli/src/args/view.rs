@@ -2,7 +2,7 @@
 
 use clap::Args;
 
-use crate::connection::Reach;
+use crate::connection::ConnectionArgs;
 
 /// The table and the regions of `genomdb view`.
 #[derive(Args, Clone, Debug)]
@@ -18,7 +18,7 @@ pub struct View {
     pub format: Option<String>,
     /// The location of the data.
     #[command(flatten)]
-    pub reach: Reach,
+    pub reach: ConnectionArgs,
 }
 
 /// All arguments of `genomdb view`.

@@ -155,7 +155,7 @@ fn with_progress<T>(cancel: &CancelToken, work: impl FnOnce(Watch<'_>) -> T) -> 
     done
 }
 
-/// Runs a command that needs no database; returns the faults that it found.
+/// Runs a command that needs no database; returns the faults.
 fn inspect(action: &Action) -> Result<Vec<String>, LoadError> {
     let target = |address: &str| {
         let keys = encryption::keys().map_err(|error| StorageError::from_key_error(address, error))?;

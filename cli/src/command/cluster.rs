@@ -23,17 +23,17 @@ use serde_json::{Value, json};
 pub use crate::compat::run_cluster as run;
 use crate::{
     args::cluster::{self, Check, ClusterArgs, ClusterCommand, Drain, Join, Settings, Split},
-    command::serve::remembered,
+    command::serve::membership_note,
     exit,
 };
 
-/// The time between two looks at a state that a command waits for.
-const LOOK_EVERY: Duration = Duration::from_millis(250);
+/// The time between two polls of a state that a command waits for.
+const POLL_INTERVAL: Duration = Duration::from_millis(250);
 
 /// The failure of a command.
 #[derive(Debug, thiserror::Error)]
 enum ClusterError {
-    /// The cluster refuses, or does not answer.
+    /// The cluster refuses, or does not respond.
     #[error(transparent)]
     Storage(#[from] StorageError),
     /// The cluster did not reach the awaited state in time.
@@ -45,7 +45,7 @@ enum ClusterError {
          directory"
     )]
     Differ { ranges: String },
-    /// Replicas of a range did not answer.
+    /// Replicas of a range did not respond.
     #[error("not every replica of range {ranges} responded; those that did are identical")]
     Silent { ranges: String },
     /// Not every range has all its copies.
@@ -76,51 +76,51 @@ impl ClusterError {
 
 /// Runs `genomdb cluster`.
 pub(crate) fn execute(arguments: &ClusterArgs) -> ExitCode {
-    let say = Say { json: arguments.json };
+    let output = Output { json: arguments.json };
     match &arguments.command {
-        ClusterCommand::Init(data) => found(&data.data),
-        ClusterCommand::Certs(options) => certs::run(options, say),
-        ClusterCommand::Recover(options) => recover::run(options, say),
-        ClusterCommand::Settings(options) => connect(arguments, |admin| settings(admin, options, say)),
-        ClusterCommand::Status(options) => connect(arguments, |admin| status(admin, options, say)),
+        ClusterCommand::Init(data) => init(&data.data),
+        ClusterCommand::Certs(options) => certs::run(options, output),
+        ClusterCommand::Recover(options) => recover::run(options, output),
+        ClusterCommand::Settings(options) => connect(arguments, |admin| settings(admin, options, output)),
+        ClusterCommand::Status(options) => connect(arguments, |admin| status(admin, options, output)),
         ClusterCommand::Ranges => connect(arguments, |admin| {
             let status = admin.status()?;
-            say.both(|| show::ranges(&status), || json!(report::Ranges::from(&status)));
+            output.print(|| show::ranges(&status), || json!(report::Ranges::from(&status)));
             Ok(())
         }),
         ClusterCommand::Join(options) => {
             let addresses = super::present(&arguments.connect).join(",");
-            connect(arguments, |admin| join(admin, options, &addresses, say))
+            connect(arguments, |admin| join(admin, options, &addresses, output))
         }
         ClusterCommand::Remove(options) => connect(arguments, |admin| {
             if options.force {
                 warn_of_lost_majorities(&admin.status()?, NodeId(options.node));
             }
             admin.remove(NodeId(options.node), options.force)?;
-            say.done(&format!("node {} is no longer a member", options.node));
+            output.done(&format!("node {} is no longer a member", options.node));
             Ok(())
         }),
-        ClusterCommand::Drain(options) => connect(arguments, |admin| drain(admin, options, say)),
-        ClusterCommand::Resize(options) => connect(arguments, |admin| resize::run(admin, options, say)),
+        ClusterCommand::Drain(options) => connect(arguments, |admin| drain(admin, options, output)),
+        ClusterCommand::Resize(options) => connect(arguments, |admin| resize::run(admin, options, output)),
         ClusterCommand::Undrain(options) => connect(arguments, |admin| {
             admin.drain(NodeId(options.node), false)?;
-            say.done(&format!("node {} is back in service", options.node));
+            output.done(&format!("node {} is back in service", options.node));
             Ok(())
         }),
-        ClusterCommand::Split(options) => connect(arguments, |admin| split(admin, options, say)),
+        ClusterCommand::Split(options) => connect(arguments, |admin| split(admin, options, output)),
         ClusterCommand::Merge(options) => connect(arguments, |admin| {
             admin.merge(RangeId(options.range))?;
-            say.done(&format!("range {} is being merged", options.range));
+            output.done(&format!("range {} is being merged", options.range));
             Ok(())
         }),
         ClusterCommand::TransferLeader(options) => connect(arguments, |admin| {
             let (range, node) = (RangeId(options.range), NodeId(options.node));
             admin.transfer_leader(range, node)?;
-            say.done(&format!("range {range} is being handed to node {node}"));
+            output.done(&format!("range {range} is being handed to node {node}"));
             Ok(())
         }),
-        ClusterCommand::Check(options) => connect(arguments, |admin| check(admin, options, say)),
-        ClusterCommand::Promote(options) => connect(arguments, |admin| promote(admin, options.node, say)),
+        ClusterCommand::Check(options) => connect(arguments, |admin| check(admin, options, output)),
+        ClusterCommand::Promote(options) => connect(arguments, |admin| promote(admin, options.node, output)),
     }
 }
 
@@ -135,20 +135,20 @@ fn connect(arguments: &ClusterArgs, command: impl FnOnce(&Admin) -> Result<(), C
         Ok(tls) => tls,
         Err(error) => return exit::fail(exit::USAGE, &error),
     };
-    let answer =
+    let result =
         Admin::connect_with(&addresses, tls).map_err(ClusterError::from).and_then(|admin| command(&admin));
-    match answer {
+    match result {
         Ok(()) => ExitCode::from(exit::DONE),
         Err(error) => error.report(),
     }
 }
 
-/// Makes a folder the first node of a new cluster.
-fn found(folder: &Path) -> ExitCode {
-    if let Err(error) = remembered::forget(folder) {
+/// Makes a directory the first node of a new cluster.
+fn init(directory: &Path) -> ExitCode {
+    if let Err(error) = membership_note::forget(directory) {
         return exit::fail(exit::FAILED, &error);
     }
-    let mut config = NodeConfig::new(folder);
+    let mut config = NodeConfig::new(directory);
     if let Err(error) = crate::args::encryption::add_keys(&mut config.storage) {
         return exit::fail(exit::UNREACHABLE, &error);
     }
@@ -156,11 +156,11 @@ fn found(folder: &Path) -> ExitCode {
         Ok(node) => node,
         Err(error) => return exit::fail(exit::UNREACHABLE, &error),
     };
-    let (folder, id, cluster) = (folder.display(), node.id(), node.cluster());
+    let (directory, id, cluster) = (directory.display(), node.id(), node.cluster());
     match node.stop() {
         Ok(()) => {
             println!(
-                "`{folder}` is node {id} of cluster {cluster:016x}; `genomdb serve --data {folder}` starts it"
+                "`{directory}` is node {id} of cluster {cluster:016x}; `genomdb serve --data {directory}` starts it"
             );
             ExitCode::from(exit::DONE)
         }
@@ -168,13 +168,13 @@ fn found(folder: &Path) -> ExitCode {
     }
 }
 
-fn status(admin: &Admin, options: &cluster::Status, say: Say) -> Result<(), ClusterError> {
+fn status(admin: &Admin, options: &cluster::Status, output: Output) -> Result<(), ClusterError> {
     let status = match options.wait {
         Some(seconds) => wait_until_settled(admin, seconds).inspect_err(|_| explain(admin))?,
         None => admin.status()?,
     };
     let report = report::Cluster::with_versions(&status, admin);
-    say.both(|| show::status(&status, &report, &admin.lags().unwrap_or_default()), || json!(report));
+    output.print(|| show::status(&status, &report, &admin.lags().unwrap_or_default()), || json!(report));
     let Status { under_replicated, unavailable, .. } = status;
     let healthy = under_replicated == 0 && unavailable == 0;
     if options.healthy && !healthy {
@@ -183,12 +183,12 @@ fn status(admin: &Admin, options: &cluster::Status, say: Say) -> Result<(), Clus
     Ok(())
 }
 
-fn promote(admin: &Admin, node: u64, say: Say) -> Result<(), ClusterError> {
+fn promote(admin: &Admin, node: u64, output: Output) -> Result<(), ClusterError> {
     if !admin.status()?.nodes.iter().any(|member| member.id.0 == node && member.is_read_replica()) {
         return Err(ClusterError::NoReadReplica(node));
     }
     admin.promote(NodeId(node))?;
-    say.done(&format!("node {node} may now vote"));
+    output.done(&format!("node {node} may now vote"));
     Ok(())
 }
 
@@ -210,14 +210,14 @@ fn warn_of_lost_majorities(status: &Status, node: NodeId) {
     }
 }
 
-/// The form of the printed answers.
+/// The form of the printed results.
 #[derive(Clone, Copy)]
-struct Say {
+struct Output {
     json: bool,
 }
 
-impl Say {
-    fn both(self, text: impl FnOnce() -> String, value: impl FnOnce() -> Value) {
+impl Output {
+    fn print(self, text: impl FnOnce() -> String, value: impl FnOnce() -> Value) {
         if self.json {
             println!("{:#}", value());
         } else {
@@ -226,7 +226,7 @@ impl Say {
     }
 
     fn done(self, text: &str) {
-        self.both(|| format!("{text}\n"), || json!({ "done": text }));
+        self.print(|| format!("{text}\n"), || json!({ "done": text }));
     }
 }
 
@@ -248,9 +248,9 @@ fn is_settled(status: &Status) -> bool {
 /// The progress towards the state that a command waits for.
 enum Progress {
     Pending,
-    /// Reached, unless the driver only pauses between two moves.
+    /// Done, unless the driver only pauses between two moves.
     Likely,
-    Reached,
+    Done,
 }
 
 fn settling(status: &Status) -> Progress {
@@ -262,7 +262,7 @@ fn settling(status: &Status) -> Progress {
     match (is_settled(status) && !is_copying, copies.clone().max() <= copies.min().map(|fewest| fewest + 1)) {
         (false, _) => Progress::Pending,
         (true, false) => Progress::Likely,
-        (true, true) => Progress::Reached,
+        (true, true) => Progress::Done,
     }
 }
 
@@ -277,7 +277,7 @@ fn wait_until_settled(admin: &Admin, seconds: u64) -> Result<Status, ClusterErro
     })
 }
 
-/// Asks for the status until a state is reached, or has been likely for a while, or is likely when the `seconds` are over.
+/// Polls the status until a state is reached, or has been likely for a while, or is likely when the `seconds` are over.
 fn wait(
     admin: &Admin,
     seconds: u64,
@@ -294,7 +294,7 @@ fn wait(
             Ok(status) => match progress(&status) {
                 Progress::Pending => pending_at = Instant::now(),
                 Progress::Likely if !is_over && pending_at.elapsed() < PAUSE_MAX => {}
-                Progress::Likely | Progress::Reached => return Ok(status),
+                Progress::Likely | Progress::Done => return Ok(status),
             },
             // A leader that changes meanwhile is no reason to give up early.
             Err(StorageError::Unavailable { .. }) if !is_over => {}
@@ -303,11 +303,11 @@ fn wait(
         if is_over {
             return Err(ClusterError::NotInTime { what: what.to_owned(), limit });
         }
-        std::thread::sleep(LOOK_EVERY);
+        std::thread::sleep(POLL_INTERVAL);
     }
 }
 
-fn join(admin: &Admin, options: &Join, addresses: &str, say: Say) -> Result<(), ClusterError> {
+fn join(admin: &Admin, options: &Join, addresses: &str, output: Output) -> Result<(), ClusterError> {
     let id = NodeId(options.node);
     let is_member = |status: &Status| status.nodes.iter().any(|node| node.id == id && node.live);
     if !admin.status().is_ok_and(|status| is_member(&status)) {
@@ -319,33 +319,33 @@ fn join(admin: &Admin, options: &Join, addresses: &str, say: Say) -> Result<(), 
         // Where the ranges are balanced already, the new node need not get any.
         node.map_or(
             Progress::Pending,
-            |node| if node.replicas > 0 { Progress::Reached } else { settling(status) },
+            |node| if node.replicas > 0 { Progress::Done } else { settling(status) },
         )
     };
     let status = wait(admin, options.timeout, &format!("node {id} is a member and holds replicas"), holds)?;
     let replicas = status.nodes.iter().find(|node| node.id == id).map_or(0, |node| node.replicas);
     let copies = if replicas == 1 { "1 copy".to_owned() } else { format!("{replicas} copies") };
-    say.done(&format!("node {id} is a member and holds {copies}"));
+    output.done(&format!("node {id} is a member and holds {copies}"));
     Ok(())
 }
 
-fn drain(admin: &Admin, options: &Drain, say: Say) -> Result<(), ClusterError> {
+fn drain(admin: &Admin, options: &Drain, output: Output) -> Result<(), ClusterError> {
     let id = NodeId(options.node);
     admin.drain(id, true)?;
     let Some(seconds) = options.wait else {
-        say.done(&format!("node {id} is being drained; `cluster status` shows what it still holds"));
+        output.done(&format!("node {id} is being drained; `cluster status` shows what it still holds"));
         return Ok(());
     };
     let is_empty = |status: &Status| {
         let holds_any = status.nodes.iter().any(|node| node.id == id && node.replicas > 0);
-        if holds_any { Progress::Pending } else { Progress::Reached }
+        if holds_any { Progress::Pending } else { Progress::Done }
     };
     wait(admin, seconds, &format!("node {id} holds nothing"), is_empty)?;
-    say.done(&format!("node {id} holds nothing"));
+    output.done(&format!("node {id} holds nothing"));
     Ok(())
 }
 
-fn settings(admin: &Admin, options: &Settings, say: Say) -> Result<(), ClusterError> {
+fn settings(admin: &Admin, options: &Settings, output: Output) -> Result<(), ClusterError> {
     let before = admin.settings()?;
     let mut after = before.clone();
     after.replicas = options.replicas.unwrap_or(before.replicas);
@@ -358,21 +358,21 @@ fn settings(admin: &Admin, options: &Settings, say: Say) -> Result<(), ClusterEr
     }
     let (replicas, size, seconds) = (after.replicas, after.range_bytes_max, after.down_after.as_secs_f64());
     let (per_minute, per_node) = (after.moves_per_minute_max, after.snapshots_per_node_max);
-    say.both(
+    output.print(
         || format!("replicas          {replicas}\nrange-size        {}\nmoves-per-minute  {per_minute}\nmoves-per-node    {per_node}\ndown-after        {seconds}s\n", genomdb_engine::ByteCount(size)),
         || json!({ "replicas": replicas, "range_bytes": size, "moves_per_minute": per_minute, "moves_per_node": per_node, "down_after_seconds": seconds }),
     );
     Ok(())
 }
 
-fn split(admin: &Admin, options: &Split, say: Say) -> Result<(), ClusterError> {
+fn split(admin: &Admin, options: &Split, output: Output) -> Result<(), ClusterError> {
     let at = options.at.as_deref().map(key_text::parse).transpose()?;
     admin.split(RangeId(options.range), at)?;
-    say.done(&format!("range {} is being split", options.range));
+    output.done(&format!("range {} is being split", options.range));
     Ok(())
 }
 
-fn check(admin: &Admin, options: &Check, say: Say) -> Result<(), ClusterError> {
+fn check(admin: &Admin, options: &Check, output: Output) -> Result<(), ClusterError> {
     let ranges = match options.range {
         Some(range) => vec![RangeId(range)],
         None => admin.status()?.ranges.iter().map(|range| range.descriptor.id).collect(),
@@ -385,20 +385,20 @@ fn check(admin: &Admin, options: &Check, say: Say) -> Result<(), ClusterError> {
             replicas => checked.push((range, replicas?)),
         }
     }
-    say.both(|| show::checks(&checked), || json!(report::Checks::from(checked.as_slice())));
-    let of = |is_so: fn(&[ReplicaChecksum]) -> bool| {
-        let found = checked.iter().filter(|(_, replicas)| is_so(replicas));
-        found.map(|(range, _)| range.to_string()).collect::<Vec<_>>().join(", ")
+    output.print(|| show::checks(&checked), || json!(report::Checks::from(checked.as_slice())));
+    let ranges_where = |is_so: fn(&[ReplicaChecksum]) -> bool| {
+        let matching = checked.iter().filter(|(_, replicas)| is_so(replicas));
+        matching.map(|(range, _)| range.to_string()).collect::<Vec<_>>().join(", ")
     };
-    match (of(differ), of(|replicas| !report::are_equal(replicas))) {
+    match (ranges_where(differ), ranges_where(|replicas| !report::are_equal(replicas))) {
         (ranges, _) if !ranges.is_empty() => Err(ClusterError::Differ { ranges }),
         (_, ranges) if !ranges.is_empty() => Err(ClusterError::Silent { ranges }),
         _ => Ok(()),
     }
 }
 
-/// Returns whether the replicas that answered have different contents.
+/// Returns whether the replicas that responded have different contents.
 fn differ(replicas: &[ReplicaChecksum]) -> bool {
-    let mut answers = replicas.iter().filter_map(|replica| replica.checksum);
-    answers.next().is_some_and(|first| answers.any(|other| other != first))
+    let mut checksums = replicas.iter().filter_map(|replica| replica.checksum);
+    checksums.next().is_some_and(|first| checksums.any(|other| other != first))
 }

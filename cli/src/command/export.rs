@@ -14,7 +14,7 @@ pub(crate) fn execute(ExportArgs { export, read_only }: &ExportArgs) -> ExitCode
     run_made(&export.reach, read_only.mode(), true, async |_| Ok(statement(export)))
 }
 
-/// Returns the statement that the arguments stand for.
+/// Returns the statement that the arguments describe.
 fn statement(arguments: &Export) -> String {
     let request = ExportRequest::new(&arguments.table)
         .to_file(arguments.file.to_string_lossy())

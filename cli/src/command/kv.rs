@@ -1,4 +1,4 @@
-//! `genomdb kv`: the keys and values beside the tables.
+//! `genomdb kv`: the key-value store.
 
 use std::{
     io::{self, Read as _, Write as _},
@@ -31,7 +31,7 @@ enum CommandError {
     #[error("cannot read the value, or write the result")]
     Io(#[from] io::Error),
     #[error("unexpected response from the store")]
-    OtherAnswer,
+    UnexpectedResponse,
 }
 
 impl CommandError {
@@ -47,7 +47,7 @@ impl CommandError {
 }
 
 /// The outcome of a command.
-enum Found {
+enum CommandOutcome {
     Done,
     /// No such value, or a condition that does not hold.
     Nothing,
@@ -70,12 +70,12 @@ pub fn run(arguments: &Kv) -> ExitCode {
     match (done, closed) {
         (Err(error), _) => error.report(),
         (Ok(_), Err(error)) => exit::fail(exit::FAILED, &error),
-        (Ok(Found::Done), Ok(())) => ExitCode::from(exit::DONE),
-        (Ok(Found::Nothing), Ok(())) => ExitCode::from(exit::FAILED),
+        (Ok(CommandOutcome::Done), Ok(())) => ExitCode::from(exit::DONE),
+        (Ok(CommandOutcome::Nothing), Ok(())) => ExitCode::from(exit::FAILED),
     }
 }
 
-async fn act(kv: &KeyValues, action: &Action) -> Result<Found, CommandError> {
+async fn act(kv: &KeyValues, action: &Action) -> Result<CommandOutcome, CommandError> {
     let mut batch = WriteBatch::new();
     match action {
         Action::Get(options) => {
@@ -108,7 +108,7 @@ async fn act(kv: &KeyValues, action: &Action) -> Result<Found, CommandError> {
         Some(OperationResult::Length(length)) => println!("{length}"),
         Some(OperationResult::Element(element)) => return write(element.as_deref()),
     }
-    Ok(Found::Done)
+    Ok(CommandOutcome::Done)
 }
 
 /// Returns the key of the store for a typed one.
@@ -128,15 +128,15 @@ fn value(typed: Option<&str>) -> io::Result<Vec<u8>> {
     }
 }
 
-fn write(value: Option<&[u8]>) -> Result<Found, CommandError> {
-    let Some(value) = value else { return Ok(Found::Nothing) };
+fn write(value: Option<&[u8]>) -> Result<CommandOutcome, CommandError> {
+    let Some(value) = value else { return Ok(CommandOutcome::Nothing) };
     let mut out = io::stdout().lock();
     out.write_all(value)?;
     out.flush()?;
-    Ok(Found::Done)
+    Ok(CommandOutcome::Done)
 }
 
-async fn put(kv: &KeyValues, options: &Put) -> Result<Found, CommandError> {
+async fn put(kv: &KeyValues, options: &Put) -> Result<CommandOutcome, CommandError> {
     let key = stored(kv, &options.key)?;
     let conditions = match options.if_absent {
         true => vec![Condition::Absent(key.clone())],
@@ -152,12 +152,12 @@ async fn put(kv: &KeyValues, options: &Put) -> Result<Found, CommandError> {
         None => batch.put(key, value),
     };
     match kv.change(Transaction { conditions, batch }, None).await? {
-        (Outcome::Committed, _) => Ok(Found::Done),
-        (Outcome::ConditionFailed { .. }, _) => Ok(Found::Nothing),
+        (Outcome::Committed, _) => Ok(CommandOutcome::Done),
+        (Outcome::ConditionFailed { .. }, _) => Ok(CommandOutcome::Nothing),
     }
 }
 
-async fn scan(kv: &KeyValues, options: &Scan) -> Result<Found, CommandError> {
+async fn scan(kv: &KeyValues, options: &Scan) -> Result<CommandOutcome, CommandError> {
     let span = Span::Prefix(key_text::parse(&options.prefix)?.to_vec());
     let mut left = options.limit.unwrap_or(usize::MAX);
     let mut after: Option<Vec<u8>> = None;
@@ -179,10 +179,10 @@ async fn scan(kv: &KeyValues, options: &Scan) -> Result<Found, CommandError> {
         }
     }
     out.flush()?;
-    Ok(Found::Done)
+    Ok(CommandOutcome::Done)
 }
 
-async fn deque(kv: &KeyValues, key: &[u8]) -> Result<Found, CommandError> {
+async fn deque(kv: &KeyValues, key: &[u8]) -> Result<CommandOutcome, CommandError> {
     let mut from = 0;
     let mut out = io::stdout().lock();
     loop {
@@ -196,9 +196,9 @@ async fn deque(kv: &KeyValues, key: &[u8]) -> Result<Found, CommandError> {
             break;
         }
         if elements.is_empty() {
-            return Err(CommandError::OtherAnswer);
+            return Err(CommandError::UnexpectedResponse);
         }
     }
     out.flush()?;
-    Ok(Found::Done)
+    Ok(CommandOutcome::Done)
 }

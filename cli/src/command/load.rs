@@ -17,17 +17,17 @@ use indicatif::{HumanBytes, HumanCount};
 
 #[expect(deprecated)]
 pub use crate::compat::run_load as run;
-use crate::{args::LoadArgs, command, connection::Place, exit, progress::LoadBar};
+use crate::{args::LoadArgs, command, connection::ConnectionTarget, exit, progress::LoadBar};
 
 /// Runs `genomdb load`.
 pub(crate) fn execute(arguments: &LoadArgs) -> ExitCode {
     if arguments.link {
         return link::run(arguments);
     }
-    server::place(arguments).map_or_else(|code| code, |server| run_at(arguments, server))
+    server::target(arguments).map_or_else(|code| code, |server| run_at(arguments, server))
 }
 
-fn run_at(arguments: &LoadArgs, server: Option<Place>) -> ExitCode {
+fn run_at(arguments: &LoadArgs, server: Option<ConnectionTarget>) -> ExitCode {
     if arguments.name.is_some() && arguments.files.len() > 1 {
         eprintln!("error: --name gives one source its name, and there are {} files", arguments.files.len());
         return ExitCode::from(exit::USAGE);

@@ -52,11 +52,11 @@ fn packed(arguments: &Pack, cancel: &CancelToken) -> Result<(), Box<dyn std::err
     let Pack { file, output, reference, name, sample, strict, threads, quiet } = arguments.clone();
     let mut private = tempfile::Builder::new();
     private.prefix("genomdb-pack").permissions(Permissions::from_mode(0o700));
-    let (runtime, folder) =
+    let (runtime, directory) =
         (tokio::runtime::Builder::new_multi_thread().enable_all().build()?, private.tempdir()?);
     let _entered = runtime.enter();
     drop(runtime.spawn(super::load::watch(cancel.clone())));
-    let node = Node::open(folder.path(), &Config::default())?;
+    let node = Node::open(directory.path(), &Config::default())?;
     let path = (file.as_os_str() != "-").then_some(file);
     let request = LoadRequest { path, name, sample, reference, threads, strict, ..LoadRequest::default() };
     let written = (|| {

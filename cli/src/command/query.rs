@@ -8,7 +8,7 @@ use genomdb_engine::output::Format;
 pub use crate::compat::run_query as run;
 use crate::{
     args::{Query, QueryArgs},
-    connection::{self, Connection, Failure, OpenMode, Reach, Settings},
+    connection::{self, Connection, ConnectionArgs, Failure, OpenMode, Settings},
     exit,
     printer::{Printer, RunError, Style},
     script::{self, Context},
@@ -28,24 +28,24 @@ pub(crate) fn execute(QueryArgs { query, header, read_only }: &QueryArgs) -> Exi
 
 /// Runs the statements that `make` writes when it has looked at the data.
 pub(super) fn run_made(
-    reach: &Reach,
+    flags: &ConnectionArgs,
     mode: OpenMode,
     has_header: bool,
     make: impl AsyncFnOnce(&Connection) -> Result<String, Failure>,
 ) -> ExitCode {
-    run_with(reach, mode, (None, None), &Context::default(), |printer| printer.has_header = has_header, make)
+    run_with(flags, mode, (None, None), &Context::default(), |printer| printer.has_header = has_header, make)
 }
 
 fn run_with(
-    reach: &Reach,
+    flags: &ConnectionArgs,
     mode: OpenMode,
     (format, output): (Option<Format>, Option<&Path>),
     context: &Context,
     prepare: impl FnOnce(&mut Printer),
     make: impl AsyncFnOnce(&Connection) -> Result<String, Failure>,
 ) -> ExitCode {
-    let place = match reach.place(&Settings::default()) {
-        Ok(place) => place,
+    let target = match flags.target(&Settings::default()) {
+        Ok(target) => target,
         Err(error) => return exit::fail(exit::USAGE, &error),
     };
     let style = Style { format, ..Style::default() };
@@ -55,7 +55,7 @@ fn run_with(
         Err(error) => return error.report(),
     };
     prepare(&mut printer);
-    let (runtime, connection) = match connection::start_briefly(&place, mode) {
+    let (runtime, connection) = match connection::start_briefly(&target, mode) {
         Ok(opened) => opened,
         Err(code) => return code,
     };

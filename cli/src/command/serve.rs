@@ -2,8 +2,8 @@
 
 mod access;
 mod members;
+pub(crate) mod membership_note;
 mod memory;
-pub(crate) mod remembered;
 pub mod settings;
 mod small_pages;
 
@@ -73,7 +73,7 @@ fn serve(arguments: &ServeArgs) -> Result<ExitCode, ExitCode> {
         return Err(ExitCode::from(exit::USAGE));
     }
     let files = settings.http.as_ref().and_then(|http| http.tls.as_ref());
-    // The certificate is read before the folder is opened: a wrong one should cost no restart of the store.
+    // The certificate is read before the directory is opened: a wrong one should cost no restart of the store.
     let tls =
         files.map(|(cert, key)| Tls::load(cert, key)).transpose().map_err(exit::failing(exit::USAGE))?;
     let options = node_options(&settings)?;
@@ -84,29 +84,30 @@ fn serve(arguments: &ServeArgs) -> Result<ExitCode, ExitCode> {
         .map_err(exit::failing(exit::FAILED))?;
     let _entered = runtime.enter();
     let mut signals = Signals::new(tls.clone(), options.tls.clone()).map_err(exit::failing(exit::FAILED))?;
-    let folder = settings.node.folder.clone();
+    let directory = settings.node.folder.clone();
     let node =
         start(move || members::start(settings.node, options, &further.members), &runtime, &mut signals)?;
     let _traces = logging::traces::begin(node.id().0)
         .inspect_err(|error| tracing::warn!(error = exit::chain(error), "no traces are exported"));
-    let engine =
-        Arc::new(Node::within(&node, &folder, &settings.server).map_err(exit::failing(exit::UNREACHABLE))?);
+    let engine = Arc::new(
+        Node::within(&node, &directory, &settings.server).map_err(exit::failing(exit::UNREACHABLE))?,
+    );
     engine.work_for(&node);
     if !node.has_others() {
-        engine.note_directory(&folder);
+        engine.note_directory(&directory);
     }
     let scheme = if tls.is_some() { "https" } else { "http" };
-    let asks = settings.http.as_ref().is_some_and(|http| http.authentication);
+    let needs_token = settings.http.as_ref().is_some_and(|http| http.authentication);
     let http = settings
         .http
-        .map(|http| answer(Arc::clone(&engine), http, tls, access))
+        .map(|http| start_http(Arc::clone(&engine), http, tls, access))
         .transpose()
         .map_err(exit::failing(exit::UNREACHABLE))?;
     // All lines are written at once: the program that started the node may close the pipe after the first.
-    print!("{}", greeting(&node, http.as_ref().map(|http| (scheme, http.address())), asks));
+    print!("{}", greeting(&node, http.as_ref().map(|http| (scheme, http.address())), needs_token));
     let refusal = runtime.block_on(async {
         let running = async {
-            remembered::remember(&node, &folder).await;
+            membership_note::remember(&node, &directory).await;
             std::future::pending().await
         };
         tokio::select! {
@@ -121,18 +122,18 @@ fn serve(arguments: &ServeArgs) -> Result<ExitCode, ExitCode> {
     Ok(refusal.map_or(code, |refusal| exit::fail(exit::USAGE, &refusal)))
 }
 
-/// Returns the lines that say where the node listens.
+/// Returns the lines with the addresses of the node.
 fn greeting(node: &ClusterNode, http: Option<(&str, SocketAddr)>, needs_token: bool) -> String {
-    let mut said =
+    let mut lines =
         format!("node {} of cluster {:016x} listens at {}\n", node.id(), node.cluster(), node.address());
     if let Some((scheme, address)) = http {
-        said.push_str(&format!("queries are answered at {scheme}://{address}/v1/query\n"));
+        lines.push_str(&format!("queries are answered at {scheme}://{address}/v1/query\n"));
         if needs_token {
-            said.push_str("requests need a token; `genomdb token create` creates one\n");
+            lines.push_str("requests need a token; `genomdb token create` creates one\n");
         }
-        said.push_str(&format!("open {scheme}://{}/ in a browser\n", for_browser(address)));
+        lines.push_str(&format!("open {scheme}://{}/ in a browser\n", for_browser(address)));
     }
-    said
+    lines
 }
 
 /// Raises the soft limit of open files, which is often 1,024, as far as the system permits.
@@ -194,7 +195,12 @@ struct HttpError {
 }
 
 /// Starts the HTTP server of the node.
-fn answer(node: Arc<Node>, http: Http, tls: Option<Tls>, access: AccessOptions) -> Result<Server, HttpError> {
+fn start_http(
+    node: Arc<Node>,
+    http: Http,
+    tls: Option<Tls>,
+    access: AccessOptions,
+) -> Result<Server, HttpError> {
     let Http { address, authentication, limits, origins, .. } = http;
     let failed = |source| HttpError { address, source };
     let listener = TcpListener::bind(address).map_err(failed)?;

@@ -34,7 +34,7 @@ enum TokenError {
     #[error("the token is already registered with another name or role")]
     Registered,
     #[error(transparent)]
-    OfUser(#[from] QueryError),
+    User(#[from] QueryError),
 }
 
 impl TokenError {
@@ -44,8 +44,8 @@ impl TokenError {
             Self::Account(AccountError::Name | AccountError::Expired) | Self::File(_) | Self::Invalid(_) => {
                 exit::USAGE
             }
-            Self::OfUser(error) if error.class() == ErrorClass::Unavailable => exit::UNREACHABLE,
-            Self::Account(_) | Self::None | Self::Registered | Self::OfUser(_) => exit::FAILED,
+            Self::User(error) if error.class() == ErrorClass::Unavailable => exit::UNREACHABLE,
+            Self::Account(_) | Self::None | Self::Registered | Self::User(_) => exit::FAILED,
         }
     }
 }

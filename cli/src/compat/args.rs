@@ -9,12 +9,12 @@ use genomdb_formats::OnBadRecord;
 use super::{Cluster, Token};
 use crate::{
     args::{
-        Asking, Data, Export, GENOMDB_EXAMPLES, GQL_EXAMPLES, GqlArgs, HeaderFlag, LoadArgs, QUERY_EXAMPLES,
-        Query, View, backup, cluster,
+        Data, Export, GENOMDB_EXAMPLES, GQL_EXAMPLES, GqlArgs, HeaderFlag, LoadArgs, QUERY_EXAMPLES, Query,
+        StatementArgs, View, backup, cluster,
         encryption::{self, KeySource},
         export, format_parser, kv, load, serve, token,
     },
-    connection::Reach,
+    connection::ConnectionArgs,
 };
 
 /// Loads genomic files into tables, and queries them in GQL (SQL plus genomics).
@@ -200,7 +200,7 @@ pub struct Gql {
     pub output: Option<PathBuf>,
     /// The parameters and the time limit of statements.
     #[command(flatten)]
-    pub asking: Asking,
+    pub asking: StatementArgs,
     /// Stop a script at its first error; with `--bail=false`, the script continues and exits with the code of
     /// its first error. A script with a syntax error does not run at all.
     #[arg(
@@ -223,7 +223,7 @@ pub struct Gql {
     pub config: Option<PathBuf>,
     /// The location of the data.
     #[command(flatten)]
-    pub reach: Reach,
+    pub reach: ConnectionArgs,
 }
 
 impl Gql {

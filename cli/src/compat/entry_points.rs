@@ -19,7 +19,7 @@ use crate::{
         self,
         serve::settings::{Settings, SettingsError},
     },
-    connection::{self, Connection, OpenFailure, Place},
+    connection::{self, Connection, ConnectionTarget, OpenFailure},
     shell,
 };
 
@@ -97,8 +97,8 @@ pub fn run_view(arguments: &View) -> ExitCode {
 /// # Errors
 ///
 /// With the exit code; the reason has been printed.
-pub fn open_connection(place: &Place) -> Result<(Runtime, Connection), ExitCode> {
-    connection::start(place, read_only().mode())
+pub fn open_connection(target: &ConnectionTarget) -> Result<(Runtime, Connection), ExitCode> {
+    connection::start(target, read_only().mode())
 }
 
 impl Connection {
@@ -108,8 +108,8 @@ impl Connection {
     ///
     /// If the directory cannot be opened, or the address is wrong. A server that does not respond is an error of the
     /// first statement.
-    pub fn open(place: &Place) -> Result<Self, OpenFailure> {
-        Self::open_with(place, &Config::default())
+    pub fn open(target: &ConnectionTarget) -> Result<Self, OpenFailure> {
+        Self::open_with(target, &Config::default())
     }
 
     /// As [`Connection::open`], with the configuration of the engine in this process.
@@ -117,8 +117,8 @@ impl Connection {
     /// # Errors
     ///
     /// As [`Connection::open`].
-    pub fn open_with(place: &Place, config: &Config) -> Result<Self, OpenFailure> {
-        Self::new(place, read_only().mode(), config)
+    pub fn open_with(target: &ConnectionTarget, config: &Config) -> Result<Self, OpenFailure> {
+        Self::new(target, read_only().mode(), config)
     }
 }
 

@@ -1,4 +1,4 @@
-//! Statements answered in this process.
+//! Statements executed in this process.
 
 use std::sync::Arc;
 
@@ -7,12 +7,12 @@ use futures::StreamExt as _;
 use genomdb_engine::{Answer, Context, Node, Observer, Session, json_parameters};
 
 use super::{
-    Event, Failure, Question,
-    running::{Events, Running, Whose},
+    Event, Failure, QueryRequest,
+    running::{Events, QueryLocation, Running},
 };
 use crate::{args::Parameter, progress::LoadBar};
 
-/// A data folder or cluster, and the session of this process.
+/// A data directory or cluster, and the session of this process.
 #[derive(Debug)]
 pub struct Embedded {
     node: Arc<Node>,
@@ -34,19 +34,19 @@ impl Embedded {
         &self.session
     }
 
-    pub(super) fn ask(&self, question: Question) -> Running {
-        self.ask_in(Arc::clone(&self.session), question)
+    pub(super) fn execute(&self, request: QueryRequest) -> Running {
+        self.execute_in(Arc::clone(&self.session), request)
     }
 
-    /// Starts to answer a question in another session. It must be called on a runtime.
-    pub fn ask_in(&self, session: Arc<Session>, question: Question) -> Running {
+    /// Starts to execute a request in another session. It must be called on a runtime.
+    pub fn execute_in(&self, session: Arc<Session>, request: QueryRequest) -> Running {
         let node = Arc::clone(&self.node);
-        let whose = Whose::Node(Arc::clone(&node), Arc::clone(question.statement.script()));
-        let (writes, loads) = (question.statement.writes(), question.statement.loads());
-        let running = Running::start(whose, writes, move |events| async move {
-            let work = answer(&node, &session, &question, &events);
+        let location = QueryLocation::Node(Arc::clone(&node), Arc::clone(request.statement.script()));
+        let (writes, loads) = (request.statement.writes(), request.statement.loads());
+        let running = Running::start(location, writes, move |events| async move {
+            let work = run(&node, &session, &request, &events);
             // A statement that writes has no timeout: it may be done when the time is up.
-            match question.timeout.filter(|_| !writes) {
+            match request.timeout.filter(|_| !writes) {
                 None => work.await,
                 Some(timeout) => tokio::time::timeout(timeout, work)
                     .await
@@ -57,8 +57,8 @@ impl Embedded {
     }
 }
 
-async fn answer(node: &Node, session: &Session, question: &Question, events: &Events) -> Result<(), Failure> {
-    let Question { statement, parameters, quiet, timeout, setting } = question;
+async fn run(node: &Node, session: &Session, request: &QueryRequest, events: &Events) -> Result<(), Failure> {
+    let QueryRequest { statement, parameters, quiet, timeout, setting } = request;
     let fail = |error| Failure::of_statement(&error);
     let bar: Arc<dyn Observer> = Arc::new(LoadBar::new(*quiet));
     let values = Vec::from_iter(parameters.iter().map(Parameter::json));
@@ -77,9 +77,9 @@ async fn answer(node: &Node, session: &Session, question: &Question, events: &Ev
     // The context owns the bar, which is thus erased before the result is printed.
     let context =
         Context::new(node, session, statement, registration).with_parameters(values).with_observer(bar);
-    let answer = context.answer().await.map_err(fail)?;
+    let result = context.answer().await.map_err(fail)?;
     note_warnings();
-    match answer {
+    match result {
         Answer::Done(message) => {
             events.send(Event::Done(message)).await;
         }
@@ -89,9 +89,9 @@ async fn answer(node: &Node, session: &Session, question: &Question, events: &Ev
             // output.
             let mut next = rows.next().await.map(read).transpose()?;
             note_warnings();
-            let mut wanted = events.send(Event::Columns(rows.schema())).await;
-            while wanted && let Some(batch) = next {
-                wanted = events.send(Event::Batch(batch)).await;
+            let mut is_open = events.send(Event::Columns(rows.schema())).await;
+            while is_open && let Some(batch) = next {
+                is_open = events.send(Event::Batch(batch)).await;
                 next = rows.next().await.map(read).transpose()?;
                 note_warnings();
             }

@@ -43,7 +43,7 @@ impl Failure {
         Self { text: format!("{} ({hint})", self.text), ..self }
     }
 
-    pub(crate) fn of_closed_output() -> Self {
+    pub(crate) fn closed_output() -> Self {
         Self {
             exit_code: exit::OUTPUT_CLOSED,
             ..Self::new("the output was closed, so the rest of the script did not run")
@@ -58,19 +58,19 @@ impl Failure {
 
     /// Creates the failure of a statement that is wrong or failed.
     pub fn of_statement(error: &QueryError) -> Self {
-        let of_store = match error.kind() {
+        let storage_error = match error.kind() {
             QueryErrorKind::Storage(error) | QueryErrorKind::Load(LoadError::Storage(error)) => Some(error),
             _ => None,
         };
         Self {
             text: error.render(),
-            exit_code: exit_code(of_store.is_some_and(StorageError::is_out_of_reach)),
+            exit_code: exit_code(storage_error.is_some_and(StorageError::is_out_of_reach)),
             code: error.code().to_owned(),
             missing_table: error.missing_table().map(str::to_owned),
         }
     }
 
-    /// Creates the failure of a statement on a server; it stands in `script` from byte `begin` on.
+    /// Creates the failure of a statement on a server; it starts at byte `begin` of `script`.
     pub fn of_server(error: &Error, script: &str, begin: u32) -> Self {
         let text = match error {
             Error::Refused(problem) => {

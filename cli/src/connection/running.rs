@@ -1,4 +1,4 @@
-//! A statement that is being answered.
+//! A statement that is being executed.
 
 use std::{
     sync::Arc,
@@ -17,8 +17,8 @@ use super::{Failure, warnings::Warnings};
 
 /// The most batches that wait for a slow terminal.
 const BATCHES_MAX: usize = 4;
-/// The time between two looks at the progress of a query.
-const LOOK_INTERVAL: Duration = Duration::from_millis(200);
+/// The time between two polls of the progress of a query.
+const POLL_INTERVAL: Duration = Duration::from_millis(200);
 /// The time that a server has to stop a query.
 const CANCEL_TIMEOUT: Duration = Duration::from_secs(2);
 
@@ -32,7 +32,7 @@ pub enum Event {
     Batch(RecordBatch),
     /// The report of a statement that returns no rows.
     Done(String),
-    /// The end of the answer.
+    /// The end of the result.
     End,
     /// The failure of the statement; nothing follows.
     Failed(Failure),
@@ -51,13 +51,13 @@ pub struct Progress {
     pub blocks_pruned: u64,
 }
 
-/// A statement that is being answered; dropping it ends the work.
+/// A statement that is being executed; dropping it ends the work.
 #[derive(Debug)]
 pub struct Running {
     events: mpsc::Receiver<Event>,
-    /// The task that answers; it ends when this value is dropped.
+    /// The task that executes it; it ends when this value is dropped.
     _work: JoinSet<()>,
-    whose: Whose,
+    location: QueryLocation,
     /// Whether the statement may change stored data.
     writes: bool,
     /// Whether a load draws a bar of its own.
@@ -68,7 +68,7 @@ pub struct Running {
 
 /// The node or server of a query, with the key that finds it among those that run.
 #[derive(Clone, Debug)]
-pub(super) enum Whose {
+pub(super) enum QueryLocation {
     Node(Arc<Node>, Arc<str>),
     Server(Client, QueryId),
 }
@@ -89,23 +89,23 @@ impl Events {
 
 impl Running {
     /// Starts `work` on the runtime.
-    pub(super) fn start<F>(whose: Whose, writes: bool, work: impl FnOnce(Events) -> F) -> Self
+    pub(super) fn start<F>(location: QueryLocation, writes: bool, work: impl FnOnce(Events) -> F) -> Self
     where
         F: Future<Output = Result<(), Failure>> + Send + 'static,
     {
         let (sender, events) = mpsc::channel(BATCHES_MAX);
         let warnings = Warnings::default();
         let sender = Events { sender, warnings: warnings.clone() };
-        let answer = work(sender.clone());
+        let execution = work(sender.clone());
         let mut work = JoinSet::new();
         work.spawn(async move {
-            let last = match answer.await {
+            let last = match execution.await {
                 Ok(()) => Event::End,
                 Err(failure) => Event::Failed(failure),
             };
             let _nobody_listens = sender.send(last).await;
         });
-        Self { events, _work: work, whose, writes, has_bar: false, began: Instant::now(), warnings }
+        Self { events, _work: work, location, writes, has_bar: false, began: Instant::now(), warnings }
     }
 
     /// Sets whether a load draws a bar of its own.
@@ -130,8 +130,8 @@ impl Running {
     }
 
     /// Returns the warnings so far, as the shell prints them.
-    pub fn warning_texts(&self) -> Vec<String> {
-        self.warnings.texts()
+    pub fn warning_messages(&self) -> Vec<String> {
+        self.warnings.messages()
     }
 
     /// Returns the time at which the statement began.
@@ -142,7 +142,7 @@ impl Running {
     /// Cancels the statement, also on the server. For one that writes, waits for its end and returns its
     /// report or failure.
     pub async fn cancel(mut self) -> Option<Event> {
-        self.whose.stop().await;
+        self.location.stop().await;
         while self.writes {
             match self.next().await {
                 last @ (Event::Done(_) | Event::Failed(_)) => return Some(last),
@@ -156,21 +156,21 @@ impl Running {
     /// Starts to watch the progress of the query.
     pub fn watch(&self) -> Watcher {
         let (sender, progress) = watch::channel(Progress::default());
-        let whose = self.whose.clone();
+        let location = self.location.clone();
         let mut looking = JoinSet::new();
         looking.spawn(async move {
             loop {
-                if let Some(progress) = whose.progress().await {
+                if let Some(progress) = location.progress().await {
                     sender.send_replace(progress);
                 }
-                tokio::time::sleep(LOOK_INTERVAL).await;
+                tokio::time::sleep(POLL_INTERVAL).await;
             }
         });
         Watcher { progress, _looking: looking }
     }
 }
 
-impl Whose {
+impl QueryLocation {
     /// Tells the query to stop.
     pub(super) async fn stop(&self) {
         match self {
@@ -180,7 +180,7 @@ impl Whose {
                 }
             }
             Self::Server(client, id) => {
-                // The answer does not matter: the connection closes all the same.
+                // The response does not matter: the connection closes all the same.
                 let _late = tokio::time::timeout(CANCEL_TIMEOUT, client.cancel(*id)).await;
             }
         }
@@ -217,7 +217,7 @@ fn running(node: &Node, text: &Arc<str>) -> Option<Arc<RunningQuery>> {
 #[derive(Debug)]
 pub struct Watcher {
     progress: watch::Receiver<Progress>,
-    /// The task that asks for the progress; it ends when this value is dropped.
+    /// The task that polls the progress; it ends when this value is dropped.
     _looking: JoinSet<()>,
 }
 

@@ -11,11 +11,11 @@ use super::Failure;
 
 /// The warnings of a running statement so far; clones share them.
 #[derive(Clone, Debug, Default)]
-pub(crate) struct Warnings(Arc<Mutex<Found>>);
+pub(crate) struct Warnings(Arc<Mutex<State>>);
 
 #[derive(Debug, Default)]
-struct Found {
-    texts: Vec<String>,
+struct State {
+    messages: Vec<String>,
     levels: WarningLevels,
     /// The first warning about a value that the format of the result cannot hold.
     loss: Option<String>,
@@ -42,37 +42,37 @@ impl Warnings {
         ));
     }
 
-    fn found(&self) -> MutexGuard<'_, Found> {
+    fn state(&self) -> MutexGuard<'_, State> {
         self.0.lock().unwrap_or_else(PoisonError::into_inner)
     }
 
     fn set(&self, warnings: impl Iterator<Item = String>) {
-        self.found().texts = warnings.collect();
+        self.state().messages = warnings.collect();
     }
 
     pub(super) fn set_levels(&self, levels: WarningLevels) {
-        self.found().levels = levels;
+        self.state().levels = levels;
     }
 
     /// Adds a warning about the format of the result, or fails with it.
     pub(crate) fn add_loss(&self, loss: Warning) -> Result<(), Failure> {
-        let mut found = self.found();
+        let mut state = self.state();
         if let Some(loss) =
-            found.levels.apply(loss).map_err(|error| Failure::of_statement(&QueryError::from(error)))?
+            state.levels.apply(loss).map_err(|error| Failure::of_statement(&QueryError::from(error)))?
         {
-            found.loss.get_or_insert_with(|| render(&loss.to_string(), loss.hint.as_deref(), None, ""));
+            state.loss.get_or_insert_with(|| render(&loss.to_string(), loss.hint.as_deref(), None, ""));
         }
         Ok(())
     }
 
-    pub(super) fn texts(&self) -> Vec<String> {
-        let found = self.found();
-        found.texts.iter().chain(&found.loss).cloned().collect()
+    pub(super) fn messages(&self) -> Vec<String> {
+        let state = self.state();
+        state.messages.iter().chain(&state.loss).cloned().collect()
     }
 
     /// Prints the warnings on standard error.
     pub(crate) fn print(&self) {
-        self.texts().iter().for_each(|warning| eprintln!("{warning}"));
+        self.messages().iter().for_each(|warning| eprintln!("{warning}"));
     }
 }
 

@@ -8,7 +8,7 @@ use tokio::signal::unix::Signal;
 
 use super::{
     RunError,
-    header::{Header, Without},
+    header::{Header, HeaderSkipper},
     lines::Lines,
 };
 use crate::{
@@ -18,13 +18,13 @@ use crate::{
 };
 
 /// Whether a result was written to its end, or its reader left before.
-pub(super) enum Whole {
+pub(super) enum Completeness {
     Yes,
     No,
 }
 
 /// A running statement, and the state of copying its rows.
-pub(super) struct Copying<'a> {
+pub(super) struct RowCopier<'a> {
     pub(super) running: &'a mut Running,
     /// The format whose losses are reported.
     pub(super) checked: Option<Format>,
@@ -38,7 +38,7 @@ pub(super) struct Copying<'a> {
     pub(super) interrupts: &'a mut Signal,
 }
 
-impl Copying<'_> {
+impl RowCopier<'_> {
     /// Writes the rows as they come, up to the last.
     pub(super) async fn copy(&mut self, writer: &mut (dyn ResultWriter + '_)) -> Result<(), RunError> {
         loop {
@@ -70,10 +70,10 @@ pub(super) async fn print_as_it_is(
     format: Format,
     schema: &SchemaRef,
     output: impl Write + Send,
-    copying: &mut Copying<'_>,
-) -> Result<Whole, RunError> {
+    copying: &mut RowCopier<'_>,
+) -> Result<Completeness, RunError> {
     let mut lines = Lines::new(output);
-    let mut writer = output::writer(format, schema.clone(), Without(copying.header, &mut lines))?;
+    let mut writer = output::writer(format, schema.clone(), HeaderSkipper(copying.header, &mut lines))?;
     let copied = copying.copy(writer.as_mut()).await;
     let finished = match &copied {
         Ok(()) => writer.finish(),
@@ -87,7 +87,7 @@ pub(super) async fn print_as_it_is(
     copied?;
     finished?;
     ended?;
-    Ok(Whole::Yes)
+    Ok(Completeness::Yes)
 }
 
 /// Returns the next event, or nothing at Ctrl-C. The progress line is drawn meanwhile.

@@ -15,7 +15,7 @@ pub enum RunError {
     /// The result could not be written.
     #[error(transparent)]
     Output(#[from] OutputError),
-    /// The output is impossible as asked for, such as a binary format on a terminal.
+    /// The output is impossible as requested, such as a binary format on a terminal.
     #[error("{0}")]
     Usage(String),
     /// Ctrl-C.

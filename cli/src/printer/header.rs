@@ -52,9 +52,9 @@ impl Header {
 }
 
 /// Passes a text on without its header.
-pub(super) struct Without<W>(pub(super) Header, pub(super) W);
+pub(super) struct HeaderSkipper<W>(pub(super) Header, pub(super) W);
 
-impl<W: Write> Write for Without<W> {
+impl<W: Write> Write for HeaderSkipper<W> {
     fn write(&mut self, new: &[u8]) -> io::Result<usize> {
         match new.iter().take_while(|byte| self.0.takes(**byte)).count() {
             0 => self.1.write(new),

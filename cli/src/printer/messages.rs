@@ -1,10 +1,10 @@
-//! Text for people beside the results. None of it goes into a result file, or between the bytes of a document.
+//! Messages for people, apart from the results. None of them goes into a result file, or between the bytes of a document.
 
 use std::io::{self, Write as _};
 
 use genomdb_engine::output::Format;
 
-use super::{Harmless, Printer, RunError, Target};
+use super::{ControlFilter, Printer, RunError, Target};
 
 impl Printer {
     /// Writes a line on standard output, or on standard error if it would damage a result there.
@@ -12,7 +12,7 @@ impl Printer {
     /// # Errors
     ///
     /// If the output refuses the bytes.
-    pub fn tell(&mut self, text: &str) -> Result<(), RunError> {
+    pub fn print_message(&mut self, text: &str) -> Result<(), RunError> {
         let is_safe = match &self.target {
             Target::Nowhere => return Ok(()),
             Target::Standard => self.is_on_terminal() || !holds_one_result(self.format()),
@@ -32,13 +32,13 @@ impl Printer {
     /// # Errors
     ///
     /// If the output refuses the bytes.
-    pub fn say(&mut self, message: &str) -> Result<(), RunError> {
+    pub fn print_status(&mut self, message: &str) -> Result<(), RunError> {
         match self.format() {
             _ if self.style.quiet => message
                 .lines()
                 .filter(|line| line.starts_with("warning: "))
                 .for_each(|line| eprintln!("{line}")),
-            Format::Table | Format::Vertical => self.tell(message)?,
+            Format::Table | Format::Vertical => self.print_message(message)?,
             _ => eprintln!("{message}"),
         }
         Ok(())
@@ -51,7 +51,7 @@ impl Printer {
             Target::File(file) if format == Format::Table || format == Format::Tsv && self.results == 0 => {
                 Ok(writeln!(file, "{drawing}")?)
             }
-            _ => self.tell(drawing),
+            _ => self.print_message(drawing),
         }
     }
 
@@ -59,7 +59,7 @@ impl Printer {
     pub(crate) fn print_plain(&self, bytes: &[u8]) -> Result<bool, RunError> {
         let is_plain = matches!(self.target, Target::Standard) && self.style.format.is_none();
         if is_plain {
-            Harmless::new(io::stdout(), self.is_on_terminal()).write_all(&[bytes, b"\n"].concat())?;
+            ControlFilter::new(io::stdout(), self.is_on_terminal()).write_all(&[bytes, b"\n"].concat())?;
         }
         Ok(is_plain)
     }

@@ -7,7 +7,7 @@ use genomdb_engine::output::{self, Format, OutputError, ResultWriter, Screen, Sc
 
 use super::{Expanded, Style};
 
-/// The size of a terminal that does not tell its own.
+/// The size of a terminal that does not report its own.
 const SCREEN: (u16, u16) = (80, 24);
 
 /// Returns the width and height of the terminal.

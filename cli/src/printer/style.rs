@@ -17,7 +17,7 @@ pub enum Expanded {
 /// The style of results.
 #[derive(Clone, Debug)]
 pub struct Style {
-    /// The format that was asked for: it wins over the ending of a file. `None` is `format_usual`, or else a
+    /// The requested format: it wins over the extension of a file. `None` is `format_usual`, or else a
     /// table on a terminal, and TSV elsewhere.
     pub format: Option<Format>,
     /// The format if neither `format` nor a file's name gives one.

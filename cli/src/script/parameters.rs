@@ -12,16 +12,17 @@ pub struct Bound {
     /// The text.
     pub text: String,
     values: Vec<Value>,
-    /// The places of the parameters.
-    places: Vec<Span>,
+    /// The spans of the parameters.
+    spans: Vec<Span>,
 }
 
 impl Bound {
     /// Returns the values for a statement of the text; none if it has no parameters.
     pub fn values_of(&self, statement: Span) -> Vec<Value> {
-        // A number is shorter than the name in its place: a statement may end before the name did.
-        let within = |place: &Span| statement.start <= place.start && place.start < statement.end;
-        if self.places.iter().any(within) { self.values.clone() } else { Vec::new() }
+        // A number is shorter than the name that it replaces: a statement may end before the name did.
+        let within =
+            |occurrence: &Span| statement.start <= occurrence.start && occurrence.start < statement.end;
+        if self.spans.iter().any(within) { self.values.clone() } else { Vec::new() }
     }
 }
 
@@ -31,42 +32,42 @@ impl Bound {
 ///
 /// If a parameter has no value.
 pub fn bind(text: &str, parameters: &[Parameter]) -> Result<Bound, Failure> {
-    let mut bound = Bound { text: text.to_owned(), values: Vec::new(), places: Vec::new() };
+    let mut bound = Bound { text: text.to_owned(), values: Vec::new(), spans: Vec::new() };
     if parameters.is_empty() {
         return Ok(bound);
     }
     let tokens = tokens(text).into_iter().filter(|token| token.kind == TokenKind::Parameter);
-    let places: Vec<Span> = tokens.map(|token| token.span).collect();
+    let spans: Vec<Span> = tokens.map(|token| token.span).collect();
     let named = |name: &str| {
         // The last value of a name counts, as with other flags.
         parameters.iter().rev().find(|parameter| format!("${}", parameter.name) == name)
     };
     let mut used: Vec<&Parameter> = Vec::new();
-    for place in &places {
-        let name = place.text(text);
+    for occurrence in &spans {
+        let name = occurrence.text(text);
         let Some(parameter) = named(name) else {
             let message = format!("parameter `{name}` has no value");
-            let shown = render_caret(text, *place, &message, Some("--param NAME=VALUE gives it one"));
+            let shown = render_caret(text, *occurrence, &message, Some("--param NAME=VALUE gives it one"));
             return Err(Failure::new(shown.trim_start_matches("error: ").trim_end()));
         };
         if !used.iter().any(|used| used.name == parameter.name) {
             used.push(parameter);
         }
     }
-    // The shortest names get the shortest numbers: a number is never longer than the name in its place.
+    // The shortest names get the shortest numbers: a number is never longer than the name that it replaces.
     used.sort_by_key(|parameter| parameter.name.len());
-    for place in places.iter().rev() {
-        let name = place.text(text);
+    for occurrence in spans.iter().rev() {
+        let name = occurrence.text(text);
         let number =
             used.iter().position(|parameter| format!("${}", parameter.name) == name).unwrap_or_default();
         let number = format!("${}", number + 1);
         if number.len() > name.len() {
             return Err(Failure::new("there are too many parameters with names of one letter"));
         }
-        bound.text.replace_range(place.range(), &format!("{number:width$}", width = name.len()));
+        bound.text.replace_range(occurrence.range(), &format!("{number:width$}", width = name.len()));
     }
     bound.values = used.iter().map(|parameter| parameter.value.clone()).collect();
-    bound.places = places;
+    bound.spans = spans;
     Ok(bound)
 }
 
@@ -79,7 +80,7 @@ mod tests {
     }
 
     #[test]
-    fn names_become_numbers_in_their_place() {
+    fn names_become_numbers_at_the_same_offsets() {
         let text = "SELECT $sample, '$n' WHERE a > $n AND b < $n; SELECT 1";
         let bound = bind(text, &parameters(&["sample=NA12878", "n=1", "n=30", "unused=2"])).unwrap();
         assert_eq!(bound.text, "SELECT $2     , '$n' WHERE a > $1 AND b < $1; SELECT 1");

@@ -1,4 +1,4 @@
-//! The words behind a command: divided by blanks, or in single quotes.
+//! The words after a command: divided by blanks, or in single quotes.
 
 /// Divides a text into words. In quotes, two quotes stand for one.
 ///

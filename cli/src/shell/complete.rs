@@ -1,4 +1,4 @@
-//! The completion at Tab: names that can stand at the cursor.
+//! The completion at Tab: names that are valid at the cursor.
 
 mod command;
 
@@ -10,10 +10,10 @@ use genomdb_engine::{
 };
 use reedline::{Completer, CompletionResult, Span, Suggestion};
 
-use self::command::{Piece, Wanted};
+use self::command::{NameKind, Piece};
 use super::{meta::COMMANDS, names::Names, statements::STATEMENTS};
 
-/// Offers names at a prompt.
+/// Completes names at a prompt.
 pub(super) struct NameCompleter {
     names: Arc<Names>,
 }
@@ -27,47 +27,48 @@ impl NameCompleter {
 impl Completer for NameCompleter {
     fn complete(&mut self, text: &str, position: usize) -> CompletionResult {
         let before = text.get(..position).unwrap_or(text);
-        let (begin, prefix, offered) = match command::last_piece(before) {
+        let (begin, prefix, items) = match command::last_piece(before) {
             Piece::Command(begin) => {
-                let command::Context { begin, prefix, wanted } = command::context(before, begin);
-                let offered = in_command(&self.names, wanted, &prefix);
-                (begin, prefix, offered)
+                let command::Context { begin, prefix, kind } = command::context(before, begin);
+                let items = in_command(&self.names, kind, &prefix);
+                (begin, prefix, items)
             }
             Piece::Statements(from) => {
                 let completion::Context { begin, prefix, wanted } =
                     completion::context(text.get(from..).unwrap_or_default(), before.len() - from);
-                let offered = wanted.iter().flat_map(|wanted| self.names.offers(wanted, &prefix)).collect();
-                (from + begin, prefix, offered)
+                let items =
+                    wanted.iter().flat_map(|wanted| self.names.completions(wanted, &prefix)).collect();
+                (from + begin, prefix, items)
             }
         };
-        CompletionResult::fresh(suggestions(Span::new(begin.min(position), position), &prefix, offered))
+        CompletionResult::fresh(suggestions(Span::new(begin.min(position), position), &prefix, items))
     }
 }
 
 /// Returns all names of a kind that a command takes.
-fn in_command(names: &Names, wanted: Wanted, prefix: &str) -> Vec<Offer> {
-    match wanted {
-        Wanted::Tables => names.offers(&completion::Wanted::Tables, prefix),
-        Wanted::Functions => names.offers(&completion::Wanted::Functions, prefix),
-        Wanted::Words(words) => names.offers(&completion::Wanted::Words(words), prefix),
-        Wanted::Files => files(prefix),
-        Wanted::Commands => COMMANDS
+fn in_command(names: &Names, kind: NameKind, prefix: &str) -> Vec<Offer> {
+    match kind {
+        NameKind::Tables => names.completions(&completion::Wanted::Tables, prefix),
+        NameKind::Functions => names.completions(&completion::Wanted::Functions, prefix),
+        NameKind::Words(words) => names.completions(&completion::Wanted::Words(words), prefix),
+        NameKind::Files => files(prefix),
+        NameKind::Commands => COMMANDS
             .iter()
             .map(|command| Offer::new(format!("\\{}", command.name), command.purpose))
             .collect(),
-        Wanted::Formats => {
+        NameKind::Formats => {
             Format::ALL.iter().map(|format| Offer::new(format.name(), format.description())).collect()
         }
-        Wanted::Statements => {
+        NameKind::Statements => {
             STATEMENTS.iter().map(|statement| Offer::new(statement.name.to_lowercase(), "")).collect()
         }
     }
 }
 
-/// Returns the files whose paths begin with `prefix`; folders end with `/`.
+/// Returns the files whose paths begin with `prefix`; directories end with `/`.
 fn files(prefix: &str) -> Vec<Offer> {
-    let (folder, _) = prefix.rsplit_once('/').map_or(("", prefix), |(folder, name)| (folder, name));
-    let begin = if prefix.contains('/') { format!("{folder}/") } else { String::new() };
+    let (directory, _) = prefix.rsplit_once('/').map_or(("", prefix), |(directory, name)| (directory, name));
+    let begin = if prefix.contains('/') { format!("{directory}/") } else { String::new() };
     let path = if begin.is_empty() { Path::new(".") } else { Path::new(&begin) };
     let Ok(entries) = std::fs::read_dir(path) else { return Vec::new() };
     let mut names: Vec<String> = entries
@@ -83,8 +84,8 @@ fn files(prefix: &str) -> Vec<Offer> {
 }
 
 /// Returns the names that begin with the typed text, in the form that reedline takes.
-fn suggestions(span: Span, prefix: &str, offered: Vec<Offer>) -> Vec<Suggestion> {
-    completion::fitting(offered, prefix)
+fn suggestions(span: Span, prefix: &str, items: Vec<Offer>) -> Vec<Suggestion> {
+    completion::fitting(items, prefix)
         .into_iter()
         .map(|Offer { name, about }| Suggestion {
             append_whitespace: !name.ends_with(['/', '(', ':']),
@@ -101,14 +102,14 @@ mod tests {
     use super::*;
 
     #[test]
-    fn what_begins_as_typed_is_offered_once() {
-        let offered = vec![
+    fn each_name_with_the_prefix_is_suggested_once() {
+        let items = vec![
             Offer::new("mapq", "UInt8"),
             Offer::new("pos", ""),
             Offer::new("mapq", ""),
             Offer::new("max(", ""),
         ];
-        let names: Vec<_> = suggestions(Span::new(7, 9), "Ma", offered)
+        let names: Vec<_> = suggestions(Span::new(7, 9), "Ma", items)
             .into_iter()
             .map(|suggestion| (suggestion.value, suggestion.span.start, suggestion.append_whitespace))
             .collect();
@@ -116,12 +117,12 @@ mod tests {
     }
 
     #[test]
-    fn files_of_a_folder() {
-        let folder = tempfile::tempdir().unwrap();
-        let path = folder.path().to_str().unwrap();
-        std::fs::create_dir(folder.path().join("inner")).unwrap();
-        std::fs::write(folder.path().join("a b.gql"), "").unwrap();
-        let names: Vec<_> = files(&format!("{path}/x")).into_iter().map(|offer| offer.name).collect();
+    fn files_of_a_directory() {
+        let directory = tempfile::tempdir().unwrap();
+        let path = directory.path().to_str().unwrap();
+        std::fs::create_dir(directory.path().join("inner")).unwrap();
+        std::fs::write(directory.path().join("a b.gql"), "").unwrap();
+        let names: Vec<_> = files(&format!("{path}/x")).into_iter().map(|item| item.name).collect();
         assert_eq!(names, [format!("{path}/a b.gql"), format!("{path}/inner/")]);
         assert!(files("/no/such/folder/").is_empty());
     }

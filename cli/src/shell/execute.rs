@@ -17,7 +17,7 @@ use super::{
     variables::Variables,
 };
 use crate::{
-    connection::{Connection, Failure, Question},
+    connection::{Connection, Failure, QueryRequest},
     exit,
     printer::{Printer, RunError},
     script::{self, Context},
@@ -57,8 +57,8 @@ impl<E: Into<RunError>> From<E> for Stop {
 pub(super) struct Shell<'r> {
     pub(super) runtime: &'r Runtime,
     pub(super) connection: Arc<Connection>,
-    /// The place of the data, in words.
-    pub(super) place: String,
+    /// The location of the data, in words.
+    pub(super) target: String,
     pub(super) printer: Printer,
     pub(super) context: Context,
     pub(super) timing: bool,
@@ -80,7 +80,7 @@ impl<'r> Shell<'r> {
     pub(super) fn new(
         runtime: &'r Runtime,
         connection: Arc<Connection>,
-        place: String,
+        target: String,
         printer: Printer,
         context: Context,
         mode: Mode,
@@ -89,7 +89,7 @@ impl<'r> Shell<'r> {
         Self {
             runtime,
             connection,
-            place,
+            target,
             printer,
             context,
             timing: mode == Mode::Prompt,
@@ -111,7 +111,7 @@ impl<'r> Shell<'r> {
 
     /// Runs a text.
     pub(super) fn run(&mut self, text: &str) -> Result<(), Stop> {
-        for segment in segment::segments(&super::plain_words::without_dot_commands(text)) {
+        for segment in segment::segments(&super::foreign_commands::without_dot_commands(text)) {
             let done = match segment {
                 Segment::Statements(text) if self.is_unfinished(&text) => {
                     self.prefill = Some(text.trim().to_owned());
@@ -158,8 +158,8 @@ impl<'r> Shell<'r> {
     /// Runs the statements that the user wrote; without `bail`, also those after one that failed.
     fn run_script(&mut self, text: &str) -> Result<(), Stop> {
         let text = self.variables.fill(text);
-        for question in script::questions(&text, &self.context)? {
-            let done = self.run_written(question, &text);
+        for request in script::requests(&text, &self.context)? {
+            let done = self.run_written(request, &text);
             self.pass(done)?;
         }
         Ok(())
@@ -168,29 +168,29 @@ impl<'r> Shell<'r> {
     /// Runs the statements that a command takes, up to the first that fails.
     fn run_statements(&mut self, text: &str) -> Result<(), Stop> {
         let text = self.variables.fill(text);
-        let questions = script::questions(&text, &self.context)?;
-        questions.into_iter().try_for_each(|question| self.run_written(question, &text))
+        let requests = script::requests(&text, &self.context)?;
+        requests.into_iter().try_for_each(|request| self.run_written(request, &text))
     }
 
     fn expect_output(&self) -> Result<(), Failure> {
-        if self.is_output_closed { Err(Failure::of_closed_output()) } else { Ok(()) }
+        if self.is_output_closed { Err(Failure::closed_output()) } else { Ok(()) }
     }
 
-    fn run_written(&mut self, question: Question, text: &str) -> Result<(), Stop> {
+    fn run_written(&mut self, request: QueryRequest, text: &str) -> Result<(), Stop> {
         self.expect_output()?;
-        let changes = question.statement.writes();
-        self.last = Some(question.statement.span().text(text).to_owned());
-        self.run_question(question)?;
+        let changes = request.statement.writes();
+        self.last = Some(request.statement.span().text(text).to_owned());
+        self.run_request(request)?;
         if changes {
             self.names.forget();
         }
         Ok(())
     }
 
-    fn run_question(&mut self, question: Question) -> Result<(), Stop> {
+    fn run_request(&mut self, request: QueryRequest) -> Result<(), Stop> {
         let began = Instant::now();
         let (connection, printer) = (&self.connection, &mut self.printer);
-        self.runtime.block_on(async { printer.answer(connection, question).await })?;
+        self.runtime.block_on(async { printer.execute(connection, request).await })?;
         if self.timing && !self.printer.style.quiet {
             eprintln!("{:.1} ms", began.elapsed().as_secs_f64() * 1_000.0);
         }
@@ -200,7 +200,7 @@ impl<'r> Shell<'r> {
     /// Runs a statement that a command stands for.
     fn run_own(&mut self, text: &str) -> Result<(), Stop> {
         let statement = Statement::parse(text).map_err(|error| Failure::of_statement(&error))?;
-        self.run_question(Question::new(statement))
+        self.run_request(QueryRequest::new(statement))
     }
 
     /// Returns the statement before a command, or the last one that was run.

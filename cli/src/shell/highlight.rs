@@ -11,17 +11,17 @@ pub(super) struct GqlHighlighter;
 impl Highlighter for GqlHighlighter {
     fn highlight(&self, line: &str, cursor: usize) -> StyledText {
         let mut styled = StyledText::new();
-        for (text, look) in pieces(line, cursor) {
-            let style = match look {
-                Look::Plain => Color::Default.normal(),
-                Look::Keyword => Color::Blue.bold(),
-                Look::String => Color::Green.normal(),
-                Look::Number => Color::Cyan.normal(),
-                Look::Parameter => Color::Magenta.normal(),
-                Look::Comment => Color::DarkGray.italic(),
-                Look::Command => Color::Yellow.normal(),
-                Look::Bracket => Color::Default.bold().underline(),
-                Look::Unclosed => Color::Red.normal(),
+        for (text, token_style) in pieces(line, cursor) {
+            let style = match token_style {
+                TokenStyle::Plain => Color::Default.normal(),
+                TokenStyle::Keyword => Color::Blue.bold(),
+                TokenStyle::String => Color::Green.normal(),
+                TokenStyle::Number => Color::Cyan.normal(),
+                TokenStyle::Parameter => Color::Magenta.normal(),
+                TokenStyle::Comment => Color::DarkGray.italic(),
+                TokenStyle::Command => Color::Yellow.normal(),
+                TokenStyle::Bracket => Color::Default.bold().underline(),
+                TokenStyle::Unclosed => Color::Red.normal(),
             };
             styled.push((style, text.to_owned()));
         }
@@ -29,9 +29,9 @@ impl Highlighter for GqlHighlighter {
     }
 }
 
-/// The look of a piece of text.
+/// The style of a piece of text.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-enum Look {
+enum TokenStyle {
     Plain,
     Keyword,
     String,
@@ -46,7 +46,7 @@ enum Look {
 }
 
 /// Cuts the text into pieces, each of one look.
-fn pieces(text: &str, cursor: usize) -> Vec<(&str, Look)> {
+fn pieces(text: &str, cursor: usize) -> Vec<(&str, TokenStyle)> {
     let end = segment::command_at(text, 0).unwrap_or(text.len());
     let (statement, command) = text.split_at(end);
     let tokens = tokens(statement);
@@ -55,37 +55,37 @@ fn pieces(text: &str, cursor: usize) -> Vec<(&str, Look)> {
     let mut at = 0;
     for token in &tokens {
         let range = token.span.range();
-        pieces.push((statement.get(at..range.start).unwrap_or_default(), Look::Plain));
-        let look = match token.kind {
-            _ if !token.is_closed && token.kind != TokenKind::Comment => Look::Unclosed,
-            TokenKind::Keyword => Look::Keyword,
-            TokenKind::String => Look::String,
-            TokenKind::Number => Look::Number,
-            TokenKind::Parameter => Look::Parameter,
-            TokenKind::Comment => Look::Comment,
-            TokenKind::Punctuation if brackets.contains(&range.start) => Look::Bracket,
+        pieces.push((statement.get(at..range.start).unwrap_or_default(), TokenStyle::Plain));
+        let token_style = match token.kind {
+            _ if !token.is_closed && token.kind != TokenKind::Comment => TokenStyle::Unclosed,
+            TokenKind::Keyword => TokenStyle::Keyword,
+            TokenKind::String => TokenStyle::String,
+            TokenKind::Number => TokenStyle::Number,
+            TokenKind::Parameter => TokenStyle::Parameter,
+            TokenKind::Comment => TokenStyle::Comment,
+            TokenKind::Punctuation if brackets.contains(&range.start) => TokenStyle::Bracket,
             TokenKind::Identifier
             | TokenKind::QuotedIdentifier
             | TokenKind::Operator
-            | TokenKind::Punctuation => Look::Plain,
+            | TokenKind::Punctuation => TokenStyle::Plain,
         };
-        pieces.push((statement.get(range.clone()).unwrap_or_default(), look));
+        pieces.push((statement.get(range.clone()).unwrap_or_default(), token_style));
         at = range.end;
     }
-    pieces.push((statement.get(at..).unwrap_or_default(), Look::Plain));
-    pieces.push((command, Look::Command));
+    pieces.push((statement.get(at..).unwrap_or_default(), TokenStyle::Plain));
+    pieces.push((command, TokenStyle::Command));
     pieces.retain(|(piece, _)| !piece.is_empty());
     pieces
 }
 
-/// Returns the offsets of the bracket at the cursor, or just before it, and of its partner.
+/// Returns the offsets of the bracket at the cursor, or just before it, and of its match.
 fn brackets(text: &str, tokens: &[Token], cursor: usize) -> Vec<usize> {
     let mut open: Vec<(usize, &str)> = Vec::new();
     for token in tokens.iter().filter(|token| token.kind == TokenKind::Punctuation) {
-        let place = token.span.range().start;
+        let offset = token.span.range().start;
         let closes = match token.span.text(text) {
             bracket @ ("(" | "[" | "{") => {
-                open.push((place, bracket));
+                open.push((offset, bracket));
                 continue;
             }
             ")" => "(",
@@ -93,11 +93,11 @@ fn brackets(text: &str, tokens: &[Token], cursor: usize) -> Vec<usize> {
             "}" => "{",
             _ => continue,
         };
-        let touches = |place: usize| cursor == place || cursor == place + 1;
+        let touches = |offset: usize| cursor == offset || cursor == offset + 1;
         match open.pop() {
             Some((opened, bracket)) if bracket == closes => {
-                if touches(opened) || touches(place) {
-                    return vec![opened, place];
+                if touches(opened) || touches(offset) {
+                    return vec![opened, offset];
                 }
             }
             // Brackets of different kinds are no pair, but an error in the statement.
@@ -112,15 +112,15 @@ mod tests {
     use super::*;
 
     #[test]
-    fn pieces_look_as_what_they_are() {
-        use Look::*;
-        let looks = |text: &'static str, cursor| {
+    fn tokens_are_styled_by_kind() {
+        use TokenStyle::*;
+        let styles = |text: &'static str, cursor| {
             let pieces = pieces(text, cursor);
             assert_eq!(pieces.iter().map(|(piece, _)| *piece).collect::<Vec<_>>().concat(), text);
             pieces.into_iter().filter(|(piece, _)| !piece.trim().is_empty()).collect::<Vec<_>>()
         };
         assert_eq!(
-            looks("SELECT max(1), 'a' -- b", 0),
+            styles("SELECT max(1), 'a' -- b", 0),
             [
                 ("SELECT", Keyword),
                 ("max", Plain),
@@ -133,11 +133,11 @@ mod tests {
             ]
         );
         assert_eq!(
-            looks("f([1])", 6),
+            styles("f([1])", 6),
             [("f", Plain), ("(", Bracket), ("[", Plain), ("1", Number), ("]", Plain), (")", Bracket)]
         );
-        assert_eq!(looks("f(]", 2), [("f", Plain), ("(", Plain), ("]", Plain)]);
-        assert_eq!(looks("$1 'a", 0), [("$1", Parameter), ("'a", Unclosed)]);
-        assert_eq!(looks("a \\gx", 0), [("a", Plain), ("\\gx", Command)]);
+        assert_eq!(styles("f(]", 2), [("f", Plain), ("(", Plain), ("]", Plain)]);
+        assert_eq!(styles("$1 'a", 0), [("$1", Parameter), ("'a", Unclosed)]);
+        assert_eq!(styles("a \\gx", 0), [("a", Plain), ("\\gx", Command)]);
     }
 }

@@ -34,9 +34,9 @@ pub(super) enum Meta {
     Timing(Option<bool>),
     /// Write rows one value a line.
     Expanded(Option<Expanded>),
-    /// Write results in a format; without one, say which it is.
+    /// Write results in a format; without one, show the current one.
     Format(Option<Format>),
-    /// Change how results are written; without a value, say how.
+    /// Change how results are written; without a value, show how.
     Option(Option<String>, Option<String>),
     /// Write results into a file, or again on standard output.
     Output(Option<String>),
@@ -268,7 +268,7 @@ mod tests {
     }
 
     #[test]
-    fn what_is_wrong_is_said() {
+    fn errors_name_their_cause() {
         let check = |text: &str, expected: &str| {
             let error = parse(text).unwrap_err();
             assert!(error.contains(expected), "{text}: {error}");

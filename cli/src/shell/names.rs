@@ -1,4 +1,4 @@
-//! The names that Tab offers: looked up when first needed, and kept until a statement may change them.
+//! The names that Tab suggests: looked up when first needed, and kept until a statement may change them.
 
 use std::{
     collections::BTreeMap,
@@ -13,9 +13,9 @@ use tokio::runtime::Handle;
 use crate::connection::Connection;
 
 /// The longest time that Tab waits for names.
-const PATIENCE: Duration = Duration::from_secs(2);
+const LOOKUP_TIMEOUT: Duration = Duration::from_secs(2);
 
-/// The names that Tab offers.
+/// The names that Tab suggests.
 pub(super) struct Names {
     connection: Arc<Connection>,
     runtime: Handle,
@@ -34,7 +34,7 @@ impl Names {
     }
 
     /// Returns all names of a kind.
-    pub(super) fn offers(&self, wanted: &Wanted, prefix: &str) -> Vec<Offer> {
+    pub(super) fn completions(&self, wanted: &Wanted, prefix: &str) -> Vec<Offer> {
         let rows: Vec<_> = wanted.statements().iter().flat_map(|text| self.rows(text)).collect();
         wanted.offers(&rows, prefix)
     }
@@ -45,8 +45,8 @@ impl Names {
         if let Some(known) = self.known.lock().unwrap_or_else(PoisonError::into_inner).get(text) {
             return known.clone();
         }
-        let asked = async { tokio::time::timeout(PATIENCE, self.connection.rows(text)).await };
-        let Ok(Ok(rows)) = self.runtime.block_on(asked) else { return Vec::new() };
+        let lookup = async { tokio::time::timeout(LOOKUP_TIMEOUT, self.connection.rows(text)).await };
+        let Ok(Ok(rows)) = self.runtime.block_on(lookup) else { return Vec::new() };
         self.known.lock().unwrap_or_else(PoisonError::into_inner).insert(text.to_owned(), rows.clone());
         rows
     }

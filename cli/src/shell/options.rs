@@ -76,7 +76,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn options_change_and_say_so() {
+    fn a_change_returns_the_new_value() {
         let (mut style, mut timing) = (Style::default(), true);
         let mut change = |name: &str, value: Option<&str>| change(&mut style, &mut timing, name, value);
         assert_eq!(change("maxrows", Some("7")).unwrap(), "maxrows   7");

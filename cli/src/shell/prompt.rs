@@ -16,10 +16,10 @@ use tempfile::TempDir;
 use super::{
     complete::NameCompleter,
     execute::{Shell, Stop},
-    external_editor,
+    external_editor, foreign_commands,
     highlight::GqlHighlighter,
     names::Names,
-    plain_words, segment,
+    segment,
     settings_file::EditMode,
     type_ahead::{LINE_FEED, LineReader},
 };
@@ -30,9 +30,9 @@ const HISTORY_LINES_MAX: usize = 10_000;
 /// The name of the menu that Tab opens.
 const MENU: &str = "names";
 
-/// The look of the prompt, and its keys.
+/// The style of the prompt, and its keys.
 #[derive(Clone, Copy, Debug)]
-pub(super) struct Looks {
+pub(super) struct PromptStyle {
     /// Whether the prompt has colours.
     pub(super) has_color: bool,
     /// The keys that edit a line.
@@ -40,12 +40,12 @@ pub(super) struct Looks {
 }
 
 /// Reads and runs statements until Ctrl-D or `\q`.
-pub(super) fn run(shell: &mut Shell<'_>, looks: Looks) -> ExitCode {
-    // A folder that only this user can write: no other one can put a link in the place of the edited file.
+pub(super) fn run(shell: &mut Shell<'_>, style: PromptStyle) -> ExitCode {
+    // A directory that only this user can write: no other one can put a link in the place of the edited file.
     let scratch =
         tempfile::Builder::new().prefix("gql-").permissions(Permissions::from_mode(0o700)).tempdir().ok();
-    let editor = editor(Arc::clone(&shell.names), looks, scratch.as_ref().map(TempDir::path));
-    let mut reader = LineReader::new(editor, edit_mode(looks.edit_mode));
+    let editor = editor(Arc::clone(&shell.names), style, scratch.as_ref().map(TempDir::path));
+    let mut reader = LineReader::new(editor, edit_mode(style.edit_mode));
     if !shell.printer.style.quiet {
         println!("GenomDB {}. Statements end in `;`, \\? shows help, \\q quits.", env!("CARGO_PKG_VERSION"));
     }
@@ -64,7 +64,7 @@ pub(super) fn run(shell: &mut Shell<'_>, looks: Looks) -> ExitCode {
         // The history is saved before each run, in case the shell is killed; a missing history file was
         // reported.
         let _unsaved = reader.editor.sync_history();
-        let text = plain_words::command(&text).unwrap_or(text);
+        let text = foreign_commands::command(&text).unwrap_or(text);
         match shell.run(&text) {
             Ok(()) => {}
             Err(Stop::Quit) => return ExitCode::from(exit::DONE),
@@ -78,7 +78,7 @@ pub(super) fn run(shell: &mut Shell<'_>, looks: Looks) -> ExitCode {
     }
 }
 
-fn editor(names: Arc<Names>, looks: Looks, scratch: Option<&Path>) -> Reedline {
+fn editor(names: Arc<Names>, style: PromptStyle, scratch: Option<&Path>) -> Reedline {
     let menu =
         ColumnarMenu::default().with_name(MENU).with_marker("> ").with_columns(4).with_column_padding(2);
     let mut editor = Reedline::create()
@@ -87,9 +87,9 @@ fn editor(names: Arc<Names>, looks: Looks, scratch: Option<&Path>) -> Reedline {
         .with_menu(ReedlineMenu::EngineCompleter(Box::new(menu)))
         .with_quick_completions(true)
         .with_partial_completions(true)
-        .with_ansi_colors(looks.has_color)
+        .with_ansi_colors(style.has_color)
         .use_bracketed_paste(true);
-    if looks.has_color {
+    if style.has_color {
         let hinter = DefaultHinter::default().with_style(Color::DarkGray.italic());
         editor = editor.with_highlighter(Box::new(GqlHighlighter)).with_hinter(Box::new(hinter));
     }
@@ -140,7 +140,7 @@ fn history() -> Option<reedline::Result<FileBackedHistory>> {
 
 /// Lets Enter run a text only if it ends with `;` or a `\` command, or is a plain word such as `exit`.
 fn is_complete(text: &str) -> bool {
-    segment::is_finished(text) || plain_words::command(text).is_some()
+    segment::is_finished(text) || foreign_commands::command(text).is_some()
 }
 
 struct UntilSemicolon;

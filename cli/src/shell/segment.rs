@@ -20,7 +20,7 @@ pub(super) enum Segment {
     },
 }
 
-/// Commands that run, or edit, the statement that stands before them.
+/// Commands that run, or edit, the statement before them.
 const TAKE_STATEMENT: [&str; 5] = ["g", "gx", "watch", "e", "plot"];
 
 /// Cuts a text. Blank lines replace the text before each piece, so that errors name the right line.
@@ -75,11 +75,11 @@ pub(super) fn command_at(text: &str, from: usize) -> Option<usize> {
         return Some(text.len() - rest.trim_start().len());
     }
     let operators = tokens(rest).into_iter().filter(|token| token.kind == TokenKind::Operator);
-    let mut places = operators.filter_map(|token| {
+    let mut offsets = operators.filter_map(|token| {
         let within = token.span.text(rest).find('\\')?;
         Some(from + token.span.range().start + within)
     });
-    places.next()
+    offsets.next()
 }
 
 /// Returns the name of a command, without its `\`.

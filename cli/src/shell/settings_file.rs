@@ -82,8 +82,8 @@ impl SettingsFile {
         Ok(file)
     }
 
-    /// Returns the settings that say where the data is.
-    pub(super) fn place(&self) -> Settings {
+    /// Returns the settings for the location of the data.
+    pub(super) fn connection(&self) -> Settings {
         Settings {
             data: self.data.clone(),
             connect: self.connect.clone(),
@@ -117,9 +117,10 @@ impl SettingsFile {
 
 /// Returns `$XDG_CONFIG_HOME/genomdb/gql.toml`, or `~/.config/…`.
 fn usual_path() -> Option<PathBuf> {
-    let folder = std::env::var_os("XDG_CONFIG_HOME").filter(|folder| !folder.is_empty()).map(PathBuf::from);
-    let folder = folder.or_else(|| Some(PathBuf::from(std::env::var_os("HOME")?).join(".config")))?;
-    Some(folder.join("genomdb/gql.toml"))
+    let directory =
+        std::env::var_os("XDG_CONFIG_HOME").filter(|directory| !directory.is_empty()).map(PathBuf::from);
+    let directory = directory.or_else(|| Some(PathBuf::from(std::env::var_os("HOME")?).join(".config")))?;
+    Some(directory.join("genomdb/gql.toml"))
 }
 
 #[cfg(test)]
@@ -127,7 +128,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn what_a_file_says() {
+    fn valid_settings() {
         let text = "host = 'http://a'\nformat = 'csv'\nexpanded = 'auto'\nmaxrows = 0\nmaxwidth = 100\npager = false\n\
                     timeout = '30s'\ntiming = false\ncolor = false\nedit_mode = 'vi'\n";
         let file = SettingsFile::parse(text.as_bytes()).unwrap();
@@ -136,12 +137,12 @@ mod tests {
         assert_eq!((style.rows_max, style.width_max, style.has_pager), (None, Some(100), false));
         assert_eq!(file.timeout(), Ok(Some(std::time::Duration::from_secs(30))));
         assert_eq!((file.edit_mode, file.timing, file.color), (EditMode::Vi, Some(false), Some(false)));
-        assert_eq!(file.place().host.as_deref(), Some("http://a"));
+        assert_eq!(file.connection().host.as_deref(), Some("http://a"));
         assert_eq!(SettingsFile::parse(b"").unwrap(), SettingsFile::default());
     }
 
     #[test]
-    fn what_it_cannot_say() {
+    fn invalid_settings() {
         for (text, expected) in [
             ("hots = 'a'", "unknown field `hots`"),
             ("format = 'gif'", "unknown format"),

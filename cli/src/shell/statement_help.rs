@@ -15,11 +15,11 @@ pub(super) fn help(topic: &str) -> Result<String, String> {
         let names: Vec<&str> = STATEMENTS.iter().map(|statement| statement.name).collect();
         return Ok(format!("{}\n\\h STATEMENT shows the syntax of a statement", names.join(", ")));
     }
-    let found = STATEMENTS.iter().filter(|statement| statement.name.starts_with(&topic));
-    let found =
-        Vec::from_iter(found.map(|statement| format!("{}\n\n{}", statement.syntax, statement.purpose)));
-    if !found.is_empty() {
-        return Ok(found.join("\n\n"));
+    let matching = STATEMENTS.iter().filter(|statement| statement.name.starts_with(&topic));
+    let matching =
+        Vec::from_iter(matching.map(|statement| format!("{}\n\n{}", statement.syntax, statement.purpose)));
+    if !matching.is_empty() {
+        return Ok(matching.join("\n\n"));
     }
     Err(match suggest(&topic, STATEMENTS.iter().map(|statement| statement.name)) {
         Some(near) => format!("there is no statement {topic}; did you mean {near}?"),
@@ -32,7 +32,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn the_page_is_what_the_help_says() {
+    fn the_page_equals_the_help() {
         let head = "# Statements\n\nBrackets mark what is optional, braces a choice, and `…` a repetition. In the shell, `\\h INSERT` prints the same.\n";
         let sections = STATEMENTS.iter().map(|own| {
             format!(

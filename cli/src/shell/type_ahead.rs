@@ -77,7 +77,7 @@ impl LineReader {
         }
     }
 
-    /// Shows the text behind a prompt, and adds it to the history.
+    /// Shows the text after a prompt, and adds it to the history.
     fn submit(&mut self, prompt: &dyn Prompt) -> io::Result<Signal> {
         let mut editor =
             std::mem::replace(&mut self.editor, Reedline::create()).with_immediately_accept(true);

@@ -41,7 +41,7 @@ impl Variables {
         }
         let tokens = tokens(text);
         let mut filled = text.to_owned();
-        // From the end, so that places before keep their offsets.
+        // From the end, so that earlier variables keep their offsets.
         for pair in tokens.windows(2).rev() {
             let [colon, name] = pair else { continue };
             let (operator, word) = (colon.span.text(text), name.span.text(text));
@@ -78,7 +78,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn values_stand_in_their_places() {
+    fn values_replace_variables() {
         let mut variables = Variables::default();
         variables.set("t", "reads").unwrap();
         variables.set("s", "it's").unwrap();

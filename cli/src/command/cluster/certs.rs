@@ -15,7 +15,7 @@ use rcgen::{
     KeyUsagePurpose,
 };
 
-use super::Say;
+use super::Output;
 use crate::{args::cluster::Certs, exit};
 
 /// The private key of the authority, which stays with the operator.
@@ -34,7 +34,7 @@ enum CertsError {
     Certificate(#[from] rcgen::Error),
 }
 
-pub(super) fn run(options: &Certs, say: Say) -> ExitCode {
+pub(super) fn run(options: &Certs, output: Output) -> ExitCode {
     if let Err(error) = create(options) {
         return exit::fail(
             if matches!(error, CertsError::Name(_)) { exit::USAGE } else { exit::FAILED },
@@ -43,7 +43,7 @@ pub(super) fn run(options: &Certs, say: Say) -> ExitCode {
     }
     let directories: Vec<_> =
         options.names.iter().map(|name| format!("`{}`", options.out.join(name).display())).collect();
-    say.done(&format!(
+    output.done(&format!(
         "wrote {}, valid for {} days; give each to --cluster-tls on its machine, and keep `{}` off the nodes",
         directories.join(", "),
         options.days,

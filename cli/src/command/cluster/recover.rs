@@ -6,14 +6,14 @@ use genomdb_engine::{Config, Node, backup::Warned};
 use genomdb_server::cluster::{RecoveredRange, key_text, recover};
 use serde_json::json;
 
-use super::Say;
+use super::Output;
 use crate::{
     args::{cluster::Recover, encryption::add_keys},
-    command::serve::remembered,
+    command::serve::membership_note,
     exit,
 };
 
-pub(super) fn run(Recover { directories }: &Recover, say: Say) -> ExitCode {
+pub(super) fn run(Recover { directories }: &Recover, output: Output) -> ExitCode {
     let (ranges, sources, unchecked) = match recover_and_check(directories) {
         Ok((ranges, sources)) => (ranges, sources.value, sources.warnings),
         Err(error) => return exit::fail(exit::FAILED, error.as_ref()),
@@ -63,7 +63,7 @@ pub(super) fn run(Recover { directories }: &Recover, say: Say) -> ExitCode {
         ));
         lines.join("\n")
     };
-    say.both(text, || json!({ "ranges": ranges.len(), "possibly_stale_ranges": stale, "missing_keys": lost, "incomplete_sources": sources, "unchecked_sources": unchecked }));
+    output.print(text, || json!({ "ranges": ranges.len(), "possibly_stale_ranges": stale, "missing_keys": lost, "incomplete_sources": sources, "unchecked_sources": unchecked }));
     ExitCode::from(exit::DONE)
 }
 
@@ -75,9 +75,9 @@ fn recover_and_check(directories: &[PathBuf]) -> Result<Recovered, Box<dyn Error
     add_keys(&mut config.storage)?;
     let ranges = recover(directories, &config.storage)?;
     let (first, emptied) = directories.split_first().ok_or("no directory is given")?;
-    remembered::forget(first)?;
+    membership_note::forget(first)?;
     // A supervisor may start these as before, without `--join`.
-    emptied.iter().for_each(|directory| remembered::record(directory, "a node of a recovered cluster"));
+    emptied.iter().for_each(|directory| membership_note::record(directory, "a node of a recovered cluster"));
     let runtime = tokio::runtime::Builder::new_multi_thread().enable_all().build()?;
     let _entered = runtime.enter();
     let node = Node::open(first, &config)?;

@@ -4,14 +4,14 @@ use std::time::Instant;
 
 use genomdb_server::cluster::{Admin, NodeId, NodeState, NodeStatus, Status};
 
-use super::{ClusterError, Progress, Say, wait};
+use super::{ClusterError, Output, Progress, wait};
 use crate::args::cluster::Resize;
 
-pub(super) fn run(admin: &Admin, options: &Resize, say: Say) -> Result<(), ClusterError> {
+pub(super) fn run(admin: &Admin, options: &Resize, output: Output) -> Result<(), ClusterError> {
     let began = Instant::now();
     let until = |what: &str, holds: &dyn Fn(&Status) -> bool| {
         let seconds = options.timeout.saturating_sub(began.elapsed().as_secs());
-        wait(admin, seconds, what, |status| if holds(status) { Progress::Reached } else { Progress::Pending })
+        wait(admin, seconds, what, |status| if holds(status) { Progress::Done } else { Progress::Pending })
     };
     let stays = |node: &NodeStatus| options.members.contains(&node.address) && !node.is_read_replica();
     let status = until("every address is that of a member", &|status| {
@@ -29,7 +29,7 @@ pub(super) fn run(admin: &Admin, options: &Resize, say: Say) -> Result<(), Clust
     }
     let leaving: Vec<NodeId> = leaving.iter().map(|node| node.id).collect();
     if leaving.is_empty() {
-        say.done("no node has to leave");
+        output.done("no node has to leave");
         return Ok(());
     }
     // With too few nodes to take them, a drain would drop replicas.
@@ -51,6 +51,6 @@ pub(super) fn run(admin: &Admin, options: &Resize, say: Say) -> Result<(), Clust
         leaving.iter().try_for_each(|id| admin.remove(*id, false))?;
     }
     let nodes = leaving.iter().map(|id| format!("node {id}")).collect::<Vec<_>>().join(", ");
-    say.done(&format!("{} {nodes}", if options.drain_only { "drained" } else { "removed" }));
+    output.done(&format!("{} {nodes}", if options.drain_only { "drained" } else { "removed" }));
     Ok(())
 }

@@ -35,8 +35,8 @@ pub(super) fn status(status: &Status, report: &report::Cluster, lags: &[Lag]) ->
     text.push_str(&table(&rows));
     text.extend(status.nodes.iter().filter_map(|node| remark(node, status, lags)));
     // A node that has every range needs no further replica, however full it is.
-    let mut wanted = status.nodes.iter().filter(|node| node.replicas < status.ranges.len());
-    if status.under_replicated > 0 && status.operators.is_empty() && wanted.any(is_rather_full) {
+    let mut target = status.nodes.iter().filter(|node| node.replicas < status.ranges.len());
+    if status.under_replicated > 0 && status.operators.is_empty() && target.any(is_rather_full) {
         text.push_str(
             "\na node whose disk is fuller than placement.disk_used_percent_max (80 unless it was set when \
              the cluster was created) gets no replicas, unless it has room for four more ranges\n",
@@ -127,12 +127,12 @@ fn list(nodes: impl Iterator<Item = NodeId>) -> String {
     nodes.map(|node| node.to_string()).collect::<Vec<_>>().join(",")
 }
 
-fn keys(whose: Space, keys: &KeyRange) -> String {
+fn keys(location: Space, keys: &KeyRange) -> String {
     let start = key_text::write(&keys.start);
     let end = keys.end.as_deref().map_or_else(String::new, key_text::write);
-    match whose {
+    match location {
         Space::User => format!("{start}..{end}"),
-        Space::Placement => format!("{}: {start}..{end}", report::space(whose)),
+        Space::Placement => format!("{}: {start}..{end}", report::space(location)),
     }
 }
 

@@ -56,11 +56,11 @@ impl Scan {
         let (mut hash, mut beginnings, mut bytes) = (Xxh3::new(), HashSet::new(), 0);
         let (mut tail, mut chunk) = (Vec::new(), Vec::new());
         loop {
-            let wanted =
+            let requested =
                 lengths.range(bytes + 1..).next().map_or(CHUNK_BYTES, |end| CHUNK_BYTES.min(end - bytes));
             chunk.clear();
             // The load finds out what is wrong with compressed bytes.
-            if let Err(error) = reader.by_ref().take(wanted).read_to_end(&mut chunk)
+            if let Err(error) = reader.by_ref().take(requested).read_to_end(&mut chunk)
                 && error.raw_os_error().is_some()
             {
                 return Err(error);
@@ -71,7 +71,7 @@ impl Scan {
             tail.drain(..tail.len().saturating_sub(TAIL_BYTES as usize));
             bytes += chunk.len() as u64;
             beginnings.insert((bytes, hash.digest()));
-            if (chunk.len() as u64) < wanted {
+            if (chunk.len() as u64) < requested {
                 break;
             }
         }
@@ -81,14 +81,14 @@ impl Scan {
         Ok(Self { file, content, beginnings, later_records: records.later })
     }
 
-    /// Tells whether the first record of a content is in the file, other than at its beginning.
+    /// Returns whether the first record of a content is in the file, other than at its beginning.
     pub(super) fn has_later(&self, known: &Content) -> bool {
         known.first_record.is_some_and(|first| self.later_records.contains(&first))
     }
 
     /// Returns how the file relates to a content; `None` unless it begins with it.
     pub(super) fn compare(&self, known: &Content) -> Option<Match> {
-        let is_stored = |start, hash| self.stored_hash(start..known.bytes).is_ok_and(|found| found == hash);
+        let is_stored = |start, hash| self.stored_hash(start..known.bytes).is_ok_and(|stored| stored == hash);
         let bytes = if self.beginnings.contains(&(known.bytes, known.whole)) {
             self.content.bytes
         } else if is_stored(known.bytes.saturating_sub(TAIL_BYTES), known.tail) && is_stored(0, known.whole) {

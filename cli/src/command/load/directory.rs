@@ -17,7 +17,7 @@ use super::{
     Loader,
     content::{Match, Scan},
     failed,
-    listing::{Listing, is_wanted, list, may_be_converted},
+    listing::{Listing, has_suffix, list, may_be_converted},
     notes::{LoadedSource, Note, Notes},
 };
 use crate::exit;
@@ -50,7 +50,7 @@ pub(super) async fn follow(loader: &Loader<'_>, directory: &Path) -> Result<(), 
                 continue;
             }
             let attempts = waiting.remove(path).map_or(1, |file| file.attempts + 1);
-            let Some(Doubt { source, reason }) = follower.handle(path, stamp).await? else {
+            let Some(SuspectedDuplicate { source, reason }) = follower.handle(path, stamp).await? else {
                 handled.insert(path.clone(), stamp.clone());
                 continue;
             };
@@ -74,12 +74,12 @@ fn text_of(path: &Path) -> String {
 }
 
 /// A file that may repeat records of a source.
-struct Doubt {
+struct SuspectedDuplicate {
     source: String,
     reason: String,
 }
 
-/// A file with a [`Doubt`]. It is read again when it changes, another file goes, or the source is dropped.
+/// A file with a [`SuspectedDuplicate`]. It is read again when it changes, another file goes, or the source is dropped.
 struct Waiting {
     stamp: String,
     source: String,
@@ -116,7 +116,7 @@ impl Follower<'_> {
     }
 
     /// Loads a file if it has new records, unless there is a doubt.
-    async fn handle(&mut self, path: &Path, stamp: &str) -> Result<Option<Doubt>, ExitCode> {
+    async fn handle(&mut self, path: &Path, stamp: &str) -> Result<Option<SuspectedDuplicate>, ExitCode> {
         let (here, table) = (text_of(path), self.table().await?);
         let scan =
             match Scan::read(path, &Vec::from_iter(self.notes.by_source.values().map(|note| note.content))) {
@@ -127,22 +127,22 @@ impl Follower<'_> {
                 }
             };
         let known = self.known(&here, &scan, &table);
-        if known.as_ref().is_none_or(|(.., found)| *found == Match::Longer)
+        if known.as_ref().is_none_or(|(.., matched)| *matched == Match::Longer)
             && let Some(doubt) = self.concatenation(&scan, known.as_ref().map(|(source, ..)| source))
         {
             return Ok(Some(doubt));
         }
-        let Some((source, note, found)) = known else {
+        let Some((source, note, matched)) = known else {
             let doubt = self.doubt(&here, &scan, &table);
-            if doubt.is_none() && is_wanted(&here, &self.loader.arguments.suffix) {
+            if doubt.is_none() && has_suffix(&here, &self.loader.arguments.suffix) {
                 let note = Note { path: here.clone(), content: scan.content, loaded: None, source: None };
                 self.load(path, (&self.free_name(&here), note), (&scan, stamp)).await?;
             }
             return Ok(doubt);
         };
         let current = table.sources.get(&source);
-        if note.path != here && is_in_place(&note) {
-            if found == Match::Equal && note.loaded.is_some() {
+        if note.path != here && is_at_noted_path(&note) {
+            if matched == Match::Equal && note.loaded.is_some() {
                 eprintln!("{here}: it has the same records as {}", note.path);
                 return Ok(None);
             }
@@ -150,15 +150,15 @@ impl Follower<'_> {
                 "it begins with the records of {}; delete that file if this one continues it",
                 note.path
             );
-            return Ok(Some(Doubt { source, reason }));
+            return Ok(Some(SuspectedDuplicate { source, reason }));
         }
         let is_changed = note.loaded.is_some() && note.source.is_some() && note.source.as_ref() != current;
         let is_withdrawn = is_changed || note.was_loaded() && current.is_none();
         let note = Note { path: here, ..note };
-        if !is_withdrawn && (found == Match::Longer || note.loaded.is_none()) {
+        if !is_withdrawn && (matched == Match::Longer || note.loaded.is_none()) {
             return self.load(path, (&source, note), (&scan, stamp)).await.map(|()| None);
         }
-        if found == Match::Longer {
+        if matched == Match::Longer {
             let what = if current.is_some() { "changed" } else { "dropped" };
             eprintln!(
                 "warning: {} has grown, but is not loaded again: its source '{source}' was {what}",
@@ -172,28 +172,28 @@ impl Follower<'_> {
     /// Returns the source with the longest content that a file begins with.
     fn known(&self, here: &str, scan: &Scan, table: &Table) -> Option<(String, Note, Match)> {
         let matches = self.notes.by_source.iter().filter_map(|(source, note)| {
-            let found = scan.compare(&note.content)?;
+            let matched = scan.compare(&note.content)?;
             // Many files begin with the same header.
             let loaded = table.sources.get(source).or(note.source.as_ref());
             let has_records = loaded.map_or(note.was_loaded(), |loaded| loaded.records > 0);
-            (has_records || note.path == here || !is_in_place(note)).then_some((source, note, found))
+            (has_records || note.path == here || !is_at_noted_path(note)).then_some((source, note, matched))
         });
-        let (source, note, found) =
-            matches.max_by_key(|(_, note, found)| (*found, note.content.bytes, note.path == here))?;
-        Some((source.clone(), note.clone(), found))
+        let (source, note, matched) =
+            matches.max_by_key(|(_, note, matched)| (*matched, note.content.bytes, note.path == here))?;
+        Some((source.clone(), note.clone(), matched))
     }
 
-    /// Returns a source, also a dropped one, whose records a file has behind others.
-    fn concatenation(&self, scan: &Scan, own: Option<&String>) -> Option<Doubt> {
+    /// Returns a source, also a dropped one, whose records a file has after others.
+    fn concatenation(&self, scan: &Scan, own: Option<&String>) -> Option<SuspectedDuplicate> {
         let mut others =
             self.notes.by_source.iter().filter(|(source, note)| Some(*source) != own && note.was_loaded());
         let (source, _) = others.find(|(_, note)| scan.has_later(&note.content))?;
         let reason = format!("it also has records of source '{source}'. Load a new file without --follow");
-        Some(Doubt { source: source.clone(), reason })
+        Some(SuspectedDuplicate { source: source.clone(), reason })
     }
 
     /// Returns a source whose records a file may repeat, although it does not begin with them.
-    fn doubt(&self, here: &str, scan: &Scan, table: &Table) -> Option<Doubt> {
+    fn doubt(&self, here: &str, scan: &Scan, table: &Table) -> Option<SuspectedDuplicate> {
         let mut present =
             self.notes.by_source.iter().filter(|(source, _)| table.sources.contains_key(*source));
         present.find_map(|(source, note)| {
@@ -207,7 +207,7 @@ impl Follower<'_> {
                 return None;
             };
             let reason = format!("{reason}; for a corrected one, DROP SOURCE removes the old version");
-            Some(Doubt { source: source.clone(), reason })
+            Some(SuspectedDuplicate { source: source.clone(), reason })
         })
     }
 
@@ -269,7 +269,7 @@ impl Follower<'_> {
 }
 
 /// Whether the file of a note is still where it was seen.
-fn is_in_place(note: &Note) -> bool {
+fn is_at_noted_path(note: &Note) -> bool {
     Scan::read(Path::new(&note.path), &[note.content]).is_ok_and(|scan| scan.compare(&note.content).is_some())
 }
 

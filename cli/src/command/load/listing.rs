@@ -15,7 +15,7 @@ const FAMILIES: [&[&str]; 2] = [&[".sam", ".bam", ".cram"], &[".vcf", ".bcf"]];
 /// Files, each with its size and the time of its last change.
 pub(super) type Listing = BTreeMap<PathBuf, String>;
 
-/// Adds the wanted files below a directory and their compressed forms, unless they are empty, hidden, or in a
+/// Adds the files with a suffix below a directory and their compressed forms, unless they are empty, hidden, or in a
 /// directory `tmp`.
 pub(super) fn list(directory: &Path, suffixes: &[String], files: &mut Listing) -> io::Result<()> {
     let named = |error: io::Error| {
@@ -28,7 +28,7 @@ pub(super) fn list(directory: &Path, suffixes: &[String], files: &mut Listing) -
             Ok(())
         } else if entry.file_type().is_ok_and(|kind| kind.is_dir()) {
             list(&path, suffixes, files)
-        } else if is_wanted(&name, suffixes) || is_wanted(uncompressed(&name), suffixes) {
+        } else if has_suffix(&name, suffixes) || has_suffix(uncompressed(&name), suffixes) {
             fs::metadata(&path).map(|file| {
                 let stamp = format!("{} {}.{:09}", file.len(), file.mtime(), file.mtime_nsec());
                 files.extend((file.is_file() && file.len() > 0).then_some((path, stamp)));
@@ -42,7 +42,7 @@ pub(super) fn list(directory: &Path, suffixes: &[String], files: &mut Listing) -
 }
 
 /// Whether a file may become a new source.
-pub(super) fn is_wanted(name: &str, suffixes: &[String]) -> bool {
+pub(super) fn has_suffix(name: &str, suffixes: &[String]) -> bool {
     if suffixes.is_empty() {
         let name = name.to_ascii_lowercase();
         return USUAL_SUFFIXES.iter().any(|suffix| name.trim_end_matches(".gz").ends_with(suffix));

@@ -79,8 +79,8 @@ impl Records {
 mod tests {
     use super::Records;
 
-    /// Tells whether the concatenation of two files is found to have the records of the second.
-    fn is_found(first: &str, second: &str, joined: &str) -> bool {
+    /// Returns whether the concatenation of two files is found to have the records of the second.
+    fn is_detected(first: &str, second: &str, joined: &str) -> bool {
         let read = |text: &str, sought: &[u64]| {
             let mut records = Records::seeking(sought.iter().copied().collect());
             text.as_bytes().chunks(7).for_each(|chunk| records.push(chunk));
@@ -93,7 +93,7 @@ mod tests {
     }
 
     #[test]
-    fn a_concatenation_is_found_with_or_without_its_second_header() {
+    fn a_concatenation_is_detected_with_or_without_its_second_header() {
         let vcf = "##fileformat=VCFv4.2\n#CHROM\tPOS\tID\tREF\tALT\tQUAL\tFILTER\tINFO\tFORMAT\tS1\n";
         for (header, [one, two, three]) in [
             ("", ["1", "2", "3"].map(|name| format!("@r{name}\nAC\n+\n@I\n"))),
@@ -101,9 +101,9 @@ mod tests {
             (vcf, ["1", "2", "3"].map(|position| format!("1\t{position}\t.\tA\tC\t.\t.\t.\tGT\t0/1\n"))),
         ] {
             let (first, second) = (format!("{header}{one}"), format!("{header}{two}"));
-            assert!(is_found(&first, &second, &format!("{first}{second}")), "{header}");
-            assert!(is_found(&first, &second, &format!("{first}{two}")), "{header}");
-            assert!(!is_found(&first, &second, &format!("{first}{three}")), "{header}");
+            assert!(is_detected(&first, &second, &format!("{first}{second}")), "{header}");
+            assert!(is_detected(&first, &second, &format!("{first}{two}")), "{header}");
+            assert!(!is_detected(&first, &second, &format!("{first}{three}")), "{header}");
         }
     }
 }

@@ -8,12 +8,12 @@ use indicatif::{HumanBytes, HumanCount};
 
 use crate::{
     args::LoadArgs,
-    connection::{self, OpenMode, Place, Reach, Settings},
+    connection::{self, ConnectionArgs, ConnectionTarget, OpenMode, Settings},
     exit,
 };
 
-/// Returns the server of a load: that of `--host`, or of the environment if nothing names another place.
-pub(super) fn place(arguments: &LoadArgs) -> Result<Option<Place>, ExitCode> {
+/// Returns the server of a load: that of `--host`, or of the environment if nothing names another target.
+pub(super) fn target(arguments: &LoadArgs) -> Result<Option<ConnectionTarget>, ExitCode> {
     let LoadArgs { host, ca_file, token, token_file, data_source, .. } = arguments;
     if host.is_some() && *data_source == Some(ValueSource::CommandLine) {
         return Err(usage("--host cannot be used with --data or --connect"));
@@ -23,15 +23,15 @@ pub(super) fn place(arguments: &LoadArgs) -> Result<Option<Place>, ExitCode> {
     }
     let (host, ca_file, token, token_file) =
         (host.clone(), ca_file.clone(), token.clone(), token_file.clone());
-    let reach = Reach { host, ca_file, token, token_file, ..Reach::default() };
-    match reach.place(&Settings::default()).map_err(exit::failing(exit::USAGE))? {
-        Place::Server(_) if arguments.follow => {
+    let flags = ConnectionArgs { host, ca_file, token, token_file, ..ConnectionArgs::default() };
+    match flags.target(&Settings::default()).map_err(exit::failing(exit::USAGE))? {
+        ConnectionTarget::Server(_) if arguments.follow => {
             Err(usage("--follow needs a data directory or --connect, not a server"))
         }
-        Place::Server(_) if arguments.reference.is_some() => Err(usage(
+        ConnectionTarget::Server(_) if arguments.reference.is_some() => Err(usage(
             "a server reads a CRAM with its own references, not with --reference; CREATE REFERENCE adds one",
         )),
-        server @ Place::Server(_) => Ok(Some(server)),
+        server @ ConnectionTarget::Server(_) => Ok(Some(server)),
         _ => Ok(None),
     }
 }
@@ -42,8 +42,8 @@ fn usage(reason: &str) -> ExitCode {
 }
 
 /// Sends the files in turn. At Ctrl-C, the server takes back the rows of the current one.
-pub(super) fn load(arguments: &LoadArgs, place: &Place) -> Result<(), ExitCode> {
-    let (runtime, connection) = connection::start(place, OpenMode::ReadWrite)?;
+pub(super) fn load(arguments: &LoadArgs, target: &ConnectionTarget) -> Result<(), ExitCode> {
+    let (runtime, connection) = connection::start(target, OpenMode::ReadWrite)?;
     let client = connection.client().ok_or_else(|| usage("--host names no server"))?;
     let flag = |is_set: bool, value: &str| is_set.then(|| value.to_owned());
     let options = [
@@ -78,7 +78,7 @@ pub(super) fn load(arguments: &LoadArgs, place: &Place) -> Result<(), ExitCode> 
             report.warnings().iter().for_each(|warning| eprintln!("warning: {warning}"));
             let (loaded, table) = (&report.loaded, &report.table);
             let (records, bytes) = (HumanCount(loaded.records), HumanBytes(loaded.stored_bytes));
-            println!("{}: {records} records into `{table}` of {place}, {bytes} stored", loaded.source);
+            println!("{}: {records} records into `{table}` of {target}, {bytes} stored", loaded.source);
         }
     }
     Ok(())

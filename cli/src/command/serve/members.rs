@@ -1,7 +1,7 @@
 //! Starts a node from a list of members that all nodes share, in whatever order they start.
 //!
-//! A node with an empty directory cannot tell a new cluster from one that is down. So while it waits, it tells
-//! the others that it is empty, and the first member creates a cluster only when all others have said so.
+//! A node with an empty directory cannot tell a new cluster from one that is down. So while it waits, it informs
+//! the others that it is empty, and the first member creates a cluster only when all others have reported that.
 
 mod probe;
 
@@ -16,7 +16,7 @@ use std::{
 use genomdb_server::cluster::{Admin, ClusterNode, NodeConfig, NodeId, NodeOptions, StorageError};
 
 use self::probe::State;
-use super::remembered::{self, Emptied};
+use super::membership_note::{self, EmptyDirectoryError};
 
 const PROBE_INTERVAL: Duration = Duration::from_millis(250);
 const LOG_INTERVAL: Duration = Duration::from_secs(10);
@@ -27,7 +27,7 @@ pub(super) enum StartError {
     #[error(transparent)]
     Storage(#[from] StorageError),
     #[error(transparent)]
-    Emptied(#[from] Emptied),
+    EmptyDirectoryError(#[from] EmptyDirectoryError),
     #[error("cannot listen at `{0}`")]
     Listen(String, #[source] io::Error),
     #[error("`{}` belongs to a node that was removed; empty it, since it cannot be renamed", .0.display())]
@@ -50,7 +50,7 @@ pub(super) fn start(
     if !members.is_empty() {
         let own = config.advertise.clone().unwrap_or_else(|| config.listen.clone());
         config.join = members.iter().filter(|member| **member != own).cloned().collect();
-        if !remembered::is_new(&config.folder) {
+        if !membership_note::is_new(&config.folder) {
             let node = ClusterNode::start_with(config.clone(), options.clone())?;
             if !is_removed(&node) {
                 return Ok(node);
@@ -67,7 +67,7 @@ pub(super) fn start(
         }
     }
     if config.join.is_empty() {
-        remembered::check(&config.folder)?;
+        membership_note::check(&config.folder)?;
     }
     Ok(ClusterNode::start_with(config, options)?)
 }

@@ -5,19 +5,19 @@ use std::{fs::Permissions, io, os::unix::fs::PermissionsExt as _, sync::Arc};
 use genomdb_server::cluster::{MemoryDisk, NodeConfig};
 use tempfile::TempDir;
 
-use super::{remembered, settings::half_of_memory};
+use super::{membership_note, settings::half_of_memory};
 
 const MEMORY: &str = ":memory:";
-/// The capacity where the system does not tell its memory.
+/// The capacity where the system does not report its memory.
 const BYTES_USUAL: u64 = 1 << 30;
 
-/// Moves the store into memory, if it is asked for. Returns the directory to which loads and queries then spill.
+/// Moves the store into memory, if that is requested. Returns the directory to which loads and queries then spill.
 pub(super) fn prepare(node: &mut NodeConfig) -> io::Result<Option<TempDir>> {
     if node.folder.as_os_str() != MEMORY {
         return Ok(None);
     }
     // Earlier releases created a directory of that name.
-    if !remembered::is_new(&node.folder) {
+    if !membership_note::is_new(&node.folder) {
         eprintln!(
             "warning: serving the existing data directory `./{MEMORY}`; rename it to keep data in memory"
         );

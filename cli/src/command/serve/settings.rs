@@ -194,7 +194,7 @@ impl Settings {
     ///
     /// # Errors
     ///
-    /// If one of them is wrong; the message says which.
+    /// If one of them is wrong; the message names it.
     pub(crate) fn from_arguments(arguments: &ServeArgs) -> Result<(Self, FurtherSettings), SettingsError> {
         let ServeArgs { serve, read_replica, production } = arguments;
         let path = serve.config.as_deref().filter(|path| !path.as_os_str().is_empty());
@@ -234,11 +234,11 @@ fn read(path: &Path) -> Result<File, SettingsError> {
 }
 
 fn merge(arguments: &Serve, mut file: File) -> Result<Settings, SettingsError> {
-    let said = |text: &Option<String>| text.clone().filter(|text| !text.trim().is_empty());
-    let folder = arguments.data.clone().filter(|path| !path.as_os_str().is_empty()).or(file.data.take());
-    let mut node = NodeConfig::new(folder.unwrap_or_else(|| DATA.into()));
-    node.listen = said(&arguments.listen).or(file.listen.take()).unwrap_or_else(|| LISTEN.to_owned());
-    node.advertise = said(&arguments.advertise).or(file.advertise.take());
+    let non_empty = |text: &Option<String>| text.clone().filter(|text| !text.trim().is_empty());
+    let directory = arguments.data.clone().filter(|path| !path.as_os_str().is_empty()).or(file.data.take());
+    let mut node = NodeConfig::new(directory.unwrap_or_else(|| DATA.into()));
+    node.listen = non_empty(&arguments.listen).or(file.listen.take()).unwrap_or_else(|| LISTEN.to_owned());
+    node.advertise = non_empty(&arguments.advertise).or(file.advertise.take());
     let insecure = arguments.insecure.or(file.insecure).unwrap_or(false);
     let is_optional = arguments.cluster_tls_optional.or(file.cluster_tls_optional).unwrap_or(false);
     let cluster_tls =
@@ -265,8 +265,8 @@ fn merge(arguments: &Serve, mut file: File) -> Result<Settings, SettingsError> {
     file.placement.apply(&mut node);
     check_placement(&node)?;
     let mut server = queries::config(&file.queries, file.settings, file.users);
-    let folders = arguments.allow_load_from.iter().filter(|folder| !folder.as_os_str().is_empty());
-    server.load_folders = folders.cloned().collect();
+    let directories = arguments.allow_load_from.iter().filter(|directory| !directory.as_os_str().is_empty());
+    server.load_folders = directories.cloned().collect();
     if server.load_folders.is_empty() {
         server.load_folders = file.allow_load_from;
     }
@@ -276,17 +276,17 @@ fn merge(arguments: &Serve, mut file: File) -> Result<Settings, SettingsError> {
             .map_err(|_| SettingsError::Bounds { field, bounds: "a time such as 100ms" })
     };
     let relaxed_durability =
-        said(&arguments.relaxed_durability).or(file.relaxed_durability).map(window).transpose()?;
+        non_empty(&arguments.relaxed_durability).or(file.relaxed_durability).map(window).transpose()?;
     let cluster_tls = cluster_tls.map(|directory| (directory, is_optional));
     Ok(Settings { node, http, server, cluster_tls, relaxed_durability })
 }
 
 /// Checks the address for nodes: beyond loopback it needs TLS or `--insecure`, and one that means every address needs
 /// `advertise`.
-fn check_address(node: &NodeConfig, may_be_reached: bool) -> Result<SocketAddr, SettingsError> {
+fn check_address(node: &NodeConfig, may_be_public: bool) -> Result<SocketAddr, SettingsError> {
     let address = &node.listen;
     let resolved = resolve(address)?;
-    if !are_loopback(&resolved) && !may_be_reached {
+    if !are_loopback(&resolved) && !may_be_public {
         let why = "without --cluster-tls, nodes use no encryption and no authentication: whoever reaches it can read \
                    and delete everything";
         return Err(SettingsError::Unprotected { address: address.clone(), why });

@@ -1,10 +1,10 @@
-//! Finds out which names can stand at the cursor in a command that begins with `\`.
+//! Finds out which names are valid at the cursor in a command that begins with `\`.
 
 use crate::shell::segment;
 
 /// A kind of names.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub(super) enum Wanted {
+pub(super) enum NameKind {
     Tables,
     Functions,
     Files,
@@ -15,13 +15,13 @@ pub(super) enum Wanted {
     Words(&'static [&'static str]),
 }
 
-/// The name at the cursor, and the kind of names that can stand there.
+/// The name at the cursor, and the kind of names that are valid there.
 pub(super) struct Context {
     /// The offset at which the name begins.
     pub(super) begin: usize,
     /// The part of the name before the cursor.
     pub(super) prefix: String,
-    pub(super) wanted: Wanted,
+    pub(super) kind: NameKind,
 }
 
 /// The piece of the typed text that has the cursor, with the offset at which it begins.
@@ -43,50 +43,50 @@ pub(super) fn last_piece(before: &str) -> Piece {
     Piece::Statements(from)
 }
 
-/// Finds out what can stand at the end of `before`, in the command that has its `\` at `begin`.
+/// Finds out what is valid at the end of `before`, in the command that has its `\` at `begin`.
 pub(super) fn context(before: &str, begin: usize) -> Context {
     let line = before.get(begin..).unwrap_or_default();
     let name = segment::name(line);
     if !line.contains(char::is_whitespace) {
-        return Context { begin, prefix: line.to_owned(), wanted: Wanted::Commands };
+        return Context { begin, prefix: line.to_owned(), kind: NameKind::Commands };
     }
     let word = line.rfind(char::is_whitespace).map_or(0, |blank| blank + 1);
     let prefix = line.get(word..).unwrap_or_default();
     let quoted = prefix.strip_prefix('\'');
     let earlier: Vec<&str> = line.get(..word).unwrap_or_default().split_whitespace().skip(1).collect();
-    let wanted = match (name, earlier.as_slice()) {
-        ("i" | "include" | "o" | "e" | "edit" | "g" | "gx", []) => Wanted::Files,
-        ("d" | "dt", []) => Wanted::Tables,
-        ("df", []) => Wanted::Functions,
-        ("format", []) => Wanted::Formats,
-        ("x", []) => Wanted::Words(&["on", "off", "auto"]),
-        ("timing", []) => Wanted::Words(&["on", "off"]),
-        ("h" | "help", []) => Wanted::Statements,
-        ("pset", []) => Wanted::Words(&["expanded", "format", "maxrows", "maxwidth", "pager", "timing"]),
-        ("pset", ["format"]) => Wanted::Formats,
-        ("pset", [_]) => Wanted::Words(&["on", "off", "auto"]),
-        ("plot", []) => Wanted::Words(&["histogram", "bars", "track"]),
-        ("plot", _) => Wanted::Files,
-        ("copy", []) => Wanted::Tables,
+    let kind = match (name, earlier.as_slice()) {
+        ("i" | "include" | "o" | "e" | "edit" | "g" | "gx", []) => NameKind::Files,
+        ("d" | "dt", []) => NameKind::Tables,
+        ("df", []) => NameKind::Functions,
+        ("format", []) => NameKind::Formats,
+        ("x", []) => NameKind::Words(&["on", "off", "auto"]),
+        ("timing", []) => NameKind::Words(&["on", "off"]),
+        ("h" | "help", []) => NameKind::Statements,
+        ("pset", []) => NameKind::Words(&["expanded", "format", "maxrows", "maxwidth", "pager", "timing"]),
+        ("pset", ["format"]) => NameKind::Formats,
+        ("pset", [_]) => NameKind::Words(&["on", "off", "auto"]),
+        ("plot", []) => NameKind::Words(&["histogram", "bars", "track"]),
+        ("plot", _) => NameKind::Files,
+        ("copy", []) => NameKind::Tables,
         ("copy", [.., last]) if last.eq_ignore_ascii_case("to") || last.eq_ignore_ascii_case("from") => {
-            Wanted::Files
+            NameKind::Files
         }
-        ("copy", [.., direction, _]) if direction.eq_ignore_ascii_case("to") => Wanted::Formats,
-        ("copy", _) => Wanted::Words(&["to", "from"]),
-        _ => Wanted::Words(&[]),
+        ("copy", [.., direction, _]) if direction.eq_ignore_ascii_case("to") => NameKind::Formats,
+        ("copy", _) => NameKind::Words(&["to", "from"]),
+        _ => NameKind::Words(&[]),
     };
     let begin = begin + word + usize::from(quoted.is_some());
-    Context { begin, prefix: quoted.unwrap_or(prefix).to_owned(), wanted }
+    Context { begin, prefix: quoted.unwrap_or(prefix).to_owned(), kind }
 }
 
 #[cfg(test)]
 mod tests {
     use super::*;
 
-    fn check(before: &str, prefix: &str, wanted: Wanted) {
+    fn check(before: &str, prefix: &str, kind: NameKind) {
         let Piece::Command(begin) = last_piece(before) else { panic!("no command: {before}") };
         let context = context(before, begin);
-        assert_eq!((context.prefix.as_str(), context.wanted), (prefix, wanted), "{before}");
+        assert_eq!((context.prefix.as_str(), context.kind), (prefix, kind), "{before}");
         assert_eq!(context.begin, before.len() - prefix.len(), "{before}");
     }
 
@@ -97,16 +97,16 @@ mod tests {
 
     #[test]
     fn commands_and_what_follows_them() {
-        check("\\", "\\", Wanted::Commands);
-        check("\\ti", "\\ti", Wanted::Commands);
-        check("SELECT 1 \\g", "\\g", Wanted::Commands);
-        check("\\i ab/c", "ab/c", Wanted::Files);
-        check("\\o 'a", "a", Wanted::Files);
-        check("\\d r", "r", Wanted::Tables);
-        check("\\copy reads to x", "x", Wanted::Files);
-        check("\\copy reads to x p", "p", Wanted::Formats);
-        check("\\copy reads ", "", Wanted::Words(&["to", "from"]));
-        check("\\format c", "c", Wanted::Formats);
-        check("\\h cr", "cr", Wanted::Statements);
+        check("\\", "\\", NameKind::Commands);
+        check("\\ti", "\\ti", NameKind::Commands);
+        check("SELECT 1 \\g", "\\g", NameKind::Commands);
+        check("\\i ab/c", "ab/c", NameKind::Files);
+        check("\\o 'a", "a", NameKind::Files);
+        check("\\d r", "r", NameKind::Tables);
+        check("\\copy reads to x", "x", NameKind::Files);
+        check("\\copy reads to x p", "p", NameKind::Formats);
+        check("\\copy reads ", "", NameKind::Words(&["to", "from"]));
+        check("\\format c", "c", NameKind::Formats);
+        check("\\h cr", "cr", NameKind::Statements);
     }
 }

@@ -25,12 +25,12 @@ impl Shell<'_> {
             Meta::Quit => return Err(Stop::Quit),
             _ if self.is_output_closed => self.expect_output()?,
             Meta::Key(command) => self.run_key_command(command)?,
-            Meta::Help => self.tell(&meta::help())?,
+            Meta::Help => self.print_message(&meta::help())?,
             Meta::StatementHelp(topic) => {
                 let help = statement_help::help(&topic).map_err(Failure::new)?;
-                self.tell(&help)?;
+                self.print_message(&help)?;
             }
-            Meta::Connection => self.tell_connection()?,
+            Meta::Connection => self.print_connection()?,
             Meta::Tables(None) => self.run_own("SHOW TABLES")?,
             Meta::Tables(Some(pattern)) => self.list("SHOW TABLES", "name", &pattern)?,
             Meta::Describe(table) => self.run_own(&format!("DESCRIBE {table}"))?,
@@ -50,7 +50,9 @@ impl Shell<'_> {
                 self.change_option("expanded", value)?;
             }
             Meta::Format(format) => self.change_option("format", format.map(|format| format.name()))?,
-            Meta::Option(None, _) => self.tell(&options::show_all(&self.printer.style, self.timing))?,
+            Meta::Option(None, _) => {
+                self.print_message(&options::show_all(&self.printer.style, self.timing))?
+            }
             Meta::Option(Some(name), value) => self.change_option(&name, value.as_deref())?,
             Meta::Output(file) => self.printer.write_to(file.as_deref().map(Path::new))?,
             Meta::Include(file) => self.include(&file)?,
@@ -61,7 +63,7 @@ impl Shell<'_> {
             Meta::Set(None, _) => {
                 let all: Vec<String> =
                     self.variables.all().map(|(name, value)| format!("{name} = '{value}'")).collect();
-                self.tell(&all.join("\n"))?;
+                self.print_message(&all.join("\n"))?;
             }
             Meta::Set(Some(name), value) => self.variables.set(&name, &value).map_err(Failure::new)?,
             Meta::Unset(name) => {
@@ -83,25 +85,25 @@ impl Shell<'_> {
                     self.printer.draw(&drawn)?;
                 }
             }
-            Meta::Echo(text) => self.printer.tell(&text)?,
+            Meta::Echo(text) => self.printer.print_message(&text)?,
         }
         Ok(())
     }
 
     /// Writes a text for the user among the results; an empty one writes no line.
-    fn tell(&mut self, text: &str) -> Result<(), Stop> {
-        if text.is_empty() { Ok(()) } else { Ok(self.printer.tell(text)?) }
+    fn print_message(&mut self, text: &str) -> Result<(), Stop> {
+        if text.is_empty() { Ok(()) } else { Ok(self.printer.print_message(text)?) }
     }
 
-    fn tell_connection(&mut self) -> Result<(), Stop> {
-        let mut text = format!("Statements are executed by {}.", self.place);
+    fn print_connection(&mut self) -> Result<(), Stop> {
+        let mut text = format!("Statements are executed by {}.", self.target);
         if let Some(client) = self.connection.client() {
             match self.runtime.block_on(client.ready()) {
                 Ok(()) => text.push_str(" It is ready."),
                 Err(error) => text.push_str(&format!(" It is not ready: {}", crate::exit::chain(&error))),
             }
         }
-        self.tell(&text)
+        self.print_message(&text)
     }
 
     fn change_option(&mut self, name: &str, value: Option<&str>) -> Result<(), Stop> {
@@ -112,7 +114,7 @@ impl Shell<'_> {
     /// Confirms a change of an option; the output of a script has only results.
     fn confirm(&mut self, text: &str) -> Result<(), Stop> {
         match self.mode {
-            Mode::Prompt => self.tell(text),
+            Mode::Prompt => self.print_message(text),
             Mode::Script { .. } => Ok(()),
         }
     }
@@ -154,7 +156,7 @@ impl Shell<'_> {
         if text.is_empty() {
             return Ok(());
         }
-        self.tell(text)?;
+        self.print_message(text)?;
         self.run(text)
     }
 

@@ -35,7 +35,7 @@ impl Shell<'_> {
         printer.expect_only(&query, &self.context, Some(file));
         self.runtime.block_on(script::run(&self.connection, &mut printer, &query, &self.context))?;
         printer.finish()?;
-        Ok(self.printer.say(&format!("COPY {}", printer.rows()))?)
+        Ok(self.printer.print_status(&format!("COPY {}", printer.rows()))?)
     }
 
     /// Loads a file in this process, or sends it to the server.
@@ -57,6 +57,6 @@ impl Shell<'_> {
         })?;
         let warnings: String =
             report.warnings().iter().flat_map(|warning| ["\nwarning: ", warning]).collect();
-        Ok(self.printer.say(&format!("COPY {}{warnings}", report.loaded.records))?)
+        Ok(self.printer.print_status(&format!("COPY {}{warnings}", report.loaded.records))?)
     }
 }

@@ -38,7 +38,7 @@ impl Shell<'_> {
             KeyCommand::Change(key, value) => {
                 let report = if value.is_some() { "PUT" } else { "DELETE" };
                 self.wait_for(change(&self.connection, key.as_bytes(), value.map(String::into_bytes)))?;
-                Ok(self.printer.say(report)?)
+                Ok(self.printer.print_status(report)?)
             }
         }
     }

@@ -114,13 +114,13 @@ impl Columns<'_> {
     /// histogram for anything else.
     fn shape(&self) -> Result<Shape, String> {
         let numeric: Vec<&str> = self.numeric().collect();
-        let has_places = ["start", "end"].iter().all(|name| numeric.contains(name))
+        let has_coordinates = ["start", "end"].iter().all(|name| numeric.contains(name))
             || (numeric.len() == 2 && POSITIONS.iter().any(|name| numeric.contains(name)));
-        if has_places && one_contig(self).is_ok() {
+        if has_coordinates && one_contig(self).is_ok() {
             return Ok(Shape::Track);
         }
         let labels = match self.schema.fields().as_ref() {
-            [label, number] if number.data_type().is_numeric() => self.texts(label.name())?,
+            [label, number] if number.data_type().is_numeric() => self.strings(label.name())?,
             _ => return Ok(Shape::Histogram),
         };
         let different: BTreeSet<&String> = labels.iter().collect();
@@ -128,7 +128,7 @@ impl Columns<'_> {
         Ok(if are_labels { Shape::Bars } else { Shape::Histogram })
     }
 
-    fn texts(&self, name: &str) -> Result<Vec<String>, String> {
+    fn strings(&self, name: &str) -> Result<Vec<String>, String> {
         let arrays = self.cast(name, &DataType::Utf8)?;
         Ok(arrays
             .iter()
@@ -203,7 +203,7 @@ fn bars(result: &Columns<'_>, columns: &[String]) -> Result<Chart, String> {
             )
         }
     };
-    let labels = result.texts(&label)?;
+    let labels = result.strings(&label)?;
     let numbers = result.numbers(&number)?;
     let mut bars: Vec<_> =
         labels.into_iter().zip(numbers.into_iter().map(Option::unwrap_or_default)).collect();
@@ -254,7 +254,7 @@ fn one_contig(result: &Columns<'_>) -> Result<(), String> {
     if result.schema.field_with_name("chrom").is_err() {
         return Ok(());
     }
-    let mut contigs = result.texts("chrom")?;
+    let mut contigs = result.strings("chrom")?;
     contigs.sort();
     contigs.dedup();
     match contigs.as_slice() {
@@ -265,7 +265,7 @@ fn one_contig(result: &Columns<'_>) -> Result<(), String> {
     }
 }
 
-/// Counts the half-open intervals over each stretch of positions.
+/// Counts the half-open intervals over each bin of positions.
 fn depth(intervals: Vec<(f64, f64)>) -> Vec<(f64, f64)> {
     let intervals = intervals.into_iter().filter(|(start, end)| start < end);
     let mut events: Vec<(f64, f64)> =
@@ -292,7 +292,7 @@ fn heights(mut points: Vec<(f64, f64)>) -> Vec<(f64, f64)> {
     points
 }
 
-/// Returns the mean height over each of `count` stretches of one length.
+/// Returns the mean height over each of `count` bins of one length.
 pub(super) fn means(steps: &[(f64, f64)], count: usize) -> Vec<f64> {
     let (Some((begin, _)), Some((end, _))) = (steps.first(), steps.last()) else { return Vec::new() };
     if count == 0 || begin >= end {
@@ -300,11 +300,12 @@ pub(super) fn means(steps: &[(f64, f64)], count: usize) -> Vec<f64> {
     }
     let width = (end - begin) / count as f64;
     let mut sums = vec![0.0; count];
-    let place = |position: f64| ((position - begin) / width).floor().clamp(0.0, (count - 1) as f64) as usize;
+    let bin_index =
+        |position: f64| ((position - begin) / width).floor().clamp(0.0, (count - 1) as f64) as usize;
     for pair in steps.windows(2) {
         let [(from, height), (to, _)] = pair else { continue };
-        // Rounding can put an edge into the next stretch; the overlap there is 0.
-        for index in place(*from)..=place(*to) {
+        // Rounding can put an edge into the next bin; the overlap there is 0.
+        for index in bin_index(*from)..=bin_index(*to) {
             let left = begin + index as f64 * width;
             let overlap = to.min(left + width) - from.max(left);
             if let Some(sum) = sums.get_mut(index) {
@@ -390,19 +391,19 @@ mod tests {
     }
 
     #[test]
-    fn what_nobody_says_is_seen_from_the_result() {
-        let texts = |texts: &[&str]| -> ArrayRef { Arc::new(StringArray::from(texts.to_vec())) };
+    fn defaults_are_inferred_from_the_result() {
+        let strings = |strings: &[&str]| -> ArrayRef { Arc::new(StringArray::from(strings.to_vec())) };
         let check = |columns: &[(&str, ArrayRef)], expected: &str| {
             assert_eq!(chart(columns, None, &[]).unwrap().title, expected);
         };
-        check(&[("chrom", texts(&["1", "2"])), ("n", numbers(&[3, 5]))], "n by chrom");
+        check(&[("chrom", strings(&["1", "2"])), ("n", numbers(&[3, 5]))], "n by chrom");
         check(&[("mapq", numbers(&[0, 60])), ("n", numbers(&[3, 5]))], "n by mapq");
-        check(&[("chrom", texts(&["1", "1"])), ("tlen", numbers(&[3, 5]))], "tlen: 2 rows");
+        check(&[("chrom", strings(&["1", "1"])), ("tlen", numbers(&[3, 5]))], "tlen: 2 rows");
         check(&[("mapq", numbers(&[3, 5]))], "mapq: 2 rows");
         check(&[("pos", numbers(&[3, 5])), ("depth", numbers(&[1, 2]))], "depth along pos");
-        let places = [("start", numbers(&[3, 5])), ("end", numbers(&[4, 9]))];
-        check(&[places.as_slice(), &[("chrom", texts(&["1", "1"]))]].concat(), "depth along start");
-        check(&[places.as_slice(), &[("chrom", texts(&["1", "2"]))]].concat(), "start: 2 rows");
-        assert!(chart(&[("chrom", texts(&["1"]))], None, &[]).unwrap_err().contains("no numeric column"));
+        let coordinates = [("start", numbers(&[3, 5])), ("end", numbers(&[4, 9]))];
+        check(&[coordinates.as_slice(), &[("chrom", strings(&["1", "1"]))]].concat(), "depth along start");
+        check(&[coordinates.as_slice(), &[("chrom", strings(&["1", "2"]))]].concat(), "start: 2 rows");
+        assert!(chart(&[("chrom", strings(&["1"]))], None, &[]).unwrap_err().contains("no numeric column"));
     }
 }

@@ -20,8 +20,8 @@ use super::{
 const SIZE: (u32, u32) = (960, 540);
 /// The colour of bars and tracks, which colour-blind readers see as well.
 const FILL: RGBColor = RGBColor(0, 114, 178);
-/// Stretches of a track: about one a pixel.
-const STRETCHES: usize = 880;
+/// Bins of a track: about one a pixel.
+const TRACK_BINS: usize = 880;
 /// Characters of a label below its bar.
 const LABEL_MAX: usize = 12;
 
@@ -87,7 +87,7 @@ fn draw<B: DrawingBackend>(
         .y_label_area_size(72)
         .build_cartesian_2d(begin..end, 0.0..top(most))?;
     let label_of = |at: &f64| match &labels {
-        // Labels stand below the middle of their bars.
+        // Labels are below the middle of their bars.
         Some(labels) => labels.get(at.floor().max(0.0) as usize).cloned().unwrap_or_default(),
         None => number(*at),
     };
@@ -113,10 +113,10 @@ fn draw_track<B: DrawingBackend>(
 ) -> Result<(), DrawingAreaErrorKind<B::ErrorType>> {
     let begin = steps.first().map_or(0.0, |(at, _)| *at);
     let end = steps.last().map_or(1.0, |(at, _)| *at);
-    let width = (end - begin) / STRETCHES as f64;
-    let heights = means(steps, STRETCHES);
+    let width = (end - begin) / TRACK_BINS as f64;
+    let heights = means(steps, TRACK_BINS);
     let most = heights.iter().copied().fold(0.0, f64::max);
-    // A stretch is level: it begins and ends at its height.
+    // A bin is level: it begins and ends at its height.
     let outline = heights.iter().enumerate().flat_map(|(index, height)| {
         let from = begin + index as f64 * width;
         [(from, *height), (from + width, *height)]
@@ -173,7 +173,7 @@ mod tests {
     }
 
     #[test]
-    fn png_shows_bars_and_letters() {
+    fn png_shows_bars_and_text() {
         for chart in charts() {
             let bytes = png(&chart).unwrap();
             let mut reader = png::Decoder::new(std::io::Cursor::new(bytes)).read_info().unwrap();
@@ -182,7 +182,7 @@ mod tests {
             assert_eq!((reader.info().width, reader.info().height), SIZE);
             let is_blue = |pixel: &&[u8]| pixel[2] > 150 && pixel[0] < 60;
             assert!(pixels.chunks(3).filter(is_blue).count() > 1_000, "{:?}", chart.data);
-            // The title stands at the top, in black.
+            // The title is at the top, in black.
             let title = &pixels[..SIZE.0 as usize * 3 * 40];
             assert!(title.chunks(3).filter(|pixel| pixel[0] < 80).count() > 50, "{:?}", chart.data);
         }

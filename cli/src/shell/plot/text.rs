@@ -8,7 +8,7 @@ use super::chart::{Chart, Data, means};
 const TRACK_LINES: usize = 10;
 /// The most characters of a label.
 const LABEL_WIDTH_MAX: usize = 30;
-/// The greatest width of a chart; a wider one would say no more.
+/// The greatest width of a chart; a wider one would show no more.
 const WIDTH_MAX: usize = 100;
 /// Parts of a character's width, and of its height.
 const EIGHTHS: [[char; 9]; 2] =
@@ -34,7 +34,7 @@ pub(super) fn draw(chart: &Chart, width: usize) -> String {
     format!("{}\n{}", chart.title, body.trim_end())
 }
 
-/// Draws each bar on a line, with its label before and its number behind.
+/// Draws each bar on a line, with its label before and its number after it.
 fn horizontal(bars: &[(String, f64)], width: usize) -> String {
     let labels: Vec<String> =
         bars.iter().map(|(label, _)| label.chars().take(LABEL_WIDTH_MAX).collect()).collect();

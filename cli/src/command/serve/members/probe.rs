@@ -21,7 +21,7 @@ pub(super) enum State {
     Unreachable,
     /// The member has no data, and waits for a cluster.
     Empty,
-    /// The member accepts connections, and does not say that it is empty.
+    /// The member accepts connections, and does not report that it is empty.
     Running,
 }
 

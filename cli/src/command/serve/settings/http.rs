@@ -17,7 +17,7 @@ pub struct Http {
     pub tls: Option<(PathBuf, PathBuf)>,
     /// Whether requests need a token.
     pub authentication: bool,
-    /// Origins whose web pages may ask, besides the server's own.
+    /// Origins whose web pages may send requests, besides the server's own.
     pub origins: Vec<Origin>,
     /// The limits of connections.
     pub limits: Limits,
@@ -51,7 +51,7 @@ pub(super) struct HttpLimits {
 impl HttpLimits {
     /// Returns the limits, with defaults for those that the file leaves out.
     pub(super) fn limits(&self) -> Limits {
-        let time = |said: Option<u64>, default| said.map_or(default, Duration::from_millis);
+        let time = |configured: Option<u64>, default| configured.map_or(default, Duration::from_millis);
         let default = Limits::default();
         Limits {
             connections_max: self.connections_max.unwrap_or(default.connections_max),
@@ -77,8 +77,8 @@ pub(super) fn settings(
     listens: SocketAddr,
     insecure: bool,
 ) -> Result<Option<Http>, SettingsError> {
-    let said = |text: &Option<String>| text.clone().filter(|text| !text.trim().is_empty());
-    let text = said(&arguments.http).or_else(|| file.http.clone());
+    let configured = |text: &Option<String>| text.clone().filter(|text| !text.trim().is_empty());
+    let text = configured(&arguments.http).or_else(|| file.http.clone());
     let Some((address, resolved)) = http_address(text.as_deref(), listens)? else { return Ok(None) };
     let path = |flag: &Option<PathBuf>, in_file: &Option<PathBuf>| {
         flag.clone().filter(|path| !path.as_os_str().is_empty()).or_else(|| in_file.clone())
@@ -114,12 +114,12 @@ pub(super) fn settings(
 /// Returns the address for HTTP with all that it resolves to: the given one, or that of `listens` with
 /// another port.
 fn http_address(
-    said: Option<&str>,
+    configured: Option<&str>,
     listens: SocketAddr,
 ) -> Result<Option<(SocketAddr, Vec<SocketAddr>)>, SettingsError> {
     /// The distance from the port for nodes to that for HTTP.
     const PORTS: u16 = 80;
-    match said {
+    match configured {
         Some("off") => Ok(None),
         Some(address) => {
             let resolved = resolve(address)?;

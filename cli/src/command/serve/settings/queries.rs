@@ -40,7 +40,7 @@ impl From<Scalar> for String {
     }
 }
 
-/// Returns half of the memory that this process may have; `None` where the system does not say.
+/// Returns half of the memory that this process may have; `None` where the system does not report it.
 pub(crate) fn half_of_memory() -> Option<u64> {
     machine_memory().into_iter().chain(cgroup_memory_bytes()).min().map(|bytes| bytes / 2)
 }
@@ -74,14 +74,14 @@ pub(super) fn config(
         memory_bytes_max: usize::try_from(memory).unwrap_or(usize::MAX),
         ..Config::default().executor
     };
-    let texts = |settings: SessionSettings| {
+    let to_strings = |settings: SessionSettings| {
         settings.into_iter().map(|(name, value)| (name, value.into())).collect::<BTreeMap<String, String>>()
     };
     Config {
         admission,
         executor,
-        settings: texts(settings),
-        users: users.into_iter().map(|(user, settings)| (user, texts(settings))).collect(),
+        settings: to_strings(settings),
+        users: users.into_iter().map(|(user, settings)| (user, to_strings(settings))).collect(),
         ..Config::default()
     }
 }

@@ -3,12 +3,12 @@
 use crate::error::Error;
 
 /// A value that belongs to threads of the process that made it. In a child, using or dropping it could wait for ever.
-pub(crate) struct OfProcess<T> {
+pub(crate) struct ProcessLocal<T> {
     process: u32,
     value: Option<T>,
 }
 
-impl<T> OfProcess<T> {
+impl<T> ProcessLocal<T> {
     pub(crate) fn new(value: T) -> Self {
         Self { process: std::process::id(), value: Some(value) }
     }
@@ -26,7 +26,7 @@ fn inherited() -> Error {
     Error::new("interface", "these rows belong to the process before the fork; run the query again")
 }
 
-impl<T> Drop for OfProcess<T> {
+impl<T> Drop for ProcessLocal<T> {
     fn drop(&mut self) {
         if self.process != std::process::id() {
             std::mem::forget(self.value.take());

@@ -3,12 +3,12 @@
 use std::io::{self, Write};
 
 /// The text printed in place of a control character.
-const STAND_IN: &[u8] = "·".as_bytes();
+const REPLACEMENT: &[u8] = "·".as_bytes();
 /// First byte of the control characters U+0080 to U+009F, and of other characters.
 const LEAD: u8 = 0xc2;
 
 /// Passes UTF-8 on, and of its control characters only line feeds and tabs.
-pub(super) struct Harmless<W> {
+pub(super) struct ControlFilter<W> {
     output: W,
     /// Whether the output is a terminal; a file gets the text as it is.
     is_terminal: bool,
@@ -16,13 +16,13 @@ pub(super) struct Harmless<W> {
     has_lead: bool,
 }
 
-impl<W: Write> Harmless<W> {
+impl<W: Write> ControlFilter<W> {
     pub(super) const fn new(output: W, is_terminal: bool) -> Self {
         Self { output, is_terminal, has_lead: false }
     }
 }
 
-impl<W: Write> Write for Harmless<W> {
+impl<W: Write> Write for ControlFilter<W> {
     fn write(&mut self, new: &[u8]) -> io::Result<usize> {
         if !self.is_terminal {
             return self.output.write(new);
@@ -30,7 +30,7 @@ impl<W: Write> Write for Harmless<W> {
         let mut plain = Vec::with_capacity(new.len() + 1);
         for &byte in new {
             match byte {
-                0x80..=0x9f if self.has_lead => plain.extend_from_slice(STAND_IN),
+                0x80..=0x9f if self.has_lead => plain.extend_from_slice(REPLACEMENT),
                 _ => {
                     if self.has_lead {
                         plain.push(LEAD);
@@ -38,7 +38,7 @@ impl<W: Write> Write for Harmless<W> {
                     match byte {
                         LEAD => {}
                         b'\n' | b'\t' => plain.push(byte),
-                        _ if byte.is_ascii_control() => plain.extend_from_slice(STAND_IN),
+                        _ if byte.is_ascii_control() => plain.extend_from_slice(REPLACEMENT),
                         _ => plain.push(byte),
                     }
                 }
@@ -60,8 +60,8 @@ mod tests {
 
     fn shown(text: &str, piece: usize) -> String {
         let mut written = Vec::new();
-        let mut harmless = Harmless::new(&mut written, true);
-        text.as_bytes().chunks(piece).for_each(|piece| harmless.write_all(piece).unwrap());
+        let mut control_filter = ControlFilter::new(&mut written, true);
+        text.as_bytes().chunks(piece).for_each(|piece| control_filter.write_all(piece).unwrap());
         String::from_utf8(written).unwrap()
     }
 
