@@ -2,6 +2,7 @@
 
 use std::{str::FromStr, time::Duration};
 
+use genomdb_engine::duration;
 use serde_json::{Value, json};
 
 const NUMBER: &str = "number";
@@ -43,26 +44,18 @@ impl Parameter {
     }
 }
 
-/// Parses a time: seconds, or a number with `ms`, `s`, `m` or `h`.
+/// Parses a positive duration: seconds, or a number with `ms`, `s`, `m`, `min`, `h` or `d`.
 ///
 /// # Errors
 ///
 /// With a message, if the text is no time.
 pub fn parse_duration(text: &str) -> Result<Duration, String> {
     let text = text.trim();
-    let end =
-        text.find(|character: char| !character.is_ascii_digit() && character != '.').unwrap_or(text.len());
-    let (number, unit) = text.split_at(end);
-    let seconds = match unit.trim() {
-        "ms" => 1e-3,
-        "" | "s" => 1.0,
-        "m" | "min" => 60.0,
-        "h" => 3600.0,
-        _ => return Err(format!("unknown time unit `{unit}`; the units are ms, s, m and h")),
-    };
-    let duration =
-        number.parse().ok().and_then(|number: f64| Duration::try_from_secs_f64(number * seconds).ok());
-    duration
+    let unit = text.trim_start_matches(|character: char| character.is_ascii_digit() || character == '.');
+    if duration::parse(&format!("1{unit}")).is_none() {
+        return Err(format!("unknown time unit `{unit}`; the units are ms, s, m, h and d"));
+    }
+    duration::parse(text)
         .filter(|duration| !duration.is_zero())
         .ok_or_else(|| format!("`{text}` is not a positive duration"))
 }
@@ -97,7 +90,8 @@ mod tests {
         assert_eq!(ms("250ms"), Some(250));
         assert_eq!(ms("2m"), Some(120_000));
         assert_eq!(ms("1h"), Some(3_600_000));
-        for wrong in ["", "0", "-1", "x", "1d", "1.2.3", "99999999999999999999999h"] {
+        assert_eq!(ms("1d"), Some(86_400_000));
+        for wrong in ["", "0", "-1", "x", "1y", "1.2.3", "99999999999999999999999h"] {
             assert_eq!(ms(wrong), None, "{wrong}");
         }
     }

@@ -3,7 +3,7 @@
 use std::{path::PathBuf, time::Duration};
 
 use clap::{Args, Subcommand};
-use genomdb_engine::Role;
+use genomdb_engine::{Role, duration};
 
 use super::Data;
 #[expect(deprecated)]
@@ -95,16 +95,11 @@ pub struct Revoke {
     pub name: String,
 }
 
-/// Parses a number of days, hours, minutes or seconds.
+/// Parses a positive duration with a unit.
 fn lifetime(text: &str) -> Result<Duration, String> {
-    const UNITS: [(char, u64); 4] = [('d', 86_400), ('h', 3600), ('m', 60), ('s', 1)];
-    let seconds = UNITS.into_iter().find_map(|(unit, seconds)| {
-        let number: u64 = text.strip_suffix(unit)?.parse().ok()?;
-        number.checked_mul(seconds).filter(|seconds| *seconds > 0)
-    });
-    let seconds =
-        seconds.ok_or_else(|| "a duration is a number and a unit: 30d, 12h, 15m or 90s".to_owned())?;
-    Ok(Duration::from_secs(seconds))
+    duration::parse(text)
+        .filter(|duration| !duration.is_zero() && text.ends_with(char::is_alphabetic))
+        .ok_or_else(|| "a duration is a number and a unit: 30d, 12h, 15m or 90s".to_owned())
 }
 
 pub(crate) const EXAMPLES: &str = "\
@@ -127,7 +122,7 @@ mod tests {
         for (text, seconds) in [("30d", Some(2_592_000)), ("12h", Some(43_200)), ("15m", Some(900))] {
             assert_eq!(lifetime(text).ok(), seconds.map(Duration::from_secs), "{text}");
         }
-        for text in ["", "d", "30", "0s", "-1d", "1w", "99999999999999999999d", "300000000000000d"] {
+        for text in ["", "d", "30", "0s", "-1d", "1y", "99999999999999999999d", "300000000000000d"] {
             assert!(lifetime(text).is_err(), "{text}");
         }
     }
