@@ -19,7 +19,7 @@ use futures::TryStreamExt as _;
 use genomdb_engine::{
     CancelToken, Config, Context, LoadRequest, Node, Observer, Principal, QueryError, Session, Silent,
     Statement, StatementResult,
-    output::{Format, writer},
+    output::{ResultFormat, writer},
 };
 use sqllogictest::{
     DB, DBOutput, DefaultColumnType, Runner, default_column_validator, default_normalizer, default_validator,
@@ -69,7 +69,7 @@ impl Connection {
             StatementResult::Rows(rows) => rows,
         };
         let mut printed = Vec::new();
-        let mut table = writer(Format::Table, rows.schema(), &mut printed).unwrap();
+        let mut table = writer(ResultFormat::Table, rows.schema(), &mut printed).unwrap();
         let types = vec![DefaultColumnType::Any; rows.schema().fields().len()];
         let batches: Vec<_> = rows.try_collect().await.map_err(|error| Refusal(error.to_string()))?;
         batches.iter().for_each(|batch| table.write(batch).unwrap());

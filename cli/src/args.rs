@@ -24,7 +24,7 @@ use clap::{
     ArgMatches, Args, Parser, Subcommand,
     builder::{PossibleValue, PossibleValuesParser, TypedValueParser},
 };
-use genomdb_engine::output::Format;
+use genomdb_engine::output::ResultFormat;
 
 pub use export::Export;
 pub(crate) use export::ExportArgs;
@@ -37,7 +37,7 @@ pub(crate) use view::ViewArgs;
 
 use self::encryption::KeySource;
 #[expect(deprecated)]
-pub use crate::compat::{Asking, Command, Genomdb, Gql, Load};
+pub use crate::compat::{Asking, Command, Genomdb, Gql, Load, Query};
 use crate::connection::{ConnectionArgs, OpenMode};
 
 /// Loads genomic files into tables, and queries them in GQL (SQL plus genomics).
@@ -173,8 +173,8 @@ pub struct Data {
 }
 
 /// Returns a parser of format names.
-pub(crate) fn format_parser() -> impl TypedValueParser<Value = Format> {
-    let names = Format::ALL.map(|format| PossibleValue::new(format.name()).help(format.description()));
+pub(crate) fn format_parser() -> impl TypedValueParser<Value = ResultFormat> {
+    let names = ResultFormat::ALL.map(|format| PossibleValue::new(format.name()).help(format.description()));
     PossibleValuesParser::new(names).try_map(|name| name.parse())
 }
 
@@ -215,32 +215,25 @@ impl ReadOnlyFlag {
 /// All arguments of `genomdb query`.
 #[derive(Args, Debug)]
 pub(crate) struct QueryArgs {
+    /// One or more GQL statements, separated by `;`.
+    #[arg(value_name = "GQL")]
+    pub(crate) text: String,
+    /// Format of the result; by default a table on a terminal, and TSV in a pipe.
+    #[arg(long, short = 'F', value_name = "FORMAT", value_parser = format_parser(), ignore_case = true)]
+    pub(crate) format: Option<ResultFormat>,
+    /// Write the result into a file instead of standard output.
+    #[arg(long, short, value_name = "FILE")]
+    pub(crate) output: Option<PathBuf>,
+    /// The parameters and the time limit of statements.
     #[command(flatten)]
-    pub(crate) query: Query,
+    pub(crate) statement: StatementArgs,
+    /// The location of the data.
+    #[command(flatten)]
+    pub(crate) connection: ConnectionArgs,
     #[command(flatten)]
     pub(crate) header: HeaderFlag,
     #[command(flatten)]
     pub(crate) read_only: ReadOnlyFlag,
-}
-
-/// The statements of `genomdb query`, and their output.
-#[derive(Args, Clone, Debug)]
-pub struct Query {
-    /// One or more GQL statements, separated by `;`.
-    #[arg(value_name = "GQL")]
-    pub text: String,
-    /// Format of the result; by default a table on a terminal, and TSV in a pipe.
-    #[arg(long, short = 'F', value_name = "FORMAT", value_parser = format_parser(), ignore_case = true)]
-    pub format: Option<Format>,
-    /// Write the result into a file instead of standard output.
-    #[arg(long, short, value_name = "FILE")]
-    pub output: Option<PathBuf>,
-    /// The parameters and the time limit of statements.
-    #[command(flatten)]
-    pub asking: StatementArgs,
-    /// The location of the data.
-    #[command(flatten)]
-    pub reach: ConnectionArgs,
 }
 
 /// Runs GQL statements from a prompt, a file or a pipe.
@@ -255,7 +248,7 @@ pub(crate) struct GqlArgs {
     pub(crate) file: Vec<PathBuf>,
     /// Format of the results.
     #[arg(long, short = 'F', value_name = "FORMAT", value_parser = format_parser(), ignore_case = true)]
-    pub(crate) format: Option<Format>,
+    pub(crate) format: Option<ResultFormat>,
     /// Write results into a file instead of standard output.
     #[arg(long, short, value_name = "FILE")]
     pub(crate) output: Option<PathBuf>,

@@ -18,7 +18,7 @@ use std::{
 use arrow::{array::RecordBatch, datatypes::SchemaRef};
 use genomdb_engine::{
     Statement, is_of_records,
-    output::{self, Format, OutputError, ResultFile},
+    output::{OutputError, ResultFile, ResultFormat},
 };
 use tokio::signal::unix::{Signal, SignalKind, signal};
 
@@ -26,6 +26,8 @@ pub use self::{
     error::RunError,
     style::{Expanded, Style},
 };
+#[expect(deprecated)]
+pub use crate::compat::{Printer, Style};
 
 use self::{
     control_filter::ControlFilter,
@@ -40,7 +42,6 @@ use crate::{
     last_result::LastResult,
     pager::Paged,
     progress_line::ProgressLine,
-    script::Context,
 };
 
 /// Bytes gathered before they are written, so that a million short rows are not a million system calls.
@@ -56,7 +57,8 @@ enum Target {
 }
 
 /// Writes the results of statements.
-pub struct Printer {
+#[doc(hidden)]
+pub struct ResultPrinter {
     /// How results are written.
     pub style: Style,
     target: Target,
@@ -81,8 +83,8 @@ pub struct Before {
     has_failure: bool,
 }
 
-impl Printer {
-    /// Creates a printer for a file or standard output. The file is there after [`Printer::finish`], and not
+impl ResultPrinter {
+    /// Creates a printer for a file or standard output. The file is there after [`ResultPrinter::finish`], and not
     /// before.
     ///
     /// # Errors
@@ -106,9 +108,9 @@ impl Printer {
 
     /// Tells the printer that `text` is all that is to run for the file at `path`. A single query then writes a BED
     /// as COPY does, with the lines and the header of whole features.
-    pub fn expect_only(&mut self, text: &str, _: &Context, path: Option<&Path>) {
+    pub fn expect_only(&mut self, text: &str, path: Option<&Path>) {
         let is_bed = self.style.format.is_none()
-            && matches!(&self.target, Target::File(file) if file.format() == Some(Format::Bed));
+            && matches!(&self.target, Target::File(file) if file.result_format() == Some(ResultFormat::Bed));
         if let Some(path) = path.filter(|_| is_bed)
             && Statement::parse(text).is_ok_and(|only| only.query().is_some())
         {
@@ -136,7 +138,7 @@ impl Printer {
         self.is_on_terminal().then(|| usize::from(screen().0))
     }
 
-    /// Writes the following results into a file, until [`Printer::restore`].
+    /// Writes the following results into a file, until [`ResultPrinter::restore`].
     ///
     /// # Errors
     ///
@@ -151,7 +153,7 @@ impl Printer {
         })
     }
 
-    /// Hides the following results until [`Printer::restore`]; the last one is kept all the same.
+    /// Hides the following results until [`ResultPrinter::restore`]; the last one is kept all the same.
     pub const fn hide(&mut self) -> Before {
         Before {
             target: std::mem::replace(&mut self.target, Target::Nowhere),
@@ -188,7 +190,7 @@ impl Printer {
         if self.style.format.is_none() && is_of_records(path) {
             return Ok(Target::Records(path.to_owned(), false));
         }
-        Ok(Target::File(Box::new(ResultFile::create(path, self.style.format)?)))
+        Ok(Target::File(Box::new(ResultFile::new(path, self.style.format)?)))
     }
 
     /// Finishes the target: a file gets its name. The following results are written on standard output.
@@ -235,14 +237,19 @@ impl Printer {
     }
 
     /// Returns the format of the next result.
-    pub fn format(&self) -> Format {
+    pub fn format(&self) -> ResultFormat {
+        self.format_in(&self.style)
+    }
+
+    pub(crate) fn format_in(&self, style: &OutputStyle) -> ResultFormat {
         let named = match &self.target {
-            Target::File(file) => file.format(),
+            Target::File(file) => file.result_format(),
             Target::Standard | Target::Records(..) | Target::Nowhere => None,
         };
-        let default = if self.is_on_terminal() && self.has_header { Format::Table } else { Format::Tsv };
-        match self.style.format.or(named).or(self.style.format_usual).unwrap_or(default) {
-            Format::Table if self.style.expanded == Expanded::On => Format::Vertical,
+        let default =
+            if self.is_on_terminal() && self.has_header { ResultFormat::Table } else { ResultFormat::Tsv };
+        match style.format.or(named).or(style.format_usual).unwrap_or(default) {
+            ResultFormat::Table if style.expanded == Expanded::On => ResultFormat::Vertical,
             format => format,
         }
     }
@@ -251,7 +258,7 @@ impl Printer {
     ///
     /// # Errors
     ///
-    /// As [`Printer::print`].
+    /// As [`ResultPrinter::print`].
     pub async fn execute(
         &mut self,
         connection: &Connection,
@@ -280,7 +287,7 @@ impl Printer {
         }
         self.sent = request.statement.sent_format();
         if self.sent.is_some() {
-            let style = Style { format: Some(Format::Bytes), ..self.style.clone() };
+            let style = Style { format: Some(ResultFormat::Bytes), ..self.style.clone() };
             let style = std::mem::replace(&mut self.style, style);
             let printed = self.print(connection.execute(request)).await;
             (self.style, self.sent) = (style, None);
@@ -346,12 +353,14 @@ impl Printer {
         interrupts: &mut Signal,
     ) -> Result<Completeness, RunError> {
         let format = self.format();
-        output::check(format, schema)?;
+        format.check(schema)?;
         self.begin_result(format)?;
         let mut last = self.keeps_last.then(|| LastResult::new(schema.clone()));
         // An empty line of TSV is a row to the tools of a pipe.
         let checked = Some(format).filter(|format| {
-            *format != Format::Tsv || schema.fields().len() > 1 || matches!(self.target, Target::File(_))
+            *format != ResultFormat::Tsv
+                || schema.fields().len() > 1
+                || matches!(self.target, Target::File(_))
         });
         let header = if self.has_header {
             Header::Over
@@ -392,7 +401,7 @@ impl Printer {
     /// Writes a result on the terminal, where its reader may leave before its end.
     async fn print_on_screen(
         &self,
-        format: Format,
+        format: ResultFormat,
         schema: &SchemaRef,
         copying: &mut RowCopier<'_>,
     ) -> Result<Completeness, RunError> {
@@ -401,7 +410,7 @@ impl Printer {
         let mut writer =
             screen_writer(&self.style, format, schema, HeaderSkipper(copying.header, &mut lines))?;
         // The progress line would run into rows that are written at once.
-        let waits = format == Format::Table && self.style.rows_max.is_some();
+        let waits = format == ResultFormat::Table && self.style.rows_max.is_some();
         if !waits {
             copying.line.end();
         }
@@ -438,7 +447,7 @@ impl Printer {
     /// If the result cannot be written.
     pub fn show(&mut self, schema: &SchemaRef, batches: &[RecordBatch]) -> Result<(), RunError> {
         let format = self.format();
-        output::check(format, schema)?;
+        format.check(schema)?;
         self.begin_result(format)?;
         if matches!(self.target, Target::Nowhere) {
             return Ok(());
@@ -447,9 +456,9 @@ impl Printer {
         let mut paged = if is_on_terminal { self.paged() } else { Paged::new(None) };
         let mut lines = Lines::new(ControlFilter::new(&mut paged, is_on_terminal));
         let mut writer = match &mut self.target {
-            Target::File(file) => output::writer(format, schema.clone(), &mut **file)?,
+            Target::File(file) => format.writer(schema.clone(), &mut **file)?,
             _ if is_on_terminal => screen_writer(&self.style, format, schema, &mut lines)?,
-            _ => output::writer(format, schema.clone(), &mut lines)?,
+            _ => format.writer(schema.clone(), &mut lines)?,
         };
         batches.iter().try_for_each(|batch| writer.write(batch))?;
         writer.finish()?;
@@ -458,7 +467,7 @@ impl Printer {
         Ok(())
     }
 
-    fn begin_result(&mut self, format: Format) -> Result<(), RunError> {
+    fn begin_result(&mut self, format: ResultFormat) -> Result<(), RunError> {
         if let Target::File(file) = &mut self.target {
             file.keep()?;
         }
@@ -475,7 +484,8 @@ impl Printer {
             ));
         }
         // On a terminal, prompts and boxes separate the results.
-        let needs_line = matches!(format, Format::Table | Format::Markdown) && !self.is_on_terminal();
+        let needs_line =
+            matches!(format, ResultFormat::Table | ResultFormat::Markdown) && !self.is_on_terminal();
         if self.results > 0 && needs_line {
             match &mut self.target {
                 Target::Standard => writeln!(io::stdout())?,

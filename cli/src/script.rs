@@ -13,11 +13,11 @@ use genomdb_engine::{Statement, script_text};
 pub use parameters::bind;
 
 #[expect(deprecated)]
-pub use crate::compat::questions;
+pub use crate::compat::{questions, run_script as run};
 use crate::{
     args::{Parameter, StatementArgs},
     connection::{Connection, Failure, QueryRequest},
-    printer::{Printer, RunError},
+    printer::{ResultPrinter, RunError},
 };
 
 /// The parameters and the timeout of each statement.
@@ -67,9 +67,9 @@ fn text_of(bytes: &[u8]) -> io::Result<String> {
 /// # Errors
 ///
 /// If the text cannot be parsed (then nothing runs), or a statement fails.
-pub async fn run(
+pub(crate) async fn execute(
     connection: &Connection,
-    printer: &mut Printer,
+    printer: &mut ResultPrinter,
     text: &str,
     context: &Context,
 ) -> Result<(), RunError> {

@@ -34,7 +34,7 @@ use crate::{
     args::GqlArgs,
     connection::{self, Connection},
     exit,
-    printer::{Printer, RunError, Style},
+    printer::{OutputStyle, ResultPrinter, RunError},
     script::Context,
 };
 
@@ -57,7 +57,7 @@ pub(crate) fn execute(arguments: &GqlArgs) -> Result<ExitCode, ExitCode> {
     let target = arguments.connection.target(&file.connection()).map_err(exit::failing(exit::USAGE))?;
     let scripts = inputs::read(arguments).map_err(usage)?;
     let mode = if scripts.is_some() { Mode::Script { bail: arguments.bail } } else { Mode::Prompt };
-    let style = Style {
+    let style = OutputStyle {
         format: arguments.format,
         format_usual: style.format,
         has_pager: style.has_pager && mode == Mode::Prompt,
@@ -66,9 +66,10 @@ pub(crate) fn execute(arguments: &GqlArgs) -> Result<ExitCode, ExitCode> {
     };
     let mut context = Context::from(&arguments.statement);
     context.timeout = context.timeout.or(timeout);
-    let mut printer = Printer::new(style, arguments.output.as_deref()).map_err(|error| error.report())?;
+    let mut printer =
+        ResultPrinter::new(style, arguments.output.as_deref()).map_err(|error| error.report())?;
     if let Some([text]) = scripts.as_deref() {
-        printer.expect_only(text, &context, arguments.output.as_deref());
+        printer.expect_only(text, arguments.output.as_deref());
     }
     printer.has_header = !arguments.header.no_header;
     printer.keep_last();

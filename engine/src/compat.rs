@@ -2,6 +2,8 @@
 
 #![allow(deprecated, reason = "they take the released types of other crates")]
 
+pub(crate) mod output;
+
 use std::path::{Path, PathBuf};
 
 use arrow::array::RecordBatch;

@@ -7,6 +7,7 @@ mod delimited;
 mod dialect;
 mod feather;
 mod file_name;
+mod format;
 mod heading;
 mod json;
 mod loss;
@@ -25,14 +26,13 @@ mod text;
 mod vertical;
 mod xlsx;
 
-use std::{io::Write, str::FromStr, sync::Arc};
+use std::{io::Write, sync::Arc};
 
 use arrow::{
     array::{RecordBatch, RecordBatchOptions},
     datatypes::{Schema, SchemaRef},
     error::ArrowError,
     ipc::writer::StreamWriter,
-    json::writer::{JsonArray, LineDelimited},
 };
 use genomdb_planner::distinguish;
 use parquet::{
@@ -43,173 +43,19 @@ use parquet::{
 };
 
 pub(crate) use delimited::writer_of_dialect;
-use delimited::{Cells, DelimitedWriter};
 pub(crate) use dialect::Dialect;
 pub(crate) use file_name::extension;
-pub use file_name::{FileFormat, FileNameError};
+pub use file_name::{FileNameError, ResultFileFormat};
+pub use format::ResultFormat;
 pub use heading::heading;
-use json::Integers;
 use portable::Limits;
 pub use portable::with_distinct_dictionaries;
 pub(crate) use report::ReportWriter;
 pub use result_file::{ResultFile, ResultFileError};
-use sequences::SequenceWriter;
 pub use terminal::{Screen, ScreenWriter};
 
-/// The formats in which a result can be written.
-#[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub enum Format {
-    /// Aligned columns for people.
-    Table,
-    /// One line for each value.
-    Vertical,
-    /// A table in Markdown.
-    Markdown,
-    /// Comma-separated values with a header line (RFC 4180).
-    Csv,
-    /// CSV with all strings in quotes, so that a missing value is not an empty string.
-    CsvQuoted,
-    /// CSV for programs that compute strings which look like formulas.
-    Spreadsheet,
-    /// Tab-separated values with a header line; nothing is quoted.
-    Tsv,
-    /// One JSON array of objects.
-    Json,
-    /// JSON with integers of 64 bits as strings, for programs that read numbers as doubles.
-    JsonQuoted,
-    /// One JSON object a line.
-    Ndjson,
-    /// JSON lines with integers of 64 bits as strings.
-    NdjsonQuoted,
-    /// An Arrow IPC stream.
-    Arrow,
-    /// An Apache Parquet file, compressed by zstd.
-    Parquet,
-    /// SAM lines, of rows with all fields of an alignment.
-    Sam,
-    /// BED lines, of rows with coordinates.
-    Bed,
-    /// FASTA, of rows with sequences.
-    Fasta,
-    /// FASTQ, of rows with sequences and qualities.
-    Fastq,
-    /// A sheet for Excel.
-    Xlsx,
-    /// The bytes of a file that a statement sends to its client; no other rows have this format.
-    Bytes,
-    /// An Arrow IPC file.
-    Feather,
-}
-
-impl Format {
-    /// Returns whether the format is text, which ends in a line feed.
-    pub const fn is_text(self) -> bool {
-        !matches!(self, Self::Arrow | Self::Feather | Self::Parquet | Self::Xlsx | Self::Bytes)
-    }
-
-    /// All formats that a client can choose.
-    pub const ALL: [Self; 19] = [
-        Self::Table,
-        Self::Vertical,
-        Self::Markdown,
-        Self::Csv,
-        Self::CsvQuoted,
-        Self::Spreadsheet,
-        Self::Tsv,
-        Self::Json,
-        Self::JsonQuoted,
-        Self::Ndjson,
-        Self::NdjsonQuoted,
-        Self::Arrow,
-        Self::Parquet,
-        Self::Sam,
-        Self::Bed,
-        Self::Fasta,
-        Self::Fastq,
-        Self::Xlsx,
-        Self::Feather,
-    ];
-
-    /// Returns the name of the format.
-    pub const fn name(self) -> &'static str {
-        match self {
-            Self::Table => "table",
-            Self::Vertical => "vertical",
-            Self::Markdown => "markdown",
-            Self::Csv => "csv",
-            Self::CsvQuoted => "csv-quoted",
-            Self::Spreadsheet => "spreadsheet",
-            Self::Tsv => "tsv",
-            Self::Json => "json",
-            Self::JsonQuoted => "json-quoted",
-            Self::Ndjson => "ndjson",
-            Self::NdjsonQuoted => "ndjson-quoted",
-            Self::Arrow => "arrow",
-            Self::Parquet => "parquet",
-            Self::Sam => "sam",
-            Self::Bed => "bed",
-            Self::Fasta => "fasta",
-            Self::Fastq => "fastq",
-            Self::Xlsx => "xlsx",
-            Self::Bytes => "bytes",
-            Self::Feather => "feather",
-        }
-    }
-
-    /// Returns the setting, name and value, that a query needs so that the format loses nothing; most need
-    /// none.
-    pub const fn setting(self) -> Option<(&'static str, &'static str)> {
-        match self {
-            Self::Sam => Some(sam::SETTING),
-            _ => None,
-        }
-    }
-
-    /// Returns a short description of the format.
-    pub const fn description(self) -> &'static str {
-        match self {
-            Self::Table => "Aligned columns for people",
-            Self::Vertical => "One value per line, for wide rows",
-            Self::Markdown => "A table in Markdown",
-            Self::Csv => "Comma-separated values with a header line (RFC 4180)",
-            Self::CsvQuoted => "CSV with all strings quoted, so that NULL differs from an empty string",
-            Self::Spreadsheet => "CSV in which strings that look like formulas begin with an apostrophe",
-            Self::Tsv => "Tab-separated values with a header line; nothing is quoted",
-            Self::Json => "One JSON array of objects",
-            Self::JsonQuoted => {
-                "JSON with 64-bit integers as strings, for programs that read numbers as doubles"
-            }
-            Self::Ndjson => "One JSON object per line",
-            Self::NdjsonQuoted => "JSON lines with 64-bit integers as strings",
-            Self::Arrow => "An Arrow IPC stream",
-            Self::Feather => "An Arrow IPC file, for `read_feather` of pandas and `read_ipc` of polars",
-            Self::Parquet => "An Apache Parquet file, compressed by zstd",
-            Self::Sam => "SAM lines without a header, of rows with all fields of an alignment",
-            Self::Bed => "BED, of rows with `chrom`, `start` and `end`; the other columns follow",
-            Self::Fasta => "FASTA, of rows with `seq` and `name` or `qname`",
-            Self::Fastq => "FASTQ, of rows with `seq`, `qual` and `name` or `qname`",
-            Self::Xlsx => "An Excel worksheet of at most 1,048,575 rows",
-            Self::Bytes => "The bytes of a file",
-        }
-    }
-}
-
-impl FromStr for Format {
-    type Err = String;
-
-    fn from_str(text: &str) -> Result<Self, Self::Err> {
-        let named = Self::ALL.into_iter().find(|format| format.name().eq_ignore_ascii_case(text));
-        named.ok_or_else(|| {
-            if text.eq_ignore_ascii_case("vcf") {
-                return "VCF is a file format, not a result format: use `--output FILE.vcf` or COPY … TO \
-                     'FILE.vcf'"
-                    .to_owned();
-            }
-            let names = Self::ALL.map(Self::name).join(", ");
-            format!("unknown format `{text}`; the formats are {names}")
-        })
-    }
-}
+#[expect(deprecated)]
+pub use crate::compat::output::{ResultFileFormat, ResultFormat, check, writer};
 
 /// An error of writing a result.
 #[derive(Debug, thiserror::Error)]
@@ -311,72 +157,6 @@ pub trait ResultWriter: Send {
     fn finish(self: Box<Self>) -> Result<(), OutputError>;
 }
 
-/// Creates the writer of a format, and writes the beginning of the result.
-///
-/// # Errors
-///
-/// If the output refuses the bytes, or the schema does not fit the format.
-pub fn writer<'a, W: Write + Send + 'a>(
-    format: Format,
-    schema: SchemaRef,
-    output: W,
-) -> Result<Box<dyn ResultWriter + 'a>, OutputError> {
-    boxed_writer(format, schema, Box::new(output))
-}
-
-/// Not generic, so that all formats are compiled once, and not for each type of output.
-fn boxed_writer<'a>(
-    format: Format,
-    schema: SchemaRef,
-    output: Box<dyn Write + Send + 'a>,
-) -> Result<Box<dyn ResultWriter + 'a>, OutputError> {
-    Ok(match format {
-        Format::Table => Box::new(table::TableWriter::new(schema, output)),
-        Format::Vertical => Box::new(vertical::VerticalWriter::new(&schema, output)),
-        Format::Markdown => Box::new(markdown::MarkdownWriter::new(&schema, output)?),
-        Format::Csv => Box::new(DelimitedWriter::new(&schema, output, Cells::Plain)?),
-        Format::CsvQuoted => Box::new(DelimitedWriter::new(&schema, output, Cells::Quoted)?),
-        Format::Spreadsheet => Box::new(DelimitedWriter::new(&schema, output, Cells::Guarded)?),
-        Format::Tsv => Box::new(DelimitedWriter::new(&schema, output, Cells::Tabbed)?),
-        Format::Json => Box::new(json::JsonWriter::<_, JsonArray>::new(&schema, output, Integers::Numbers)),
-        Format::JsonQuoted => {
-            Box::new(json::JsonWriter::<_, JsonArray>::new(&schema, output, Integers::Texts))
-        }
-        Format::Ndjson => {
-            Box::new(json::JsonWriter::<_, LineDelimited>::new(&schema, output, Integers::Numbers))
-        }
-        Format::NdjsonQuoted => {
-            Box::new(json::JsonWriter::<_, LineDelimited>::new(&schema, output, Integers::Texts))
-        }
-        Format::Arrow => Box::new(ArrowStream(StreamWriter::try_new(output, &schema)?)),
-        Format::Feather => Box::new(feather::FeatherWriter::new(&schema, output)?),
-        Format::Sam => Box::new(sam::SamWriter::new(&schema, output)?),
-        Format::Bed => Box::new(bed::BedWriter::new(&schema, output)?),
-        Format::Fasta => Box::new(SequenceWriter::new(&schema, output, false)?),
-        Format::Fastq => Box::new(SequenceWriter::new(&schema, output, true)?),
-        Format::Xlsx => Box::new(xlsx::XlsxWriter::new(&schema, output)?),
-        Format::Bytes => Box::new(bytes::BytesWriter(output)),
-        Format::Parquet => {
-            let compression = Compression::ZSTD(ZstdLevel::default());
-            let properties = WriterProperties::builder().set_compression(compression).build();
-            let schema = distinct(&schema);
-            let written =
-                Limits::KeysAndStructs.apply(&RecordBatch::new_empty(Arc::clone(&schema)))?.schema();
-            Box::new(Parquet(ArrowWriter::try_new(output, written, Some(properties))?, schema))
-        }
-    })
-}
-
-/// Tells whether rows of a schema can be written in a format.
-///
-/// # Errors
-///
-/// If they cannot; the error names what is missing.
-pub fn check(format: Format, schema: &SchemaRef) -> Result<(), OutputError> {
-    let mut writer = writer(format, Arc::clone(schema), std::io::sink())?;
-    writer.write(&RecordBatch::new_empty(Arc::clone(schema)))
-}
-
 /// Gives columns with the same name numbers: programs that read rows by name would see only one of them.
 fn distinct(schema: &SchemaRef) -> SchemaRef {
     let mut names: Vec<String> = schema.fields().iter().map(|field| field.name().clone()).collect();
@@ -406,6 +186,16 @@ impl<W: Write + Send> ResultWriter for ArrowStream<W> {
 }
 
 struct Parquet<W: Write + Send>(ArrowWriter<W>, SchemaRef);
+
+impl<W: Write + Send> Parquet<W> {
+    fn new(schema: &SchemaRef, output: W) -> Result<Self, OutputError> {
+        let properties =
+            WriterProperties::builder().set_compression(Compression::ZSTD(ZstdLevel::default())).build();
+        let schema = distinct(schema);
+        let written = Limits::KeysAndStructs.apply(&RecordBatch::new_empty(Arc::clone(&schema)))?.schema();
+        Ok(Self(ArrowWriter::try_new(output, written, Some(properties))?, schema))
+    }
+}
 
 impl<W: Write + Send> ResultWriter for Parquet<W> {
     fn write(&mut self, batch: &RecordBatch) -> Result<(), OutputError> {

@@ -2,26 +2,27 @@
 
 use std::{path::Path, process::ExitCode};
 
-use genomdb_engine::output::Format;
+use genomdb_engine::output::ResultFormat;
 
 #[expect(deprecated)]
 pub use crate::compat::run_query as run;
 use crate::{
-    args::{Query, QueryArgs},
+    args::QueryArgs,
     connection::{self, Connection, ConnectionArgs, Failure, OpenMode, Settings},
     exit,
-    printer::{Printer, RunError, Style},
+    printer::{OutputStyle, ResultPrinter, RunError},
     script::{self, Context},
 };
 
 /// Runs `genomdb query`.
-pub(crate) fn execute(QueryArgs { query, header, read_only }: &QueryArgs) -> ExitCode {
-    let (Query { text, format, output, reach, .. }, context) = (query, Context::from(&query.asking));
-    let prepare = |printer: &mut Printer| {
+pub(crate) fn execute(arguments: &QueryArgs) -> ExitCode {
+    let QueryArgs { text, format, output, statement, connection, header, read_only } = arguments;
+    let context = Context::from(statement);
+    let prepare = |printer: &mut ResultPrinter| {
         printer.has_header = !header.no_header;
-        printer.expect_only(text, &context, output.as_deref());
+        printer.expect_only(text, output.as_deref());
     };
-    run_with(reach, read_only.mode(), (*format, output.as_deref()), &context, prepare, async |_| {
+    run_with(connection, read_only.mode(), (*format, output.as_deref()), &context, prepare, async |_| {
         Ok(text.clone())
     })
 }
@@ -39,18 +40,18 @@ pub(super) fn run_made(
 fn run_with(
     flags: &ConnectionArgs,
     mode: OpenMode,
-    (format, output): (Option<Format>, Option<&Path>),
+    (format, output): (Option<ResultFormat>, Option<&Path>),
     context: &Context,
-    prepare: impl FnOnce(&mut Printer),
+    prepare: impl FnOnce(&mut ResultPrinter),
     make: impl AsyncFnOnce(&Connection) -> Result<String, Failure>,
 ) -> ExitCode {
     let target = match flags.target(&Settings::default()) {
         Ok(target) => target,
         Err(error) => return exit::fail(exit::USAGE, &error),
     };
-    let style = Style { format, ..Style::default() };
+    let style = OutputStyle { format, ..OutputStyle::default() };
     // The output is opened before the data: a file that cannot be written then fails at once.
-    let mut printer = match Printer::new(style, output) {
+    let mut printer = match ResultPrinter::new(style, output) {
         Ok(printer) => printer,
         Err(error) => return error.report(),
     };
@@ -60,7 +61,7 @@ fn run_with(
         Err(code) => return code,
     };
     let result = runtime.block_on(async {
-        let done = script::run(&connection, &mut printer, &make(&connection).await?, context).await;
+        let done = script::execute(&connection, &mut printer, &make(&connection).await?, context).await;
         if done.as_ref().err().is_none_or(RunError::is_broken_pipe) {
             connection.expect_no_transaction()?;
         }

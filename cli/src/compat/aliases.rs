@@ -11,7 +11,6 @@ use crate::{
         Connection, ConnectionArgs, ConnectionTarget, ConnectionTargetError, Embedded, Failure, QueryRequest,
         Running, Settings,
     },
-    printer::{Printer, RunError},
     script::{self, Context},
 };
 
@@ -62,25 +61,5 @@ impl Running {
     #[deprecated(note = "renamed to `warning_messages`")]
     pub fn warning_texts(&self) -> Vec<String> {
         self.warning_messages()
-    }
-}
-
-impl Printer {
-    /// The former name of [`Self::execute`].
-    #[deprecated(note = "renamed to `execute`")]
-    pub async fn answer(&mut self, connection: &Connection, request: QueryRequest) -> Result<(), RunError> {
-        self.execute(connection, request).await
-    }
-
-    /// The former name of [`Self::print_message`].
-    #[deprecated(note = "renamed to `print_message`")]
-    pub fn tell(&mut self, text: &str) -> Result<(), RunError> {
-        self.print_message(text)
-    }
-
-    /// The former name of [`Self::print_status`].
-    #[deprecated(note = "renamed to `print_status`")]
-    pub fn say(&mut self, message: &str) -> Result<(), RunError> {
-        self.print_status(message)
     }
 }

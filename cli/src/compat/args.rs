@@ -2,17 +2,17 @@
 
 use std::path::PathBuf;
 
-use clap::{Args, Parser, Subcommand, parser::ValueSource};
+use clap::{Args, Parser, Subcommand, builder::TypedValueParser, parser::ValueSource};
 use genomdb_engine::output::Format;
 use genomdb_formats::OnBadRecord;
 
 use super::{Cluster, Token};
 use crate::{
     args::{
-        Data, Export, GENOMDB_EXAMPLES, GQL_EXAMPLES, GqlArgs, HeaderFlag, LoadArgs, QUERY_EXAMPLES, Query,
+        Data, Export, GENOMDB_EXAMPLES, GQL_EXAMPLES, GqlArgs, HeaderFlag, LoadArgs, QUERY_EXAMPLES,
         StatementArgs, View, backup, cluster,
         encryption::{self, KeySource},
-        export, format_parser, kv, load, serve, token,
+        export, kv, load, serve, token,
     },
     connection::ConnectionArgs,
 };
@@ -182,6 +182,30 @@ impl From<Load> for LoadArgs {
     }
 }
 
+fn format_parser() -> impl TypedValueParser<Value = Format> {
+    crate::args::format_parser().try_map(|format| format.name().parse())
+}
+
+/// The statements of `genomdb query`, and their output.
+#[derive(Args, Clone, Debug)]
+pub struct Query {
+    /// One or more GQL statements, separated by `;`.
+    #[arg(value_name = "GQL")]
+    pub text: String,
+    /// Format of the result; by default a table on a terminal, and TSV in a pipe.
+    #[arg(long, short = 'F', value_name = "FORMAT", value_parser = format_parser(), ignore_case = true)]
+    pub format: Option<Format>,
+    /// Write the result into a file instead of standard output.
+    #[arg(long, short, value_name = "FILE")]
+    pub output: Option<PathBuf>,
+    /// The parameters and the time limit of statements.
+    #[command(flatten)]
+    pub asking: StatementArgs,
+    /// The location of the data.
+    #[command(flatten)]
+    pub reach: ConnectionArgs,
+}
+
 /// Runs GQL statements from a prompt, a file or a pipe.
 #[derive(Clone, Debug, Parser)]
 #[command(name = "gql", version = genomdb_engine::VERSION, after_help = GQL_EXAMPLES)]
@@ -247,7 +271,7 @@ impl Gql {
         Self {
             command,
             file,
-            format,
+            format: format.and_then(Format::released),
             output,
             bail,
             no_color,
@@ -265,7 +289,7 @@ impl From<Gql> for GqlArgs {
         Self {
             command,
             file,
-            format,
+            format: format.map(Format::current),
             output,
             bail,
             no_color,

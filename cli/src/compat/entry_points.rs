@@ -5,13 +5,13 @@ use std::{
     sync::atomic::{AtomicBool, Ordering},
 };
 
-use genomdb_engine::Config;
+use genomdb_engine::{Config, output::Format};
 use tokio::runtime::Runtime;
 
-use super::{Cluster, Gql, Load, Token};
+use super::{Cluster, Gql, Load, Query, Token};
 use crate::{
     args::{
-        Export, ExportArgs, HeaderFlag, Query, QueryArgs, ReadOnlyFlag, View, ViewArgs,
+        Export, ExportArgs, HeaderFlag, QueryArgs, ReadOnlyFlag, View, ViewArgs,
         backup::{Restore, RestoreArgs},
         serve::{Serve, ServeArgs},
     },
@@ -52,8 +52,9 @@ pub fn run_export(arguments: &Export) -> ExitCode {
 
 /// Runs `genomdb query`.
 pub fn run_query(arguments: &Query) -> ExitCode {
-    let header = HeaderFlag::default();
-    command::query::execute(&QueryArgs { query: arguments.clone(), header, read_only: read_only() })
+    let Query { text, format, output, asking: statement, reach: connection } = arguments.clone();
+    let (format, header, read_only) = (format.map(Format::current), HeaderFlag::default(), read_only());
+    command::query::execute(&QueryArgs { text, format, output, statement, connection, header, read_only })
 }
 
 /// Runs `genomdb serve`.

@@ -6,7 +6,7 @@ use arrow::{
     array::{AsArray as _, RecordBatch},
     datatypes::UInt64Type,
 };
-use genomdb_engine::output::{self, FileFormat, Format, OutputError, ResultFile, ResultFileError};
+use genomdb_engine::output::{OutputError, ResultFile, ResultFileError, ResultFileFormat, ResultFormat};
 
 /// A file that is being received. It appears whole with [`Download::finish`], or not at all.
 pub struct Download {
@@ -21,8 +21,8 @@ impl Download {
     ///
     /// If it cannot be written.
     pub fn create(path: &Path) -> Result<Self, ResultFileError> {
-        let format = FileFormat { format: Some(Format::Bytes), is_compressed: false };
-        Ok(Self { file: ResultFile::create_as(path, format)?, records: 0 })
+        let format = ResultFileFormat { format: Some(ResultFormat::Bytes), is_compressed: false };
+        Ok(Self { file: ResultFile::with_format(path, format)?, records: 0 })
     }
 
     /// Appends the bytes of a batch.
@@ -31,7 +31,7 @@ impl Download {
     ///
     /// If they cannot be written.
     pub fn write(&mut self, batch: &RecordBatch) -> Result<(), OutputError> {
-        output::writer(Format::Bytes, batch.schema(), &mut self.file)?.write(batch)?;
+        ResultFormat::Bytes.writer(batch.schema(), &mut self.file)?.write(batch)?;
         let counts = batch.columns().get(1).and_then(|column| column.as_primitive_opt::<UInt64Type>());
         self.records += counts.into_iter().flatten().flatten().sum::<u64>();
         Ok(())

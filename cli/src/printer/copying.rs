@@ -3,7 +3,7 @@
 use std::io::Write;
 
 use arrow::datatypes::SchemaRef;
-use genomdb_engine::output::{self, Format, ResultWriter};
+use genomdb_engine::output::{ResultFormat, ResultWriter};
 use tokio::signal::unix::Signal;
 
 use super::{
@@ -27,7 +27,7 @@ pub(super) enum Completeness {
 pub(super) struct RowCopier<'a> {
     pub(super) running: &'a mut Running,
     /// The format whose losses are reported.
-    pub(super) checked: Option<Format>,
+    pub(super) checked: Option<ResultFormat>,
     /// The header that is left out.
     pub(super) header: Header,
     /// The copy of the rows that is kept for later, if one is.
@@ -67,13 +67,13 @@ impl RowCopier<'_> {
 
 /// Writes a result for a program or a file.
 pub(super) async fn print_as_it_is(
-    format: Format,
+    format: ResultFormat,
     schema: &SchemaRef,
     output: impl Write + Send,
     copying: &mut RowCopier<'_>,
 ) -> Result<Completeness, RunError> {
     let mut lines = Lines::new(output);
-    let mut writer = output::writer(format, schema.clone(), HeaderSkipper(copying.header, &mut lines))?;
+    let mut writer = format.writer(schema.clone(), HeaderSkipper(copying.header, &mut lines))?;
     let copied = copying.copy(writer.as_mut()).await;
     let finished = match &copied {
         Ok(()) => writer.finish(),

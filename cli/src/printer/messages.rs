@@ -2,11 +2,11 @@
 
 use std::io::{self, Write as _};
 
-use genomdb_engine::output::Format;
+use genomdb_engine::output::ResultFormat;
 
-use super::{ControlFilter, Printer, RunError, Target};
+use super::{ControlFilter, ResultPrinter, RunError, Target};
 
-impl Printer {
+impl ResultPrinter {
     /// Writes a line on standard output, or on standard error if it would damage a result there.
     ///
     /// # Errors
@@ -38,7 +38,7 @@ impl Printer {
                 .lines()
                 .filter(|line| line.starts_with("warning: "))
                 .for_each(|line| eprintln!("{line}")),
-            Format::Table | Format::Vertical => self.print_message(message)?,
+            ResultFormat::Table | ResultFormat::Vertical => self.print_message(message)?,
             _ => eprintln!("{message}"),
         }
         Ok(())
@@ -48,7 +48,9 @@ impl Printer {
     pub(crate) fn draw(&mut self, drawing: &str) -> Result<(), RunError> {
         let format = self.format();
         match &mut self.target {
-            Target::File(file) if format == Format::Table || format == Format::Tsv && self.results == 0 => {
+            Target::File(file)
+                if format == ResultFormat::Table || format == ResultFormat::Tsv && self.results == 0 =>
+            {
                 Ok(writeln!(file, "{drawing}")?)
             }
             _ => self.print_message(drawing),
@@ -65,6 +67,6 @@ impl Printer {
     }
 }
 
-pub(super) const fn holds_one_result(format: Format) -> bool {
-    !format.is_text() || matches!(format, Format::Json | Format::JsonQuoted)
+pub(super) const fn holds_one_result(format: ResultFormat) -> bool {
+    !format.is_text() || matches!(format, ResultFormat::Json | ResultFormat::JsonQuoted)
 }

@@ -3,9 +3,9 @@
 use std::io::{self, Write};
 
 use arrow::datatypes::SchemaRef;
-use genomdb_engine::output::{self, Format, OutputError, ResultWriter, Screen, ScreenWriter};
+use genomdb_engine::output::{OutputError, ResultFormat, ResultWriter, Screen, ScreenWriter};
 
-use super::{Expanded, Style};
+use super::{Expanded, OutputStyle};
 
 /// The size of a terminal that does not report its own.
 const SCREEN: (u16, u16) = (80, 24);
@@ -25,18 +25,18 @@ fn console_size() -> Option<(u16, u16)> {
 
 /// Returns a writer of results that fit the screen.
 pub(super) fn screen_writer<'a>(
-    style: &Style,
-    format: Format,
+    style: &OutputStyle,
+    format: ResultFormat,
     schema: &SchemaRef,
     output: impl Write + Send + 'a,
 ) -> Result<Box<dyn ResultWriter + 'a>, OutputError> {
     match (format, style.rows_max) {
-        (Format::Table, Some(rows_max)) => {
+        (ResultFormat::Table, Some(rows_max)) => {
             let width_max = style.width_max.unwrap_or_else(|| usize::from(screen().0));
             let vertical_when_wide = style.expanded == Expanded::Auto;
             let screen = Screen { rows_max, width_max, vertical_when_wide };
             Ok(Box::new(ScreenWriter::new(schema, output, screen)))
         }
-        _ => output::writer(format, schema.clone(), output),
+        _ => format.writer(schema.clone(), output),
     }
 }

@@ -1,6 +1,6 @@
 //! The style of results, as flags, settings and commands choose it.
 
-use genomdb_engine::output::Format;
+use genomdb_engine::output::ResultFormat;
 
 /// Whether rows are written one value a line.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
@@ -16,12 +16,13 @@ pub enum Expanded {
 
 /// The style of results.
 #[derive(Clone, Debug)]
-pub struct Style {
+#[doc(hidden)]
+pub struct OutputStyle {
     /// The requested format: it wins over the extension of a file. `None` is `format_usual`, or else a
     /// table on a terminal, and TSV elsewhere.
-    pub format: Option<Format>,
+    pub format: Option<ResultFormat>,
     /// The format if neither `format` nor a file's name gives one.
-    pub format_usual: Option<Format>,
+    pub format_usual: Option<ResultFormat>,
     /// Whether tables are written one value a line.
     pub expanded: Expanded,
     /// Rows of a table that a terminal shows; `None` shows all.
@@ -34,7 +35,7 @@ pub struct Style {
     pub quiet: bool,
 }
 
-impl Default for Style {
+impl Default for OutputStyle {
     fn default() -> Self {
         Self {
             format: None,

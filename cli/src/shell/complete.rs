@@ -6,7 +6,7 @@ use std::{path::Path, sync::Arc};
 
 use genomdb_engine::{
     completion::{self, Offer},
-    output::Format,
+    output::ResultFormat,
 };
 use reedline::{Completer, CompletionResult, Span, Suggestion};
 
@@ -57,7 +57,7 @@ fn in_command(names: &Names, kind: NameKind, prefix: &str) -> Vec<Offer> {
             .map(|command| Offer::new(format!("\\{}", command.name), command.purpose))
             .collect(),
         NameKind::Formats => {
-            Format::ALL.iter().map(|format| Offer::new(format.name(), format.description())).collect()
+            ResultFormat::ALL.iter().map(|format| Offer::new(format.name(), format.description())).collect()
         }
         NameKind::Statements => {
             STATEMENTS.iter().map(|statement| Offer::new(statement.name.to_lowercase(), "")).collect()

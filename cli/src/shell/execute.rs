@@ -19,7 +19,7 @@ use super::{
 use crate::{
     connection::{Connection, Failure, QueryRequest},
     exit,
-    printer::{Printer, RunError},
+    printer::{ResultPrinter, RunError},
     script::{self, Context},
 };
 
@@ -59,7 +59,7 @@ pub(super) struct Shell<'r> {
     pub(super) connection: Arc<Connection>,
     /// The location of the data, in words.
     pub(super) target: String,
-    pub(super) printer: Printer,
+    pub(super) printer: ResultPrinter,
     pub(super) context: Context,
     pub(super) timing: bool,
     pub(super) names: Arc<Names>,
@@ -81,7 +81,7 @@ impl<'r> Shell<'r> {
         runtime: &'r Runtime,
         connection: Arc<Connection>,
         target: String,
-        printer: Printer,
+        printer: ResultPrinter,
         context: Context,
         mode: Mode,
     ) -> Self {

@@ -3,7 +3,7 @@
 mod copy;
 mod plot;
 
-use genomdb_engine::{grammar::suggest, output::Format};
+use genomdb_engine::{grammar::suggest, output::ResultFormat};
 
 pub(super) use copy::{Copy, table_name};
 pub(super) use plot::{PlotRequest, Shape};
@@ -35,7 +35,7 @@ pub(super) enum Meta {
     /// Write rows one value a line.
     Expanded(Option<Expanded>),
     /// Write results in a format; without one, show the current one.
-    Format(Option<Format>),
+    Format(Option<ResultFormat>),
     /// Change how results are written; without a value, show how.
     Option(Option<String>, Option<String>),
     /// Write results into a file, or again on standard output.
@@ -252,7 +252,7 @@ mod tests {
         check("\\timing", Meta::Timing(None));
         check("\\timing off", Meta::Timing(Some(false)));
         check("\\x auto", Meta::Expanded(Some(Expanded::Auto)));
-        check("\\format csv", Meta::Format(Some(Format::Csv)));
+        check("\\format csv", Meta::Format(Some(ResultFormat::Csv)));
         check("\\pset maxrows 10", Meta::Option(some("maxrows"), some("10")));
         check("\\o 'a b.csv'", Meta::Output(some("a b.csv")));
         check("\\i  a.gql ", Meta::Include("a.gql".to_owned()));

@@ -1,9 +1,9 @@
 //! `\pset`: the options for the style of results.
 
-use genomdb_engine::{grammar::suggest, output::Format};
+use genomdb_engine::{grammar::suggest, output::ResultFormat};
 
 use super::meta;
-use crate::printer::{Expanded, Style};
+use crate::printer::{Expanded, OutputStyle};
 
 /// The names of the options.
 const OPTIONS: [&str; 6] = ["expanded", "format", "maxrows", "maxwidth", "pager", "timing"];
@@ -14,13 +14,13 @@ const OPTIONS: [&str; 6] = ["expanded", "format", "maxrows", "maxwidth", "pager"
 ///
 /// With a message, if there is no such option, or it does not take the value.
 pub(super) fn change(
-    style: &mut Style,
+    style: &mut OutputStyle,
     timing: &mut bool,
     name: &str,
     value: Option<&str>,
 ) -> Result<String, String> {
     match (name, value) {
-        ("format", Some(value)) => style.format = Some(value.parse::<Format>()?),
+        ("format", Some(value)) => style.format = Some(value.parse::<ResultFormat>()?),
         ("expanded", Some(value)) => style.expanded = meta::expanded(value)?,
         ("expanded", None) => {
             style.expanded = if style.expanded == Expanded::On { Expanded::Off } else { Expanded::On };
@@ -41,17 +41,17 @@ pub(super) fn change(
 }
 
 /// Returns all options with their values.
-pub(super) fn show_all(style: &Style, timing: bool) -> String {
+pub(super) fn show_all(style: &OutputStyle, timing: bool) -> String {
     OPTIONS.map(|name| show(style, timing, name)).join("\n")
 }
 
-fn show(style: &Style, timing: bool, name: &str) -> String {
+fn show(style: &OutputStyle, timing: bool, name: &str) -> String {
     let on = |is_on: bool| if is_on { "on" } else { "off" }.to_owned();
     let count = |most: Option<usize>, none: &str| most.map_or(none.to_owned(), |most| most.to_string());
     let value = match name {
         "format" => {
             let format = style.format.or(style.format_usual);
-            format.map_or("table on a terminal, tsv elsewhere", Format::name).to_owned()
+            format.map_or("table on a terminal, tsv elsewhere", ResultFormat::name).to_owned()
         }
         "expanded" => match style.expanded {
             Expanded::Auto => "auto".to_owned(),
@@ -77,7 +77,7 @@ mod tests {
 
     #[test]
     fn a_change_returns_the_new_value() {
-        let (mut style, mut timing) = (Style::default(), true);
+        let (mut style, mut timing) = (OutputStyle::default(), true);
         let mut change = |name: &str, value: Option<&str>| change(&mut style, &mut timing, name, value);
         assert_eq!(change("maxrows", Some("7")).unwrap(), "maxrows   7");
         assert_eq!(change("maxrows", Some("0")).unwrap(), "maxrows   0 (all)");

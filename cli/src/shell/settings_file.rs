@@ -2,7 +2,7 @@
 
 use std::path::{Path, PathBuf};
 
-use genomdb_engine::output::Format;
+use genomdb_engine::output::ResultFormat;
 use genomdb_formats::text::{decode_commented, hash_comments};
 use serde::Deserialize;
 
@@ -10,7 +10,7 @@ use super::meta;
 use crate::{
     args::parse_duration,
     connection::Settings,
-    printer::{Expanded, Style},
+    printer::{Expanded, OutputStyle},
 };
 
 /// The file of settings. Flags and the environment win over it.
@@ -94,11 +94,11 @@ impl SettingsFile {
     }
 
     /// Returns the style of results.
-    pub(super) fn style(&self) -> Result<Style, String> {
-        let usual = Style::default();
-        let format = self.format.as_deref().map(str::parse::<Format>).transpose()?;
+    pub(super) fn style(&self) -> Result<OutputStyle, String> {
+        let usual = OutputStyle::default();
+        let format = self.format.as_deref().map(str::parse::<ResultFormat>).transpose()?;
         let expanded = self.expanded.as_deref().map(meta::expanded).transpose()?;
-        Ok(Style {
+        Ok(OutputStyle {
             format,
             expanded: expanded.unwrap_or(Expanded::Off),
             rows_max: self.maxrows.map_or(usual.rows_max, |most| (most > 0).then_some(most)),
@@ -133,7 +133,7 @@ mod tests {
                     timeout = '30s'\ntiming = false\ncolor = false\nedit_mode = 'vi'\n";
         let file = SettingsFile::parse(text.as_bytes()).unwrap();
         let style = file.style().unwrap();
-        assert_eq!((style.format, style.expanded), (Some(Format::Csv), Expanded::Auto));
+        assert_eq!((style.format, style.expanded), (Some(ResultFormat::Csv), Expanded::Auto));
         assert_eq!((style.rows_max, style.width_max, style.has_pager), (None, Some(100), false));
         assert_eq!(file.timeout(), Ok(Some(std::time::Duration::from_secs(30))));
         assert_eq!((file.edit_mode, file.timing, file.color), (EditMode::Vi, Some(false), Some(false)));

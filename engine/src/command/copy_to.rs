@@ -31,7 +31,7 @@ use super::{names::full_name, options::is_on};
 use crate::{
     Context, QueryError, StatementResult,
     files::DataFiles,
-    output::{self, Dialect, FileFormat, ResultFile},
+    output::{self, Dialect, ResultFile, ResultFileFormat},
     queries::{Started, admission::Permit},
     runtime::blocking::ended,
     statement::bind::rows_of,
@@ -41,7 +41,9 @@ use target::{FileKind, Target};
 /// Tells whether a file, by its name, holds records with their header, which only `COPY … TO` writes.
 pub fn is_record_format(path: &Path) -> bool {
     let kind = output::extension(path).0.and_then(|ending| FileKind::of(&ending));
-    kind.is_some_and(|kind| kind.kind == TableKind::Alignments || FileFormat::of(path, None).is_err())
+    kind.is_some_and(|kind| {
+        kind.kind == TableKind::Alignments || ResultFileFormat::parse(path, None).is_err()
+    })
 }
 
 /// The options of the statement.
@@ -239,7 +241,7 @@ impl<'a> Subject<'a> {
 fn has_files_to_merge(table: &TableEntry) -> bool {
     let mut samples = table.sources.iter().map(|source| &source.samples).filter(|names| !names.is_empty());
     let differ = samples.next().is_some_and(|first| samples.any(|other| other != first));
-    differ && fields(&table.schema, Section::Format).find("GT").is_some()
+    differ && fields(&table.schema, Section::ResultFormat).find("GT").is_some()
 }
 
 /// Writes the file of the statement, or its files: whole, or not at all.

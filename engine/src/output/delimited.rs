@@ -13,7 +13,7 @@ use arrow::{
 use genomdb_genome::put_integer;
 
 use super::{
-    Dialect, Format, OutputError, ResultWriter,
+    Dialect, OutputError, ResultFormat, ResultWriter,
     nested::{flat_schema, flatten},
     short_cells::{self, Cell, LONG},
     text::{Lines, has_byte},
@@ -52,15 +52,15 @@ struct Form {
 
 /// Creates the writer of a format with options; `None` unless it is CSV or TSV.
 pub(crate) fn writer_of_dialect<W: Write + Send + 'static>(
-    (format, dialect): (Format, &Dialect),
+    (format, dialect): (ResultFormat, &Dialect),
     schema: &Schema,
     output: W,
 ) -> Option<Result<Box<dyn ResultWriter>, OutputError>> {
     let cells = match format {
-        Format::Tsv if dialect.delimiter.is_none_or(|byte| byte == b'\t') => Cells::Tabbed,
-        Format::Csv | Format::Tsv => Cells::Plain,
-        Format::CsvQuoted => Cells::Quoted,
-        Format::Spreadsheet => Cells::Guarded,
+        ResultFormat::Tsv if dialect.delimiter.is_none_or(|byte| byte == b'\t') => Cells::Tabbed,
+        ResultFormat::Csv | ResultFormat::Tsv => Cells::Plain,
+        ResultFormat::CsvQuoted => Cells::Quoted,
+        ResultFormat::Spreadsheet => Cells::Guarded,
         _ => return None,
     };
     Some(DelimitedWriter::of(schema, output, cells, dialect).map(|writer| Box::new(writer) as _))

@@ -4,35 +4,9 @@ use std::path::Path;
 
 use genomdb_formats::FileType;
 
-use super::Format;
+use super::ResultFormat;
 use crate::files::redacted;
 
-/// The extensions of names, and their formats; `.gz` may follow each.
-const EXTENSIONS: [(&str, Format); 22] = [
-    ("csv", Format::Csv),
-    ("tsv", Format::Tsv),
-    // awk and R expect tabs in a text file.
-    ("txt", Format::Tsv),
-    ("json", Format::Json),
-    ("ndjson", Format::Ndjson),
-    ("jsonl", Format::Ndjson),
-    ("arrow", Format::Arrow),
-    ("arrows", Format::Arrow),
-    ("feather", Format::Feather),
-    ("parquet", Format::Parquet),
-    ("xlsx", Format::Xlsx),
-    ("md", Format::Markdown),
-    ("markdown", Format::Markdown),
-    ("sam", Format::Sam),
-    ("bed", Format::Bed),
-    ("bedgraph", Format::Bed),
-    ("fasta", Format::Fasta),
-    ("fa", Format::Fasta),
-    ("fna", Format::Fasta),
-    ("faa", Format::Fasta),
-    ("fastq", Format::Fastq),
-    ("fq", Format::Fastq),
-];
 /// The extensions of compressed files.
 const COMPRESSED: [&str; 2] = ["gz", "bgz"];
 
@@ -47,10 +21,11 @@ pub(crate) fn extension(path: &Path) -> (Option<String>, bool) {
 }
 
 /// The format of a file, and its compression.
+#[doc(hidden)]
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub struct FileFormat {
+pub struct ResultFileFormat {
     /// The format; `None` if neither the name nor the user gives one.
-    pub format: Option<Format>,
+    pub format: Option<ResultFormat>,
     /// Whether the file is compressed.
     pub is_compressed: bool,
 }
@@ -79,25 +54,27 @@ pub enum FileNameError {
     },
 }
 
-impl FileFormat {
+impl ResultFileFormat {
     /// Reads a name. A format that was `requested` wins over its extension; `.gz` compresses either way.
     ///
     /// # Errors
     ///
     /// If no format was requested and the extension stands for none, or if the format is not compressed by gzip.
-    pub fn of(path: &Path, requested: Option<Format>) -> Result<Self, FileNameError> {
+    pub fn parse(path: &Path, requested: Option<ResultFormat>) -> Result<Self, FileNameError> {
         let file = || redacted(&path.to_string_lossy());
         let (before, is_compressed) = extension(Path::new(&file()));
-        let named = |ending: &String| EXTENSIONS.into_iter().find(|(known, _)| known == ending);
+        let named = |ending: &String| {
+            ResultFormat::ALL.into_iter().find(|format| format.extensions().contains(&ending.as_str()))
+        };
         let format = match (requested, before) {
             (Some(format), _) => Some(format),
             (None, None) => None,
             (None, Some(ending)) => match named(&ending) {
-                Some((_, format)) => Some(format),
+                Some(format) => Some(format),
                 None => return Err(FileNameError::Ending { file: file(), ending }),
             },
         };
-        if is_compressed && format == Some(Format::Parquet) {
+        if is_compressed && format == Some(ResultFormat::Parquet) {
             return Err(FileNameError::Compressed { file: file() });
         }
         Ok(Self { format, is_compressed })
@@ -117,9 +94,9 @@ fn of_copy(ending: &str) -> &'static str {
 fn extensions() -> String {
     let of_records =
         FileType::all().iter().filter(|known| known.is_written).flat_map(|known| known.extensions.first());
-    let of_records = of_records.copied().filter(|ending| EXTENSIONS.iter().all(|(known, _)| known != ending));
-    let extensions = EXTENSIONS.into_iter().map(|(ending, _)| ending).chain(of_records);
-    extensions.map(|ending| format!(".{ending}")).collect::<Vec<_>>().join(", ")
+    let mut all = Vec::from_iter(ResultFormat::ALL.into_iter().flat_map(ResultFormat::extensions));
+    all.extend(Vec::from_iter(of_records.filter(|extension| !all.contains(extension))));
+    Vec::from_iter(all.iter().map(|extension| format!(".{extension}"))).join(", ")
 }
 
 #[cfg(test)]
@@ -128,25 +105,28 @@ mod tests {
 
     #[test]
     fn an_ending_decides_unless_somebody_does() {
-        let check = |file: &str, requested: Option<Format>, expected: Option<Format>, is_compressed: bool| {
-            let found = FileFormat::of(Path::new(file), requested);
-            assert_eq!(found, Ok(FileFormat { format: expected, is_compressed }), "{file}");
+        let check = |file: &str,
+                     requested: Option<ResultFormat>,
+                     expected: Option<ResultFormat>,
+                     is_compressed: bool| {
+            let found = ResultFileFormat::parse(Path::new(file), requested);
+            assert_eq!(found, Ok(ResultFileFormat { format: expected, is_compressed }), "{file}");
         };
-        check("a.csv", None, Some(Format::Csv), false);
-        check("d.x/a b.TSV", None, Some(Format::Tsv), false);
-        check("a.txt", None, Some(Format::Tsv), false);
-        check("a.json", None, Some(Format::Json), false);
-        check("a.ndjson", None, Some(Format::Ndjson), false);
-        check("a.jsonl.gz", None, Some(Format::Ndjson), true);
-        check("a.arrow", None, Some(Format::Arrow), false);
-        check("a.parquet", None, Some(Format::Parquet), false);
-        check("a.md", None, Some(Format::Markdown), false);
-        check("a.bed.gz", None, Some(Format::Bed), true);
-        check("a.fq", None, Some(Format::Fastq), false);
-        check("a.sam.gz", None, Some(Format::Sam), true);
-        check("all.bam", Some(Format::Tsv), Some(Format::Tsv), false);
-        check("a.csv", Some(Format::Json), Some(Format::Json), false);
-        check("a.gz", Some(Format::Csv), Some(Format::Csv), true);
+        check("a.csv", None, Some(ResultFormat::Csv), false);
+        check("d.x/a b.TSV", None, Some(ResultFormat::Tsv), false);
+        check("a.txt", None, Some(ResultFormat::Tsv), false);
+        check("a.json", None, Some(ResultFormat::Json), false);
+        check("a.ndjson", None, Some(ResultFormat::Ndjson), false);
+        check("a.jsonl.gz", None, Some(ResultFormat::Ndjson), true);
+        check("a.arrow", None, Some(ResultFormat::Arrow), false);
+        check("a.parquet", None, Some(ResultFormat::Parquet), false);
+        check("a.md", None, Some(ResultFormat::Markdown), false);
+        check("a.bed.gz", None, Some(ResultFormat::Bed), true);
+        check("a.fq", None, Some(ResultFormat::Fastq), false);
+        check("a.sam.gz", None, Some(ResultFormat::Sam), true);
+        check("all.bam", Some(ResultFormat::Tsv), Some(ResultFormat::Tsv), false);
+        check("a.csv", Some(ResultFormat::Json), Some(ResultFormat::Json), false);
+        check("a.gz", Some(ResultFormat::Csv), Some(ResultFormat::Csv), true);
         // A name without an extension, as that of a device.
         check("d.csv/results", None, None, false);
         check("/dev/stdout", None, None, false);
@@ -157,11 +137,11 @@ mod tests {
     #[test]
     fn what_cannot_be_written_is_refused_with_what_can() {
         for file in ["all.bam", "all.cram", "x.vcf", "x.vcf.gz", "x.csv.zst", "x.xls", "x."] {
-            let error = FileFormat::of(Path::new(file), None).unwrap_err().to_string();
+            let error = ResultFileFormat::parse(Path::new(file), None).unwrap_err().to_string();
             assert!(error.contains(file) && error.contains(".csv, .tsv"), "{error}");
         }
-        for requested in [None, Some(Format::Parquet)] {
-            let error = FileFormat::of(Path::new("x.parquet.gz"), requested).unwrap_err();
+        for requested in [None, Some(ResultFormat::Parquet)] {
+            let error = ResultFileFormat::parse(Path::new("x.parquet.gz"), requested).unwrap_err();
             assert!(matches!(error, FileNameError::Compressed { .. }), "{error}");
         }
     }

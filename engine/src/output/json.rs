@@ -43,7 +43,7 @@ impl<W: Write + Send, F: JsonFormat + Send> ResultWriter for JsonWriter<W, F> {
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(super) enum Integers {
     Numbers,
-    Texts,
+    Strings,
 }
 
 /// Encoders for strings, as most of a read is bases and qualities, which arrow's own encoder looks at byte by
@@ -62,10 +62,10 @@ impl EncoderFactory for Encoders {
             DataType::Utf8 => Box::new(TextEncoder(array.as_string::<i32>())),
             DataType::LargeUtf8 => Box::new(TextEncoder(array.as_string::<i64>())),
             DataType::Utf8View => Box::new(TextEncoder(array.as_string_view())),
-            DataType::Int64 if self.0 == Integers::Texts => {
+            DataType::Int64 if self.0 == Integers::Strings => {
                 Box::new(IntegerEncoder(array.as_primitive::<Int64Type>()))
             }
-            DataType::UInt64 if self.0 == Integers::Texts => {
+            DataType::UInt64 if self.0 == Integers::Strings => {
                 Box::new(IntegerEncoder(array.as_primitive::<UInt64Type>()))
             }
             _ => return Ok(None),

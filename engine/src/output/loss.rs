@@ -8,9 +8,9 @@ use arrow::{
 use datafusion::common::HashSet;
 use genomdb_planner::{Warning, WarningCode};
 
-use super::{Format, delimited::is_text, sequences::NOT_PRIMARY};
+use super::{ResultFormat, delimited::is_text, sequences::NOT_PRIMARY};
 
-impl Format {
+impl ResultFormat {
     /// Returns a warning if readers of the format would get other values than those of a batch.
     pub fn loss(self, batch: &RecordBatch) -> Option<Warning> {
         let warning =

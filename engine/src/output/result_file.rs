@@ -13,7 +13,7 @@ use std::{
 use genomdb_formats::{Beside, BgzfWriter, BlockStarts, FastaScan, PlinkEncoder};
 use genomdb_loader::CancelToken;
 
-use super::{FileFormat, FileNameError, Format};
+use super::{FileNameError, ResultFileFormat, ResultFormat};
 use crate::files::redacted;
 use unfinished::{Naming, Unfinished};
 
@@ -39,7 +39,7 @@ pub enum ResultFileError {
 /// A file of results. Dropped before [`ResultFile::finish`], it leaves no trace.
 pub struct ResultFile {
     name: PathBuf,
-    format: Option<Format>,
+    format: Option<ResultFormat>,
     output: Output,
     naming: Naming,
     /// The length of the complete results in the file.
@@ -78,8 +78,9 @@ impl ResultFile {
     /// # Errors
     ///
     /// If the name tells no format in which a result can be written, or the file cannot be written.
-    pub fn create(name: &Path, said: Option<Format>) -> Result<Self, ResultFileError> {
-        Self::create_as(name, FileFormat::of(name, said)?)
+    #[doc(hidden)]
+    pub fn new(name: &Path, said: Option<ResultFormat>) -> Result<Self, ResultFileError> {
+        Self::with_format(name, ResultFileFormat::parse(name, said)?)
     }
 
     /// Prepares to write a file in a format that is known.
@@ -87,9 +88,10 @@ impl ResultFile {
     /// # Errors
     ///
     /// If the file cannot be written.
-    pub fn create_as(
+    #[doc(hidden)]
+    pub fn with_format(
         name: &Path,
-        FileFormat { format, is_compressed }: FileFormat,
+        ResultFileFormat { format, is_compressed }: ResultFileFormat,
     ) -> Result<Self, ResultFileError> {
         let (file, naming) = Unfinished::begin(name).map_err(|source| unwritable(name, source))?;
         let output = Output::new(file, is_compressed);
@@ -108,7 +110,10 @@ impl ResultFile {
     /// Prepares to write a `.bed` of PLINK with its `.bim` and `.fam`, which take the text of a VCF.
     pub(crate) fn create_plink(bed: &Path) -> Result<Self, ResultFileError> {
         let create = |extension| {
-            Self::create_as(&bed.with_extension(extension), FileFormat { format: None, is_compressed: false })
+            Self::with_format(
+                &bed.with_extension(extension),
+                ResultFileFormat { format: None, is_compressed: false },
+            )
         };
         Ok(Self {
             plink: Some(Box::new((PlinkEncoder::default(), create("bim")?, create("fam")?))),
@@ -119,7 +124,7 @@ impl ResultFile {
     /// Prepares to send the bytes of a file to somebody who gives it its name.
     pub(crate) fn to_reader(
         reader: Box<dyn Write + Send>,
-        FileFormat { format, is_compressed }: FileFormat,
+        ResultFileFormat { format, is_compressed }: ResultFileFormat,
     ) -> Self {
         let output = Output::new(Unfinished::WithReader(reader), is_compressed);
         let name = PathBuf::from("the response");
@@ -138,7 +143,7 @@ impl ResultFile {
     /// Prepares to write a file that this process reads once.
     pub(crate) fn temporary(file: impl Write + Send + Clone + 'static, is_compressed: bool) -> Self {
         let mut result =
-            Self::to_reader(Box::new(file.clone()), FileFormat { format: None, is_compressed: false });
+            Self::to_reader(Box::new(file.clone()), ResultFileFormat { format: None, is_compressed: false });
         if is_compressed {
             result.output = Output::Compressed(Box::new(BgzfWriter::fast(
                 BufWriter::new(Unfinished::WithReader(Box::new(file))),
@@ -149,7 +154,8 @@ impl ResultFile {
     }
 
     /// Returns the format that was requested, or else that of the file's name.
-    pub const fn format(&self) -> Option<Format> {
+    #[doc(hidden)]
+    pub const fn result_format(&self) -> Option<ResultFormat> {
         self.format
     }
 
@@ -236,7 +242,7 @@ impl ResultFile {
         // An index that is older than its file counts as that of an earlier one.
         let file = self.settle()?;
         let beside = |(name, bytes): (PathBuf, Vec<u8>)| {
-            let mut file = Self::create_as(&name, FileFormat { format: None, is_compressed: false })?;
+            let mut file = Self::with_format(&name, ResultFileFormat { format: None, is_compressed: false })?;
             file.output.write_all(&bytes).map_err(|source| unwritable(&name, source))?;
             file.settle()
         };
@@ -387,8 +393,8 @@ mod tests {
         let directory = tempfile::tempdir().unwrap();
         let path = directory.path().join("a.csv");
         let write = |text: &str| {
-            let mut file = ResultFile::create(&path, None).unwrap();
-            assert_eq!(file.format(), Some(Format::Csv));
+            let mut file = ResultFile::new(&path, None).unwrap();
+            assert_eq!(file.result_format(), Some(ResultFormat::Csv));
             file.write_all(text.as_bytes()).unwrap();
             file.flush().unwrap();
             file
@@ -413,7 +419,7 @@ mod tests {
         let directory = tempfile::tempdir().unwrap();
         for name in ["a.csv", "a.csv.gz"] {
             let path = directory.path().join(name);
-            let mut file = ResultFile::create(&path, None).unwrap();
+            let mut file = ResultFile::new(&path, None).unwrap();
             file.write_all(b"one\n").unwrap();
             file.keep().unwrap();
             file.write_all(b"broken").unwrap();
@@ -435,7 +441,7 @@ mod tests {
     fn a_result_that_could_not_be_taken_back_is_not_forgotten() {
         let directory = tempfile::tempdir().unwrap();
         let path = directory.path().join("a.csv");
-        let mut file = ResultFile::create(&path, None).unwrap();
+        let mut file = ResultFile::new(&path, None).unwrap();
         file.write_all(b"broken").unwrap();
         file.flush().unwrap();
         // A file that was opened to read cannot be cut.
@@ -458,7 +464,7 @@ mod tests {
         let (path, link) = (directory.path().join("a.tsv"), directory.path().join("link.tsv"));
         fs::write(&path, "before").unwrap();
         std::os::unix::fs::symlink("a.tsv", &link).unwrap();
-        let mut file = ResultFile::create(&link, None).unwrap();
+        let mut file = ResultFile::new(&link, None).unwrap();
         file.write_all(b"behind").unwrap();
         file.finish().unwrap();
         assert_eq!(fs::read_to_string(&path).unwrap(), "behind");
@@ -466,7 +472,7 @@ mod tests {
         // A pipe of the test's own: a fault here would replace a device of the machine.
         let (mut reader, writer) = io::pipe().unwrap();
         let pipe = PathBuf::from(format!("/dev/fd/{}", writer.as_raw_fd()));
-        let mut file = ResultFile::create(&pipe, None).unwrap();
+        let mut file = ResultFile::new(&pipe, None).unwrap();
         file.write_all(b"piped").unwrap();
         file.finish().unwrap();
         drop(writer);
@@ -474,7 +480,7 @@ mod tests {
         io::Read::read_to_string(&mut reader, &mut text).unwrap();
         assert_eq!(text, "piped");
         for name in [directory.path(), Path::new("/no/such/folder/a.csv")] {
-            let error = ResultFile::create(name, Some(Format::Csv)).map(drop).unwrap_err();
+            let error = ResultFile::new(name, Some(ResultFormat::Csv)).map(drop).unwrap_err();
             assert!(error.to_string().contains(&format!("cannot write {}", name.display())), "{error}");
         }
     }

@@ -8,7 +8,7 @@ use arrow::{
 };
 use expect_test::{Expect, expect};
 
-use super::{Format, writer};
+use super::ResultFormat;
 
 fn batch() -> RecordBatch {
     let numbers: ArrayRef = Arc::new(Int64Array::from(vec![Some(1), None, Some(300)]));
@@ -31,9 +31,9 @@ fn batch() -> RecordBatch {
     .unwrap()
 }
 
-fn check(format: Format, batches: &[RecordBatch], expected: Expect) {
+fn check(format: ResultFormat, batches: &[RecordBatch], expected: Expect) {
     let mut bytes = Vec::new();
-    let mut writer = writer(format, batch().schema(), &mut bytes).unwrap();
+    let mut writer = format.writer(batch().schema(), &mut bytes).unwrap();
     batches.iter().for_each(|batch| writer.write(batch).unwrap());
     writer.finish().unwrap();
     expected.assert_eq(&String::from_utf8(bytes).unwrap());
@@ -43,7 +43,7 @@ fn check(format: Format, batches: &[RecordBatch], expected: Expect) {
 fn text_formats_show_every_row() {
     let batches = [batch()];
     check(
-        Format::Csv,
+        ResultFormat::Csv,
         &batches,
         expect![[r#"
             n,text,list,tags
@@ -53,7 +53,7 @@ fn text_formats_show_every_row() {
         "#]],
     );
     check(
-        Format::Tsv,
+        ResultFormat::Tsv,
         &batches,
         expect![[r#"
             n	text	list	tags
@@ -63,7 +63,7 @@ fn text_formats_show_every_row() {
         "#]],
     );
     check(
-        Format::Ndjson,
+        ResultFormat::Ndjson,
         &batches,
         expect![[r#"
             {"n":1,"text":"a\"b\\c","list":[1,2],"tags":{"NM":3}}
@@ -80,9 +80,9 @@ fn csv_can_tell_no_text_from_an_empty_one_and_sheets_compute_nothing() {
     let batch =
         RecordBatch::try_from_iter_with_nullable([("+t", texts, true), ("n", numbers, true)]).unwrap();
     for (format, expected) in [
-        (Format::Csv, "+t,n\n,\n,-1\n=1+1,2\n\"-,\"\"\",3\n"),
-        (Format::CsvQuoted, "\"+t\",\"n\"\n\"\",\n,-1\n\"=1+1\",2\n\"-,\"\"\",3\n"),
-        (Format::Spreadsheet, "'+t,n\n,\n,-1\n'=1+1,2\n\"'-,\"\"\",3\n"),
+        (ResultFormat::Csv, "+t,n\n,\n,-1\n=1+1,2\n\"-,\"\"\",3\n"),
+        (ResultFormat::CsvQuoted, "\"+t\",\"n\"\n\"\",\n,-1\n\"=1+1\",2\n\"-,\"\"\",3\n"),
+        (ResultFormat::Spreadsheet, "'+t,n\n,\n,-1\n'=1+1,2\n\"'-,\"\"\",3\n"),
     ] {
         assert_eq!(text(format, &batch), expected);
     }
@@ -94,8 +94,8 @@ fn columns_that_are_called_alike_are_all_there() {
     let fields = ["a", "a", "a_1"].map(|name| Field::new(name, DataType::Int64, false));
     let schema = Arc::new(arrow::datatypes::Schema::new(fields.to_vec()));
     let batch = RecordBatch::try_new(schema, vec![number(1), number(2), number(3)]).unwrap();
-    assert_eq!(text(Format::Json, &batch), r#"[{"a":1,"a_2":2,"a_1":3}]"#);
-    assert_eq!(text(Format::Csv, &batch), "a,a,a_1\n1,2,3\n");
+    assert_eq!(text(ResultFormat::Json, &batch), r#"[{"a":1,"a_2":2,"a_1":3}]"#);
+    assert_eq!(text(ResultFormat::Csv, &batch), "a,a,a_1\n1,2,3\n");
 }
 
 #[test]
@@ -107,18 +107,21 @@ fn large_integers_can_be_texts() {
     let batch = RecordBatch::try_from_iter_with_nullable(columns.map(|(name, column)| (name, column, true)));
     let batch = batch.unwrap();
     let lines = |format| text(format, &batch).lines().map(str::to_owned).collect::<Vec<_>>();
-    assert_eq!(lines(Format::Ndjson)[0], r#"{"n":9007199254740993,"list":[18446744073709551615],"small":1}"#);
+    assert_eq!(
+        lines(ResultFormat::Ndjson)[0],
+        r#"{"n":9007199254740993,"list":[18446744073709551615],"small":1}"#
+    );
     let quoted = [
         r#"{"n":"9007199254740993","list":["18446744073709551615"],"small":1}"#,
         r#"{"n":null,"list":null,"small":2}"#,
     ];
-    assert_eq!(lines(Format::NdjsonQuoted), quoted);
-    assert_eq!(text(Format::JsonQuoted, &batch), format!("[{}]", quoted.join(",")));
+    assert_eq!(lines(ResultFormat::NdjsonQuoted), quoted);
+    assert_eq!(text(ResultFormat::JsonQuoted, &batch), format!("[{}]", quoted.join(",")));
 }
 
-fn text(format: Format, batch: &RecordBatch) -> String {
+fn text(format: ResultFormat, batch: &RecordBatch) -> String {
     let mut bytes = Vec::new();
-    let mut writer = writer(format, batch.schema(), &mut bytes).unwrap();
+    let mut writer = format.writer(batch.schema(), &mut bytes).unwrap();
     writer.write(batch).unwrap();
     writer.finish().unwrap();
     String::from_utf8(bytes).unwrap()
@@ -127,7 +130,7 @@ fn text(format: Format, batch: &RecordBatch) -> String {
 #[test]
 fn tables_align_and_count() {
     check(
-        Format::Table,
+        ResultFormat::Table,
         &[batch()],
         expect![[r#"
                n  text   list   tags
@@ -143,15 +146,15 @@ fn tables_align_and_count() {
 #[test]
 fn an_empty_result_is_still_whole() {
     check(
-        Format::Csv,
+        ResultFormat::Csv,
         &[],
         expect![[r#"
         n,text,list,tags
     "#]],
     );
-    check(Format::Json, &[], expect![["[]"]]);
+    check(ResultFormat::Json, &[], expect![["[]"]]);
     check(
-        Format::Table,
+        ResultFormat::Table,
         &[],
         expect![[r#"
         n  text  list  tags
@@ -164,14 +167,14 @@ fn an_empty_result_is_still_whole() {
 #[test]
 fn binary_formats_read_back() {
     let mut bytes = Vec::new();
-    let mut arrow = writer(Format::Arrow, batch().schema(), &mut bytes).unwrap();
+    let mut arrow = ResultFormat::Arrow.writer(batch().schema(), &mut bytes).unwrap();
     arrow.write(&batch()).unwrap();
     arrow.finish().unwrap();
     let mut reader = arrow::ipc::reader::StreamReader::try_new(bytes.as_slice(), None).unwrap();
     assert_eq!(reader.next().unwrap().unwrap(), batch());
 
     let mut bytes = Vec::new();
-    let mut parquet = writer(Format::Parquet, batch().schema(), &mut bytes).unwrap();
+    let mut parquet = ResultFormat::Parquet.writer(batch().schema(), &mut bytes).unwrap();
     parquet.write(&batch()).unwrap();
     parquet.finish().unwrap();
     assert_eq!((bytes.get(..4), bytes.ends_with(b"PAR1")), (Some(b"PAR1".as_slice()), true));
@@ -184,7 +187,7 @@ fn a_sheet_keeps_digits_and_texts() {
     let texts: ArrayRef = Arc::new(StringArray::from(vec!["=1+1", "007", "NULL"]));
     let batch = RecordBatch::try_from_iter([("n", numbers), ("text", texts)]).unwrap();
     let mut bytes = Vec::new();
-    let mut sheet = writer(Format::Xlsx, batch.schema(), &mut bytes).unwrap();
+    let mut sheet = ResultFormat::Xlsx.writer(batch.schema(), &mut bytes).unwrap();
     sheet.write(&batch).unwrap();
     sheet.write(&batch).unwrap();
     sheet.finish().unwrap();
@@ -205,7 +208,7 @@ fn a_sheet_keeps_characters_that_xml_escapes() {
         RecordBatch::try_from_iter([("a&b", Arc::new(StringArray::from(texts.to_vec())) as ArrayRef)])
             .unwrap();
     let mut bytes = Vec::new();
-    let mut sheet = writer(Format::Xlsx, batch.schema(), &mut bytes).unwrap();
+    let mut sheet = ResultFormat::Xlsx.writer(batch.schema(), &mut bytes).unwrap();
     sheet.write(&batch).unwrap();
     sheet.finish().unwrap();
     let read = calamine::Xlsx::new(std::io::Cursor::new(bytes)).unwrap().worksheet_range("Sheet1").unwrap();
@@ -218,7 +221,7 @@ fn a_sheet_keeps_characters_that_xml_escapes() {
 #[test]
 fn tables_of_other_kinds() {
     check(
-        Format::Vertical,
+        ResultFormat::Vertical,
         &[batch()],
         expect![[r#"
             ─[ row 1 ]──────────────────────────────
@@ -240,7 +243,7 @@ fn tables_of_other_kinds() {
         "#]],
     );
     check(
-        Format::Markdown,
+        ResultFormat::Markdown,
         &[batch()],
         expect![[r#"
             | n | text | list | tags |
@@ -254,9 +257,9 @@ fn tables_of_other_kinds() {
 
 #[test]
 fn sam_needs_alignments() {
-    let refused = writer(Format::Sam, batch().schema(), Vec::new()).map(drop).unwrap_err();
+    let refused = ResultFormat::Sam.writer(batch().schema(), Vec::new()).map(drop).unwrap_err();
     assert!(refused.to_string().ends_with("no `qname`"), "{refused}");
-    assert!("vcf".parse::<Format>().unwrap_err().contains("VCF"));
+    assert!("vcf".parse::<ResultFormat>().unwrap_err().contains("VCF"));
 }
 
 /// Returns what a screen shows of `rows` rows, with numbers and a text of `text` characters.
@@ -323,7 +326,7 @@ fn names_of_columns_break_no_line_either() {
     let column: ArrayRef = Arc::new(Int64Array::from(vec![1]));
     let batch = RecordBatch::try_from_iter([("a\tb\nc", column)]).unwrap();
     let mut output = Vec::new();
-    let mut written = writer(Format::Tsv, batch.schema(), &mut output).unwrap();
+    let mut written = ResultFormat::Tsv.writer(batch.schema(), &mut output).unwrap();
     written.write(&batch).unwrap();
     written.finish().unwrap();
     assert_eq!(output, b"a\\tb\\nc\n1\n");

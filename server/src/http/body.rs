@@ -15,7 +15,7 @@ use datafusion::{common::runtime::SpawnedTask, execution::SendableRecordBatchStr
 use futures::{Stream, StreamExt as _, stream};
 use genomdb_engine::{
     QueryError, QueryId, RunningQuery, Statement, Warning, milliseconds,
-    output::{self, Format, OutputError, ResultWriter},
+    output::{self, OutputError, ResultFormat, ResultWriter},
 };
 use http_body::Frame;
 use http_body_util::StreamBody;
@@ -64,7 +64,7 @@ pub(super) struct Rows {
     /// The query, if it still runs and may find more warnings.
     pub(super) query: Option<Arc<RunningQuery>>,
     pub(super) statement: Statement,
-    pub(super) format: Format,
+    pub(super) format: ResultFormat,
     /// The first rows, which came before anything was sent.
     pub(super) first: Option<RecordBatch>,
     pub(super) rest: SendableRecordBatchStream,
@@ -222,11 +222,11 @@ impl Document {
     fn begin(rows: &Rows, sink: &Sink) -> Result<Self, Broken> {
         let schema = rows.rest.schema();
         match rows.format {
-            Format::Arrow => {
+            ResultFormat::Arrow => {
                 let encoder = StreamEncoder::try_new(&schema).map_err(OutputError::from)?;
                 Ok(Self::Arrow(Box::new(encoder)))
             }
-            Format::Json | Format::JsonQuoted => {
+            ResultFormat::Json | ResultFormat::JsonQuoted => {
                 let fields = schema.fields().iter().map(|field| {
                     json!({
                         "name": field.name(),
@@ -237,9 +237,9 @@ impl Document {
                 let fields = serde_json::Value::Array(fields.collect());
                 let begin = format!("{{\"query_id\":\"{}\",\"schema\":{fields},\"rows\":", rows.id);
                 sink.0.lock().copy(begin.as_bytes());
-                Ok(Self::Json(output::writer(rows.format, schema, sink.clone())?))
+                Ok(Self::Json(rows.format.writer(schema, sink.clone())?))
             }
-            format => Ok(Self::Other(output::writer(format, schema, sink.clone())?)),
+            format => Ok(Self::Other(format.writer(schema, sink.clone())?)),
         }
     }
 

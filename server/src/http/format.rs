@@ -1,19 +1,19 @@
 //! The format of a response: the one that `format=` or the JSON body names, or the first choice of `Accept`.
 
 use axum::http::{HeaderMap, HeaderValue, header};
-use genomdb_engine::output::Format;
+use genomdb_engine::output::ResultFormat;
 use genomdb_formats::FileType;
 
 use super::problem::Problem;
 
 /// The format for clients that accept any.
-const DEFAULT: Format = Format::Json;
+const DEFAULT: ResultFormat = ResultFormat::Json;
 
 /// Returns the formats of files with whole records and their header, and their media types.
 fn files() -> impl Iterator<Item = (&'static str, &'static str)> {
     // SAM and BED are formats of results, which have no header.
     let of_records = |known: &&FileType| {
-        known.is_written && known.format.has_coordinates() && known.name.parse::<Format>().is_err()
+        known.is_written && known.format.has_coordinates() && known.name.parse::<ResultFormat>().is_err()
     };
     let known = FileType::all().iter().filter(of_records).map(|known| (known.name, known.media_type));
     known.chain([("vcf.gz", "application/x-vcf+gzip")])
@@ -22,14 +22,18 @@ fn files() -> impl Iterator<Item = (&'static str, &'static str)> {
 /// Returns the `Content-Type` of a file that a statement sends.
 pub(super) fn media_type_of_file(format: &str) -> &'static str {
     let known = files().find(|(name, _)| *name == format).map(|(_, media_type)| media_type);
-    known.or_else(|| format.parse().ok().map(media_type)).unwrap_or(media_type(Format::Bytes))
+    known
+        .or_else(|| format.parse().ok().map(ResultFormat::media_type))
+        .unwrap_or(ResultFormat::Bytes.media_type())
 }
 
 /// Returns whether files of a media type are compressed already.
 pub(super) fn is_packed(media_type: &HeaderValue) -> bool {
-    ["bam", "cram", "bcf", "vcf.gz", "bigwig", "bigbed", "parquet", "xlsx"]
-        .iter()
-        .any(|name| media_type == media_type_of_file(name))
+    let of_results =
+        ResultFormat::ALL.into_iter().filter(|format| format.is_compressed()).map(ResultFormat::media_type);
+    let mut all =
+        of_results.chain(["bam", "cram", "bcf", "vcf.gz", "bigwig", "bigbed"].map(media_type_of_file));
+    all.any(|compressed| media_type == compressed)
 }
 
 /// Returns the format of a file with whole records that a request names, or requests before any other format.
@@ -42,34 +46,13 @@ pub(super) fn file(named: Option<&str>, headers: &HeaderMap) -> Result<Option<&'
     Ok(files().find(is_wanted).map(|(name, _)| name))
 }
 
-/// Returns the `Content-Type` of a response.
-pub(super) const fn media_type(format: Format) -> &'static str {
-    match format {
-        Format::Table | Format::Vertical => "text/plain; charset=utf-8",
-        Format::Markdown => "text/markdown; charset=utf-8",
-        Format::Sam => "text/x-sam; charset=utf-8",
-        Format::Bed => "text/x-bed; charset=utf-8",
-        Format::Fasta => "text/x-fasta; charset=utf-8",
-        Format::Fastq => "text/x-fastq; charset=utf-8",
-        Format::Csv | Format::CsvQuoted | Format::Spreadsheet => "text/csv; charset=utf-8; header=present",
-        Format::Tsv => "text/tab-separated-values; charset=utf-8",
-        Format::Json | Format::JsonQuoted => "application/json",
-        Format::Ndjson | Format::NdjsonQuoted => "application/x-ndjson",
-        Format::Arrow => "application/vnd.apache.arrow.stream",
-        Format::Feather => "application/vnd.apache.arrow.file",
-        Format::Parquet => "application/vnd.apache.parquet",
-        Format::Xlsx => "application/vnd.openxmlformats-officedocument.spreadsheetml.sheet",
-        Format::Bytes => "application/octet-stream",
-    }
-}
-
 /// Returns the media type without its parameters.
-pub(super) fn bare(format: Format) -> &'static str {
-    media_type(format).split(';').next().unwrap_or_default()
+pub(super) fn bare(format: ResultFormat) -> &'static str {
+    format.media_type().split(';').next().unwrap_or_default()
 }
 
 /// Returns the requested format; `named` wins over the header.
-pub(super) fn choose(named: Option<&str>, headers: &HeaderMap) -> Result<Format, Problem> {
+pub(super) fn choose(named: Option<&str>, headers: &HeaderMap) -> Result<ResultFormat, Problem> {
     if let Some(name) = named {
         return name.parse().map_err(Problem::bad_request);
     }
@@ -78,7 +61,7 @@ pub(super) fn choose(named: Option<&str>, headers: &HeaderMap) -> Result<Format,
         return Ok(DEFAULT);
     }
     media_ranges.iter().find_map(|media_type| matching(media_type)).ok_or_else(|| {
-        let mut known = Format::ALL.map(bare).to_vec();
+        let mut known = ResultFormat::ALL.map(bare).to_vec();
         known.dedup();
         Problem::not_acceptable(format!("the response can be {}", known.join(", ")))
     })
@@ -106,21 +89,21 @@ fn media_range(text: &str) -> Option<(String, f32)> {
     (quality > 0.0).then_some((media_type, quality))
 }
 
-fn matching(media_type: &str) -> Option<Format> {
+fn matching(media_type: &str) -> Option<ResultFormat> {
     match media_type {
         "*/*" | "application/*" => return Some(DEFAULT),
-        "text/*" => return Some(Format::Table),
-        "application/jsonl" | "application/ndjson" => return Some(Format::Ndjson),
+        "text/*" => return Some(ResultFormat::Table),
+        "application/jsonl" | "application/ndjson" => return Some(ResultFormat::Ndjson),
         _ => {}
     }
-    Format::ALL.into_iter().find(|format| bare(*format) == media_type)
+    ResultFormat::ALL.into_iter().find(|format| bare(*format) == media_type)
 }
 
 #[cfg(test)]
 mod tests {
     use super::*;
 
-    fn chosen(accept: &str) -> Option<Format> {
+    fn chosen(accept: &str) -> Option<ResultFormat> {
         let mut headers = HeaderMap::new();
         headers.insert(header::ACCEPT, accept.parse().unwrap());
         choose(None, &headers).ok()
@@ -128,22 +111,25 @@ mod tests {
 
     #[test]
     fn the_best_liked_that_there_is() {
-        assert_eq!(choose(None, &HeaderMap::new()).ok(), Some(Format::Json));
-        assert_eq!(chosen("*/*"), Some(Format::Json));
-        assert_eq!(chosen("text/csv"), Some(Format::Csv));
-        assert_eq!(chosen("image/png, text/tab-separated-values;q=0.5, */*;q=0.1"), Some(Format::Tsv));
-        assert_eq!(chosen("text/csv;q=0.2, application/vnd.apache.arrow.stream;q=0.9"), Some(Format::Arrow));
-        assert_eq!(chosen("TEXT/CSV; charset=utf-8"), Some(Format::Csv));
-        assert_eq!(chosen("text/csv;Q=0.2, application/json;q=0.9"), Some(Format::Json));
-        assert_eq!(chosen("text/csv;q=nan, application/json;q=0.9"), Some(Format::Csv));
-        assert_eq!(chosen("application/jsonl"), Some(Format::Ndjson));
+        assert_eq!(choose(None, &HeaderMap::new()).ok(), Some(ResultFormat::Json));
+        assert_eq!(chosen("*/*"), Some(ResultFormat::Json));
+        assert_eq!(chosen("text/csv"), Some(ResultFormat::Csv));
+        assert_eq!(chosen("image/png, text/tab-separated-values;q=0.5, */*;q=0.1"), Some(ResultFormat::Tsv));
+        assert_eq!(
+            chosen("text/csv;q=0.2, application/vnd.apache.arrow.stream;q=0.9"),
+            Some(ResultFormat::Arrow)
+        );
+        assert_eq!(chosen("TEXT/CSV; charset=utf-8"), Some(ResultFormat::Csv));
+        assert_eq!(chosen("text/csv;Q=0.2, application/json;q=0.9"), Some(ResultFormat::Json));
+        assert_eq!(chosen("text/csv;q=nan, application/json;q=0.9"), Some(ResultFormat::Csv));
+        assert_eq!(chosen("application/jsonl"), Some(ResultFormat::Ndjson));
         assert_eq!(chosen("image/png"), None);
-        assert_eq!(chosen("text/csv;q=0"), Some(Format::Json), "nothing is wanted less than nothing");
+        assert_eq!(chosen("text/csv;q=0"), Some(ResultFormat::Json), "nothing is wanted less than nothing");
     }
 
     #[test]
     fn a_name_wins() {
-        assert_eq!(choose(Some("parquet"), &HeaderMap::new()).ok(), Some(Format::Parquet));
+        assert_eq!(choose(Some("parquet"), &HeaderMap::new()).ok(), Some(ResultFormat::Parquet));
         assert!(choose(Some("gif"), &HeaderMap::new()).is_err());
     }
 }

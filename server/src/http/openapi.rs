@@ -3,7 +3,7 @@
 use std::collections::BTreeMap;
 
 use axum::{Json, Router, http::StatusCode, routing};
-use genomdb_engine::output::Format;
+use genomdb_engine::output::ResultFormat;
 use utoipa::{
     IntoResponses, OpenApi,
     openapi::{
@@ -172,11 +172,11 @@ impl IntoResponses for StatementResponses {
         let string = || ObjectBuilder::new().schema_type(Type::String);
         let mut rows = ResponseBuilder::new()
             .description("The rows, followed by trailers with their number and the elapsed time.");
-        for format in Format::ALL {
+        for format in ResultFormat::ALL {
             let media_type = format::bare(format);
             let content = match format {
                 // The document has either rows, or the message of a statement without rows.
-                Format::Json | Format::JsonQuoted => {
+                ResultFormat::Json | ResultFormat::JsonQuoted => {
                     ContentBuilder::new().schema(Some(ObjectBuilder::new().schema_type(Type::Object)))
                 }
                 _ => ContentBuilder::new().schema(Some(text(format.description()))),

@@ -17,7 +17,7 @@ use genomdb_engine::{
     Context, Effect, Identity, Node, Outcome, OwnedTask, Parameters, ParseQueryIdError, QueryError, QueryId,
     Registration, RunningQuery, Session, Share, Statement, StatementResult, json_parameters,
     kv::{self, KvError},
-    output::{self, Format},
+    output::ResultFormat,
     replayed_command_tag,
 };
 use serde_json::json;
@@ -48,7 +48,7 @@ pub(super) struct Submitted {
     id: QueryId,
     query: Arc<RunningQuery>,
     statement: Statement,
-    format: Format,
+    format: ResultFormat,
     timeout: Option<Duration>,
     began: Instant,
     work: BoxFuture<'static, Result<Begun, Problem>>,
@@ -74,11 +74,11 @@ impl Submitted {
         let format = if let Some(file) = format::file(wished, headers)? {
             let only = || Problem::not_acceptable(format!("only a query can return {file}"));
             statement = statement.as_file(file).ok_or_else(only)?;
-            Format::Bytes
+            ResultFormat::Bytes
         } else {
             match format::choose(wished, headers)? {
-                Format::Arrow => Format::Arrow,
-                _ if statement.sent_format().is_some() => Format::Bytes,
+                ResultFormat::Arrow => ResultFormat::Arrow,
+                _ if statement.sent_format().is_some() => ResultFormat::Bytes,
                 format => format,
             }
         };
@@ -194,7 +194,7 @@ impl Submitted {
 fn own_session(
     session: Arc<Session>,
     request: &Request,
-    format: Format,
+    format: ResultFormat,
     named: Option<kv::Request>,
 ) -> Result<Session, QueryError> {
     let session = Arc::try_unwrap(session).unwrap_or_else(|kept| kept.for_one_statement());
@@ -284,7 +284,7 @@ pub(super) fn fetch(
     app: &App,
     sender: &Identity,
     StoredResult { query, result }: StoredResult,
-    format: Format,
+    format: ResultFormat,
     window: Option<Range<u64>>,
 ) -> Result<Response, Problem> {
     let (id, window) = (query.id, window.unwrap_or(0..u64::MAX));
@@ -315,7 +315,7 @@ pub(super) fn fetch(
 /// Begins to send rows.
 fn respond(app: &App, mut rows: Rows, deadline: Option<Instant>) -> Result<Response, Problem> {
     let (id, format, sent) = (rows.id, rows.format, rows.statement.sent_format());
-    let fits = output::check(format, &rows.rest.schema());
+    let fits = format.check(&rows.rest.schema());
     fits.map_err(|error| Problem::not_acceptable(error.to_string()).of_query(id))?;
     if let Some(first) = rows.first.clone() {
         rows.note_loss(&first).map_err(|error| Problem::of_statement(&error, "").of_query(id))?;
@@ -323,9 +323,9 @@ fn respond(app: &App, mut rows: Rows, deadline: Option<Instant>) -> Result<Respo
     let mut response = rows.into_body(&app.queries, (deadline, app.write_timeout)).into_response();
     let headers = response.headers_mut();
     headers.insert(QUERY_ID, id_value(id));
-    let media_type = match sent.filter(|_| format == Format::Bytes) {
+    let media_type = match sent.filter(|_| format == ResultFormat::Bytes) {
         Some(file) => format::media_type_of_file(&file),
-        None => format::media_type(format),
+        None => format.media_type(),
     };
     headers.insert(header::CONTENT_TYPE, HeaderValue::from_static(media_type));
     if let Ok(names) = HeaderValue::from_str(&format!("{ROWS}, {ELAPSED}, {}", warnings::HEADER)) {

@@ -3,12 +3,12 @@
 use std::path::Path;
 
 use genomdb_client::Load;
-use genomdb_engine::{ExportRequest, is_of_records, output::Format};
+use genomdb_engine::{ExportRequest, is_of_records, output::ResultFormat};
 
 use super::{Shell, Stop};
 use crate::{
     connection::Failure,
-    printer::{Printer, Style},
+    printer::{OutputStyle, ResultPrinter},
     script,
     shell::meta::{Copy, table_name},
 };
@@ -24,16 +24,16 @@ impl Shell<'_> {
     }
 
     /// Writes a table, or the rows of a query in parentheses, into a file.
-    fn copy_to(&mut self, subject: &str, file: &Path, format: Option<Format>) -> Result<(), Stop> {
+    fn copy_to(&mut self, subject: &str, file: &Path, format: Option<ResultFormat>) -> Result<(), Stop> {
         if format.is_none() && is_of_records(file) {
             return self.run_own(&ExportRequest::new(subject).to_file(file.to_string_lossy()).to_string());
         }
         let query = subject.strip_prefix('(').and_then(|query| query.strip_suffix(')'));
         let query = query.map_or_else(|| format!("SELECT * FROM {subject}"), str::to_owned);
-        let style = Style { format, quiet: self.printer.style.quiet, ..Style::default() };
-        let mut printer = Printer::new(style, Some(file))?;
-        printer.expect_only(&query, &self.context, Some(file));
-        self.runtime.block_on(script::run(&self.connection, &mut printer, &query, &self.context))?;
+        let style = OutputStyle { format, quiet: self.printer.style.quiet, ..OutputStyle::default() };
+        let mut printer = ResultPrinter::new(style, Some(file))?;
+        printer.expect_only(&query, Some(file));
+        self.runtime.block_on(script::execute(&self.connection, &mut printer, &query, &self.context))?;
         printer.finish()?;
         Ok(self.printer.print_status(&format!("COPY {}", printer.rows()))?)
     }

@@ -2,7 +2,7 @@
 
 use genomdb_engine::{
     grammar::{Token, TokenKind, tokens},
-    output::Format,
+    output::ResultFormat,
 };
 
 use crate::shell::arguments::words;
@@ -17,7 +17,7 @@ pub(in crate::shell) enum Copy {
         /// The file.
         file: String,
         /// The format, if not that of the file's name.
-        format: Option<Format>,
+        format: Option<ResultFormat>,
     },
     /// A file of alignments into a table.
     From {
@@ -50,7 +50,7 @@ pub(super) fn parse(text: &str) -> Result<Copy, String> {
     }
 }
 
-fn to(subject: &str, is_query: bool, file: &str, format: Option<Format>) -> Result<Copy, String> {
+fn to(subject: &str, is_query: bool, file: &str, format: Option<ResultFormat>) -> Result<Copy, String> {
     if is_query && !subject.ends_with(')') {
         return Err(USAGE.to_owned());
     }
@@ -99,7 +99,7 @@ pub(in crate::shell) fn table_name(text: &str) -> Option<(Option<String>, String
 mod tests {
     use super::*;
 
-    fn to(subject: &str, file: &str, format: Option<Format>) -> Result<Copy, String> {
+    fn to(subject: &str, file: &str, format: Option<ResultFormat>) -> Result<Copy, String> {
         Ok(Copy::To { subject: subject.to_owned(), file: file.to_owned(), format })
     }
 
@@ -124,7 +124,7 @@ mod tests {
             parse("(SELECT 'to' FROM reads) to x.parquet"),
             to("(SELECT 'to' FROM reads)", "x.parquet", None)
         );
-        assert_eq!(parse("reads to x ndjson"), to("reads", "x", Some(Format::Ndjson)));
+        assert_eq!(parse("reads to x ndjson"), to("reads", "x", Some(ResultFormat::Ndjson)));
         let from = Copy::From { table: "reads".to_owned(), file: "x.bam".to_owned() };
         assert_eq!(parse("reads from 'x.bam'"), Ok(from));
         for wrong in [

@@ -22,7 +22,7 @@ use super::{
 };
 use crate::{
     QueryError,
-    output::{self, Dialect, Format, ReportWriter, ResultFile, ResultWriter},
+    output::{self, Dialect, ReportWriter, ResultFile, ResultFormat, ResultWriter},
 };
 
 /// A file that is shared with the writer of its format.
@@ -66,7 +66,7 @@ impl OpenFile {
     /// Begins a file of rows with any columns.
     pub(super) fn of_rows(
         file: ResultFile,
-        (format, Sink { target, options, .. }): (Format, &Sink),
+        (format, Sink { target, options, .. }): (ResultFormat, &Sink),
         schema: SchemaRef,
     ) -> Result<Self, QueryError> {
         let file = Shared(Arc::new(Mutex::new(file)));
@@ -75,7 +75,7 @@ impl OpenFile {
             _ if target.analysis == Some(AnalysisFile::Report) => {
                 ReportWriter::new(&schema, file.clone()).map(|own| Box::new(own) as _)
             }
-            true => output::writer(format, schema, file.clone()),
+            true => format.writer(schema, file.clone()),
             false => output::writer_of_dialect((format, dialect), &schema, file.clone())
                 .ok_or_else(not_delimited)?,
         };

@@ -21,12 +21,7 @@ use super::{
     sink::{Content, Sink},
     target::{AnalysisFile, FileKind, Target},
 };
-use crate::{
-    Context, QueryError,
-    catalog::Pin,
-    output::{self, Format},
-    queries::Started,
-};
+use crate::{Context, QueryError, catalog::Pin, output::ResultFormat, queries::Started};
 
 const BED: RecordFormat = RecordFormat::Features(FeatureFormat::Bed);
 /// A position and a value. A bedGraph that has its value in the fourth column is written as a relative of BED.
@@ -98,7 +93,7 @@ fn values(
 
 /// Returns the executor for records of a kind.
 pub(super) fn executor(context: &Context<'_>, kind: TableKind) -> Result<Executor, QueryError> {
-    executor_with(context, Format::Sam.setting().filter(|_| kind == TableKind::Alignments))
+    executor_with(context, ResultFormat::Sam.setting().filter(|_| kind == TableKind::Alignments))
 }
 
 /// Returns an executor with the setting, name and value, that a format needs.
@@ -142,7 +137,7 @@ impl Planner<'_> {
             plan = of_source(plan, source)?;
         }
         let prepared = executor.optimize(self.pin.catalog(), plan)?;
-        output::check(format, prepared.schema()).map_err(refused)?;
+        format.check(prepared.schema()).map_err(refused)?;
         if self.target.analysis == Some(AnalysisFile::Matrix) {
             super::matrix::column_of_cells(prepared.schema())?;
             if self.target.is_for_client() || self.options.partition.is_some() {
@@ -151,7 +146,7 @@ impl Planner<'_> {
                 ));
             }
         }
-        if format == Format::Bed && prepared.schema().index_of("genotypes").is_ok() {
+        if format == ResultFormat::Bed && prepared.schema().index_of("genotypes").is_ok() {
             let warning = Warning::new(
                 WarningCode::NotWritten,
                 "this BED is a text of intervals, not the genotypes of PLINK",

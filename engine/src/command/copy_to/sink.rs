@@ -34,7 +34,7 @@ use super::{
 };
 use crate::{
     QueryError,
-    output::{Format, ResultFile},
+    output::{ResultFile, ResultFormat},
     queries::admission::Permit,
     runtime::blocking::ended,
 };
@@ -47,7 +47,7 @@ const SPOOLS: usize = 16;
 /// The content of the files.
 pub(super) enum Content {
     /// Rows of any columns.
-    Rows(Format),
+    Rows(ResultFormat),
     Records(Box<Records>),
 }
 
@@ -161,7 +161,7 @@ fn read_ahead(
 }
 
 /// Reports the values that the format cannot hold.
-fn with_losses(rows: Batches<'_>, format: Format, warnings: Warnings) -> Batches<'_> {
+fn with_losses(rows: Batches<'_>, format: ResultFormat, warnings: Warnings) -> Batches<'_> {
     Box::new(rows.map(move |batch| {
         batch.iter().filter_map(|batch| format.loss(batch)).try_for_each(|loss| warnings.report(loss))?;
         batch
@@ -328,7 +328,7 @@ impl Files<'_> {
         let Sink { content, target, options, .. } = self.sink;
         let format = match content {
             Content::Rows(format) => *format,
-            Content::Records(records) if records.are_rows(&self.seen) => Format::Bed,
+            Content::Records(records) if records.are_rows(&self.seen) => ResultFormat::Bed,
             Content::Records(records) => {
                 let mut layout = records.layout((&self.schema, &self.seen), options, value)?;
                 let samples = self.chosen(&layout)?;
@@ -346,7 +346,7 @@ impl Files<'_> {
         };
         let mut file = target.open(&path, Some(format))?;
         file.stop_with(self.cancel);
-        if options.index == Some(true) && format == Format::Fasta {
+        if options.index == Some(true) && format == ResultFormat::Fasta {
             file.index_sequences();
         }
         let schema = self.own_columns(&RecordBatch::new_empty(Arc::clone(&self.schema)))?.schema();

@@ -13,10 +13,10 @@ use parking_lot::Mutex;
 use super::{client::Chunks, failed, refused, table::Sources};
 use crate::{
     QueryError,
-    output::{self, FileFormat, Format, ResultFile},
+    output::{self, ResultFile, ResultFileFormat, ResultFormat},
 };
 
-/// A file of the result of an analysis, whose rows have no [`Format`].
+/// A file of the result of an analysis, whose rows have no [`ResultFormat`].
 #[derive(Clone, Copy, PartialEq, Eq)]
 pub(super) enum AnalysisFile {
     Matrix,
@@ -44,7 +44,7 @@ pub(super) struct Target {
     pub(super) kind: Option<FileKind>,
     pub(super) analysis: Option<AnalysisFile>,
     /// The format of rows that was requested.
-    pub(super) requested_format: Option<Format>,
+    pub(super) requested_format: Option<ResultFormat>,
     /// The binary format that the lines become.
     pub(super) big: Option<BigFormat>,
     /// Whether the lines of a VCF become the three files of PLINK.
@@ -78,7 +78,7 @@ impl Target {
         let is_compressed = is_compressed || is_packed;
         let ending = requested_format.map(str::to_owned).or(ending).unwrap_or_default();
         let (kind, analysis) = (FileKind::of(&ending), AnalysisFile::of(&ending));
-        let rows: Option<Format> = match requested_format.map(str::parse) {
+        let rows: Option<ResultFormat> = match requested_format.map(str::parse) {
             Some(Ok(format)) => Some(format),
             Some(Err(reason)) if kind.is_none() && analysis.is_none() => {
                 return Err(QueryError::invalid(reason));
@@ -128,12 +128,12 @@ impl Target {
     }
 
     /// Opens the file, or one beside it with another path.
-    pub(super) fn open(&self, path: &Path, format: Option<Format>) -> Result<ResultFile, QueryError> {
-        let format = FileFormat { format, is_compressed: self.is_compressed };
+    pub(super) fn open(&self, path: &Path, format: Option<ResultFormat>) -> Result<ResultFile, QueryError> {
+        let format = ResultFileFormat { format, is_compressed: self.is_compressed };
         match self.client.as_ref().and_then(|client| client.lock().take()) {
             Some(chunks) => Ok(ResultFile::to_reader(Box::new(chunks), format)),
             None if self.is_plink => ResultFile::create_plink(path).map_err(failed),
-            None => ResultFile::create_as(path, format).map_err(failed),
+            None => ResultFile::with_format(path, format).map_err(failed),
         }
     }
 
@@ -167,15 +167,15 @@ impl Target {
     }
 
     /// Returns the format of rows of any columns.
-    pub(super) fn format(&self) -> Result<Format, QueryError> {
+    pub(super) fn format(&self) -> Result<ResultFormat, QueryError> {
         if self.analysis.is_some() {
-            return Ok(Format::Tsv);
+            return Ok(ResultFormat::Tsv);
         }
         // The option FORMAT may have given an extension that the path lacks.
         let is_named = self.kind.is_none() || output::extension(&self.path).0.as_ref() == Some(&self.ending);
         let name = if is_named { self.path.clone() } else { Path::new("file").with_extension(&self.ending) };
-        let format = FileFormat::of(&name, self.requested_format).map_err(refused)?;
-        Ok(format.format.unwrap_or(Format::Tsv))
+        let format = ResultFileFormat::parse(&name, self.requested_format).map_err(refused)?;
+        Ok(format.format.unwrap_or(ResultFormat::Tsv))
     }
 }
 

@@ -11,10 +11,7 @@ use arrow::{
 };
 use async_graphql::{Error, ErrorExtensions as _, Result, SelectionField, Value, dynamic::ResolverContext};
 use futures::TryStreamExt as _;
-use genomdb_engine::{
-    Context, Node, QueryError, Session, Statement, StatementResult,
-    output::{self, Format},
-};
+use genomdb_engine::{Context, Node, QueryError, Session, Statement, StatementResult, output::ResultFormat};
 use genomdb_grammar::{
     At, Span,
     ast::{
@@ -206,7 +203,7 @@ impl Run {
                 self.warn("infinite numbers are null, since JSON has none".to_owned());
             }
             let mut json = Vec::new();
-            let mut writer = output::writer(Format::Ndjson, batch.schema(), &mut json)?;
+            let mut writer = ResultFormat::Ndjson.writer(batch.schema(), &mut json)?;
             writer.write(&batch)?;
             writer.finish()?;
             self.spend(BYTES, json.len().saturating_mul(copies))?;
