@@ -40,7 +40,7 @@ impl Lines {
         append(&mut self.bytes);
     }
 
-    /// Returns the texts of all lines, one after the other.
+    /// Returns the strings of all lines, one after the other.
     pub fn into_bytes(self) -> Vec<u8> {
         self.bytes
     }
@@ -107,7 +107,7 @@ impl<H: Head> Arena<H> {
     ///
     /// If `index` is not below [`Arena::len`].
     #[expect(clippy::indexing_slicing, reason = "the caller owes an index below the length")]
-    pub fn place(&self, index: usize) -> (Option<ContigId>, i64) {
+    pub fn position(&self, index: usize) -> (Option<ContigId>, i64) {
         self.heads[index].0.place()
     }
 

@@ -13,7 +13,7 @@ pub struct ContigId(pub u32);
 pub struct Contig {
     /// `SN`, the name.
     pub name: Arc<str>,
-    /// `LN`, the length in bases; `None` where a format does not say.
+    /// `LN`, the length in bases; `None` where a format does not state.
     pub length: Option<u64>,
     /// `M5`, the MD5 of the sequence, in lower-case hexadecimal.
     pub md5: Option<Arc<str>>,
@@ -34,7 +34,7 @@ pub struct Contig {
 #[derive(Clone, Debug, Default, Eq)]
 pub struct Contigs {
     list: Vec<Contig>,
-    /// The number of each name, from the first question on: a command uses few tables of its catalog.
+    /// The number of each name, from the first lookup on: a command uses few tables of its catalog.
     ids: std::sync::OnceLock<HashMap<Arc<str>, ContigId, RandomState>>,
 }
 
@@ -44,7 +44,7 @@ impl PartialEq for Contigs {
     }
 }
 
-/// A name stands twice in a dictionary, or there are more than `u32::MAX - 1` contigs.
+/// A name appears twice in a dictionary, or there are more than `u32::MAX - 1` contigs.
 #[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
 pub enum ContigsError {
     /// The same name twice.
@@ -60,7 +60,7 @@ impl Contigs {
     ///
     /// # Errors
     ///
-    /// If a name stands twice.
+    /// If a name appears twice.
     pub fn new(contigs: impl IntoIterator<Item = Contig>) -> Result<Self, ContigsError> {
         let mut dictionary = Self::default();
         for contig in contigs {
@@ -73,7 +73,7 @@ impl Contigs {
     ///
     /// # Errors
     ///
-    /// If the name stands already.
+    /// If the name appears already.
     pub fn push(&mut self, contig: Contig) -> Result<ContigId, ContigsError> {
         // u32::MAX stands for "no contig" in block keys, so that unplaced reads come last.
         let id = u32::try_from(self.list.len()).ok().filter(|&id| id < u32::MAX).map(ContigId);

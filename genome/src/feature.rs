@@ -5,6 +5,8 @@ mod parts;
 
 use std::borrow::Cow;
 
+#[expect(deprecated)]
+pub use crate::compat::{FEATURE_TEXTS as TEXTS, FeatureTexts};
 pub use gene_model::{GeneModel, Role};
 pub use parts::{DEPENDENT_ATTRIBUTES, IntervalChange, attribute, blocks, set_attribute};
 
@@ -15,17 +17,17 @@ pub enum FeatureFormat {
     Bed,
     /// Values along contigs: the fourth column is a number.
     BedGraph,
-    /// Peaks as ENCODE has them, with the place of the summit.
+    /// Peaks as ENCODE has them, with the position of the summit.
     NarrowPeak,
     /// Peaks as ENCODE has them.
     BroadPeak,
-    /// Pairs of places, of which the first is the feature's.
+    /// Pairs of positions, of which the first is the feature's.
     Bedpe,
     /// GFF3, and GFF2 with attributes of the same form.
     Gff3,
     /// GTF, and GFF2 with attributes of the same form.
     Gtf,
-    /// Values along contigs, whose places a line before them gives.
+    /// Values along contigs, whose positions a line before them gives.
     Wiggle,
     /// Counts of modified bases: nine columns of BED, then those of ENCODE or modkit.
     BedMethyl,
@@ -37,12 +39,12 @@ pub enum FeatureFormat {
     ChromSizes,
 }
 
-/// The number of texts of a feature.
-pub const TEXTS: usize = 8;
+/// The number of string columns of a feature.
+pub const STRING_COLUMNS: usize = 8;
 
-/// The texts of a feature, each as it stands in the file; empty if the file does not have it.
+/// The columns of a feature, each as it appears in the file; empty if the file does not have it.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
-pub struct FeatureTexts<'a> {
+pub struct FeatureColumns<'a> {
     /// The name.
     pub name: &'a [u8],
     /// The score.
@@ -57,13 +59,13 @@ pub struct FeatureTexts<'a> {
     pub phase: &'a [u8],
     /// The attributes; of the formats around BED, the further columns with their tabs.
     pub attributes: Cow<'a, [u8]>,
-    /// The whole line with the comments before it, if the other texts would not give the same bytes again.
+    /// The whole line with the comments before it, if the other columns would not give the same bytes again.
     pub line: &'a [u8],
 }
 
-impl FeatureTexts<'_> {
-    /// Returns the texts in the order in which they are stored.
-    pub fn all(&self) -> [&[u8]; TEXTS] {
+impl FeatureColumns<'_> {
+    /// Returns the columns in the order in which they are stored.
+    pub fn all(&self) -> [&[u8]; STRING_COLUMNS] {
         let Self { name, score, strand, kind, source, phase, attributes, line } = self;
         [name, score, strand, kind, source, phase, attributes, line]
     }
@@ -146,7 +148,7 @@ impl FeatureFormat {
         }
     }
 
-    /// Reads the attributes of a feature: keys and values in their order. A key with several values stands several
+    /// Reads the attributes of a feature: keys and values in their order. A key with several values appears several
     /// times.
     ///
     /// # Examples
@@ -173,18 +175,18 @@ impl FeatureFormat {
                 // modkit separates its own columns by spaces.
                 let is_separator =
                     |character| character == '\t' || (character == ' ' && self == Self::BedMethyl);
-                for (place, value) in text.split(is_separator).enumerate() {
+                for (index, value) in text.split(is_separator).enumerate() {
                     // The tags of PAF are written as those of SAM: `tp:A:P`.
                     let tag =
                         || value.split_once(':').and_then(|(key, rest)| Some((key, rest.split_once(':')?.1)));
-                    match names.get(place) {
+                    match names.get(index) {
                         Some(name) => found(name, value),
                         None if self == Self::Paf
                             && let Some((key, value)) = tag() =>
                         {
                             found(key, value)
                         }
-                        None => found(&format!("column{}", next + place - names.len()), value),
+                        None => found(&format!("column{}", next + index - names.len()), value),
                     }
                 }
             }

@@ -1,10 +1,10 @@
-//! A stretch of a contig: 0-based, half-open, the only form in which positions are compared.
+//! An interval of a contig: 0-based, half-open, the only form in which positions are compared.
 
 use std::fmt;
 
 use crate::Position;
 
-/// A stretch of a contig, 0-based and half-open: `start <= x && x < end`.
+/// An interval of a contig, 0-based and half-open: `start <= x && x < end`.
 ///
 /// An empty interval (`start == end`) is legal, as in BED; it overlaps what holds it strictly inside.
 ///
@@ -56,7 +56,7 @@ impl Interval {
         self.end
     }
 
-    /// Tells whether the two share a base, or one is empty and lies strictly inside the other.
+    /// Tells whether the two share a base, or one is empty and is strictly inside the other.
     pub const fn overlaps(self, other: Self) -> bool {
         self.start < other.end && other.start < self.end
     }
@@ -68,7 +68,7 @@ impl fmt::Display for Interval {
     }
 }
 
-/// The end of an interval lies before its start.
+/// The end of an interval is before its start.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, thiserror::Error)]
 #[error("interval ends at {end}, before its start {start}")]
 pub struct InvertedInterval {

@@ -10,6 +10,8 @@
 pub mod alignment;
 mod arena;
 pub mod bases;
+#[deprecated(note = "only programs of earlier releases use this")]
+mod compat;
 mod contigs;
 mod decimal;
 pub mod feature;

@@ -1,4 +1,4 @@
-//! One line of a text format with its place on a contig.
+//! One line of a text format with its position on a contig.
 
 use crate::{Arena, ContigId, Head};
 
@@ -11,14 +11,14 @@ pub struct Line<'a> {
     pub start: i64,
     /// The exclusive end.
     pub end: i64,
-    /// The line without its end, behind the comment lines that precede it, each of which `\n` ends.
+    /// The line without its end, after the comment lines that precede it, each of which `\n` ends.
     pub text: &'a [u8],
 }
 
 /// Many lines.
 pub type Lines = Arena<LineHead>;
 
-/// The place of a line.
+/// The position of a line.
 #[derive(Clone, Copy, Debug)]
 pub struct LineHead {
     contig: Option<ContigId>,

@@ -57,7 +57,7 @@ impl fmt::Display for Position {
     }
 }
 
-/// A position lies beyond [`Position::MAX`].
+/// A position is beyond [`Position::MAX`].
 #[derive(Clone, Copy, Debug, PartialEq, Eq, thiserror::Error)]
 #[error("position {0} is out of range")]
 pub struct OutOfRange(pub u64);

@@ -1,4 +1,4 @@
-//! Texts and headers with the present names of samples in place of those that their files had.
+//! Strings and headers with the present names of samples in place of those that their files had.
 
 use std::{borrow::Cow, collections::HashMap};
 

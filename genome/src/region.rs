@@ -1,10 +1,10 @@
-//! Region text: a contig's name and a stretch of it, read with the contigs at hand or without them.
+//! Region text: a contig's name and an interval of it, read with the contigs at hand or without them.
 
 use std::{fmt, str::FromStr};
 
 use crate::{Interval, Position};
 
-/// A contig by name and a stretch of it, or the unplaced records.
+/// A contig by name and an interval of it, or the unplaced records.
 ///
 /// # Examples
 ///
@@ -20,11 +20,11 @@ use crate::{Interval, Position};
 /// ```
 #[derive(Clone, Debug, PartialEq, Eq, Hash)]
 pub enum Region {
-    /// A stretch of a contig.
+    /// An interval of a contig.
     Placed {
         /// The contig's name.
         contig: String,
-        /// The stretch; [`Interval::ALL`] where the text names the contig alone.
+        /// The interval; [`Interval::ALL`] where the text names the contig alone.
         interval: Interval,
     },
     /// `*`: the records without a position.
@@ -58,7 +58,7 @@ pub enum ParseRegionError {
     /// A number that is none, or beyond 2^63-1.
     #[error("`{0}` is not a position")]
     Number(String),
-    /// The end lies before the start.
+    /// The end is before the start.
     #[error("the end of `{0}` is before its start")]
     Inverted(String),
     /// Bytes after the region.
@@ -67,12 +67,12 @@ pub enum ParseRegionError {
     /// The text names a contig, and also another contig with a range.
     #[error(
         "`{contig}:{range}` is ambiguous: write `{{{contig}:{range}}}` for the contig of that name or `{{{contig}}}:{}` for a part of `{contig}`",
-        stretch(range)
+        explicit_range(range)
     )]
     TwoReadings {
         /// The shorter name.
         contig: String,
-        /// The text behind the name.
+        /// The text after the name.
         range: String,
     },
     /// No contig has the name.
@@ -150,7 +150,7 @@ impl FromStr for Region {
 }
 
 /// Returns the range of a region text in the form that has one meaning: a position alone has two.
-fn stretch(range: &str) -> String {
+fn explicit_range(range: &str) -> String {
     if range.contains(['-', '[']) { range.to_owned() } else { format!("{range}-{range}") }
 }
 
@@ -349,7 +349,7 @@ mod tests {
     }
 
     #[test]
-    fn says_what_is_wrong() {
+    fn errors_name_the_mistake() {
         check("", expect!["error: a region needs a contig name, as in `chr1:1-1000`"]);
         check(
             "chr1:0-5",

@@ -4,7 +4,7 @@ use std::collections::BTreeMap;
 
 use crate::{ContigId, Interval};
 
-/// Stretches of contigs, sorted and disjoint, and whether the unplaced records belong to it.
+/// Intervals of contigs, sorted and disjoint, and whether the unplaced records belong to it.
 ///
 /// # Examples
 ///
@@ -26,12 +26,12 @@ pub struct RegionSet {
 }
 
 impl RegionSet {
-    /// Returns the stretches of a contig, sorted and disjoint.
+    /// Returns the intervals of a contig, sorted and disjoint.
     pub fn intervals(&self, contig: ContigId) -> &[Interval] {
         self.contigs.get(&contig).map_or(&[], Vec::as_slice)
     }
 
-    /// Iterates over the contigs that have a stretch, in dictionary order.
+    /// Iterates over the contigs that have an interval, in dictionary order.
     pub fn contigs(&self) -> impl Iterator<Item = (ContigId, &[Interval])> {
         self.contigs.iter().map(|(&contig, intervals)| (contig, intervals.as_slice()))
     }
@@ -48,7 +48,7 @@ impl RegionSet {
         intervals.get(first).is_some_and(|candidate| candidate.overlaps(interval))
     }
 
-    /// Tells whether an interval of a contig lies inside the set.
+    /// Tells whether an interval of a contig is inside the set.
     pub fn contains(&self, contig: ContigId, interval: Interval) -> bool {
         let intervals = self.intervals(contig);
         let first = intervals.partition_point(|candidate| candidate.end() < interval.end());

@@ -11,6 +11,9 @@ use std::sync::Arc;
 
 use arrow_schema::{DataType, Field, Schema};
 
+#[expect(deprecated)]
+pub use crate::compat::with_places;
+
 /// A column of a table, as the manual lists it.
 #[derive(Clone, Copy, Debug)]
 pub struct Column {
@@ -40,7 +43,7 @@ fn text() -> DataType {
     DataType::Utf8
 }
 
-/// Returns the type of a column of few distinct texts.
+/// Returns the type of a column of few distinct strings.
 pub fn dictionary() -> DataType {
     DataType::Dictionary(Box::new(DataType::Int32), Box::new(DataType::Utf8))
 }
@@ -65,9 +68,9 @@ pub const ROW_LONG_FIELDS: &str = "__long_fields";
 /// The column with which a row without INFO keeps the length of a variant that reaches beyond its REF.
 pub const ROW_LENGTH: &str = "__length";
 
-/// Returns a schema with the columns behind the others from which files are written again: the order of contigs and,
+/// Returns a schema with the columns after the others from which files are written again: the order of contigs and,
 /// for variants and features, the lines.
-pub fn with_places(schema: &Schema, has_lines: bool) -> Schema {
+pub fn with_export_columns(schema: &Schema, has_lines: bool) -> Schema {
     let contig = Field::new(CONTIG_NUMBER, DataType::UInt32, true);
     let lines = [Field::new(RECORD, DataType::UInt64, false), Field::new(LINE, DataType::Utf8, false)];
     let more = std::iter::once(contig).chain(lines.into_iter().filter(|_| has_lines));

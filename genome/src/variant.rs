@@ -15,6 +15,8 @@ use std::sync::Arc;
 
 use arrow_schema::{DataType, Field};
 
+#[expect(deprecated)]
+pub use crate::compat::VARIANT_TEXTS as TEXTS;
 pub use allele::{Allele, DESCRIBING_FIELDS, Site, is_breakend, spans_bases};
 pub use annotation::{ANNOTATION_FIELDS, Annotation, annotation_parts};
 pub use calls::{
@@ -29,7 +31,7 @@ pub use number::{Number, declared_numbers, numbers};
 pub use record_kind::{Inheritance, RecordKind, is_placeholder};
 pub use renumbering::{Renumbering, put_masked, put_renumbered};
 
-/// The column of a VCF in which a field stands.
+/// The column of a VCF in which a field appears.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash)]
 pub enum Section {
     /// INFO: a value for each variant.
@@ -38,7 +40,7 @@ pub enum Section {
     Format,
 }
 
-/// The type of single values, each type behind those whose values it can hold.
+/// The type of single values, each type after those whose values it can hold.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash)]
 pub enum ValueKind {
     /// The field is there or not, and has no value.
@@ -47,7 +49,7 @@ pub enum ValueKind {
     Integer,
     /// Numbers.
     Float,
-    /// Texts.
+    /// Strings.
     Text,
 }
 
@@ -63,7 +65,7 @@ pub struct Shape {
 /// A field of INFO or FORMAT.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct VariantField {
-    /// The column in which it stands.
+    /// The column in which it appears.
     pub section: Section,
     /// Its name, as `DP`.
     pub id: String,
@@ -71,8 +73,8 @@ pub struct VariantField {
     pub shape: Shape,
 }
 
-/// The number of texts that a variant has beside its place and its fields.
-pub const TEXTS: usize = 8;
+/// The number of string columns that a variant has other than its position and its fields.
+pub const STRING_COLUMNS: usize = 8;
 
 /// Stands in the place of a value for a key that has none, as `DB` among `AC=1;DB`.
 pub const NO_VALUE: &[u8] = b"\x01";
@@ -150,7 +152,7 @@ impl Shape {
         if self.is_list { DataType::List(Arc::new(Field::new_list_field(item, true))) } else { item }
     }
 
-    /// Returns the form whose type is `data_type`; texts for a type that no form has.
+    /// Returns the form whose type is `data_type`; strings for a type that no form has.
     pub fn of(data_type: &DataType) -> Self {
         let (item, is_list) = match data_type {
             DataType::List(item) => (item.data_type(), true),

@@ -223,7 +223,7 @@ mod tests {
     }
 
     #[test]
-    fn spans_count_what_sam_says() {
+    fn spans_follow_the_specification() {
         let mut bytes = Vec::new();
         CigarOperation::parse_into(b"5H3S10M2I4D100N7=1X6P9S", &mut bytes).unwrap();
         let cigar = Cigar::from_bytes(&bytes);

@@ -1,13 +1,13 @@
 //! One alignment record as bytes.
 //!
-//! The fields lie as BAM lays them out (SAM v1 § 4.2), but positions are 64 bits wide, because SAM text
+//! The fields are as BAM lays them out (SAM v1 § 4.2), but positions are 64 bits wide, because SAM text
 //! allows more than BAM's 2^31-1.
 
 use crate::{Arena, ContigId, Head, alignment::Cigar};
 
 /// A borrowed alignment record.
 ///
-/// Positions here are a codec's numbers: 0-based, and -1 where SAM says 0 ("not available").
+/// Positions here are a codec's numbers: 0-based, and -1 where SAM states 0 ("not available").
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct Record<'a> {
     /// FLAG.

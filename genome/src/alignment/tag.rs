@@ -31,7 +31,7 @@ pub struct Tag<'a> {
     pub value: &'a [u8],
 }
 
-/// The bytes of a record's optional fields break off or hold an unknown type.
+/// The bytes of a record's optional fields are truncated or hold an unknown type.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, thiserror::Error)]
 #[error("optional field {index} at byte {offset} is malformed")]
 pub struct MalformedTag {
@@ -74,7 +74,7 @@ pub fn tags(bytes: &[u8]) -> impl Iterator<Item = Result<Tag<'_>, MalformedTag>>
     })
 }
 
-/// Appends the optional fields with some keys to `out`, as they are; what is malformed, and all behind it, is left out.
+/// Appends the optional fields with some keys to `out`, as they are; what is malformed, and all after it, is left out.
 pub fn keep(bytes: &[u8], keys: &[TagKey], out: &mut Vec<u8>) {
     keep_and_check(bytes, keys, out);
 }

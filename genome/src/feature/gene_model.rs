@@ -155,7 +155,7 @@ impl GeneModel {
     ///
     /// # Errors
     ///
-    /// With the reason, if the gene cannot be told.
+    /// With the reason, if the gene cannot be determined.
     pub fn in_gtf(&self, kind: &str, attributes: &[(String, String)]) -> Result<Vec<Pairs>, String> {
         let (own, mut all) = (value(attributes, "ID"), Vec::from_iter(parents(attributes).map(Some)));
         all.resize(all.len().max(1), None);

@@ -20,14 +20,14 @@ pub const COLUMNS: &[Column] = &[
         || DataType::Int64,
         "`chromStart`, or `start` - 1",
         "0-based start of the feature",
-        NO_PLACE,
+        NO_CONTIG,
     ),
     column(
         "end",
         || DataType::Int64,
         "`chromEnd`, `end`",
         "0-based, exclusive end; equal to `start` for a position between two bases",
-        NO_PLACE,
+        NO_CONTIG,
     ),
     column("name", text, "`name` of BED", "name", Some(MISSING)),
     column("score", || DataType::Float64, "`score`, or the value of a bedGraph", "score", Some(MISSING)),
@@ -57,7 +57,7 @@ pub const COLUMNS: &[Column] = &[
     column("source", dictionary, "–", "name of the loaded file", None),
 ];
 
-const NO_PLACE: Option<&str> = Some("`chrom` is");
+const NO_CONTIG: Option<&str> = Some("`chrom` is");
 const MISSING: &str = "it is `.` or missing";
 
 /// Returns the type of `attributes`.

@@ -67,7 +67,7 @@ impl TagField {
             Some(TagType::Single(letter)) if self.shape == TagShape::Text => {
                 format!("{}:{}", self.key, char::from(letter))
             }
-            Some(_) => format!("{}:{}", self.key, self.shape.letters()),
+            Some(_) => format!("{}:{}", self.key, self.shape.sam_type()),
         }
     }
 
@@ -102,7 +102,7 @@ impl TagShape {
     }
 
     /// Returns the type that SAM writes for most values of the shape.
-    const fn letters(self) -> &'static str {
+    const fn sam_type(self) -> &'static str {
         match self {
             Self::Integer => "i",
             Self::Float => "f",
@@ -112,7 +112,7 @@ impl TagShape {
         }
     }
 
-    /// Returns the shapes for a type's name, as a user writes it behind the key; `B` is any array.
+    /// Returns the shapes for a type's name, as a user writes it after the key; `B` is any array.
     fn named(kind: &str) -> &'static [Self] {
         match kind {
             "i" | "I" | "c" | "C" | "s" | "S" => &[Self::Integer],

@@ -67,7 +67,7 @@ const POS: Column = column("pos", || DataType::Int64, "POS", "1-based start of t
 const ID: Column = column("id", text, "ID", "identifiers, separated by `;`", Some(MISSING));
 const REF: Column = column("ref", text, "REF", "bases of the reference", Some(MISSING));
 const ALT: Column =
-    column("alt", texts, "ALT", "the alternate alleles: `alt[1]` is the first", Some(MISSING));
+    column("alt", string_list, "ALT", "the alternate alleles: `alt[1]` is the first", Some(MISSING));
 const QUAL: Column =
     column("qual", || DataType::Float64, "QUAL", "quality of the call, Phred-scaled", Some(MISSING));
 const FILTER: Column =
@@ -83,7 +83,7 @@ const SOURCE: Column = column("source", dictionary, "–", "name of the loaded f
 const MISSING: &str = "it is `.`";
 const BEFORE_FIRST: Option<&str> = Some("POS is 0, before the first base");
 
-fn texts() -> DataType {
+fn string_list() -> DataType {
     DataType::List(Arc::new(Field::new_list_field(DataType::Utf8, true)))
 }
 

@@ -54,7 +54,7 @@ impl<'a> Site<'a> {
     /// [`DESCRIBING_FIELDS`], each as a tab and `ID=value`.
     pub fn alleles(
         self,
-        texts: impl Iterator<Item = &'a str> + Clone,
+        strings: impl Iterator<Item = &'a str> + Clone,
     ) -> impl Iterator<Item = Allele<'a>> + Clone {
         let own_end = self.start.saturating_add(self.reference.len() as i64);
         let by_length = move |text: &str| {
@@ -65,9 +65,9 @@ impl<'a> Site<'a> {
             Some(self.start.saturating_add(length?.parse().ok()?).saturating_add(1))
         };
         let has_end = self.end > own_end;
-        let has_lengths = has_end && texts.clone().filter_map(by_length).max() == Some(self.end);
-        let has_symbol = has_end && texts.clone().any(|text| spans_bases(text.as_bytes()));
-        texts.map(move |described| {
+        let has_lengths = has_end && strings.clone().filter_map(by_length).max() == Some(self.end);
+        let has_symbol = has_end && strings.clone().any(|text| spans_bases(text.as_bytes()));
+        strings.map(move |described| {
             let (text, details) = described.split_once('\t').unwrap_or((described, ""));
             let kind = AlleleKind::of(self.reference, text);
             let end = match has_lengths.then(|| by_length(described)).flatten() {
@@ -127,7 +127,7 @@ impl Allele<'_> {
     }
 
     /// Returns the allele for a record of the same start whose REF is longer, or has a base for an N.
-    pub fn beside(&self, reference: &str) -> String {
+    pub fn for_reference(&self, reference: &str) -> String {
         let rewritten = || {
             let (before, rest) =
                 reference.split_at_checked(usize::try_from(self.change.start - self.start).ok()?)?;

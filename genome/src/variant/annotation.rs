@@ -121,7 +121,7 @@ impl Annotation {
         Some(same.or_else(|| find(&has_length)))
     }
 
-    /// Returns the number of the allele that each entry of a record describes, if that can be told. `alleles` begin
+    /// Returns the number of the allele that each entry of a record describes, if that can be determined. `alleles` begin
     /// with REF.
     ///
     /// # Examples
@@ -139,7 +139,7 @@ impl Annotation {
         named.into_iter().map(|number| number.map_or(single, |number| number.or(unnamed))).collect()
     }
 
-    /// Returns the entries for each new ALT, which they then name, and last those whose allele cannot be told.
+    /// Returns the entries for each new ALT, which they then name, and last those whose allele cannot be determined.
     pub(super) fn mapped(self, text: &str, renumbering: &Renumbering) -> Vec<String> {
         let [old, new] = renumbering
             .alleles()

@@ -118,7 +118,7 @@ impl<'a> Calls<'a> {
 
     /// Returns the genotypes of a palette.
     #[inline]
-    pub fn texts_of(mut palette: &[u8]) -> impl Iterator<Item = &[u8]> {
+    pub fn palette_genotypes(mut palette: &[u8]) -> impl Iterator<Item = &[u8]> {
         std::iter::from_fn(move || {
             let text;
             (text, palette) = number(palette).and_then(|(length, rest)| rest.split_at_checked(length))?;
@@ -144,7 +144,7 @@ impl<'a> Calls<'a> {
     /// Returns the genotype of each code, and its number of samples, which may be 0. Several codes may have one genotype.
     #[inline]
     pub fn genotypes(&self) -> impl Iterator<Item = (&'a [u8], u32)> + use<'a> {
-        Self::texts_of(self.palette).zip(self.counts.iter().map(|count| u32::from_le_bytes(*count)))
+        Self::palette_genotypes(self.palette).zip(self.counts.iter().map(|count| u32::from_le_bytes(*count)))
     }
 
     /// Returns the listed samples, each with its code.
@@ -328,7 +328,7 @@ impl<'a> Calls<'a> {
     /// Appends the same calls with other genotypes, which `rewrite` appends.
     pub fn put_rewritten(&self, mut rewrite: impl FnMut(&[u8], &mut Vec<u8>), out: &mut Vec<u8>) {
         let (mut palette, mut text) = (Vec::with_capacity(self.palette.len()), Vec::new());
-        for old in Self::texts_of(self.palette) {
+        for old in Self::palette_genotypes(self.palette) {
             text.clear();
             rewrite(old, &mut text);
             put(&mut palette, text.len());

@@ -1,7 +1,7 @@
 //! One allele as a change of the sequence, in the least form of all that VCF allows for it.
 //!
 //! `CAA>CA` at 100, `CA>C` at 100 and `AA>A` at 101 all take away one A. Without the bases that both alleles share,
-//! they are the same change. In a repeat it can still be written at several places; the leftmost, which `bcftools norm`
+//! they are the same change. In a repeat it can still be written at several positions; the leftmost, which `bcftools norm`
 //! chooses, takes the reference to find.
 
 use crate::bases::{are_equal, canonical};
@@ -23,7 +23,7 @@ pub enum AlleleKind {
     Complex,
     /// `<DEL>` and the like, which name a change without its bases.
     Symbolic,
-    /// A joint of two places: `G]17:198982]`.
+    /// A joint of two positions: `G]17:198982]`.
     Breakend,
     /// `*`: the bases are gone through another variant.
     Overlapping,
@@ -82,12 +82,12 @@ impl AlleleKind {
 }
 
 impl<'a> Change<'a> {
-    /// Takes away the bases that both alleles share, at the end first: so a change lies as far left as it can within
+    /// Takes away the bases that both alleles share, at the end first: so a change is left-aligned within
     /// the bases that its record names. Case does not matter.
     pub fn of(start: i64, reference: &'a [u8], allele: &'a [u8]) -> Self {
         let is_same = |(a, b): &(&u8, &u8)| canonical(**a) == canonical(**b);
-        let behind = reference.iter().rev().zip(allele.iter().rev()).take_while(is_same).count();
-        let (reference, allele) = (without_end(reference, behind), without_end(allele, behind));
+        let after = reference.iter().rev().zip(allele.iter().rev()).take_while(is_same).count();
+        let (reference, allele) = (without_end(reference, after), without_end(allele, after));
         let before = reference.iter().zip(allele).take_while(is_same).count();
         Self {
             start: start.saturating_add(before as i64),
@@ -197,8 +197,8 @@ mod tests {
             let mut alleles: Vec<Vec<u8>> =
                 alleles.split(' ').map(|allele| allele.as_bytes().to_vec()).collect();
             let before = |position: i64| {
-                let place = usize::try_from(position - 1).ok();
-                Ok::<_, std::convert::Infallible>(place.and_then(|place| b"GCACACAT".get(place).copied()))
+                let index = usize::try_from(position - 1).ok();
+                Ok::<_, std::convert::Infallible>(index.and_then(|index| b"GCACACAT".get(index).copied()))
             };
             let start = left_align(start, &mut alleles, before).unwrap();
             let alleles: Vec<_> = alleles.iter().map(|allele| String::from_utf8_lossy(allele)).collect();

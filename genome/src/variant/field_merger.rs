@@ -128,7 +128,7 @@ impl<'a> FieldMerger<'a> {
         }
     }
 
-    /// Appends the new values of a single record, whose `old` ones are texts, as a VCF writes them.
+    /// Appends the new values of a single record, whose `old` ones are strings, as a VCF writes them.
     pub fn put_list(
         &mut self,
         mapping: (FieldRule, &'a Renumbering),

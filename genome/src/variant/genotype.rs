@@ -11,7 +11,7 @@ pub struct Genotype {
     pub alternative: u32,
     /// Whether all alleles that are not missing are the same.
     pub is_uniform: bool,
-    /// Whether `|` stands between the alleles, and there are several.
+    /// Whether `|` appears between the alleles, and there are several.
     pub is_phased: bool,
 }
 
@@ -38,11 +38,11 @@ impl Genotype {
                 is_phased: separator == b'|',
             };
         }
-        Self::of_any_form(text)
+        Self::parse_any_form(text)
     }
 
     #[inline(never)]
-    fn of_any_form(text: &[u8]) -> Self {
+    fn parse_any_form(text: &[u8]) -> Self {
         // From VCF 4.4 on, the phase of the first allele may come before it.
         let text = text.strip_prefix(b"/").or_else(|| text.strip_prefix(b"|")).unwrap_or(text);
         let (mut ploidy, mut missing, mut alternative) = (0, 0, 0);

@@ -35,7 +35,7 @@ impl Number {
         }
     }
 
-    /// Returns the places of the values that stay with one allele, if `count` values are there for `alleles` that are not
+    /// Returns the indexes of the values that stay with one allele, if `count` values are there for `alleles` that are not
     /// the one of the reference; `None` if the count does not fit. Values of genotypes may be of any ploidy.
     ///
     /// # Examples
@@ -44,10 +44,10 @@ impl Number {
     /// use genomdb_genome::variant::Number;
     ///
     /// // 0/0, 0/1, 1/1, 0/2, 1/2, 2/2
-    /// assert_eq!(Number::Genotypes.places(2, 2, 6), Some(vec![0, 3, 5]));
-    /// assert_eq!(Number::Alleles.places(2, 2, 3), Some(vec![0, 2]));
+    /// assert_eq!(Number::Genotypes.value_indexes(2, 2, 6), Some(vec![0, 3, 5]));
+    /// assert_eq!(Number::Alleles.value_indexes(2, 2, 3), Some(vec![0, 2]));
     /// ```
-    pub fn places(self, allele: usize, alleles: usize, count: usize) -> Option<Vec<usize>> {
+    pub fn value_indexes(self, allele: usize, alleles: usize, count: usize) -> Option<Vec<usize>> {
         Renumbering::split(allele, alleles).origins(self, count)?.into_iter().collect()
     }
 }

@@ -6,7 +6,7 @@ use crate::{Contigs, Karyotype};
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 #[repr(u8)]
 pub enum RecordKind {
-    /// A record with an allele beside the reference's.
+    /// A record with an allele other than the reference's.
     Variant,
     /// A record without ALT, which calls the reference at its position.
     Site,

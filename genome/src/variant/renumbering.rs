@@ -114,17 +114,17 @@ impl Renumbering {
             }
             Number::Alleles if count == alleles => Some(old.collect()),
             // REF alone has one genotype at any ploidy.
-            Number::Genotypes if alleles == 1 => self.of_genotypes(2).filter(|_| count == 1),
+            Number::Genotypes if alleles == 1 => self.genotype_origins(2).filter(|_| count == 1),
             Number::Genotypes => {
                 let ploidy = (1..=PLOIDY_MAX).find(|ploidy| genotypes(alleles, *ploidy) >= count)?;
-                (genotypes(alleles, ploidy) == count).then(|| self.of_genotypes(ploidy))?
+                (genotypes(alleles, ploidy) == count).then(|| self.genotype_origins(ploidy))?
             }
             _ => None,
         }
     }
 
     /// Returns the old index of each new genotype, in the order of VCF 4.5 § 1.6.2.
-    fn of_genotypes(&self, ploidy: usize) -> Option<Vec<Option<usize>>> {
+    fn genotype_origins(&self, ploidy: usize) -> Option<Vec<Option<usize>>> {
         let count = Some(genotypes(self.old.len(), ploidy)).filter(|count| *count <= GENOTYPES_MAX)?;
         let (mut new, mut old) = (vec![0; ploidy], Vec::with_capacity(ploidy));
         let origins = (0..count).map(|_| {

@@ -137,10 +137,10 @@ impl CallsBuilder {
         self.next = 0;
     }
 
-    /// Lists the variant's genotypes: the most frequent one, then the others in the order of their texts.
+    /// Lists the variant's genotypes: the most frequent one, then the others in the order of their strings.
     fn count(&mut self, samples: usize, usual: u32) {
         self.found.clear();
-        self.by_number.resize(self.dictionary.texts().len(), 0);
+        self.by_number.resize(self.dictionary.genotypes().len(), 0);
         for &(_, number) in &self.others {
             if let Some(count) = self.by_number.get_mut(number as usize) {
                 self.found.extend((*count == 0).then_some((number, 0)));

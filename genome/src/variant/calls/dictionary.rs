@@ -5,7 +5,7 @@ use foldhash::HashMap;
 /// Numbers genotypes from 0, by their first occurrence.
 #[derive(Clone, Debug)]
 pub struct GenotypeDictionary {
-    texts: Vec<Box<[u8]>>,
+    genotypes: Vec<Box<[u8]>>,
     numbers: HashMap<Box<[u8]>, u32>,
     /// The keys and numbers of short genotypes that were looked up lately.
     recent: [(u32, u32); 64],
@@ -13,7 +13,7 @@ pub struct GenotypeDictionary {
 
 impl Default for GenotypeDictionary {
     fn default() -> Self {
-        Self { texts: Vec::new(), numbers: HashMap::default(), recent: [(0, 0); 64] }
+        Self { genotypes: Vec::new(), numbers: HashMap::default(), recent: [(0, 0); 64] }
     }
 }
 
@@ -40,8 +40,8 @@ impl GenotypeDictionary {
 
     fn look_up(&mut self, text: &[u8]) -> u32 {
         self.numbers.get(text).copied().unwrap_or_else(|| {
-            let number = self.texts.len() as u32;
-            self.texts.push(text.into());
+            let number = self.genotypes.len() as u32;
+            self.genotypes.push(text.into());
             self.numbers.insert(text.into(), number);
             number
         })
@@ -50,11 +50,11 @@ impl GenotypeDictionary {
     /// Returns the genotype of a number.
     #[inline]
     pub fn text(&self, number: u32) -> &[u8] {
-        self.texts.get(number as usize).map_or(&[], |text| text)
+        self.genotypes.get(number as usize).map_or(&[], |text| text)
     }
 
     /// Returns all genotypes, in the order of their numbers.
-    pub fn texts(&self) -> impl ExactSizeIterator<Item = &[u8]> {
-        self.texts.iter().map(|text| &**text)
+    pub fn genotypes(&self) -> impl ExactSizeIterator<Item = &[u8]> {
+        self.genotypes.iter().map(|text| &**text)
     }
 }

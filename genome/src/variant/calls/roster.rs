@@ -20,7 +20,7 @@ impl Roster {
 
     /// Returns the names in the bytes of a roster.
     pub fn names_of(bytes: &[u8]) -> impl Iterator<Item = Option<&str>> {
-        Calls::texts_of(bytes).map(|text| std::str::from_utf8(text.get(1..)?).ok())
+        Calls::palette_genotypes(bytes).map(|text| std::str::from_utf8(text.get(1..)?).ok())
     }
 
     /// Returns the roster as bytes.

@@ -14,12 +14,12 @@ impl Calls<'_> {
         });
         let columns = diploid.collect::<Option<Vec<_>>>().unwrap_or_default();
         let Some(usual) = columns.first() else {
-            let (texts, mut codes): (Vec<_>, _) =
-                (Self::texts_of(self.palette).collect(), vec![0; self.samples]);
+            let (strings, mut codes): (Vec<_>, _) =
+                (Self::palette_genotypes(self.palette).collect(), vec![0; self.samples]);
             self.each(|sample, code| codes.get_mut(sample).into_iter().for_each(|known| *known = code));
             for code in codes {
                 out.push(b'\t');
-                out.extend_from_slice(texts.get(code).copied().unwrap_or_default());
+                out.extend_from_slice(strings.get(code).copied().unwrap_or_default());
             }
             return;
         };
