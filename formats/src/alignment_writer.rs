@@ -10,7 +10,7 @@ use genomdb_genome::{
     },
 };
 
-use crate::{Beside, CramOptions, CramWriter, Header, bam::BamWriter, sam};
+use crate::{CramOptions, CramWriter, Header, SidecarFile, bam::BamWriter, sam};
 
 /// The format of a file with alignments.
 #[derive(Clone, Debug, Default)]
@@ -31,7 +31,7 @@ pub struct AlignmentFile<'a> {
     pub form: AlignmentForm,
     /// The text of the header.
     pub header: &'a [u8],
-    /// The contigs by whose numbers records have their places, with their names in the file.
+    /// The contigs by whose numbers records have their positions, with their names in the file.
     pub contigs: Contigs,
     /// The contigs of the header, in its order.
     pub listed: &'a [ContigId],
@@ -96,16 +96,16 @@ impl<W: Write> AlignmentWriter<W> {
         }
     }
 
-    /// Ends the file, and returns its index, if one was wished and the format has one.
+    /// Ends the file, and returns its index, if one was requested and the format has one.
     ///
     /// # Errors
     ///
     /// If the output fails.
-    pub fn finish(self) -> io::Result<Option<Beside>> {
+    pub fn finish(self) -> io::Result<Option<SidecarFile>> {
         Ok(match self.output {
             Output::Sam(..) => None,
-            Output::Bam(writer) => writer.into_index().map(Beside::Records),
-            Output::Cram(writer) => writer.finish()?.1.map(|index| Beside::Other("crai", index)),
+            Output::Bam(writer) => writer.into_index().map(SidecarFile::Records),
+            Output::Cram(writer) => writer.finish()?.1.map(|index| SidecarFile::Other("crai", index)),
         })
     }
 }

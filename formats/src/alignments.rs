@@ -10,8 +10,8 @@ use crate::{
     cram,
     detect::detect,
     reader::{Codec, Progress, Reader},
+    rejected::Findings,
     sam,
-    set_aside::Findings,
     source::Input,
 };
 
@@ -69,7 +69,7 @@ impl Codec for AlignmentCodec {
     }
 }
 
-/// Opens a source and reads its header; the format is told by the content, never by the name.
+/// Opens a source and reads its header; the format is detected from the content, never by the name.
 ///
 /// # Errors
 ///
@@ -106,20 +106,20 @@ pub fn open_knowing(
     let mut findings = Findings::new(tolerance);
     let mut input = Input::open(source)?;
     let (compression, format) = detect(&mut input)?;
-    let progress = Progress::of(&input);
+    let progress = Progress::new(&input);
     let (header, codec) = match format {
         Format::Cram => {
-            let (header, reader) = cram::Reader::open(input, options, known, &mut findings.slips)?;
+            let (header, reader) = cram::Reader::open(input, options, known, &mut findings.warnings)?;
             (header, Inner::Cram(reader))
         }
         Format::Bam => {
             let bytes = ByteStream::new(input, compression, options.threads)?;
-            let (header, reader) = bam::Reader::open(bytes, &mut findings.slips)?;
+            let (header, reader) = bam::Reader::open(bytes, &mut findings.warnings)?;
             (header, Inner::Bam(reader))
         }
         Format::Sam => {
             let bytes = ByteStream::new(input, compression, options.threads)?;
-            let (header, reader) = sam::Reader::open(bytes, &mut findings.slips)?;
+            let (header, reader) = sam::Reader::open(bytes, &mut findings.warnings)?;
             (header, Inner::Sam(reader))
         }
         _ => {

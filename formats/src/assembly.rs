@@ -1,4 +1,4 @@
-//! The sequences of a reference: FASTA, read as pieces with places, so that some bases are found without the rest.
+//! The sequences of a reference: FASTA, read as pieces with positions, so that some bases are found without the rest.
 //!
 //! The file is read once before, for the length and the digests of each sequence.
 
@@ -14,20 +14,20 @@ use sha2::Sha512;
 pub use self::names::Aliases;
 use self::names::aliases_of;
 use crate::{
-    Fault, Format, FormatError, Header, OpenOptions, Place, Source, Tolerance,
+    Fault, Format, FormatError, Header, OpenOptions, RecordLocation, Source, Tolerance,
     byte_stream::ByteStream,
     detect::detect,
     error::printable,
     reader::{Codec, Progress, Reader},
     reference::hexadecimal,
-    sequences::{LineLengths, add, is_letter, split_header},
-    set_aside::Findings,
-    slip::Slips,
+    rejected::Findings,
+    sequences::{LineLengths, add, is_sequence_character, split_header},
     source::Input,
+    warning::Warnings,
 };
 
-/// The letters of a piece: reading a few bases takes the bytes of one.
-pub const PIECE_LETTERS: usize = 32 << 10;
+/// The bases of a piece: reading a few bases takes the bytes of one.
+pub const PIECE_BASES: usize = 32 << 10;
 /// The longest line; a line is held in memory as a whole.
 const LINE_BYTES_MAX: usize = 1 << 30;
 /// The bytes of SHA-512 in a refget digest.
@@ -40,12 +40,12 @@ pub type AssemblyReader = Reader<AssemblyCodec>;
 pub struct AssemblyCodec {
     file: Arc<str>,
     text: ByteStream,
-    /// The sequence whose letters follow; its number is that of the record in messages, from 0.
+    /// The sequence whose bases follow; its number is that of the record in messages, from 0.
     contig: Option<ContigId>,
-    /// The place of the first letter that waits.
+    /// The position of the first base that waits.
     start: i64,
-    /// Letters that were read, of which those from `at` on wait.
-    letters: String,
+    /// Bases that were read, of which those from `at` on wait.
+    bases: String,
     at: usize,
 }
 
@@ -57,11 +57,11 @@ fn open(source: Source, threads: usize) -> Result<(ByteStream, Progress), Format
         let (file, found) = (input.name.clone(), format!("found {format}, not FASTA"));
         return Err(FormatError::UnknownFormat { file, found });
     }
-    let progress = Progress::of(&input);
+    let progress = Progress::new(&input);
     Ok((ByteStream::new(input, compression, threads)?, progress))
 }
 
-/// A sequence whose letters are being counted.
+/// A sequence whose bases are being counted.
 struct Counted {
     /// The line with its name.
     line: Vec<u8>,
@@ -73,19 +73,19 @@ struct Counted {
 }
 
 impl Counted {
-    fn new(line: &[u8], slips: &mut Slips) -> Result<Self, Fault> {
-        let (name, _) = split_header(line, slips)?;
+    fn new(line: &[u8], warnings: &mut Warnings) -> Result<Self, Fault> {
+        let (name, _) = split_header(line, warnings)?;
         let (line, lines) = (line.to_vec(), LineLengths::default());
         Ok(Self { line, name, length: 0, md5: Md5::new(), sha512: Sha512::new(), lines })
     }
 
-    /// Adds a line of letters; case says nothing about a sequence.
-    fn add(&mut self, letters: &str) {
-        let upper = letters.to_ascii_uppercase();
+    /// Adds a line of bases; case says nothing about a sequence.
+    fn add(&mut self, bases: &str) {
+        let upper = bases.to_ascii_uppercase();
         self.md5.update(&upper);
         self.sha512.update(&upper);
-        self.length += letters.len() as u64;
-        self.lines.push(letters.len());
+        self.length += bases.len() as u64;
+        self.lines.push(bases.len());
     }
 
     /// Appends the line of the file, and one as `samtools dict` writes it; returns the contig.
@@ -121,10 +121,10 @@ fn survey(
 ) -> Result<Header, FormatError> {
     let (mut text, _) = open(source, options.threads)?;
     let file = Arc::clone(text.file());
-    // Slips are reported by the codec, which reads the same letters again.
-    let mut slips = Slips::new(tolerance.strict);
+    // Warnings are reported by the codec, which reads the same bases again.
+    let mut warnings = Warnings::new(tolerance.strict);
     let (mut header, mut contigs) = (Vec::new(), Contigs::default());
-    let (mut number, mut letters) = (0, String::new());
+    let (mut number, mut bases) = (0, String::new());
     let mut current: Option<Counted> = None;
     let wrong = |number, fault| FormatError::record(&file, number, None, fault);
     let mut finish = |counted: Counted| {
@@ -138,17 +138,17 @@ fn survey(
     while let Some(line) = text.line(LINE_BYTES_MAX)? {
         if let Some(name) = line.strip_prefix(b">") {
             number += 1;
-            let next = Counted::new(name, &mut slips).map_err(|fault| wrong(number, fault))?;
+            let next = Counted::new(name, &mut warnings).map_err(|fault| wrong(number, fault))?;
             if let Some(last) = current.replace(next) {
                 finish(last)?;
             }
             continue;
         }
-        letters.clear();
-        add(line, is_letter, &mut letters, &mut slips).map_err(|fault| wrong(number, fault))?;
+        bases.clear();
+        add(line, is_sequence_character, &mut bases, &mut warnings).map_err(|fault| wrong(number, fault))?;
         match &mut current {
-            Some(current) => current.add(&letters),
-            None if letters.is_empty() => {}
+            Some(current) => current.add(&bases),
+            None if bases.is_empty() => {}
             None => {
                 let reason = format!("`{}` appears before the first name", printable(line));
                 return Err(wrong(number, Fault::new("name", reason)));
@@ -177,20 +177,20 @@ impl AssemblyReader {
         let header = survey(source(false), options, tolerance, aliases)?;
         let (text, progress) = open(source(true), options.threads)?;
         let file = Arc::clone(text.file());
-        let codec = AssemblyCodec { file, text, contig: None, start: 0, letters: String::new(), at: 0 };
+        let codec = AssemblyCodec { file, text, contig: None, start: 0, bases: String::new(), at: 0 };
         Ok(Self::new((Format::Fasta, header), codec, progress, Findings::new(tolerance)))
     }
 }
 
 impl AssemblyCodec {
-    /// Reads letters until a piece is full or the sequence ends.
-    fn fill(&mut self, slips: &mut Slips) -> Result<(), FormatError> {
-        self.letters.drain(..self.at);
+    /// Reads bases until a piece is full or the sequence ends.
+    fn fill(&mut self, warnings: &mut Warnings) -> Result<(), FormatError> {
+        self.bases.drain(..self.at);
         self.at = 0;
-        while self.letters.len() < PIECE_LETTERS && self.text.peek()?.is_some_and(|byte| byte != b'>') {
+        while self.bases.len() < PIECE_BASES && self.text.peek()?.is_some_and(|byte| byte != b'>') {
             let Some(line) = self.text.line(LINE_BYTES_MAX)? else { break };
             let number = self.contig.map_or(0, |contig| u64::from(contig.0) + 1);
-            add(line, is_letter, &mut self.letters, slips)
+            add(line, is_sequence_character, &mut self.bases, warnings)
                 .map_err(|fault| FormatError::record(&self.file, number, None, fault))?;
         }
         Ok(())
@@ -202,12 +202,12 @@ impl Codec for AssemblyCodec {
 
     fn read(&mut self, _: &Header, lines: &mut Lines, findings: &mut Findings) -> Result<bool, FormatError> {
         loop {
-            if self.letters.len() - self.at < PIECE_LETTERS {
-                self.fill(&mut findings.slips)?;
+            if self.bases.len() - self.at < PIECE_BASES {
+                self.fill(&mut findings.warnings)?;
             }
-            let waiting = self.letters.get(self.at..).unwrap_or_default();
+            let waiting = self.bases.get(self.at..).unwrap_or_default();
             if let Some(contig) = self.contig.filter(|_| !waiting.is_empty()) {
-                let piece = waiting.get(..PIECE_LETTERS).unwrap_or(waiting);
+                let piece = waiting.get(..PIECE_BASES).unwrap_or(waiting);
                 let end = self.start + piece.len() as i64;
                 let text = piece.as_bytes();
                 lines.push(&Line { contig: Some(contig), start: self.start, end, text });
@@ -217,9 +217,9 @@ impl Codec for AssemblyCodec {
             }
             let Some(line) = self.text.line(LINE_BYTES_MAX)? else { return Ok(false) };
             let contig = self.contig.map_or(0, |contig| contig.0 + 1);
-            findings.slips.at(Place::Record(u64::from(contig) + 1));
+            findings.warnings.at(RecordLocation::Record(u64::from(contig) + 1));
             let header = line.strip_prefix(b">").unwrap_or_default();
-            split_header(header, &mut findings.slips)
+            split_header(header, &mut findings.warnings)
                 .map_err(|fault| FormatError::record(&self.file, u64::from(contig) + 1, None, fault))?;
             (self.contig, self.start) = (Some(ContigId(contig)), 0);
         }
@@ -227,16 +227,16 @@ impl Codec for AssemblyCodec {
 }
 
 /// Appends the pieces of a reference as the text that they were; `header` is the one of its source.
-pub fn put_assembly(header: &[u8], letters: impl Fn(&str) -> String, out: &mut Vec<u8>) {
+pub fn put_assembly(header: &[u8], bases: impl Fn(&str) -> String, out: &mut Vec<u8>) {
     let mut lines = header.split(|&byte| byte == b'\n');
     while let (Some(name), Some(fields)) = (lines.next(), lines.next()) {
         let fields = String::from_utf8_lossy(fields);
         let field = |key: &str| fields.split('\t').find_map(|field| field.strip_prefix(key));
         out.extend_from_slice(name);
         out.push(b'\n');
-        let (letters, form) = (letters(field("SN:").unwrap_or_default()), field("li:").unwrap_or_default());
-        if !letters.is_empty() || !form.is_empty() {
-            crate::sequences::put_lines(&letters, form, out);
+        let (bases, form) = (bases(field("SN:").unwrap_or_default()), field("li:").unwrap_or_default());
+        if !bases.is_empty() || !form.is_empty() {
+            crate::sequences::put_lines(&bases, form, out);
         }
     }
 }

@@ -8,7 +8,9 @@ pub use writer::BamWriter;
 
 use genomdb_genome::alignment::{Records, tag::TagKey};
 
-use crate::{FormatError, Header, Place, byte_stream::ByteStream, set_aside::Findings, slip::Slips};
+use crate::{
+    FormatError, Header, RecordLocation, byte_stream::ByteStream, rejected::Findings, warning::Warnings,
+};
 
 /// The length of a record's fixed fields.
 const FIXED_BYTES: usize = 32;
@@ -34,7 +36,7 @@ pub(crate) struct Reader {
     file: std::sync::Arc<str>,
     bytes: ByteStream,
     pub(crate) fields: LongFields,
-    /// The only tags that are wanted, if not all are.
+    /// The only tags that are needed, if not all are.
     pub(crate) tags: Option<Vec<TagKey>>,
     /// How many records have been read.
     record: u64,
@@ -42,8 +44,11 @@ pub(crate) struct Reader {
 }
 
 impl Reader {
-    pub(crate) fn open(mut bytes: ByteStream, slips: &mut Slips) -> Result<(Header, Self), FormatError> {
-        let header = header::read(&mut bytes, slips)?;
+    pub(crate) fn open(
+        mut bytes: ByteStream,
+        warnings: &mut Warnings,
+    ) -> Result<(Header, Self), FormatError> {
+        let header = header::read(&mut bytes, warnings)?;
         let (fields, buffers) = (LongFields::ALL, record::Buffers::default());
         Ok((header, Self { file: bytes.file().clone(), bytes, fields, tags: None, record: 0, buffers }))
     }
@@ -71,7 +76,7 @@ impl Reader {
         findings: &mut Findings,
     ) -> Result<bool, FormatError> {
         let number = self.record + 1;
-        findings.slips.at(Place::Record(number));
+        findings.warnings.at(RecordLocation::Record(number));
         let file = &self.file;
         let truncated = || {
             let reason = format!("record {number} is truncated");
@@ -98,11 +103,11 @@ impl Reader {
             return Err(truncated());
         }
         let wanted = (&header.contigs, self.fields, self.tags.as_deref());
-        let pushed = record::push(bytes, wanted, &mut self.buffers, records, &mut findings.slips);
+        let pushed = record::push(bytes, wanted, &mut self.buffers, records, &mut findings.warnings);
         if let Err((name, fault)) = pushed {
             let name = name.as_deref();
             findings
-                .set_aside(number, name, fault, || record::text(bytes, &header.contigs))
+                .reject(number, name, fault, || record::text(bytes, &header.contigs))
                 .map_err(|fault| FormatError::record(file, number, name, fault))?;
         }
         Ok(true)

@@ -40,8 +40,8 @@ pub struct BatchReader {
     schema: SchemaRef,
     /// The same, with wider types where they cannot hold the values of the file.
     widened: SchemaRef,
-    /// For each of these columns, its place in the file; `None` if the file lacks it.
-    places: Vec<Option<usize>>,
+    /// For each of these columns, its index in the file; `None` if the file lacks it.
+    indexes: Vec<Option<usize>>,
     batches: Batches,
     /// A Parquet file of which no batch is read yet.
     unread: Option<RowGroups>,
@@ -61,10 +61,10 @@ impl BatchReader {
     ) -> Result<Self, FormatError> {
         let name: Arc<str> = name.into();
         if format == Format::Parquet {
-            return Self::of_parquet(ParquetFile::local(file.into()), name, table);
+            return Self::from_parquet(ParquetFile::local(file.into()), name, table);
         }
         let found = open_arrow(file.into()).map_err(|error| damaged(&name, format, &error))?;
-        Self::of(name, format, found, table)
+        Self::new(name, format, found, table)
     }
 
     /// Opens a remote Parquet file of this `size`, of which only the row groups and columns that are read get fetched.
@@ -77,10 +77,10 @@ impl BatchReader {
         name: &str,
         table: Option<SchemaRef>,
     ) -> Result<Self, FormatError> {
-        Self::of_parquet(ParquetFile::remote(size, fetch), name.into(), table)
+        Self::from_parquet(ParquetFile::remote(size, fetch), name.into(), table)
     }
 
-    fn of_parquet(
+    fn from_parquet(
         file: parquet::errors::Result<ParquetFile>,
         name: Arc<str>,
         table: Option<SchemaRef>,
@@ -88,7 +88,7 @@ impl BatchReader {
         let unread = file.and_then(RowGroups::open);
         let unread = unread.map_err(|error| damaged(&name, Format::Parquet, &error.into()))?;
         let found = (Arc::clone(unread.footer.schema()), Box::new(std::iter::empty()) as Batches);
-        Ok(Self { unread: Some(unread), ..Self::of(name, Format::Parquet, found, table)? })
+        Ok(Self { unread: Some(unread), ..Self::new(name, Format::Parquet, found, table)? })
     }
 
     /// Opens a file of JSON lines, which is read once before for its columns. `source` returns its bytes, the last
@@ -104,16 +104,16 @@ impl BatchReader {
     ) -> Result<Self, FormatError> {
         let (name, found) = json::columns(source(false), options)?;
         let batches = json::rows(source(true), options, &found)?;
-        Self::of(name, Format::Json, (found, batches), table)
+        Self::new(name, Format::Json, (found, batches), table)
     }
 
-    fn of(
+    fn new(
         name: Arc<str>,
         format: Format,
         (found, batches): (SchemaRef, Batches),
         table: Option<SchemaRef>,
     ) -> Result<Self, FormatError> {
-        let (schema, places): (_, Vec<Option<usize>>) = match table {
+        let (schema, indexes): (_, Vec<Option<usize>>) = match table {
             None => (Arc::clone(&found), (0..found.fields().len()).map(Some).collect()),
             Some(table) => {
                 let unknown =
@@ -122,21 +122,22 @@ impl BatchReader {
                     let reason = format!("the table has no column `{}`", field.name());
                     return Err(FormatError::Header { file: name, line: None, reason });
                 }
-                let places = table.fields().iter().map(|field| Some(found.column_with_name(field.name())?.0));
-                let places = places.collect();
-                (table, places)
+                let indexes =
+                    table.fields().iter().map(|field| Some(found.column_with_name(field.name())?.0));
+                let indexes = indexes.collect();
+                (table, indexes)
             }
         };
         let widened = widened(
             &schema,
-            places.iter().map(|index| Some(found.fields().get((*index)?)?.data_type().clone())),
+            indexes.iter().map(|index| Some(found.fields().get((*index)?)?.data_type().clone())),
         );
-        Ok(Self { file: name, format, schema, widened, places, batches, unread: None })
+        Ok(Self { file: name, format, schema, widened, indexes, batches, unread: None })
     }
 
     /// Returns whether the file has a column of the batches.
     pub fn has_column(&self, index: usize) -> bool {
-        self.places.get(index).is_some_and(Option::is_some)
+        self.indexes.get(index).is_some_and(Option::is_some)
     }
 
     /// Returns the columns of the batches.
@@ -153,7 +154,7 @@ impl BatchReader {
     /// file; `None` unless the file has statistics that are in the order of queries.
     pub fn bounds(&self, column: usize) -> Option<(ArrayRef, ArrayRef, Vec<u32>)> {
         let file = &self.unread.as_ref()?.footer;
-        let field = file.schema().fields().get((*self.places.get(column)?)?)?;
+        let field = file.schema().fields().get((*self.indexes.get(column)?)?)?;
         let (own, groups) = (field.data_type(), file.metadata().row_groups());
         // Statistics leave out NaN.
         let has_order =
@@ -190,11 +191,13 @@ impl BatchReader {
     /// once a batch is read.
     pub fn read_only(&mut self, is_read: impl Fn(usize) -> bool) {
         let Some(unread) = &mut self.unread else { return };
-        let columns = self.places.iter().enumerate();
+        let columns = self.indexes.iter().enumerate();
         let mut read: Vec<usize> =
-            columns.filter_map(|(index, place)| place.filter(|_| is_read(index))).collect();
+            columns.filter_map(|(index, position)| position.filter(|_| is_read(index))).collect();
         read.sort_unstable();
-        self.places.iter_mut().for_each(|place| *place = place.and_then(|old| read.binary_search(&old).ok()));
+        self.indexes
+            .iter_mut()
+            .for_each(|position| *position = position.and_then(|old| read.binary_search(&old).ok()));
         self.schema = with_only(&self.schema, is_read);
         unread.columns = ProjectionMask::roots(unread.footer.parquet_schema(), read);
     }
@@ -215,8 +218,8 @@ impl BatchReader {
 
     /// Gives rows the columns and types of the table.
     fn fitted(&self, batch: &RecordBatch) -> Result<RecordBatch, ArrowError> {
-        let columns = self.schema.fields().iter().zip(&self.places).map(|(field, place)| {
-            match place.and_then(|place| batch.columns().get(place)) {
+        let columns = self.schema.fields().iter().zip(&self.indexes).map(|(field, index)| {
+            match index.and_then(|index| batch.columns().get(index)) {
                 None => Ok(new_null_array(field.data_type(), batch.num_rows())),
                 Some(column) if column.data_type() == field.data_type() => Ok(Arc::clone(column)),
                 Some(column) => cast_exactly(column, field.data_type())

@@ -2,11 +2,11 @@
 //!
 //! Each thread in turn reads a run of whole blocks under a lock and puts a receiver for its result into an
 //! ordered queue; then it inflates them without the lock. The queue's length bounds the memory. A library
-//! inflates as fast; why this is ours all the same stands in `docs/internals/decisions/006-own-codecs.md`.
+//! inflates as fast; why this is ours all the same is explained in `docs/internals/decisions/006-own-codecs.md`.
 
 mod block;
+mod chunk_reader;
 mod random_access;
-mod stretches;
 mod writer;
 
 use std::{
@@ -22,8 +22,8 @@ use crate::{FormatError, byte_stream::Chunk, source::Input};
 
 pub(crate) use block::is_bgzf;
 use block::{BLOCK_INFLATED_BYTES_MAX, Block, Inflater};
+pub use chunk_reader::ChunkReader;
 pub(crate) use random_access::RandomAccess;
-pub use stretches::Stretches;
 pub use writer::{BgzfWriter, BlockStarts};
 
 /// Blocks that one thread takes at once: 1 MiB of inflated bytes stays in a core's cache.
@@ -50,7 +50,7 @@ struct Inflated {
 pub(crate) struct Reader {
     file: Arc<str>,
     runs: Receiver<Receiver<Inflated>>,
-    /// A fault behind the bytes that were handed out last.
+    /// A fault after the bytes that were handed out last.
     fault: Option<FormatError>,
     /// Buffers to fill again.
     spare: Arc<Mutex<Vec<Chunk>>>,
@@ -165,7 +165,7 @@ struct Blocks {
     /// Whether the last block was an empty one, as at the end of a file.
     ends_with_marker: bool,
     ended: bool,
-    /// A fault behind blocks that are still to be handed out.
+    /// A fault after blocks that are still to be handed out.
     fault: Option<FormatError>,
     queue: SyncSender<Receiver<Inflated>>,
 }

@@ -101,7 +101,7 @@ impl<W: Write> BigWriter<W> {
             )
         };
         let span = self.span(line).map_err(invalid)?;
-        // Comments may stand before the record.
+        // Comments may appear before the record.
         let text =
             String::from_utf8_lossy(line.text.rsplit(|byte| *byte == b'\n').next().unwrap_or_default());
         let rest = text.splitn(4, '\t').nth(3);
@@ -170,14 +170,14 @@ impl<W: Write> BigWriter<W> {
         let contigs_offset = (summary_offset + summary.len()) as u64;
         let contigs = self.contigs.iter().zip(&self.listed);
         let contigs = contigs.filter_map(|(contig, listed)| Some((contig.name.as_bytes(), (*listed)?)));
-        let contigs = tree::of_contigs(contigs.collect(), contigs_offset);
+        let contigs = tree::contig_tree(contigs.collect(), contigs_offset);
         let data_offset = contigs_offset + contigs.len() as u64;
-        let data = self.data.placed(count.to_le_bytes().to_vec(), data_offset);
+        let data = self.data.laid_out(count.to_le_bytes().to_vec(), data_offset);
         let (mut zoom_headers, mut parts) = (Vec::new(), Vec::new());
         let mut offset = data.end();
         for (bases, blocks) in levels {
             let count = u32::try_from(blocks.records()).unwrap_or(u32::MAX);
-            let part = blocks.placed(count.to_le_bytes().to_vec(), offset);
+            let part = blocks.laid_out(count.to_le_bytes().to_vec(), offset);
             zoom_headers.extend([u64::from(bases), offset, part.index_offset].map(u64::to_le_bytes).concat());
             offset = part.end();
             parts.push(part);

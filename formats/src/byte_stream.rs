@@ -1,6 +1,6 @@
 //! The inflated bytes of a file, handed out in contiguous pieces; it knows no format.
 //!
-//! Bytes come in chunks (a few BGZF blocks, a read of a plain file). A piece that lies within one chunk is
+//! Bytes come in chunks (a few BGZF blocks, a read of a plain file). A piece that is within one chunk is
 //! lent in place; one that crosses chunks is put together first. No length that a file claims is ever
 //! allocated: a piece grows only with the bytes that are really there. A text with a byte-order mark, which no
 //! other format begins with, comes out as UTF-8 without it.
@@ -15,7 +15,7 @@ use crate::{
     text::{Mark, TextError, Utf16Decoder},
 };
 
-/// A stretch of inflated bytes. The buffer is reused, so only its first `length` bytes count.
+/// A run of inflated bytes. The buffer is reused, so only its first `length` bytes count.
 #[derive(Debug, Default)]
 pub(crate) struct Chunk {
     pub(crate) bytes: Vec<u8>,
@@ -70,7 +70,7 @@ impl ByteStream {
     /// The most bytes of blank lines at the end of a file that are remembered.
     const BLANK_END_BYTES_MAX: usize = 64 << 10;
 
-    /// Inflates a source with up to `threads` threads besides the caller's.
+    /// Inflates a source with up to `threads` threads in addition to the caller's.
     pub(crate) fn new(input: Input, compression: Compression, threads: usize) -> Result<Self, FormatError> {
         let file = input.name.clone();
         let chunks = match compression {
@@ -168,8 +168,8 @@ impl ByteStream {
     /// A line that no `\n` ends is complete if the file ends there. Blank lines at the end, which editors leave,
     /// are none. Gives up on a line of more than `length_max` bytes.
     pub(crate) fn line(&mut self, length_max: usize) -> Result<Option<&[u8]>, FormatError> {
-        let Some(place) = self.find_line(length_max)? else { return Ok(None) };
-        let (line, end) = self.line_at(&place);
+        let Some(span) = self.find_line(length_max)? else { return Ok(None) };
+        let (line, end) = self.line_at(&span);
         if line.first().is_none_or(u8::is_ascii_whitespace) && line.trim_ascii().is_empty() {
             let line = line.to_vec();
             let blank = self.blank_lines_at_end([&line[..], end].concat())?;
@@ -179,7 +179,7 @@ impl ByteStream {
             return Ok(None);
         }
         self.ends = Some([self.ends.map_or(end, |[first, _]| first), end]);
-        Ok(Some(self.line_at(&place).0))
+        Ok(Some(self.line_at(&span).0))
     }
 
     /// Returns the line endings of the text so far.
@@ -198,8 +198,8 @@ impl ByteStream {
 
     /// Returns the line that was found last, and its ending.
     #[inline]
-    fn line_at(&self, place: &Line) -> (&[u8], &'static [u8]) {
-        let line = match place {
+    fn line_at(&self, span: &Line) -> (&[u8], &'static [u8]) {
+        let line = match span {
             Line::Lent(range) => self.chunk.bytes.get(range.clone()).unwrap_or_default(),
             Line::Joined => &self.joined,
         };
@@ -315,7 +315,7 @@ fn line_end(first: &[u8]) -> u8 {
     if is_return { b'\r' } else { b'\n' }
 }
 
-/// The place of a line.
+/// The offset of a line.
 enum Line {
     /// In the chunk.
     Lent(Range<usize>),

@@ -36,16 +36,16 @@ use self::{
     block::{Block, FILE_HEADER},
     budget::Budget,
     container::{Container, ContainerError},
-    corrupt::{Broken, Corrupt},
+    corrupt::{Corrupt, DecodeError},
     cursor::Cursor,
     decode::decode_container,
 };
 use crate::{
     FormatError, Header, KnownSequences, LongFields, OpenOptions, Tolerance, Workers,
     reference::{References, SearchPath},
-    set_aside::Findings,
-    slip::Slips,
+    rejected::Findings,
     source::Input,
+    warning::Warnings,
 };
 
 /// Reads CRAM.
@@ -64,12 +64,12 @@ pub(crate) struct Reader {
     records: u64,
     /// Whether the last container was the one that ends a file.
     ended: bool,
-    /// A fault behind the containers that were read last.
+    /// A fault after the containers that were read last.
     fault: Option<FormatError>,
 }
 
-/// The records of a container, with the slips and bad records found in it.
-type Decoded = Result<(Records, Findings), Broken>;
+/// The records of a container, with the warnings and bad records found in it.
+type Decoded = Result<(Records, Findings), DecodeError>;
 
 /// The version of a file.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -96,7 +96,7 @@ struct Shared {
     contigs: Contigs,
     read_groups: Vec<String>,
     references: References,
-    /// The beginning of names for reads without one: the file's own name, without its folder.
+    /// The beginning of names for reads without one: the file's own name, without its directory.
     name_prefix: String,
 }
 
@@ -110,7 +110,7 @@ impl Shared {
     }
 }
 
-const PLACE: &str = "CRAM container";
+const CONTAINER: &str = "CRAM container";
 
 impl Reader {
     /// Reads the file's definition and its header.
@@ -118,7 +118,7 @@ impl Reader {
         input: Input,
         options: &OpenOptions,
         known: Option<Arc<dyn KnownSequences>>,
-        slips: &mut Slips,
+        warnings: &mut Warnings,
     ) -> Result<(Header, Self), FormatError> {
         let (file, is_local) = (input.name.clone(), input.is_local);
         let mut input = BufReader::with_capacity(1 << 17, input);
@@ -147,8 +147,8 @@ impl Reader {
         reader.complete_header(&mut container)?;
         let text = header_text(&container, version)
             .map_err(|Corrupt(reason)| reader.corrupt(container.offset, reason.into()))?;
-        let header = Header::parse(&file, text, slips)?;
-        let search = SearchPath::of_environment();
+        let header = Header::parse(&file, text, warnings)?;
+        let search = SearchPath::from_environment();
         let references = References::open(options.reference.as_deref(), &header, search, is_local);
         let references =
             references.map_err(|reason| FormatError::Reference { file: file.clone(), reason })?;
@@ -179,7 +179,7 @@ impl Reader {
         };
         let (decoded, found) = match decoded {
             Ok(decoded) => decoded,
-            Err(broken) => return findings.cut(self.place(broken, offset), self.records + 1).map(|()| true),
+            Err(error) => return findings.cut(self.locate(error, offset), self.records + 1).map(|()| true),
         };
         let count = decoded.len() as u64 + found.waiting();
         findings.add(found, self.records);
@@ -254,7 +254,7 @@ impl Reader {
     }
 
     fn corrupt(&self, offset: u64, reason: String) -> FormatError {
-        FormatError::Container { file: self.file.clone(), place: PLACE, offset: Some(offset), reason }
+        FormatError::Container { file: self.file.clone(), place: CONTAINER, offset: Some(offset), reason }
     }
 
     fn truncated(&self, what: &str) -> FormatError {
@@ -264,13 +264,13 @@ impl Reader {
         }
     }
 
-    fn place(&self, broken: Broken, offset: u64) -> FormatError {
-        match broken {
-            Broken::Container(Corrupt(reason)) => self.corrupt(offset, reason.into()),
-            Broken::Record { index, name, fault } => {
+    fn locate(&self, error: DecodeError, offset: u64) -> FormatError {
+        match error {
+            DecodeError::Container(Corrupt(reason)) => self.corrupt(offset, reason.into()),
+            DecodeError::Record { index, name, fault } => {
                 FormatError::record(&self.file, self.records + index + 1, Some(&name), fault)
             }
-            Broken::Reference(reason) => FormatError::Reference { file: self.file.clone(), reason },
+            DecodeError::Reference(reason) => FormatError::Reference { file: self.file.clone(), reason },
         }
     }
 }
@@ -330,7 +330,7 @@ fn header_text(container: &Container, version: Version) -> Result<Vec<u8>, Corru
             format!("a block of kind {} appears where the file's header is expected", block.kind).into()
         );
     }
-    let bytes = block.decompress(&mut Budget::of_blocks(container.bytes.len()))?;
+    let bytes = block.decompress(&mut Budget::for_blocks(container.bytes.len()))?;
     let mut cursor = Cursor(&bytes);
     let length = usize::try_from(cursor.u32()?).map_err(|_| "the header's length overflows")?;
     Ok(cursor.take(length).map_err(|_| "the header is shorter than stated")?.to_vec())

@@ -1,4 +1,4 @@
-//! The index of a CRAM: the containers in which the records of a region lie.
+//! The index of a CRAM: the containers that hold the records of a region.
 
 use std::{
     io::{self, Cursor, Read, Seek, SeekFrom},
@@ -100,7 +100,7 @@ impl CramIndex {
         self.those(move |slice| slice.contig == Some(contig) && slice.start < end && start < slice.end)
     }
 
-    /// Returns the bytes of the containers with records that lie on no contig.
+    /// Returns the bytes of the containers with records that are on no contig.
     pub fn unplaced(&self) -> impl Iterator<Item = Range<u64>> {
         self.those(|slice| slice.contig.is_none())
     }

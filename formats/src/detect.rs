@@ -7,7 +7,7 @@ use genomdb_genome::feature::FeatureFormat;
 
 use crate::{
     FileType, FormatError, ReadOptions, Source, batches::STREAM_MARK, bgzf, byte_stream::Compression,
-    error::printable, features, sequences::is_fastq, sheet::Dialect, source::Input, text, text::TextError,
+    error::printable, features, sequences::is_fastq, source::Input, tabular::Dialect, text, text::TextError,
 };
 
 /// The format of a file, as its content tells.
@@ -29,9 +29,9 @@ pub enum Format {
     Fasta,
     /// FASTQ, plain, gzip or BGZF.
     Fastq,
-    /// A sheet whose columns a comma, a semicolon or a bar divides, plain, gzip or BGZF.
+    /// A tabular file whose columns a comma, a semicolon or a bar divides, plain, gzip or BGZF.
     Csv,
-    /// A sheet whose columns a tab divides, plain, gzip or BGZF.
+    /// A tabular file whose columns a tab divides, plain, gzip or BGZF.
     Tsv,
     /// A workbook of Excel.
     Xlsx,
@@ -147,7 +147,7 @@ pub(crate) fn detect_with(
     }
 
     let mut inflated = Vec::new();
-    // The peeked bytes break off somewhere: an error after some bytes is no fault of the file.
+    // The peeked bytes end anywhere: an error after some bytes is no fault of the file.
     let (decoder, name): (Box<dyn Read>, _) = match compression {
         Compression::Zstd => (
             Box::new(zstd::Decoder::new(first.as_slice()).map_err(|error| unknown(error.to_string()))?),
@@ -259,8 +259,9 @@ fn known(first: &[u8], extension: &str) -> Option<Format> {
         return Some(Format::Features(FeatureFormat::Bedpe));
     }
     let one_column =
-        || Dialect::of_one_column(first).filter(|_| matches!(extension, "csv" | "tsv" | "txt" | "list"));
-    let table = || Dialect::of(first).or_else(one_column).filter(|_| !is_other(first)).map(Dialect::format);
+        || Dialect::detect_one_column(first).filter(|_| matches!(extension, "csv" | "tsv" | "txt" | "list"));
+    let table =
+        || Dialect::detect(first).or_else(one_column).filter(|_| !is_other(first)).map(Dialect::format);
     features::format_of(first, named).map(Format::Features).or_else(table)
 }
 

@@ -169,7 +169,7 @@ impl RowLayout {
     /// Returns where the values of a field come from.
     fn values(&self, batch: &RecordBatch, name: &str) -> Result<Values, Fault> {
         Ok(match self.changed(batch, name) {
-            Some(column) => Values::Cells(Cells::of(name, column)?),
+            Some(column) => Values::Cells(Cells::new(name, column)?),
             None if self.unchanged.contains(name) => Values::Spelled,
             None => Values::Absent,
         })
@@ -177,7 +177,7 @@ impl RowLayout {
 
     fn added_cells(&self, batch: &RecordBatch) -> Result<Vec<(String, Cells)>, Fault> {
         let columns = self.added.iter().filter_map(|name| Some((name, batch.column_by_name(name)?)));
-        columns.map(|(name, column)| Ok((name.clone(), Cells::of(name, column)?))).collect()
+        columns.map(|(name, column)| Ok((name.clone(), Cells::new(name, column)?))).collect()
     }
 
     /// Returns the number of a contig and its name in the file.
@@ -218,7 +218,7 @@ impl Values {
 struct Strings(Option<StringArray>);
 
 impl Strings {
-    fn of(batch: &RecordBatch, name: &str) -> Result<Self, Fault> {
+    fn new(batch: &RecordBatch, name: &str) -> Result<Self, Fault> {
         let cast = |column| cells::cast(name, column, &DataType::Utf8);
         let column = batch.column_by_name(name).map(cast).transpose()?;
         Ok(Self(column.map(|column| column.as_string().clone())))
@@ -236,12 +236,12 @@ struct Loaded {
 }
 
 impl Loaded {
-    fn of(batch: &RecordBatch) -> Result<Self, Fault> {
-        Ok(Self { sources: Strings::of(batch, ROW_SOURCE)?, lines: Strings::of(batch, ROW_LINE)? })
+    fn new(batch: &RecordBatch) -> Result<Self, Fault> {
+        Ok(Self { sources: Strings::new(batch, ROW_SOURCE)?, lines: Strings::new(batch, ROW_LINE)? })
     }
 
     /// Returns what is known of the source of a row.
-    fn of_source<'a, T>(&self, row: usize, known: &'a HashMap<String, T>) -> Option<&'a T> {
+    fn for_source<'a, T>(&self, row: usize, known: &'a HashMap<String, T>) -> Option<&'a T> {
         known.get(self.sources.get(row)?)
     }
 }
@@ -265,13 +265,13 @@ fn lines_of(
     }
     for (row, number) in (0..batch.num_rows()).zip(number..) {
         text.clear();
-        lines.push(&line(row, &mut text).map_err(|fault| of_row(number, None, fault))?);
+        lines.push(&line(row, &mut text).map_err(|fault| row_error(number, None, fault))?);
     }
     Ok(lines)
 }
 
 /// Returns the error of the row with this `number`, from 1.
-fn of_row(number: u64, name: Option<&str>, fault: Fault) -> FormatError {
+fn row_error(number: u64, name: Option<&str>, fault: Fault) -> FormatError {
     FormatError::record(&"the result".into(), number, name.map(str::as_bytes), fault)
 }
 

@@ -29,7 +29,7 @@ pub enum FormatError {
     Truncated {
         /// The file's name.
         file: Arc<str>,
-        /// The missing part, and its place.
+        /// The missing part, and its location.
         reason: String,
     },
     /// A compressed block, a container or a checksum is wrong.
@@ -66,7 +66,7 @@ pub enum FormatError {
         /// The field and the reason.
         fault: Fault,
     },
-    /// A variant lies on a contig that the header does not list.
+    /// A variant is on a contig that the header does not list.
     #[error("{file}: record {record}: contig `{contig}` is not in the header")]
     UnlistedContig {
         /// The file's name.
@@ -76,7 +76,7 @@ pub enum FormatError {
         /// The contig.
         contig: String,
     },
-    /// A row of a sheet is wrong.
+    /// A row of a tabular file is wrong.
     #[error("{file}: line {line}: {reason}")]
     Sheet {
         /// The file's name.
@@ -133,7 +133,7 @@ impl FormatError {
         }
     }
 
-    /// Says the same without the name of the file, where a message names it already.
+    /// Returns the message without the name of the file, where a message names it already.
     pub(crate) fn without_file(&self) -> String {
         let text = self.to_string();
         let rest = text.strip_prefix(self.file()).and_then(|rest| rest.strip_prefix(": "));

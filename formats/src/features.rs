@@ -1,6 +1,6 @@
 //! Features: BED and its relatives, GFF3, GTF, wiggle, interval lists, PAF, chains, bigWig and bigBed.
 //!
-//! A reader finds the place of each line. The other fields are split by [`texts`], on the threads that encode
+//! A reader finds the position of each line. The other fields are split by [`columns`], on the threads that encode
 //! blocks. No such file lists its contigs, so a [`Survey`] reads it once before.
 
 pub(crate) mod big;
@@ -15,17 +15,17 @@ use std::sync::Arc;
 use genomdb_genome::{ContigId, Contigs, Line, LineHead, Lines, feature::FeatureFormat};
 
 use crate::{
-    Format, FormatError, Header, LineEnds, OpenOptions, Place, Source, Tolerance,
+    Format, FormatError, Header, LineEnds, OpenOptions, RecordLocation, Source, Tolerance,
     byte_stream::{ByteStream, Compression},
     detect::{compression_of, extension},
     reader::{Codec, Progress, Reader},
-    set_aside::{Findings, readable},
+    rejected::{Findings, readable},
     source::Input,
 };
 
 pub(crate) use detect::{format_of, is_interval_list};
 pub(crate) use line::contig;
-pub use line::{put_line, texts, values};
+pub use line::{columns, put_line, values};
 pub use survey::{Survey, feature_header};
 use wiggle::Steps;
 
@@ -35,7 +35,7 @@ const LINE_BYTES_MAX: usize = 256 << 20;
 /// A reader of features.
 pub type FeatureReader = Reader<FeatureCodec>;
 
-/// Finds the places of features.
+/// Finds the positions of features.
 pub struct FeatureCodec {
     format: FeatureFormat,
     file: Arc<str>,
@@ -48,7 +48,7 @@ pub struct FeatureCodec {
     last: Option<ContigId>,
     /// A line with the comments before it, being put together.
     text: Vec<u8>,
-    /// Wiggle: the places of the values that follow.
+    /// Wiggle: the positions of the values that follow.
     steps: Steps,
 }
 
@@ -123,7 +123,7 @@ impl FeatureReader {
         let Survey { format, header } = survey;
         // The source may be a region of an indexed file, whose few lines or none do not show the format.
         let input = Input::open(source)?;
-        let progress = Progress::of(&input);
+        let progress = Progress::new(&input);
         let (bytes, _) = text_of(input, options.threads)?;
         let file = Arc::clone(bytes.file());
         let codec = FeatureCodec {
@@ -139,7 +139,7 @@ impl FeatureReader {
         let mut findings = Findings::new(tolerance);
         if extension(&codec.file) == "cov" {
             let reason = "Bismark's coverage files are 1-based, and this is read as a 0-based BED: subtract 1 from `start`";
-            findings.slips.note("coordinates", || reason.to_owned());
+            findings.warnings.note("coordinates", || reason.to_owned());
         }
         Ok(Self::new((Format::Features(format), header), codec, progress, findings))
     }
@@ -155,7 +155,7 @@ impl Codec for FeatureCodec {
         findings: &mut Findings,
     ) -> Result<bool, FormatError> {
         let (file, number) = (&self.file, self.record + 1);
-        findings.slips.at(Place::Record(number));
+        findings.warnings.at(RecordLocation::Record(number));
         let line = match self.bytes.line(LINE_BYTES_MAX) {
             Ok(Some(line)) => line,
             Ok(None) => return Ok(false),
@@ -184,14 +184,14 @@ impl Codec for FeatureCodec {
             self.text.push(b'\n');
             return Ok(true);
         }
-        let place = match is_wiggle {
+        let locus = match is_wiggle {
             true => {
-                self.steps.place(line).map(|(start, end)| (Some(self.steps.contig.as_slice()), start, end))
+                self.steps.locus(line).map(|(start, end)| (Some(self.steps.contig.as_slice()), start, end))
             }
-            false => line::place(self.format, line, &mut findings.slips)
-                .map(|place| (place.contig, place.start, place.end)),
+            false => line::locus(self.format, line, &mut findings.warnings)
+                .map(|locus| (locus.contig, locus.start, locus.end)),
         };
-        match place {
+        match locus {
             Ok((contig, start, end)) => {
                 let contig = contig.map(|name| contig_id(&header.contigs, name, &mut self.last));
                 if let Some(None) = contig {
@@ -202,7 +202,7 @@ impl Codec for FeatureCodec {
                 lines.extend_last(|text| genomdb_kernels::append(line, text));
             }
             Err(fault) => findings
-                .set_aside(number, None, fault, || readable(line).into_owned())
+                .reject(number, None, fault, || readable(line).into_owned())
                 .map_err(|fault| FormatError::record(file, number, None, fault.on_line(self.line)))?,
         }
         self.text.clear();

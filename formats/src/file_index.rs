@@ -1,4 +1,4 @@
-//! The index beside a BGZF file, built while the file is written: BAI, TBI, or CSI where a contig is too long for
+//! The sidecar index of a BGZF file, built while the file is written: BAI, TBI, or CSI where a contig is too long for
 //! these (SAM v1 § 5, and the specifications of tabix and CSI).
 //!
 //! Records are given with their bytes in the file as it was before compression. [`BlockStarts`] turns these into the
@@ -22,7 +22,7 @@ use noodles_csi::binning_index::{
     },
 };
 
-use crate::{bgzf::BlockStarts, join_stretches};
+use crate::{bgzf::BlockStarts, merge_chunks};
 
 /// A window of the linear index, and the smallest bin, have 2^14 bases.
 const WINDOW_BITS: u32 = 14;
@@ -31,10 +31,10 @@ const LEVELS: u32 = 5;
 /// The last position that is indexed: the index has a number for each window before it.
 const POSITION_MAX: i64 = 1 << 32;
 
-/// Records within so many compressed bytes lie close together.
+/// Records within so many compressed bytes are close together.
 const CLOSE_BYTES: u64 = 1 << 16;
 
-/// The format of an indexed file. It says in which columns tabix finds the place of a line.
+/// The format of an indexed file. It says in which columns tabix finds the position of a line.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum IndexedFormat {
     /// BAM.
@@ -60,7 +60,7 @@ impl IndexedFormat {
     }
 }
 
-/// The places of the records of a file.
+/// The positions of the records of a file.
 #[derive(Debug)]
 pub struct FileIndex {
     format: IndexedFormat,
@@ -68,7 +68,7 @@ pub struct FileIndex {
     numbers: HashMap<ContigId, usize>,
     /// The names that a tabix index lists, in the order of their first lines.
     names: Vec<String>,
-    contigs: Vec<Places>,
+    contigs: Vec<ContigIndex>,
     /// The contig and the start of the last record.
     last: (usize, i64),
     /// The reason for which the file has no index.
@@ -76,7 +76,7 @@ pub struct FileIndex {
     unplaced: u64,
 }
 
-/// An output that remembers where each record lies in it, if it gets an index.
+/// An output that remembers where each record is in it, if it gets an index.
 #[derive(Debug)]
 pub struct RecordOutput<W> {
     output: W,
@@ -90,7 +90,7 @@ impl<W: Write> RecordOutput<W> {
         Self { output, written: 0, index }
     }
 
-    /// Writes the bytes of a record with a place: its contig, the contig's name, its start and its end.
+    /// Writes the bytes of a record with a position: its contig, the contig's name, its start and its end.
     ///
     /// # Errors
     ///
@@ -98,13 +98,13 @@ impl<W: Write> RecordOutput<W> {
     pub fn record(
         &mut self,
         bytes: &[u8],
-        place: Option<(ContigId, &str, i64, i64)>,
+        locus: Option<(ContigId, &str, i64, i64)>,
         is_mapped: bool,
     ) -> io::Result<()> {
         let start = self.written;
         self.write_all(bytes)?;
         if let Some(index) = &mut self.index {
-            index.push(place, is_mapped, start..self.written);
+            index.push(locus, is_mapped, start..self.written);
         }
         Ok(())
     }
@@ -127,12 +127,12 @@ impl<W: Write> Write for RecordOutput<W> {
     }
 }
 
-/// The places on a contig. Offsets are those before compression.
+/// The bins and the linear index of a contig. Offsets are those before compression.
 #[derive(Debug, Default)]
-struct Places {
+struct ContigIndex {
     bins: BTreeMap<Bin, Vec<Range<u64>>>,
     /// For each window, the first record that reaches into it.
-    windows: Vec<Option<u64>>,
+    linear_index: Vec<Option<u64>>,
     bytes: Option<Range<u64>>,
     mapped: u64,
     unmapped: u64,
@@ -146,7 +146,7 @@ impl FileIndex {
             format,
             numbers: contigs.iter().copied().zip(0..).collect(),
             names: Vec::new(),
-            contigs: contigs.iter().map(|_| Places::default()).collect(),
+            contigs: contigs.iter().map(|_| ContigIndex::default()).collect(),
             last: (0, i64::MIN),
             fault: None,
             unplaced: 0,
@@ -154,42 +154,42 @@ impl FileIndex {
     }
 
     /// Adds a record that takes `bytes` of the file; `name` is that of its contig.
-    pub fn push(&mut self, place: Option<(ContigId, &str, i64, i64)>, is_mapped: bool, bytes: Range<u64>) {
-        let Some((contig, name, start, end)) = place else {
+    pub fn push(&mut self, locus: Option<(ContigId, &str, i64, i64)>, is_mapped: bool, bytes: Range<u64>) {
+        let Some((contig, name, start, end)) = locus else {
             self.unplaced += 1;
             self.last.0 = usize::MAX;
             return;
         };
         let number = *self.numbers.entry(contig).or_insert_with(|| {
             self.names.push(name.to_owned());
-            self.contigs.push(Places::default());
+            self.contigs.push(ContigIndex::default());
             self.contigs.len() - 1
         });
-        let place = (number, start);
-        if place < self.last {
+        let locus = (number, start);
+        if locus < self.last {
             self.fault = Some("records are not coordinate-sorted");
         }
-        self.last = place;
+        self.last = locus;
         let start = start.max(0);
         let end = end.max(start + 1);
         if end > POSITION_MAX {
             self.fault = Some("a position is beyond 2^32");
         }
-        let Some(places) = self.contigs.get_mut(number).filter(|_| self.fault.is_none()) else { return };
-        let chunks = places.bins.entry(Bin::of(start, end)).or_default();
+        let Some(indexed) = self.contigs.get_mut(number).filter(|_| self.fault.is_none()) else { return };
+        let chunks = indexed.bins.entry(Bin::containing(start, end)).or_default();
         match chunks.last_mut().filter(|last| last.end == bytes.start) {
             Some(last) => last.end = bytes.end,
             None => chunks.push(bytes.clone()),
         }
         let windows = (start >> WINDOW_BITS) as usize..((end - 1) >> WINDOW_BITS) as usize + 1;
-        if places.windows.len() < windows.end {
-            places.windows.resize(windows.end, None);
+        if indexed.linear_index.len() < windows.end {
+            indexed.linear_index.resize(windows.end, None);
         }
-        for window in places.windows.get_mut(windows).into_iter().flatten() {
+        for window in indexed.linear_index.get_mut(windows).into_iter().flatten() {
             window.get_or_insert(bytes.start);
         }
-        places.bytes = Some(places.bytes.as_ref().map_or(bytes.start, |known| known.start)..bytes.end);
-        *if is_mapped { &mut places.mapped } else { &mut places.unmapped } += 1;
+        indexed.bytes = Some(indexed.bytes.as_ref().map_or(bytes.start, |known| known.start)..bytes.end);
+        *if is_mapped { &mut indexed.mapped } else { &mut indexed.unmapped } += 1;
     }
 
     /// Returns the reason for which the file cannot have an index, if there is one.
@@ -199,7 +199,7 @@ impl FileIndex {
 
     /// Returns the levels of bins below that of the contig.
     fn levels(&self) -> u32 {
-        let longest = self.contigs.iter().map(|places| places.windows.len()).max().unwrap_or_default();
+        let longest = self.contigs.iter().map(|indexed| indexed.linear_index.len()).max().unwrap_or_default();
         (LEVELS..).find(|levels| longest <= 1 << (3 * levels)).unwrap_or(LEVELS)
     }
 
@@ -208,8 +208,8 @@ impl FileIndex {
         self.format == IndexedFormat::Bcf || self.levels() > LEVELS
     }
 
-    /// Returns the ending that the index adds to the name of its file.
-    pub fn ending(&self) -> &'static str {
+    /// Returns the extension that the index adds to the name of its file.
+    pub fn extension(&self) -> &'static str {
         match self.format {
             _ if self.is_csi() => "csi",
             IndexedFormat::Bam => "bai",
@@ -225,15 +225,15 @@ impl FileIndex {
     pub fn to_bytes(&self, blocks: &BlockStarts) -> io::Result<Vec<u8>> {
         let levels = self.levels();
         if self.is_csi() {
-            let index = self.build(blocks, |bins, windows| {
-                let first = |bin: usize| windows.get(first_window(bin as u32, levels)).copied();
+            let index = self.build(blocks, |bins, linear_index| {
+                let first = |bin: usize| linear_index.get(first_window(bin as u32, levels)).copied();
                 bins.iter().map(|bin| (*bin, first(*bin).unwrap_or_default())).collect()
             });
             let mut writer = noodles_csi::io::Writer::new(Vec::new());
             writer.write_index(&index)?;
             return writer.into_inner().finish();
         }
-        let index = self.build(blocks, |_, windows| windows);
+        let index = self.build(blocks, |_, linear_index| linear_index);
         if self.format == IndexedFormat::Bam {
             let mut writer = bai::io::Writer::new(Vec::new());
             writer.write_index(&index)?;
@@ -252,7 +252,7 @@ impl FileIndex {
         firsts: impl Fn(&[usize], Vec<VirtualPosition>) -> I,
     ) -> Index<I> {
         let levels = self.levels();
-        let contigs = self.contigs.iter().map(|places| places.build(levels, blocks, &firsts));
+        let contigs = self.contigs.iter().map(|indexed| indexed.build(levels, blocks, &firsts));
         let index = Index::builder()
             .set_min_shift(WINDOW_BITS as u8)
             .set_depth(levels as u8)
@@ -266,8 +266,8 @@ impl FileIndex {
     }
 }
 
-impl Places {
-    /// Returns the bins with their stretches as virtual offsets. A bin whose records lie close together in the file
+impl ContigIndex {
+    /// Returns the bins with their chunks as virtual offsets. A bin whose records are close together in the file
     /// tells a reader no more than the one above it, which then has them.
     fn merged_bins(&self, levels: u32, blocks: &BlockStarts) -> BTreeMap<Bin, Vec<(u64, u64)>> {
         let offsets =
@@ -275,22 +275,22 @@ impl Places {
         let bins = self.bins.iter().map(|(bin, chunks)| (*bin, chunks.iter().map(offsets).collect()));
         let mut bins: BTreeMap<Bin, Vec<(u64, u64)>> = bins.collect();
         for height in 0..levels {
-            let first = |height| Bin { height, place: i64::MIN };
+            let first = |height| Bin { height, index: i64::MIN };
             let above = bins.split_off(&first(height + 1));
             let of_height = bins.split_off(&first(height));
             bins.extend(above);
             for (bin, mut chunks) in of_height {
-                join_stretches(&mut chunks);
+                merge_chunks(&mut chunks);
                 let bytes =
                     chunks.first().zip(chunks.last()).map(|(first, last)| (last.1 >> 16) - (first.0 >> 16));
                 let bin = match bytes.is_some_and(|bytes| bytes < CLOSE_BYTES) {
-                    true => Bin { height: height + 1, place: bin.place >> 3 },
+                    true => Bin { height: height + 1, index: bin.index >> 3 },
                     false => bin,
                 };
                 bins.entry(bin).or_default().append(&mut chunks);
             }
         }
-        bins.values_mut().for_each(join_stretches);
+        bins.values_mut().for_each(merge_chunks);
         bins
     }
 
@@ -302,7 +302,7 @@ impl Places {
     ) -> ReferenceSequence<I> {
         let position = |offset: u64| VirtualPosition::from(blocks.virtual_offset(offset));
         // A window that no record reaches has the offset of the one before.
-        let windows = self.windows.iter().scan(VirtualPosition::MIN, |last, window| {
+        let linear_index = self.linear_index.iter().scan(VirtualPosition::MIN, |last, window| {
             *last = window.map_or(*last, position);
             Some(*last)
         });
@@ -315,7 +315,7 @@ impl Places {
         let totals = |bytes: &Range<u64>| {
             Metadata::new(position(bytes.start), position(bytes.end), self.mapped, self.unmapped)
         };
-        let firsts = firsts(&numbers, windows.collect());
+        let firsts = firsts(&numbers, linear_index.collect());
         ReferenceSequence::new(
             numbers.into_iter().zip(bins).collect(),
             firsts,
@@ -329,29 +329,29 @@ pub(crate) const fn first_bin(level: u32) -> u32 {
     ((1_u64 << (3 * level)) / 7) as u32
 }
 
-/// A bin: a stretch of 2^14 bases, or of eight times as many for each level that it lies higher.
+/// A bin: an interval of 2^14 bases, or of eight times as many for each level above that.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
 pub(crate) struct Bin {
     height: u32,
     /// The bins of its height before it.
-    place: i64,
+    index: i64,
 }
 
 impl Bin {
     /// Returns the smallest bin that holds an interval.
-    pub(crate) fn of(start: i64, end: i64) -> Self {
-        let place = |height: u32, base: i64| base >> (WINDOW_BITS + 3 * height);
+    pub(crate) fn containing(start: i64, end: i64) -> Self {
+        let index = |height: u32, base: i64| base >> (WINDOW_BITS + 3 * height);
         // Sixteen levels hold all positions.
-        let holds = |height: &u32| place(*height, start) == place(*height, end - 1);
+        let holds = |height: &u32| index(*height, start) == index(*height, end - 1);
         let height = (0..16).find(holds).unwrap_or(16);
-        Self { height, place: place(height, start) }
+        Self { height, index: index(height, start) }
     }
 
     /// Returns its number where the smallest bins are so many levels below that of the contig.
     const fn number(self, levels: u32) -> u32 {
         match levels.checked_sub(self.height) {
-            // Before the first base, where positions are missing, lies the bin before the first of its height.
-            Some(level) => (first_bin(level) as i64 + self.place) as u32,
+            // Before the first base, where positions are missing, is the bin before the first of its height.
+            Some(level) => (first_bin(level) as i64 + self.index) as u32,
             None => 0,
         }
     }
@@ -378,32 +378,32 @@ mod tests {
     proptest! {
         #[test]
         fn a_region_is_read_whole(
-            mut places in prop::collection::vec((0..400_000_000_i64, 1..3_000_000_i64), 1..300),
+            mut loci in prop::collection::vec((0..400_000_000_i64, 1..3_000_000_i64), 1..300),
             regions in prop::collection::vec((0..400_000_000_i64, 1..9_000_000_i64), 1..20),
             bytes in 50..6_000_u64,
             format in prop::sample::select(vec![IndexedFormat::Bam, IndexedFormat::Bcf, IndexedFormat::Gff]),
         ) {
-            places.sort_unstable();
+            loci.sort_unstable();
             let mut output = BgzfWriter::new(Vec::new());
             let index = FileIndex::new(format, &[ContigId(0)]);
             let mut records = RecordOutput::new(&mut output, Some(index));
             records.write_all(b"header").unwrap();
-            for &(start, length) in &places {
-                let place = Some((ContigId(0), "", start, start + length));
-                records.record(&vec![b'A'; bytes as usize], place, true).unwrap();
+            for &(start, length) in &loci {
+                let locus = Some((ContigId(0), "", start, start + length));
+                records.record(&vec![b'A'; bytes as usize], locus, true).unwrap();
             }
             let index = records.into_index().unwrap();
             output.flush().unwrap();
             let index = RegionIndex::of("index", index.to_bytes(output.blocks()).unwrap(), format).unwrap().unwrap();
-            let last = output.blocks().virtual_offset(6 + places.len() as u64 * bytes);
+            let last = output.blocks().virtual_offset(6 + loci.len() as u64 * bytes);
             prop_assert_eq!(index.placed(), Some((output.blocks().virtual_offset(6), last)));
             for (start, length) in regions {
-                let found = index.stretches(0, start as u64, (start + length) as u64);
-                for (number, place) in (0..).zip(&places) {
+                let found = index.chunks(0, start as u64, (start + length) as u64);
+                for (number, locus) in (0..).zip(&loci) {
                     let at = output.blocks().virtual_offset(6 + number * bytes);
-                    let overlaps = place.0 < start + length && start < place.0 + place.1;
+                    let overlaps = locus.0 < start + length && start < locus.0 + locus.1;
                     let is_read = found.iter().any(|chunk| chunk.0 <= at && at < chunk.1);
-                    prop_assert!(is_read || !overlaps, "{place:?} in {start}+{length}");
+                    prop_assert!(is_read || !overlaps, "{locus:?} in {start}+{length}");
                 }
             }
         }
@@ -411,11 +411,11 @@ mod tests {
 
     #[test]
     fn some_files_have_no_index() {
-        let fault = |places: &[(i64, i64)]| {
+        let fault = |loci: &[(i64, i64)]| {
             let mut index = FileIndex::new(IndexedFormat::Bed, &[]);
-            let places = places.iter().map(|(start, end)| Some((ContigId(0), "c", *start, *end)));
-            places.for_each(|place| index.push(place, true, 0..1));
-            (index.fault().is_some(), index.ending())
+            let loci = loci.iter().map(|(start, end)| Some((ContigId(0), "c", *start, *end)));
+            loci.for_each(|locus| index.push(locus, true, 0..1));
+            (index.fault().is_some(), index.extension())
         };
         assert_eq!(fault(&[(5, 9), (5, 6), (6, 1 << 29)]), (false, "tbi"));
         assert_eq!(fault(&[(5, 9), (5, (1 << 29) + 1)]), (false, "csi"));
@@ -434,7 +434,7 @@ mod tests {
             (0, 1 << 30, 0),
             (1 << 20, (1 << 20) + 5, 4745),
         ] {
-            assert_eq!(Bin::of(start, end).number_in_bam(), expected, "{start}..{end}");
+            assert_eq!(Bin::containing(start, end).number_in_bam(), expected, "{start}..{end}");
         }
         assert_eq!((first_bin(LEVELS + 1) + 1, first_bin(0)), (37_450, 0));
         assert_eq!([0, 1, 585, 586, 4745].map(|bin| first_window(bin, LEVELS)), [0, 0, 0, 8, 64]);

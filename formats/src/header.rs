@@ -9,7 +9,7 @@ use std::{
 
 use genomdb_genome::{Contig, ContigId, Contigs, ContigsError, variant::VariantField};
 
-use crate::{FormatError, Place, slip::Slips};
+use crate::{FormatError, RecordLocation, warning::Warnings};
 
 use line::{Kind, Line, Names};
 
@@ -24,7 +24,7 @@ pub struct Header {
     pub contigs: Contigs,
     /// The `@RG` lines, in order.
     pub read_groups: Vec<ReadGroup>,
-    /// The samples whose calls stand in a VCF, in the order of their columns.
+    /// The samples whose calls appear in a VCF, in the order of their columns.
     pub samples: Vec<String>,
     /// The fields that a VCF defines.
     pub fields: Vec<VariantField>,
@@ -43,8 +43,12 @@ impl Header {
     /// Reads the text of a header.
     ///
     /// In a text that BAM or CRAM stores, bytes from the first NUL on are padding, and a last line without
-    /// its `\n` gets one. A breach of the specification is a slip, as long as each line begins with `@`.
-    pub(crate) fn parse(file: &Arc<str>, mut text: Vec<u8>, slips: &mut Slips) -> Result<Self, FormatError> {
+    /// its `\n` gets one. A breach of the specification gives a warning, as long as each line begins with `@`.
+    pub(crate) fn parse(
+        file: &Arc<str>,
+        mut text: Vec<u8>,
+        warnings: &mut Warnings,
+    ) -> Result<Self, FormatError> {
         if let Some(length) = memchr::memchr(0, &text) {
             text.truncate(length);
         }
@@ -54,11 +58,11 @@ impl Header {
         let mut collected = Collected::default();
         let lines = text.strip_suffix(b"\n").unwrap_or_default().split(|&byte| byte == b'\n');
         for (number, line) in (1..).zip(lines.filter(|_| !text.is_empty())) {
-            slips.at(Place::Header(Some(number)));
+            warnings.at(RecordLocation::Header(Some(number)));
             let error = |reason| FormatError::Header { file: file.clone(), line: Some(number), reason };
-            collected.add(number, line, slips).map_err(error)?;
+            collected.add(number, line, warnings).map_err(error)?;
         }
-        collected.check_other_names(slips).map_err(|(line, reason)| FormatError::Header {
+        collected.check_other_names(warnings).map_err(|(line, reason)| FormatError::Header {
             file: file.clone(),
             line: Some(line),
             reason,
@@ -70,10 +74,10 @@ impl Header {
     /// Returns the contigs by their other names (`AN`); a name of two contigs means the first.
     pub(crate) fn other_names(&self) -> HashMap<Vec<u8>, ContigId> {
         let mut names = HashMap::new();
-        let slips = &mut Slips::new(false);
+        let warnings = &mut Warnings::new(false);
         for line in self.text.split(|&byte| byte == b'\n').filter(|line| line.starts_with(b"@SQ")) {
             let contig =
-                Line::parse(line, slips).and_then(|line| line.contig(Names::Any, slips)).ok().flatten();
+                Line::parse(line, warnings).and_then(|line| line.contig(Names::Any, warnings)).ok().flatten();
             let Some(contig) = contig else { continue };
             let Some(id) = self.contigs.id(&contig.name) else { continue };
             for name in contig.other_names {
@@ -90,58 +94,61 @@ struct Collected {
     contigs: Contigs,
     names: Names,
     read_groups: Vec<ReadGroup>,
-    /// The line on which an `ID` of `@RG` or `@PG` first stood.
+    /// The line on which an `ID` of `@RG` or `@PG` first appeared.
     ids: HashMap<(Kind, Vec<u8>), u64>,
     /// `AN`: another name, its line, and the contig that it names.
     other_names: Vec<(String, u64, Arc<str>)>,
 }
 
 impl Collected {
-    fn add(&mut self, number: u64, bytes: &[u8], slips: &mut Slips) -> Result<(), String> {
-        let line = Line::parse(bytes, slips)?;
+    fn add(&mut self, number: u64, bytes: &[u8], warnings: &mut Warnings) -> Result<(), String> {
+        let line = Line::parse(bytes, warnings)?;
         match line.kind {
             Kind::File => {
                 if number > 1 {
-                    slips.forgive("@HD", || "@HD is not the first line".to_owned())?;
+                    warnings.forgive("@HD", || "@HD is not the first line".to_owned())?;
                 }
-                line.check_file(slips)?;
+                line.check_file(warnings)?;
                 self.names = if line.is_before_1_6() { Names::Any } else { Names::Plain };
             }
-            Kind::Contig => self.add_contig(number, &line, slips)?,
+            Kind::Contig => self.add_contig(number, &line, warnings)?,
             Kind::ReadGroup => {
-                self.add_id(number, &line, slips)?;
-                line.check_read_group(slips)?;
-                let (id, sample) = (line.text(b"ID", slips)?.unwrap_or_default(), line.text(b"SM", slips)?);
+                self.add_id(number, &line, warnings)?;
+                line.check_read_group(warnings)?;
+                let (id, sample) =
+                    (line.text(b"ID", warnings)?.unwrap_or_default(), line.text(b"SM", warnings)?);
                 // A CRAM names read groups by their numbers, so that those without an ID, or with a repeated
                 // one, count too.
                 self.read_groups.push(ReadGroup { id, sample });
             }
-            Kind::Program => self.add_id(number, &line, slips)?,
+            Kind::Program => self.add_id(number, &line, warnings)?,
             Kind::Comment => {}
         }
         Ok(())
     }
 
-    fn add_contig(&mut self, number: u64, line: &Line<'_>, slips: &mut Slips) -> Result<(), String> {
-        let Some(found) = line.contig(self.names, slips)? else { return Ok(()) };
+    fn add_contig(&mut self, number: u64, line: &Line<'_>, warnings: &mut Warnings) -> Result<(), String> {
+        let Some(found) = line.contig(self.names, warnings)? else { return Ok(()) };
         let name: Arc<str> = found.name.into();
         let names = found.other_names.into_iter().map(|other| (other, number, name.clone()));
         self.other_names.extend(names);
         let contig = Contig { name, length: found.length, md5: found.md5.map(Arc::from) };
         match self.contigs.push(contig) {
             // Of two contigs with the same name the first counts, as in htslib.
-            Err(error @ ContigsError::Duplicate(_)) => slips.forgive("@SQ twice", || format!("@SQ: {error}")),
+            Err(error @ ContigsError::Duplicate(_)) => {
+                warnings.forgive("@SQ twice", || format!("@SQ: {error}"))
+            }
             pushed => pushed.map(drop).map_err(|error| format!("@SQ: {error}")),
         }
     }
 
-    fn add_id(&mut self, number: u64, line: &Line<'_>, slips: &mut Slips) -> Result<(), String> {
+    fn add_id(&mut self, number: u64, line: &Line<'_>, warnings: &mut Warnings) -> Result<(), String> {
         let code = line.kind.code();
         let Some(id) = line.value(b"ID") else {
-            return slips.forgive("no ID", || format!("{code} has no ID"));
+            return warnings.forgive("no ID", || format!("{code} has no ID"));
         };
         match self.ids.entry((line.kind, id.to_vec())) {
-            Entry::Occupied(first) => slips.forgive("an ID twice", || {
+            Entry::Occupied(first) => warnings.forgive("an ID twice", || {
                 format!("ID `{}` of {code} appears on line {} too", id.escape_ascii(), first.get())
             }),
             Entry::Vacant(free) => {
@@ -152,15 +159,15 @@ impl Collected {
     }
 
     /// Another name must not be the name of another contig.
-    fn check_other_names(&self, slips: &mut Slips) -> Result<(), (u64, String)> {
+    fn check_other_names(&self, warnings: &mut Warnings) -> Result<(), (u64, String)> {
         let mut owners: HashMap<&str, &Arc<str>> = HashMap::new();
         for (name, line, contig) in &self.other_names {
             let taken_by_name = self.contigs.id(name).is_some() && **contig != **name;
             let taken_by_other = owners.insert(name, contig).is_some_and(|owner| owner != contig);
             if taken_by_name || taken_by_other {
-                slips.at(Place::Header(Some(*line)));
+                warnings.at(RecordLocation::Header(Some(*line)));
                 let reason = || format!("AN: `{name}` names another contig too");
-                slips.forgive("AN", reason).map_err(|reason| (*line, reason))?;
+                warnings.forgive("AN", reason).map_err(|reason| (*line, reason))?;
             }
         }
         Ok(())
@@ -178,8 +185,8 @@ mod tests {
     }
 
     fn check_with(strict: bool, text: &str, expected: Expect) {
-        let mut slips = Slips::new(strict);
-        let found = match Header::parse(&"x".into(), text.as_bytes().to_vec(), &mut slips) {
+        let mut warnings = Warnings::new(strict);
+        let found = match Header::parse(&"x".into(), text.as_bytes().to_vec(), &mut warnings) {
             Ok(header) => {
                 let contigs: Vec<_> =
                     header.contigs.iter().map(|c| format!("{}:{}", c.name, c.length.unwrap_or(0))).collect();
@@ -187,7 +194,7 @@ mod tests {
                     header.read_groups.iter().map(|g| format!("{}={:?}", g.id, g.sample)).collect();
                 let bytes = header.text.len();
                 let mut shown = format!("{} {} {bytes} bytes", contigs.join(","), groups.join(","));
-                slips.found().iter().for_each(|slip| shown.push_str(&format!("; {slip}")));
+                warnings.all().iter().for_each(|warning| shown.push_str(&format!("; {warning}")));
                 shown
             }
             Err(error) => error.to_string(),
@@ -206,7 +213,7 @@ mod tests {
     }
 
     #[test]
-    fn says_which_line_is_wrong() {
+    fn an_error_names_its_line() {
         check("\n@CO\n", expect!["x: header line 1: it is empty"]);
         check("@CO\n@HD\tVN:1.6\n", expect!["x: header line 2: @HD is not the first line"]);
         check("@XX\tID:1\n", expect!["x: header line 1: `@XX` is not @HD, @SQ, @RG, @PG or @CO"]);
@@ -238,7 +245,7 @@ mod tests {
     }
 
     #[test]
-    fn slips_are_read_over_and_said_once_for_each_kind() {
+    fn warnings_are_reported_once_for_each_kind() {
         let check = |text: &str, expected: Expect| check_with(false, text, expected);
         check(
             "@CO\n@HD\tVN:3.0.0\tSO:UNKNOWN\n",
@@ -290,7 +297,7 @@ mod tests {
     #[test]
     fn other_names_lead_to_their_contig() {
         let text = b"@SQ\tSN:chr1\tLN:9\tAN:1,one\n@SQ\tSN:chr2\tLN:9\tAN:2,1\n".to_vec();
-        let header = Header::parse(&"x".into(), text, &mut Slips::new(false)).unwrap();
+        let header = Header::parse(&"x".into(), text, &mut Warnings::new(false)).unwrap();
         let mut names: Vec<_> = header.other_names().into_iter().collect();
         names.sort();
         let found: Vec<_> = names.iter().map(|(name, id)| (name.as_slice(), id.0)).collect();

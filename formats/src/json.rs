@@ -1,6 +1,6 @@
 //! JSON lines: an object for each row, whose names become columns in the order in which they come.
 //!
-//! All of a file is read before the types of its columns are known. Texts stay texts, whatever they look like.
+//! All of a file is read before the types of its columns are known. Strings stay strings, whatever they look like.
 
 use std::{
     cell::Cell,
@@ -44,8 +44,8 @@ impl Kind {
             (Self::Null, other) => *self = other,
             (Self::List(item), Self::List(other)) => item.add(*other)?,
             (Self::Object(object), Self::Object(other)) => {
-                for (place, (name, kind)) in other.0.into_iter().enumerate() {
-                    object.add(place, name, kind)?;
+                for (index, (name, kind)) in other.0.into_iter().enumerate() {
+                    object.add(index, name, kind)?;
                 }
             }
             (Self::List(_) | Self::Object(_), _) | (_, Self::List(_) | Self::Object(_)) => {
@@ -72,11 +72,11 @@ impl Kind {
 }
 
 impl Object {
-    /// Adds a value; objects of a file mostly have each name at the same place.
-    fn add(&mut self, place: usize, name: String, kind: Kind) -> Result<(), String> {
-        let is_there = self.0.get(place).is_some_and(|(known, _)| *known == name);
-        let place = if is_there { Some(place) } else { self.0.iter().position(|(known, _)| *known == name) };
-        match place.and_then(|place| self.0.get_mut(place)) {
+    /// Adds a value; objects of a file mostly have each name at the same index.
+    fn add(&mut self, index: usize, name: String, kind: Kind) -> Result<(), String> {
+        let is_there = self.0.get(index).is_some_and(|(known, _)| *known == name);
+        let index = if is_there { Some(index) } else { self.0.iter().position(|(known, _)| *known == name) };
+        match index.and_then(|index| self.0.get_mut(index)) {
             Some((_, known)) => known.add(kind).map_err(|reason| format!("`{name}`: {reason}")),
             None => {
                 self.0.push((name, kind));
@@ -202,8 +202,8 @@ pub(crate) fn columns(source: Source, options: &OpenOptions) -> Result<(Arc<str>
     let text = BufReader::with_capacity(1 << 16, Limited { text: text.into_inner(), bytes: &bytes });
     for (number, row) in (1_u64..).zip(serde_json::Deserializer::from_reader(text).into_iter::<Object>()) {
         bytes.set(0);
-        for (place, (name, kind)) in row.map_err(|error| damaged(&file, error))?.0.into_iter().enumerate() {
-            rows.add(place, name, kind)
+        for (index, (name, kind)) in row.map_err(|error| damaged(&file, error))?.0.into_iter().enumerate() {
+            rows.add(index, name, kind)
                 .map_err(|reason| damaged(&file, format!("row {number}: {reason}")))?;
         }
     }
@@ -218,7 +218,7 @@ pub(crate) fn rows(
 ) -> Result<Batches, FormatError> {
     let text = open(source, options)?;
     let file = Arc::clone(text.get_ref().0.file());
-    // Numbers and truth values in a column of texts become texts.
+    // Numbers and truth values in a column of strings become strings.
     let reader = ReaderBuilder::new(Arc::clone(schema)).with_coerce_primitive(true).build(text);
     let reader = reader.map_err(|error| damaged(&file, error))?;
     Ok(Box::new(reader.map(|batch| batch.map_err(|error| ArrowError::JsonError(error.to_string())))))

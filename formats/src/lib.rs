@@ -6,18 +6,19 @@
 //! [`open`] sniffs SAM (plain, gzip, BGZF), BAM and CRAM by content and returns an [`AlignmentReader`] that
 //! fills [`genomdb_genome::alignment::Records`]. Every codec checks the records that it reads, so that no
 //! later stage checks them again; a mistake is a [`FormatError`] that names file, record, field and reason. A
-//! breach of a specification that loses nothing is a [`Slip`], which is counted and read over. The crate does
-//! not sort. [`FileIndex`] makes the index beside a file that is written, and [`RegionIndex`] reads it.
+//! breach of a specification that loses nothing is a [`FormatWarning`], which is counted and read over. The crate does
+//! not sort. [`FileIndex`] makes the sidecar index of a file that is written, and [`RegionIndex`] reads it.
 
 mod alignment_writer;
 mod alignments;
 mod assembly;
 mod bam;
 mod batches;
-mod beside;
 mod bgzf;
 mod big_writer;
 mod byte_stream;
+#[deprecated(note = "only programs of earlier releases use this")]
+mod compat;
 mod cram;
 mod cram_index;
 mod decompressed;
@@ -39,25 +40,25 @@ mod reader;
 mod reference;
 mod region_index;
 mod registry;
+mod rejected;
 mod rules;
 pub mod sam;
 mod sequences;
-mod set_aside;
-mod sheet;
-mod slip;
+mod sidecar;
 mod source;
+mod tabular;
 pub mod text;
 mod variants;
+mod warning;
 mod workers;
 
 pub use alignment_writer::{AlignmentFile, AlignmentForm, AlignmentWriter};
 pub use alignments::{AlignmentCodec, AlignmentReader, open, open_knowing, open_with};
-pub use assembly::{Aliases, AssemblyCodec, AssemblyReader, PIECE_LETTERS, put_assembly};
+pub use assembly::{Aliases, AssemblyCodec, AssemblyReader, PIECE_BASES, put_assembly};
 pub use bam::{BamWriter, LongFields};
 pub use batches::BatchReader;
 pub use batches::FetchRange;
-pub use beside::Beside;
-pub use bgzf::{BgzfWriter, BlockStarts, Stretches};
+pub use bgzf::{BgzfWriter, BlockStarts, ChunkReader};
 pub use big_writer::{BigFile, BigFormat, BigWriter};
 pub use cram::{CramOptions, CramVersion, CramWriter};
 pub use cram_index::{CramIndex, CramParts};
@@ -69,7 +70,7 @@ pub use encode::{
 };
 pub use error::{Fault, FormatError};
 pub use features::{
-    FeatureCodec, FeatureReader, Survey, feature_header, put_line as put_feature, texts as feature_texts,
+    FeatureCodec, FeatureReader, Survey, columns as feature_columns, feature_header, put_line as put_feature,
     values as feature_values,
 };
 pub use file_index::{FileIndex, IndexedFormat, RecordOutput};
@@ -85,16 +86,23 @@ pub use plink::PlinkEncoder;
 pub use read_options::ReadOptions;
 pub use reader::{Codec, OpenOptions, Reader};
 pub use reference::{FastaFile, FastaScan, KnownSequence, KnownSequences};
-pub use region_index::{RegionIndex, Stretch, join_stretches};
+pub use region_index::{Chunk, RegionIndex, merge_chunks};
 pub use registry::FileType;
+pub use rejected::{OnBadRecord, RejectedRecord, Tolerance};
 pub use sequences::{SequenceReader, put_sequences};
-pub use set_aside::{OnBadRecord, SetAside, Tolerance};
-pub use sheet::{Sheet, SheetOptions, SheetReader};
-pub use slip::{Place, Slip};
+pub use sidecar::SidecarFile;
 pub use source::Source;
+pub use tabular::{TabularLayout, TabularReader};
 pub use variants::{
-    BcfEncoder, BcfField, UsedNames, VariantCodec, VariantReader, VariantTexts, Withdrawal, packed_line,
-    put_line as put_variant, put_samples, put_site, texts as variant_texts, values as variant_values,
-    variant_contigs,
+    BcfEncoder, BcfField, UsedNames, VariantCodec, VariantReader, VcfColumns, Withdrawal,
+    columns as variant_columns, packed_line, put_line as put_variant, put_samples, put_site,
+    values as variant_values, variant_contigs,
 };
+pub use warning::{FormatWarning, RecordLocation};
 pub use workers::Workers;
+
+#[expect(deprecated)]
+pub use crate::compat::{
+    Beside, PIECE_LETTERS, Place, SetAside, Sheet, SheetOptions, SheetReader, Slip, Stretch, Stretches,
+    VariantTexts, feature_texts, join_stretches, variant_texts,
+};

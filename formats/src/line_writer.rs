@@ -1,4 +1,4 @@
-//! Writes variants or features, given as lines, as a file with its header and, if that is wished, its index.
+//! Writes variants or features, given as lines, as a file with its header and, if that is requested, its index.
 
 use std::io::{self, Write};
 
@@ -6,7 +6,7 @@ use genomdb_genome::{ContigId, Contigs, variant::Calls};
 
 use crate::packed_line;
 use crate::{
-    Beside, LineEnds,
+    LineEnds, SidecarFile,
     file_index::{FileIndex, IndexedFormat, RecordOutput},
     variants::{BcfEncoder, UsedNames, put_samples},
 };
@@ -18,13 +18,13 @@ pub struct LineFile<'a> {
     pub format: Option<IndexedFormat>,
     /// The lines before the first record.
     pub header: &'a [u8],
-    /// The contigs by whose numbers records have their places, with their names in the file.
+    /// The contigs by whose numbers records have their positions, with their names in the file.
     pub contigs: Option<&'a Contigs>,
     /// The contigs of the header, in its order.
     pub listed: &'a [ContigId],
     /// The names that a BCF must define.
     pub used: UsedNames,
-    /// The places of the samples of variants, if not all are written.
+    /// The indexes of the samples of variants, if not all are written.
     pub samples: Option<Vec<usize>>,
     /// Whether the header of variants tells that this program chose some of them.
     pub has_program: bool,
@@ -117,14 +117,14 @@ impl<W: Write> LineWriter<W> {
     /// # Errors
     ///
     /// If the output fails, or BCF cannot hold the line.
-    pub fn write(&mut self, line: &[u8], place: Option<(ContigId, &str, i64, i64)>) -> io::Result<()> {
+    pub fn write(&mut self, line: &[u8], locus: Option<(ContigId, &str, i64, i64)>) -> io::Result<()> {
         if let (Some(bcf), None) = (&mut self.bcf, &self.samples)
-            && let Some((site, letters)) = packed_line::split(line, self.sample_count)
+            && let Some((site, genotypes)) = packed_line::split(line, self.sample_count)
         {
-            let (packed, length) = (letters.bytes(), place.map_or(0, |(_, _, start, end)| end - start));
+            let (packed, length) = (genotypes.bytes(), locus.map_or(0, |(_, _, start, end)| end - start));
             self.record.clear();
             bcf.put_with(site, length, &mut self.record, |_, field| field.put_genotypes(Calls::of(&packed)))?;
-            return self.output.record(&self.record, place, true);
+            return self.output.record(&self.record, locus, true);
         }
         self.line.clear();
         match &self.samples {
@@ -143,13 +143,13 @@ impl<W: Write> LineWriter<W> {
             self.records_left = self.records_left.map(|left| left.saturating_sub(1));
             return self.output.record(
                 &self.ends.apply(&self.line, self.records_left == Some(0)),
-                place,
+                locus,
                 true,
             );
         };
         self.record.clear();
-        bcf.put(&self.line, place.map_or(0, |(_, _, start, end)| end - start), &mut self.record)?;
-        self.output.record(&self.record, place, true)
+        bcf.put(&self.line, locus.map_or(0, |(_, _, start, end)| end - start), &mut self.record)?;
+        self.output.record(&self.record, locus, true)
     }
 
     /// Returns an encoder for [`LineWriter::write_encoded`], if the file is a BCF with all samples of its lines.
@@ -165,19 +165,19 @@ impl<W: Write> LineWriter<W> {
     pub fn write_encoded(
         &mut self,
         record: &[u8],
-        place: Option<(ContigId, &str, i64, i64)>,
+        locus: Option<(ContigId, &str, i64, i64)>,
     ) -> io::Result<()> {
-        self.output.record(record, place, true)
+        self.output.record(record, locus, true)
     }
 
-    /// Writes what stands behind the records, and returns the index, if one was wished and the format has one.
+    /// Writes what appears after the records, and returns the index, if one was requested and the format has one.
     ///
     /// # Errors
     ///
     /// If the output fails.
-    pub fn finish(mut self, behind: &[u8]) -> io::Result<Option<Beside>> {
-        self.output.write_all(&self.ends.apply(behind, true))?;
-        Ok(self.output.into_index().map(Beside::Records))
+    pub fn finish(mut self, after: &[u8]) -> io::Result<Option<SidecarFile>> {
+        self.output.write_all(&self.ends.apply(after, true))?;
+        Ok(self.output.into_index().map(SidecarFile::Records))
     }
 }
 

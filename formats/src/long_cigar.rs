@@ -4,7 +4,7 @@ use std::ops::Range;
 
 use genomdb_genome::alignment::{Cigar, CigarKind, Record, tag};
 
-/// The real CIGAR of a record, and where its tag lies.
+/// The real CIGAR of a record, and where its tag is.
 pub(crate) struct LongCigar<'a> {
     /// The operations.
     pub(crate) cigar: Cigar<'a>,
@@ -14,7 +14,7 @@ pub(crate) struct LongCigar<'a> {
 /// Finds the `CG` tag of a record that stands for its CIGAR.
 ///
 /// The tag does so only where the CIGAR is a placeholder, which starts with a soft clip of the whole SEQ.
-/// htslib also asks for a position; without one, and for a `CG` of another type or shorter than the
+/// htslib also requires a position; without one, and for a `CG` of another type or shorter than the
 /// placeholder, the tag is an ordinary one.
 pub(crate) fn find<'a>(record: &Record<'a>) -> Option<LongCigar<'a>> {
     let first = record.cigar.operations().next()?;

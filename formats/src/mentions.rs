@@ -1,4 +1,4 @@
-//! The places at which a text names a sample, and headers without them.
+//! The locations at which a text names a sample, and headers without them.
 
 use genomdb_genome::notes::Note;
 
@@ -7,10 +7,11 @@ const DEFINITIONS: [&str; 6] = ["fileformat", "contig", "INFO", "FORMAT", "FILTE
 
 /// Whether a text has a name that is no part of a longer one.
 pub fn has_word(text: &[u8], name: &[u8]) -> bool {
-    let is_letter =
+    let is_sequence_character =
         |index: Option<usize>| index.and_then(|index| text.get(index)).is_some_and(u8::is_ascii_alphanumeric);
-    memchr::memmem::find_iter(text, name)
-        .any(|start| !is_letter(start.checked_sub(1)) && !is_letter(Some(start + name.len())))
+    memchr::memmem::find_iter(text, name).any(|start| {
+        !is_sequence_character(start.checked_sub(1)) && !is_sequence_character(Some(start + name.len()))
+    })
 }
 
 /// Whether a word of an unrelated file is unlikely to equal a name by chance, as `2` or `A` would.

@@ -16,7 +16,7 @@ fn lines(text: &[u8]) -> impl Iterator<Item = &[u8]> {
 /// Returns the lines before the features of a file in a `format`; `sources` have their formats and stored headers.
 pub fn merged_feature_header(format: FeatureFormat, sources: &[(FeatureFormat, &[u8])]) -> Vec<u8> {
     let is_alike = |source: FeatureFormat| source == format || (source.is_bed() && format.is_bed());
-    // A NUL stands between the lines before the first feature and those after the last.
+    // A NUL appears between the lines before the first feature and those after the last.
     let alike = sources.iter().filter(|(source, _)| is_alike(*source));
     let headers: Vec<_> = alike.filter_map(|(_, header)| header.split(|byte| *byte == 0).next()).collect();
     match headers[..] {

@@ -10,14 +10,16 @@ use std::{
 
 use genomdb_genome::{Arena, Head};
 
-use crate::{Format, FormatError, Header, LineEnds, SetAside, Slip, set_aside::Findings, source::Input};
+use crate::{
+    Format, FormatError, FormatWarning, Header, LineEnds, RejectedRecord, rejected::Findings, source::Input,
+};
 
 /// The options for opening a file.
 #[derive(Clone, Debug)]
 pub struct OpenOptions {
     /// FASTA with the reference sequences of a CRAM.
     pub reference: Option<PathBuf>,
-    /// Threads that decompress besides the caller's. Default: 2. Bounds: 1..=64.
+    /// Threads that decompress in addition to the caller's. Default: 2. Bounds: 1..=64.
     pub threads: usize,
 }
 
@@ -32,7 +34,7 @@ pub trait Codec {
     /// The head of its records.
     type Head: Head;
 
-    /// Appends the next record, or a few if they can only be read together, or sets them aside; returns false at the
+    /// Appends the next record, or a few if they can only be read together, or rejects them; returns false at the
     /// end of the file.
     fn read(
         &mut self,
@@ -63,7 +65,7 @@ pub(crate) struct Progress {
 }
 
 impl Progress {
-    pub(crate) fn of(input: &Input) -> Self {
+    pub(crate) fn new(input: &Input) -> Self {
         Self { bytes_read: Arc::clone(&input.bytes_read), bytes_total: input.bytes_total }
     }
 
@@ -118,19 +120,19 @@ impl<C: Codec> Reader<C> {
     }
 
     /// Returns the breaches of the specification so far, one entry for each kind.
-    pub fn slips(&self) -> &[Slip] {
-        self.findings.slips()
+    pub fn warnings(&self) -> &[FormatWarning] {
+        self.findings.warnings()
     }
 
-    /// Takes the records that were set aside since the last time.
-    pub fn take_set_aside(&mut self) -> Vec<SetAside> {
-        self.findings.take_set_aside()
+    /// Takes the records that were rejected since the last time.
+    pub fn take_rejected(&mut self) -> Vec<RejectedRecord> {
+        self.findings.take_rejected()
     }
 
     /// Appends records until `records` holds about `bytes` more, or the file ends.
     ///
     /// Returns false at the end, when nothing was appended. Otherwise at least one record was appended, or
-    /// many were set aside, which the caller must then take.
+    /// many were rejected, which the caller must then take.
     ///
     /// # Errors
     ///

@@ -3,7 +3,7 @@
 //! A sequence is looked for in the FASTA that the user gives, by its name and then by its MD5; in the files
 //! that `REF_CACHE` and `REF_PATH` lead to; and in the file that the header names (`UR`). An MD5 proves that
 //! it is the right one, that of the slice or that of the contig (`M5`), each computed only where reads need
-//! it. No server is asked.
+//! it. No server is queried.
 
 use std::{
     collections::HashMap,
@@ -49,7 +49,7 @@ pub(crate) struct References {
     follows_header: bool,
     search: SearchPath,
     /// In the order of the header.
-    contigs: Vec<Wanted>,
+    contigs: Vec<ContigReference>,
     /// Files that the header names, opened when they are needed.
     named: Mutex<HashMap<PathBuf, Result<Arc<Fasta>, String>>>,
     cache: Arc<Cache>,
@@ -57,7 +57,7 @@ pub(crate) struct References {
 
 /// A contig whose sequence may be needed.
 #[derive(Debug)]
-struct Wanted {
+struct ContigReference {
     contig: Contig,
     /// `M5`, if it can be one.
     md5: Option<[u8; 16]>,
@@ -77,7 +77,7 @@ pub(crate) enum Proof {
 }
 
 impl References {
-    /// Opens the FASTA, if there is one, and prepares the search in other places; `follows_header` allows
+    /// Opens the FASTA, if there is one, and prepares the search in other locations; `follows_header` allows
     /// files that the header names.
     ///
     /// # Errors
@@ -93,13 +93,13 @@ impl References {
         let given = given.map(|path| Fasta::open(path, &cache)).transpose();
         let given = given.map_err(|reason| format!("reference {reason}"))?;
         let mut locations = location::locations(&header.text);
-        let wanted = |contig: &Contig| Wanted {
+        let reference = |contig: &Contig| ContigReference {
             md5: contig.md5.as_deref().and_then(parse_md5),
             location: locations.remove(contig.name.as_bytes()),
             contig: contig.clone(),
             found: Mutex::default(),
         };
-        let contigs = header.contigs.iter().map(wanted).collect();
+        let contigs = header.contigs.iter().map(reference).collect();
         Ok(Self { given, known: None, follows_header, search, contigs, named: Mutex::default(), cache })
     }
 
@@ -115,39 +115,44 @@ impl References {
     /// A reason that names the contig, its MD5, where it was looked for and what to do, if no sequence passes the
     /// proof.
     pub(crate) fn find(&self, contig: i32, proof: &Proof) -> Result<Arc<Sequence>, String> {
-        let wanted = usize::try_from(contig).ok().and_then(|contig| self.contigs.get(contig));
-        let wanted = wanted.ok_or_else(|| format!("contig number {contig} is not in the header"))?;
-        let last = wanted.found.lock().unwrap_or_else(PoisonError::into_inner).clone();
+        let reference = usize::try_from(contig).ok().and_then(|contig| self.contigs.get(contig));
+        let reference = reference.ok_or_else(|| format!("contig number {contig} is not in the header"))?;
+        let last = reference.found.lock().unwrap_or_else(PoisonError::into_inner).clone();
         if let Some(last) = last
-            && wanted.difference(&last, proof)?.is_none()
+            && reference.difference(&last, proof)?.is_none()
         {
             return Ok(last);
         }
         let mut missed = Vec::new();
-        let found = self.look(wanted, proof, &mut missed);
-        let found = found.ok_or_else(|| wanted.absent(&missed))?;
-        *wanted.found.lock().unwrap_or_else(PoisonError::into_inner) = Some(found.clone());
+        let found = self.look(reference, proof, &mut missed);
+        let found = found.ok_or_else(|| reference.absent(&missed))?;
+        *reference.found.lock().unwrap_or_else(PoisonError::into_inner) = Some(found.clone());
         Ok(found)
     }
 
-    /// Looks in each place in turn, and collects the reasons of failure.
-    fn look(&self, wanted: &Wanted, proof: &Proof, missed: &mut Vec<String>) -> Option<Arc<Sequence>> {
+    /// Looks in each location in turn, and collects the reasons of failure.
+    fn look(
+        &self,
+        reference: &ContigReference,
+        proof: &Proof,
+        missed: &mut Vec<String>,
+    ) -> Option<Arc<Sequence>> {
         match &self.given {
             Some(fasta) => {
-                let found = wanted.look_in(fasta, proof, missed);
+                let found = reference.look_in(fasta, proof, missed);
                 if found.is_some() {
                     return found;
                 }
             }
             None => missed.push("no reference was given".to_owned()),
         }
-        if let Some(found) = self.look_among_known(wanted, proof, missed) {
+        if let Some(found) = self.look_among_known(reference, proof, missed) {
             return Some(found);
         }
-        if let Some(found) = self.look_by_md5(wanted, proof, missed) {
+        if let Some(found) = self.look_by_md5(reference, proof, missed) {
             return Some(found);
         }
-        match &wanted.location {
+        match &reference.location {
             None => missed.push("the header names no file (UR)".to_owned()),
             Some(Location::Elsewhere(reason)) => missed.push(reason.clone()),
             Some(Location::File(path)) if !self.may_open(path) => missed.push(
@@ -156,13 +161,13 @@ impl References {
                     .into(),
             ),
             // The path is a guess of the file's writer: without an MD5, nothing proves the sequence there.
-            Some(Location::File(_)) if matches!(proof, Proof::Whole) && wanted.md5.is_none() => {
+            Some(Location::File(_)) if matches!(proof, Proof::Whole) && reference.md5.is_none() => {
                 missed.push(
                     "the header has no M5, by which the file that it names (UR) could be checked".into(),
                 );
             }
             Some(Location::File(path)) => match self.open_named(path) {
-                Ok(fasta) => return wanted.look_in(&fasta, proof, missed),
+                Ok(fasta) => return reference.look_in(&fasta, proof, missed),
                 Err(reason) => missed.push(format!("{reason} (UR of the header)")),
             },
         }
@@ -172,13 +177,13 @@ impl References {
     /// Looks for a sequence among the references of the program.
     fn look_among_known(
         &self,
-        wanted: &Wanted,
+        reference: &ContigReference,
         proof: &Proof,
         missed: &mut Vec<String>,
     ) -> Option<Arc<Sequence>> {
-        let known = self.known.as_ref()?.find(&hexadecimal(wanted.md5.as_ref()?))?;
-        let sequence = Arc::new(Sequence::known(&wanted.contig.name, known, Arc::clone(&self.cache)));
-        match wanted.difference(&sequence, proof) {
+        let known = self.known.as_ref()?.find(&hexadecimal(reference.md5.as_ref()?))?;
+        let sequence = Arc::new(Sequence::known(&reference.contig.name, known, Arc::clone(&self.cache)));
+        match reference.difference(&sequence, proof) {
             Ok(None) => return Some(sequence),
             Ok(Some(difference)) => missed.push(format!("the stored reference differs ({difference})")),
             Err(reason) => missed.push(reason),
@@ -187,11 +192,16 @@ impl References {
     }
 
     /// Looks for a file that is named for the MD5 of the sequence.
-    fn look_by_md5(&self, wanted: &Wanted, proof: &Proof, missed: &mut Vec<String>) -> Option<Arc<Sequence>> {
-        for path in self.search.files(&hexadecimal(wanted.md5.as_ref()?)) {
+    fn look_by_md5(
+        &self,
+        reference: &ContigReference,
+        proof: &Proof,
+        missed: &mut Vec<String>,
+    ) -> Option<Arc<Sequence>> {
+        for path in self.search.files(&hexadecimal(reference.md5.as_ref()?)) {
             let looked = open_bare(&path, &self.cache).and_then(|sequence| {
                 let Some(sequence) = sequence else { return Ok(None) };
-                match wanted.difference(&sequence, proof)? {
+                match reference.difference(&sequence, proof)? {
                     None => Ok(Some(sequence)),
                     Some(difference) => {
                         Err(format!("`{}` is another sequence ({difference})", path.display()))
@@ -219,7 +229,7 @@ impl References {
     }
 }
 
-impl Wanted {
+impl ContigReference {
     /// Takes the sequence of this name, or else the one with this MD5.
     fn look_in(&self, fasta: &Fasta, proof: &Proof, missed: &mut Vec<String>) -> Option<Arc<Sequence>> {
         let path = fasta.path.display();

@@ -1,5 +1,5 @@
-//! The index beside a BGZF file, as samtools, bcftools and tabix write it: it tells in which stretches of the file the
-//! records of a region may lie (SAM v1 § 5, and the specifications of tabix and CSI).
+//! The sidecar index of a BGZF file, as samtools, bcftools and tabix write it: it tells in which chunks of the file the
+//! records of a region may be (SAM v1 § 5, and the specifications of tabix and CSI).
 
 mod sizes;
 
@@ -24,9 +24,9 @@ use crate::{
 /// The most bytes of an inflated index. That of a human genome has about 10 MB.
 const BYTES_MAX: u64 = 1 << 30;
 
-/// The first and the last byte of a stretch, as virtual offsets: the start of a block in the file, and in the lowest
-/// 16 bits the place in the inflated block.
-pub type Stretch = (u64, u64);
+/// The first and the last byte of a chunk, as virtual offsets: the start of a block in the file, and in the lowest
+/// 16 bits the offset in the inflated block.
+pub type Chunk = (u64, u64);
 
 /// An index that was read.
 #[derive(Debug)]
@@ -71,13 +71,13 @@ impl Index {
         }
     }
 
-    /// Returns the stretches of a bin of a contig.
-    fn bin(&self, contig: usize, bin: u32) -> impl Iterator<Item = Stretch> {
+    /// Returns the chunks of a bin of a contig.
+    fn bin(&self, contig: usize, bin: u32) -> impl Iterator<Item = Chunk> {
         let bins = match self {
             Self::Linear(index) => index.reference_sequences().get(contig).map(|contig| contig.bins()),
             Self::Binned(index) => index.reference_sequences().get(contig).map(|contig| contig.bins()),
         };
-        bins.and_then(|bins| bins.get(&(bin as usize))).into_iter().flat_map(stretches_of)
+        bins.and_then(|bins| bins.get(&(bin as usize))).into_iter().flat_map(chunks_of)
     }
 
     /// Returns the offset before which no record reaches a 0-based position; 0 if the index does not tell.
@@ -100,7 +100,7 @@ impl Index {
     /// Returns the offset of the first record of each contig; `None` for one without records.
     fn contig_starts(&self) -> Vec<Option<u64>> {
         fn first<'b>(bins: impl Iterator<Item = &'b Bin>) -> Option<u64> {
-            bins.flat_map(stretches_of).map(|chunk| chunk.0).min()
+            bins.flat_map(chunks_of).map(|chunk| chunk.0).min()
         }
         match self {
             Self::Linear(index) => {
@@ -124,7 +124,7 @@ impl Index {
     }
 }
 
-fn stretches_of(bin: &Bin) -> impl Iterator<Item = Stretch> {
+fn chunks_of(bin: &Bin) -> impl Iterator<Item = Chunk> {
     bin.chunks().iter().map(|chunk| (chunk.start().into(), chunk.end().into()))
 }
 
@@ -174,36 +174,36 @@ impl RegionIndex {
         &self.names
     }
 
-    /// Returns the stretches in which records of a region may lie. `contig` is the contig's number in the file's header
+    /// Returns the chunks that may hold records of a region. `contig` is the contig's number in the file's header
     /// or, if the index has names, among these.
-    pub fn stretches(&self, contig: usize, start: u64, end: u64) -> Vec<Stretch> {
+    pub fn chunks(&self, contig: usize, start: u64, end: u64) -> Vec<Chunk> {
         let last = (end.max(start + 1) - 1).min((1 << (self.window_bits + 3 * self.levels)) - 1);
         let start = start.min(last);
         let first = self.index.first_at(contig, start);
         let bins = (0..=self.levels).flat_map(|level| {
             let shift = self.window_bits + 3 * (self.levels - level);
-            (start >> shift..=last >> shift).map(move |place| first_bin(level) + place as u32)
+            (start >> shift..=last >> shift).map(move |index| first_bin(level) + index as u32)
         });
-        // Records without a position lie in the bin before the smallest ones.
+        // Records without a position are in the bin before the smallest ones.
         let bins = bins.chain((start == 0).then(|| first_bin(self.levels).saturating_sub(1)));
         let found = bins.flat_map(|bin| self.index.bin(contig, bin));
-        let behind = self.first_behind(contig, last);
-        let found = found.map(|(from, to)| (from.max(first), to.min(behind)));
-        let mut stretches = found.filter(|(from, to)| from < to).collect();
-        join_stretches(&mut stretches);
-        stretches
+        let after = self.first_after(contig, last);
+        let found = found.map(|(from, to)| (from.max(first), to.min(after)));
+        let mut chunks = found.filter(|(from, to)| from < to).collect();
+        merge_chunks(&mut chunks);
+        chunks
     }
 
-    /// Returns the offset of a record that begins behind the base `last`. In a file that has an index, no record follows
+    /// Returns the offset of a record that begins after the base `last`. In a file that has an index, no record follows
     /// it that begins before.
-    fn first_behind(&self, contig: usize, last: u64) -> u64 {
+    fn first_after(&self, contig: usize, last: u64) -> u64 {
         let bins = (1..=self.levels).rev().flat_map(|level| {
             let next = (last >> (self.window_bits + 3 * (self.levels - level))) + 1;
-            // The bins behind these lie in one of the level above.
-            (next..next.next_multiple_of(8)).map(move |place| first_bin(level) + place as u32)
+            // The bins after these are in one of the level above.
+            (next..next.next_multiple_of(8)).map(move |index| first_bin(level) + index as u32)
         });
-        let mut stretches = bins.filter_map(|bin| self.index.bin(contig, bin).min());
-        stretches.next().map_or(u64::MAX, |stretch| stretch.0)
+        let mut chunks = bins.filter_map(|bin| self.index.bin(contig, bin).min());
+        chunks.next().map_or(u64::MAX, |chunk| chunk.0)
     }
 
     /// Whether the indexed records end in `bytes`: the first of the `remaining` bytes of a file, from the block at which
@@ -217,7 +217,7 @@ impl RegionIndex {
             || read.is_ok() && matches!(next, Some([] | [_, _, _, _, 0xff, 0xff, 0xff, 0xff]))
     }
 
-    /// Whether the first contigs that begin within `bytes`, the start of a file, have a record where the index says.
+    /// Whether the first contigs that begin within `bytes`, the start of a file, have a record where the index states.
     pub fn begins_in(&self, bytes: &[u8], format: IndexedFormat) -> bool {
         /// Each check inflates a block.
         const CONTIGS_MAX: usize = 32;
@@ -247,17 +247,17 @@ impl RegionIndex {
         })
     }
 
-    /// Returns the stretch from the first to the last record with a place; `None` without such records.
-    pub fn placed(&self) -> Option<Stretch> {
-        let all = || self.index.all_bins().flat_map(stretches_of);
-        Some((all().map(|stretch| stretch.0).min()?, all().map(|stretch| stretch.1).max()?))
+    /// Returns the chunk from the first to the last record with a position; `None` without such records.
+    pub fn placed(&self) -> Option<Chunk> {
+        let all = || self.index.all_bins().flat_map(chunks_of);
+        Some((all().map(|chunk| chunk.0).min()?, all().map(|chunk| chunk.1).max()?))
     }
 }
 
-/// Sorts stretches, and joins those that overlap or meet in one block.
-pub fn join_stretches(stretches: &mut Vec<Stretch>) {
-    stretches.sort_unstable();
-    stretches.dedup_by(|next, last| {
+/// Sorts chunks, and joins those that overlap or meet in one block.
+pub fn merge_chunks(chunks: &mut Vec<Chunk>) {
+    chunks.sort_unstable();
+    chunks.dedup_by(|next, last| {
         let meets = next.0 >> 16 <= last.1 >> 16;
         if meets {
             last.1 = last.1.max(next.1);
@@ -272,7 +272,7 @@ mod tests {
 
     use super::*;
 
-    /// Returns a tabix index of a VCF with one contig, whose bins have one stretch of blocks each.
+    /// Returns a tabix index of a VCF with one contig, whose bins have one chunk of blocks each.
     fn index(bins: &[(i32, Range<u64>)]) -> Vec<u8> {
         let mut bytes = b"TBI\x01\x01\0\0\0".to_vec();
         bytes.extend([2, 1, 2, 0, i32::from(b'#'), 0, 5].into_iter().flat_map(i32::to_le_bytes));
@@ -295,10 +295,7 @@ mod tests {
         let bytes = index(&[(4681, 7..9)]);
         let index = open(&bytes, IndexedFormat::Vcf).unwrap().unwrap();
         assert_eq!(index.names(), ["chr1"]);
-        assert_eq!(
-            (index.stretches(0, 0, 100), index.stretches(1, 0, 100)),
-            (vec![(7 << 16, 9 << 16)], vec![])
-        );
+        assert_eq!((index.chunks(0, 0, 100), index.chunks(1, 0, 100)), (vec![(7 << 16, 9 << 16)], vec![]));
         for length in 0..bytes.len() {
             let error = open(&bytes[..length], IndexedFormat::Vcf).unwrap_err().to_string();
             assert_eq!(error, "x.vcf.gz.tbi: index: it is truncated", "{length}");
@@ -314,12 +311,12 @@ mod tests {
     }
 
     #[test]
-    fn what_begins_behind_a_region_is_not_read() {
+    fn what_begins_after_a_region_is_not_read() {
         // The first three windows, and the bin of eight: its records reach from one window into another.
         let bins = [(4681, 7..9), (4682, 12..14), (4683, 20..30), (585, 9..10), (585 + 73, 40..50)];
         let index = open(&index(&bins), IndexedFormat::Vcf).unwrap().unwrap();
         let blocks = |start, end| -> Vec<_> {
-            index.stretches(0, start, end).into_iter().map(|(from, to)| (from >> 16, to >> 16)).collect()
+            index.chunks(0, start, end).into_iter().map(|(from, to)| (from >> 16, to >> 16)).collect()
         };
         assert_eq!(blocks(0, 100), [(7, 10)]);
         assert_eq!(blocks(20_000, 20_001), [(9, 10), (12, 14)]);

@@ -1,7 +1,7 @@
 //! The rules for a record, whatever file it comes from (SAM v1 § 1.4, § 1.5).
 //!
 //! Every codec calls [`check`] before it pushes a record, so that no later stage checks it again. A rule is
-//! as strict as the specification. A value that breaks one and can be kept as it is, is a slip; a value that
+//! as strict as the specification. A value that breaks one and can be kept as it is, gives a warning; a value that
 //! cannot be stored, or not be written as SAM again, is an error.
 
 mod characters;
@@ -12,7 +12,7 @@ use genomdb_genome::{ContigId, Contigs, alignment::Record};
 
 use crate::{
     error::{Fault, printable},
-    slip::Slips,
+    warning::Warnings,
 };
 
 /// QNAME has at most 254 characters, because BAM counts them and a NUL in one byte.
@@ -22,15 +22,15 @@ const NAME_BYTES_MAX: usize = 254;
 const QUALITY_SCORE_MAX: u8 = 93;
 
 /// Checks every field of a record.
-pub(crate) fn check(record: &Record<'_>, contigs: &Contigs, slips: &mut Slips) -> Result<(), Fault> {
-    check_name(record.name, slips)?;
+pub(crate) fn check(record: &Record<'_>, contigs: &Contigs, warnings: &mut Warnings) -> Result<(), Fault> {
+    check_name(record.name, warnings)?;
     check_contig("RNAME", record.contig, contigs)?;
     check_contig("RNEXT", record.mate_contig, contigs)?;
     check_positions(record)?;
-    check_inside(record, contigs, slips)?;
-    cigar::check(record, slips)?;
-    check_bases(record, slips)?;
-    optional_fields::check(record.tags, slips)
+    check_inside(record, contigs, warnings)?;
+    cigar::check(record, warnings)?;
+    check_bases(record, warnings)?;
+    optional_fields::check(record.tags, warnings)
 }
 
 /// Tells whether bytes would end a field or a line of SAM, or a text of BAM.
@@ -38,7 +38,7 @@ fn ends_a_field(bytes: &[u8]) -> bool {
     bytes.iter().any(|byte| matches!(byte, b'\t' | b'\n' | 0))
 }
 
-fn check_name(name: &[u8], slips: &mut Slips) -> Result<(), Fault> {
+fn check_name(name: &[u8], warnings: &mut Warnings) -> Result<(), Fault> {
     if name.len() > NAME_BYTES_MAX {
         return Err(Fault::new("QNAME", format!("has {} characters, at most 254 are allowed", name.len())));
     }
@@ -49,7 +49,7 @@ fn check_name(name: &[u8], slips: &mut Slips) -> Result<(), Fault> {
         return Ok(());
     }
     let fault = || Fault::new("QNAME", format!("`{}` has characters outside `[!-?A-~]`", printable(name)));
-    if ends_a_field(name) { Err(fault()) } else { slips.forgive("QNAME", fault) }
+    if ends_a_field(name) { Err(fault()) } else { warnings.forgive("QNAME", fault) }
 }
 
 fn check_contig(field: &str, contig: Option<ContigId>, contigs: &Contigs) -> Result<(), Fault> {
@@ -74,19 +74,19 @@ fn check_positions(record: &Record<'_>) -> Result<(), Fault> {
     Ok(())
 }
 
-/// Checks that a position lies on its contig.
+/// Checks that a position is on its contig.
 ///
 /// An alignment may hang over the end, as on circular genomes, or start right after it; aligners that join
-/// all contigs into one write such alignments. A secondary alignment may lie anywhere: nothing is known of
+/// all contigs into one write such alignments. A secondary alignment may be anywhere: nothing is known of
 /// it.
-fn check_inside(record: &Record<'_>, contigs: &Contigs, slips: &mut Slips) -> Result<(), Fault> {
+fn check_inside(record: &Record<'_>, contigs: &Contigs, warnings: &mut Warnings) -> Result<(), Fault> {
     const SECONDARY_OR_SUPPLEMENTARY: u16 = 0x900;
     let contig = record.contig.and_then(|id| contigs.get(id));
     if let Some((contig, length)) = contig.and_then(|contig| Some((contig, contig.length?)))
         && record.flag & SECONDARY_OR_SUPPLEMENTARY == 0
         && u64::try_from(record.start).is_ok_and(|start| start > length)
     {
-        return slips.forgive("POS", || {
+        return warnings.forgive("POS", || {
             let position = record.start + 1;
             let reason = format!("{position} is outside `{}`, which has {length} bases", contig.name);
             Fault::new("POS", reason)
@@ -95,14 +95,14 @@ fn check_inside(record: &Record<'_>, contigs: &Contigs, slips: &mut Slips) -> Re
     Ok(())
 }
 
-fn check_bases(record: &Record<'_>, slips: &mut Slips) -> Result<(), Fault> {
+fn check_bases(record: &Record<'_>, warnings: &mut Warnings) -> Result<(), Fault> {
     debug_assert_eq!(record.bases.len(), record.base_count.div_ceil(2) as usize);
     let (bases, scores) = (record.base_count as usize, record.quality_scores);
     if !scores.is_empty() && scores.len() != bases {
         return Err(Fault::new("QUAL", format!("has {} scores, SEQ has {bases} bases", scores.len())));
     }
     match scores.iter().fold(0, |most, score| most.max(*score)) {
-        score if score > QUALITY_SCORE_MAX => slips
+        score if score > QUALITY_SCORE_MAX => warnings
             .forgive("QUAL", || Fault::new("QUAL", format!("score {score} is above {QUALITY_SCORE_MAX}"))),
         _ => Ok(()),
     }
@@ -137,9 +137,9 @@ mod tests {
         };
         change(&mut record);
         let found = |strict| {
-            let mut slips = Slips::new(strict);
-            let result = check(&record, &contigs, &mut slips);
-            let good = if slips.found().is_empty() { "good" } else { "a slip" };
+            let mut warnings = Warnings::new(strict);
+            let result = check(&record, &contigs, &mut warnings);
+            let good = if warnings.all().is_empty() { "good" } else { "a slip" };
             result.map_or_else(|fault| fault.to_string(), |()| good.into())
         };
         let (strict, forgiving): (String, String) = (found(true), found(false));

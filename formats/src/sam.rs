@@ -11,17 +11,19 @@ use std::sync::Arc;
 use genomdb_genome::alignment::Records;
 
 use crate::{
-    Fault, FormatError, Header, Place,
+    Fault, FormatError, Header, RecordLocation,
     byte_stream::ByteStream,
     error::printable,
-    set_aside::{Findings, readable},
-    slip::Slips,
+    rejected::{Findings, readable},
+    warning::Warnings,
 };
 
+#[expect(deprecated)]
+pub use crate::compat::read_lines;
 pub(crate) use optional_field::parse as parse_optional_field;
 pub(crate) use record::{Numbers, Parser};
 pub use writer::{Writer, write_optional_fields};
-pub(crate) use writer::{line_of, put_letters};
+pub(crate) use writer::{line_of, put_bases};
 
 /// The longest line; a line is held in memory as a whole.
 const LINE_BYTES_MAX: usize = 1 << 30;
@@ -36,7 +38,10 @@ pub(crate) struct Reader {
 }
 
 impl Reader {
-    pub(crate) fn open(mut bytes: ByteStream, slips: &mut Slips) -> Result<(Header, Self), FormatError> {
+    pub(crate) fn open(
+        mut bytes: ByteStream,
+        warnings: &mut Warnings,
+    ) -> Result<(Header, Self), FormatError> {
         let mut text = Vec::new();
         while bytes.peek()? == Some(b'@') {
             text.extend_from_slice(bytes.line(LINE_BYTES_MAX)?.unwrap_or_default());
@@ -56,7 +61,7 @@ impl Reader {
                 return wrong(format!("`{}` is not @HD, @SQ, @RG, @PG or @CO", printable(code)));
             }
         }
-        let header = Header::parse(bytes.file(), text, slips)?;
+        let header = Header::parse(bytes.file(), text, warnings)?;
         let file = Arc::clone(bytes.file());
         Ok((header, Self { file, bytes, record: 0, parser: record::Parser::default() }))
     }
@@ -69,7 +74,7 @@ impl Reader {
         findings: &mut Findings,
     ) -> Result<bool, FormatError> {
         let (file, number) = (&self.file, self.record + 1);
-        findings.slips.at(Place::Record(number));
+        findings.warnings.at(RecordLocation::Record(number));
         let line = match self.bytes.line(LINE_BYTES_MAX) {
             Ok(Some(line)) => line,
             Ok(None) => return Ok(false),
@@ -77,39 +82,18 @@ impl Reader {
         };
         if line.is_empty() {
             let empty = || FormatError::record(file, number, None, record::empty_line());
-            return findings.slips.forgive("an empty line", empty).map(|()| true);
+            return findings.warnings.forgive("an empty line", empty).map(|()| true);
         }
-        if let Err(fault) = self.parser.push(line, header, records, &mut findings.slips) {
+        if let Err(fault) = self.parser.push(line, header, records, &mut findings.warnings) {
             let name = line.split(|&byte| byte == b'\t').next();
             let fault = with_header(fault, header, file)?;
             findings
-                .set_aside(number, name, fault, || readable(line).into_owned())
+                .reject(number, name, fault, || readable(line).into_owned())
                 .map_err(|fault| FormatError::record(file, number, name, fault))?;
         }
         self.record = number;
         Ok(true)
     }
-}
-
-/// Appends the records of lines that a program made, the first of which has this `number` among all.
-///
-/// # Errors
-///
-/// If a line is no record, or names a contig that the header lacks.
-#[deprecated(note = "`AlignmentEncoder` makes records of rows without SAM text")]
-pub fn read_lines(
-    lines: &[u8],
-    header: &Header,
-    number: u64,
-    records: &mut Records,
-) -> Result<(), FormatError> {
-    let (mut parser, mut slips, file) = (record::Parser::default(), Slips::new(false), "the result".into());
-    let lines = lines.split(|&byte| byte == b'\n').filter(|line| !line.is_empty());
-    (number..).zip(lines).try_for_each(|(number, line)| {
-        let name = line.split(|&byte| byte == b'\t').next();
-        let pushed = parser.push(line, header, records, &mut slips);
-        pushed.map_err(|fault| FormatError::record(&file, number, name, fault))
-    })
 }
 
 fn is_header_line(line: &[u8]) -> bool {

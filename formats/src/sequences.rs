@@ -14,19 +14,20 @@ use self::text::Sequence;
 pub use self::text::put_sequences;
 pub(crate) use self::text::{LineLengths, put_lines};
 use crate::{
-    Fault, Format, FormatError, OnBadRecord, OpenOptions, Place, SetAside, Slip, Source, Tolerance,
+    Fault, Format, FormatError, FormatWarning, OnBadRecord, OpenOptions, RecordLocation, RejectedRecord,
+    Source, Tolerance,
     batches::{BATCH_BYTES, BATCH_ROWS},
     byte_stream::ByteStream,
     detect::detect,
     error::printable,
     reader::Progress,
-    set_aside::{Findings, readable},
-    slip::Slips,
+    rejected::{Findings, readable},
     source::Input,
     text::from_windows_1252,
+    warning::Warnings,
 };
 
-/// The most letters and qualities of a sequence: a row of a table has a little more. Human chromosome 1 has 237 MiB.
+/// The most bases and qualities of a sequence: a row of a table has a little more. Human chromosome 1 has 237 MiB.
 const SEQUENCE_BYTES_MAX: usize = 250 << 20;
 
 /// Reads the sequences of a file.
@@ -37,29 +38,29 @@ pub struct SequenceReader {
     text: ByteStream,
     progress: Progress,
     findings: Findings,
-    /// The lines of the present sequence, if one that cannot be read is to be set aside.
+    /// The lines of the present sequence, if one that cannot be read is to be rejected.
     kept: Option<Vec<u8>>,
     /// The number of sequences that have been read.
     record: u64,
-    /// The line with the name of the last sequence, as it stands there.
+    /// The line with the name of the last sequence, as it appears there.
     header: Vec<u8>,
     lengths: LineLengths,
     sequence: Sequence,
-    /// Whether the line between letters and qualities has been read.
+    /// Whether the line between bases and qualities has been read.
     has_qualities: bool,
 }
 
-/// Tells whether a text is FASTQ: a line of letters follows the first name.
+/// Tells whether a text is FASTQ: a line of bases follows the first name.
 pub(crate) fn is_fastq(first: &[u8]) -> bool {
     let end = if first.contains(&b'\n') { b'\n' } else { b'\r' };
     let lines = first.split(|&byte| byte == end).map(<[u8]>::trim_ascii);
     let mut lines = lines.skip_while(|line| line.is_empty());
     let has_name = lines.next().is_some_and(|line| line.starts_with(b"@"));
-    has_name && lines.next().is_some_and(|line| line.iter().all(|&byte| is_letter(byte)))
+    has_name && lines.next().is_some_and(|line| line.iter().all(|&byte| is_sequence_character(byte)))
 }
 
-/// Tells whether a byte may be a letter of a sequence: a base, an amino acid, a gap, a colour.
-pub(crate) fn is_letter(byte: u8) -> bool {
+/// Tells whether a byte may be a character of a sequence: a base, an amino acid, a gap, a colour.
+pub(crate) fn is_sequence_character(byte: u8) -> bool {
     byte.is_ascii_graphic() && !matches!(byte, b'>' | b'@' | b'+')
 }
 
@@ -81,7 +82,7 @@ impl SequenceReader {
         if !matches!(format, Format::Fasta | Format::Fastq) {
             return Err(FormatError::UnknownFormat { file, found: format!("found {format}, not sequences") });
         }
-        let progress = Progress::of(&input);
+        let progress = Progress::new(&input);
         let text = ByteStream::new(input, compression, options.threads)?;
         let kept = (tolerance.on_bad_record == OnBadRecord::Skip).then(Vec::new);
         let (findings, sequence) = (Findings::new(tolerance), Sequence::default());
@@ -109,13 +110,13 @@ impl SequenceReader {
     }
 
     /// Returns the breaches of the format so far, one entry for each kind.
-    pub fn slips(&self) -> &[Slip] {
-        self.findings.slips()
+    pub fn warnings(&self) -> &[FormatWarning] {
+        self.findings.warnings()
     }
 
-    /// Takes the sequences that were set aside since the last call.
-    pub fn take_set_aside(&mut self) -> Vec<SetAside> {
-        self.findings.take_set_aside()
+    /// Takes the sequences that were rejected since the last call.
+    pub fn take_rejected(&mut self) -> Vec<RejectedRecord> {
+        self.findings.take_rejected()
     }
 
     /// Returns how many bytes of the (compressed) file have been read so far.
@@ -136,20 +137,20 @@ impl SequenceReader {
     pub fn next_batch(&mut self) -> Result<Option<RecordBatch>, FormatError> {
         let (mut names, mut descriptions, mut all_lines) =
             (StringBuilder::new(), StringBuilder::new(), StringBuilder::new());
-        let (mut lengths, mut letters, mut qualities) =
+        let (mut lengths, mut bases, mut qualities) =
             (Int64Builder::new(), StringBuilder::new(), StringBuilder::new());
         let (mut rows, mut bytes) = (0, 0);
         while rows < BATCH_ROWS && bytes < BATCH_BYTES && self.next()? {
             let sequence = &self.sequence;
             names.append_value(&sequence.name);
             descriptions.append_option(sequence.description.as_deref());
-            // A sequence has at most `SEQUENCE_BYTES_MAX` letters.
-            lengths.append_value(sequence.letters.len() as i64);
-            letters.append_value(&sequence.letters);
+            // A sequence has at most `SEQUENCE_BYTES_MAX` bases.
+            lengths.append_value(sequence.bases.len() as i64);
+            bases.append_value(&sequence.bases);
             qualities.append_option(sequence.qualities.as_deref());
             all_lines.append_option(sequence.lines.as_deref());
             rows += 1;
-            bytes += sequence.letters.len() + sequence.qualities.as_ref().map_or(0, String::len);
+            bytes += sequence.bases.len() + sequence.qualities.as_ref().map_or(0, String::len);
         }
         if rows == 0 {
             return Ok(None);
@@ -158,7 +159,7 @@ impl SequenceReader {
             Arc::new(names.finish()),
             Arc::new(descriptions.finish()),
             Arc::new(lengths.finish()),
-            Arc::new(letters.finish()),
+            Arc::new(bases.finish()),
         ];
         if self.format == Format::Fastq {
             columns.push(Arc::new(qualities.finish()));
@@ -168,31 +169,31 @@ impl SequenceReader {
         batch.map(Some).map_err(|error| self.wrong(Fault::new("sequence", error.to_string())))
     }
 
-    /// Reads the next sequence; returns false at the end. One that cannot be read is set aside if it may be.
+    /// Reads the next sequence; returns false at the end. One that cannot be read is rejected if it may be.
     fn next(&mut self) -> Result<bool, FormatError> {
         while !self.findings.is_cut() {
             match self.read_next() {
-                Err(error) if self.kept.is_some() => self.set_aside(error)?,
+                Err(error) if self.kept.is_some() => self.reject(error)?,
                 read => return read,
             }
         }
         Ok(false)
     }
 
-    /// Sets aside the sequence in which reading failed, with all its lines.
+    /// Rejects the sequence in which reading failed, with all its lines.
     #[cold]
-    fn set_aside(&mut self, error: FormatError) -> Result<(), FormatError> {
+    fn reject(&mut self, error: FormatError) -> Result<(), FormatError> {
         let FormatError::Record { record, name, fault, .. } = error else {
             return self.findings.cut(error, self.record);
         };
         self.read_rest()?;
         let kept = self.kept.as_deref().unwrap_or_default();
         let text = || kept.split(|byte| *byte == b'\n').map(readable).collect::<Vec<_>>().join("\n");
-        let set_aside = self.findings.set_aside(record, name.as_deref().map(str::as_bytes), fault, text);
-        set_aside.map_err(|fault| FormatError::record(&self.file, record, None, fault))
+        let rejected = self.findings.reject(record, name.as_deref().map(str::as_bytes), fault, text);
+        rejected.map_err(|fault| FormatError::record(&self.file, record, None, fault))
     }
 
-    /// Reads the lines up to the next name. The line behind `+` has qualities, and may begin as a name does.
+    /// Reads the lines up to the next name. The line after `+` has qualities, and may begin as a name does.
     fn read_rest(&mut self) -> Result<(), FormatError> {
         let (mark, is_fastq) = (self.mark(), self.format == Format::Fastq);
         let mut is_quality = false;
@@ -211,7 +212,7 @@ impl SequenceReader {
 
     fn read_next(&mut self) -> Result<bool, FormatError> {
         let mark = self.mark();
-        self.findings.slips.at(Place::Record(self.record + 1));
+        self.findings.warnings.at(RecordLocation::Record(self.record + 1));
         let line = loop {
             let Some(line) = self.text.line(SEQUENCE_BYTES_MAX)? else { return Ok(false) };
             if !line.trim_ascii().is_empty() {
@@ -219,7 +220,7 @@ impl SequenceReader {
             }
             let blank = self
                 .findings
-                .slips
+                .warnings
                 .forgive("blank lines", || Fault::new("name", "a blank line appears before it"));
             blank.map_err(|fault| FormatError::record(&self.file, self.record + 1, None, fault))?;
         };
@@ -237,11 +238,11 @@ impl SequenceReader {
         };
         self.header.clear();
         self.header.extend_from_slice(header);
-        let Sequence { letters, lines, .. } = &mut self.sequence;
-        letters.clear();
+        let Sequence { bases, lines, .. } = &mut self.sequence;
+        bases.clear();
         *lines = None;
         self.lengths.clear();
-        let header = split_header(&self.header, &mut self.findings.slips);
+        let header = split_header(&self.header, &mut self.findings.warnings);
         (self.sequence.name, self.sequence.description) = header.map_err(|fault| self.wrong(fault))?;
         if self.format == Format::Fastq {
             self.read_fastq()?
@@ -251,20 +252,21 @@ impl SequenceReader {
         Ok(true)
     }
 
-    /// Reads letters up to a line that begins with `end`, or to the end of the file.
-    fn read_letters(&mut self, end: u8) -> Result<(), FormatError> {
+    /// Reads bases up to a line that begins with `end`, or to the end of the file.
+    fn read_bases(&mut self, end: u8) -> Result<(), FormatError> {
         while self.text.peek()?.is_some_and(|byte| byte != end) {
             let Some(line) = self.text.line(SEQUENCE_BYTES_MAX)? else { break };
             keep(line, &mut self.kept);
-            let added = add(line, is_letter, &mut self.sequence.letters, &mut self.findings.slips);
+            let added =
+                add(line, is_sequence_character, &mut self.sequence.bases, &mut self.findings.warnings);
             self.lengths.push(added.map_err(|fault| self.wrong(fault))?);
         }
         Ok(())
     }
 
-    /// Reads the letters of a sequence, up to the next name.
+    /// Reads the bases of a sequence, up to the next name.
     fn read_fasta(&mut self) -> Result<(), FormatError> {
-        self.read_letters(b'>')?;
+        self.read_bases(b'>')?;
         if self.text.peek()?.is_none() {
             self.lengths.trim_end();
         }
@@ -274,24 +276,23 @@ impl SequenceReader {
         Ok(())
     }
 
-    /// Reads letters, the line that begins with `+`, and as many qualities.
+    /// Reads bases, the line that begins with `+`, and as many qualities.
     fn read_fastq(&mut self) -> Result<(), FormatError> {
-        self.read_letters(b'+')?;
+        self.read_bases(b'+')?;
         self.lengths.trim_end();
         let mut lines = String::new();
         self.lengths.write(&mut lines);
-        let Some(behind) = self.text.line(SEQUENCE_BYTES_MAX)?.and_then(|line| line.strip_prefix(b"+"))
-        else {
+        let Some(after) = self.text.line(SEQUENCE_BYTES_MAX)?.and_then(|line| line.strip_prefix(b"+")) else {
             return Err(self.cut_off());
         };
         self.has_qualities = true;
         keep(b"+", &mut self.kept);
-        self.kept.iter_mut().for_each(|kept| kept.extend_from_slice(behind));
-        if !behind.is_empty() && behind == self.header {
+        self.kept.iter_mut().for_each(|kept| kept.extend_from_slice(after));
+        if !after.is_empty() && after == self.header {
             lines.push('+');
-        } else if !behind.is_empty() {
-            let differs = self.findings.slips.forgive("text after +", || {
-                Fault::new("+", format!("`{}` differs from the name, and is ignored", printable(behind)))
+        } else if !after.is_empty() {
+            let differs = self.findings.warnings.forgive("text after +", || {
+                Fault::new("+", format!("`{}` differs from the name, and is ignored", printable(after)))
             });
             differs.map_err(|fault| self.wrong(fault))?;
         }
@@ -300,7 +301,7 @@ impl SequenceReader {
     }
 
     fn read_qualities(&mut self) -> Result<(), FormatError> {
-        let wanted = self.sequence.letters.len();
+        let wanted = self.sequence.bases.len();
         let mut qualities = self.sequence.qualities.take().unwrap_or_default();
         qualities.clear();
         let mut lengths = LineLengths::default();
@@ -310,7 +311,7 @@ impl SequenceReader {
                 if wanted == 0 { break } else { return Err(self.cut_off()) }
             };
             keep(line, &mut self.kept);
-            let added = add(line, is_quality, &mut qualities, &mut self.findings.slips);
+            let added = add(line, is_quality, &mut qualities, &mut self.findings.warnings);
             lengths.push(added.map_err(|fault| self.wrong(fault))?);
             // A line that begins with `@` may be a name or qualities; reads of one line have qualities of one line.
             if qualities.len() >= wanted || (self.lengths.is_one_line() && self.text.peek()? == Some(b'@')) {
@@ -324,7 +325,10 @@ impl SequenceReader {
         if wanted > 0 && lengths != self.lengths {
             let reason =
                 || Fault::new("qualities", "their lines are wrapped differently from those of the bases");
-            self.findings.slips.forgive("lines of qualities", reason).map_err(|fault| self.wrong(fault))?;
+            self.findings
+                .warnings
+                .forgive("lines of qualities", reason)
+                .map_err(|fault| self.wrong(fault))?;
         }
         self.sequence.qualities = Some(qualities);
         Ok(())
@@ -360,22 +364,22 @@ fn schema(has_qualities: bool) -> SchemaRef {
     Arc::new(Schema::new(fields))
 }
 
-/// Divides the line behind `>` or `@` into the name and the description of a sequence.
-pub(crate) fn split_header(line: &[u8], slips: &mut Slips) -> Result<(String, Option<String>), Fault> {
+/// Divides the line after `>` or `@` into the name and the description of a sequence.
+pub(crate) fn split_header(line: &[u8], warnings: &mut Warnings) -> Result<(String, Option<String>), Fault> {
     let text = match std::str::from_utf8(line) {
         Ok(text) => Cow::Borrowed(text),
         Err(_) => {
             let text = from_windows_1252(line);
             let reason =
                 || Fault::new("name", format!("it is not UTF-8, and read as Windows-1252: `{text}`"));
-            slips.forgive("encoding", reason)?;
+            warnings.forgive("encoding", reason)?;
             Cow::Owned(text)
         }
     };
     let text = text.trim_end_matches('\r');
     let words = text.trim_start_matches([' ', '\t']);
     if words.len() < text.len() {
-        slips.forgive("blank", || Fault::new("name", "leading whitespace is ignored"))?;
+        warnings.forgive("blank", || Fault::new("name", "leading whitespace is ignored"))?;
     }
     let end = words.find([' ', '\t']).unwrap_or(words.len());
     let (name, rest) = words.split_at_checked(end).unwrap_or((words, ""));
@@ -383,12 +387,12 @@ pub(crate) fn split_header(line: &[u8], slips: &mut Slips) -> Result<(String, Op
     Ok((name.to_owned(), (!rest.is_empty()).then(|| description.to_owned())))
 }
 
-/// Appends a line of letters or qualities, without blanks; returns how many.
+/// Appends a line of bases or qualities, without blanks; returns how many.
 pub(crate) fn add(
     line: &[u8],
     is_right: impl Fn(u8) -> bool,
     out: &mut String,
-    slips: &mut Slips,
+    warnings: &mut Warnings,
 ) -> Result<usize, Fault> {
     let before = out.len();
     match std::str::from_utf8(line) {
@@ -398,7 +402,7 @@ pub(crate) fn add(
                 let reason = format!("`{}` is not allowed there", printable(&[byte]));
                 return Err(Fault::new("sequence", reason));
             }
-            slips.forgive("blanks", || Fault::new("sequence", "it has whitespace, which is ignored"))?;
+            warnings.forgive("blanks", || Fault::new("sequence", "it has whitespace, which is ignored"))?;
             out.extend(line.iter().filter(|&&byte| is_right(byte)).map(|&byte| char::from(byte)));
         }
     }

@@ -1,4 +1,4 @@
-//! Decodes texts from outside to UTF-8, whatever encoding they were saved in.
+//! Decodes text from outside to UTF-8, whatever encoding they were saved in.
 //!
 //! A byte-order mark tells the encoding of a text; without one it is UTF-8. Bytes that are no UTF-8 are taken
 //! for Windows-1252 in comments alone, where nothing depends on them: elsewhere they are data, and data is
@@ -84,7 +84,7 @@ pub fn decode_commented(
     }
 }
 
-/// Finds the comments that `#` begins, as in TOML and YAML: at the start of a line or behind a blank, outside
+/// Finds the comments that `#` begins, as in TOML and YAML: at the start of a line or after a blank, outside
 /// of quotes.
 pub fn hash_comments(text: &str) -> Vec<Range<usize>> {
     let mut comments = Vec::new();
@@ -108,7 +108,7 @@ pub fn hash_comments(text: &str) -> Vec<Range<usize>> {
     comments
 }
 
-/// Decodes bytes that are no UTF-8 as Windows-1252; they must lie in comments.
+/// Decodes bytes that are no UTF-8 as Windows-1252; they must be in comments.
 fn guess(bytes: &[u8], comments: impl FnOnce(&str) -> Vec<Range<usize>>) -> Result<String, TextError> {
     let mut text = String::with_capacity(bytes.len() + bytes.len() / 8);
     let mut guesses = Vec::new();
@@ -120,14 +120,14 @@ fn guess(bytes: &[u8], comments: impl FnOnce(&str) -> Vec<Range<usize>>) -> Resu
         }
     }
     let comments = comments(&text);
-    let is_comment = |place: usize| {
-        let after = comments.partition_point(|comment| comment.start <= place);
-        after.checked_sub(1).and_then(|last| comments.get(last)).is_some_and(|last| place < last.end)
+    let is_comment = |offset: usize| {
+        let after = comments.partition_point(|comment| comment.start <= offset);
+        after.checked_sub(1).and_then(|last| comments.get(last)).is_some_and(|last| offset < last.end)
     };
-    match guesses.into_iter().find(|&(place, _)| !is_comment(place)) {
+    match guesses.into_iter().find(|&(offset, _)| !is_comment(offset)) {
         None => Ok(text),
-        Some((place, byte)) => {
-            let line = 1 + text.bytes().take(place).filter(|&byte| byte == b'\n').count();
+        Some((offset, byte)) => {
+            let line = 1 + text.bytes().take(offset).filter(|&byte| byte == b'\n').count();
             Err(TextError::NotUtf8 { line, byte, guess: windows_1252(byte) })
         }
     }
@@ -191,7 +191,7 @@ impl Mark {
 
 /// Converts a text with a byte-order mark to UTF-8 without the mark; other bytes stay as they are.
 ///
-/// For texts that may hold bytes of any encoding, such as certificates, and for beginnings of files: a
+/// For text that may hold bytes of any encoding, such as certificates, and for beginnings of files: a
 /// character that is cut off at the end is left out.
 pub fn unmarked(bytes: &[u8]) -> Cow<'_, [u8]> {
     match Mark::split(bytes) {
@@ -283,7 +283,7 @@ mod tests {
     }
 
     #[test]
-    fn says_what_a_text_is_and_what_to_do() {
+    fn an_error_names_the_encoding_and_the_remedy() {
         for (bytes, expected) in [
             (&b"a\n'M\xfcller'"[..], "line 2: byte 0xFC is not UTF-8, but perhaps `ü` in Windows-1252"),
             (b"a\x80", "`€`"),
@@ -301,7 +301,7 @@ mod tests {
     }
 
     #[test]
-    fn any_byte_may_stand_in_a_comment() {
+    fn any_byte_may_appear_in_a_comment() {
         let text = b"# M\xfcller \x96 \x93yes\x94\na = 'x # y' # \xe9\n";
         let expected = "# Müller – “yes”\na = 'x # y' # é\n";
         assert_eq!(decode_commented(text, hash_comments).unwrap(), expected);
@@ -314,7 +314,7 @@ mod tests {
     proptest! {
         #[test]
         fn utf16_in_pieces_is_the_same_text(text: String, big: bool, length in 1..9_usize) {
-            // With a 0 behind it the mark would be that of UTF-32.
+            // With a 0 after it the mark would be that of UTF-32.
             prop_assume!(!text.starts_with('\0'));
             let order = if big { ByteOrder::Big } else { ByteOrder::Little };
             let bytes = utf16(&text, order);

@@ -1,15 +1,15 @@
 //! Variants: VCF, and BCF, whose records are written as the lines of a VCF.
 //!
-//! A reader finds the place of each line. The other texts are divided by [`texts`], on the threads that encode
+//! A reader finds the position of each line. The other columns are divided by [`columns`], on the threads that encode
 //! blocks.
 
 mod bcf;
+mod bcf_encoder;
 mod definitions;
 mod float;
 mod header;
 mod line;
 pub mod packed_line;
-mod put_bcf;
 mod rules;
 mod samples;
 mod withdrawal;
@@ -19,20 +19,20 @@ use std::sync::Arc;
 use genomdb_genome::{ContigId, Contigs, Line, LineHead, Lines, variant::Section};
 
 use crate::{
-    Format, FormatError, Header, LineEnds, OpenOptions, Place, Source, Tolerance,
+    Format, FormatError, Header, LineEnds, OpenOptions, RecordLocation, Source, Tolerance,
     byte_stream::ByteStream,
     detect::detect,
     features::contig_id,
     reader::{Codec, Progress, Reader},
-    set_aside::{Findings, readable},
-    slip::Slips,
+    rejected::{Findings, readable},
     source::Input,
+    warning::Warnings,
 };
+pub use bcf_encoder::{BcfEncoder, BcfField, UsedNames};
 use header::HeaderReader;
 pub(crate) use header::Version;
-pub use line::{VariantTexts, put_line, put_site, texts, values};
+pub use line::{VcfColumns, columns, put_line, put_site, values};
 pub(crate) use line::{info_end, interval_of};
-pub use put_bcf::{BcfEncoder, BcfField, UsedNames};
 use rules::Rules;
 pub use samples::put_samples;
 pub use withdrawal::Withdrawal;
@@ -43,7 +43,7 @@ const LINE_BYTES_MAX: usize = 256 << 20;
 /// A reader of variants.
 pub type VariantReader = Reader<VariantCodec>;
 
-/// Finds the places of variants.
+/// Finds the positions of variants.
 pub struct VariantCodec {
     file: Arc<str>,
     bytes: ByteStream,
@@ -65,11 +65,11 @@ pub struct VariantCodec {
     takes_packed_lines: bool,
 }
 
-/// Opens the inflated bytes of a source of variants behind its header.
+/// Opens the inflated bytes of a source of variants after its header.
 fn open(
     source: Source,
     options: &OpenOptions,
-    slips: &mut Slips,
+    warnings: &mut Warnings,
 ) -> Result<(Format, HeaderReader, Option<bcf::Records>, ByteStream, Progress), FormatError> {
     let mut input = Input::open(source)?;
     let (compression, format) = detect(&mut input)?;
@@ -77,27 +77,27 @@ fn open(
         let (file, found) = (input.name.clone(), format!("found {format}, not variants"));
         return Err(FormatError::UnknownFormat { file, found });
     }
-    let progress = Progress::of(&input);
+    let progress = Progress::new(&input);
     let mut bytes = ByteStream::new(input, compression, options.threads)?;
     let file = Arc::clone(bytes.file());
     let mut header = HeaderReader::default();
     let records = match format {
-        Format::Bcf => Some(bcf::Records::open(&mut bytes, &mut header, slips)?),
+        Format::Bcf => Some(bcf::Records::open(&mut bytes, &mut header, warnings)?),
         _ => {
-            while !header.read(bytes.line(LINE_BYTES_MAX)?, &file, slips)? {}
+            while !header.read(bytes.line(LINE_BYTES_MAX)?, &file, warnings)? {}
             None
         }
     };
     Ok((format, header, records, bytes, progress))
 }
 
-/// Reads a file to its end for the contigs of its header and, behind them, those that only its variants name.
+/// Reads a file to its end for the contigs of its header and, after them, those that only its variants name.
 ///
 /// # Errors
 ///
 /// If the file cannot be read, or is damaged.
 pub fn variant_contigs(source: Source, options: &OpenOptions) -> Result<Contigs, FormatError> {
-    let (_, header, records, mut bytes, _) = open(source, options, &mut Slips::new(false))?;
+    let (_, header, records, mut bytes, _) = open(source, options, &mut Warnings::new(false))?;
     // The records of a BCF can name no other contigs.
     if records.is_some() {
         return Ok(header.header.contigs);
@@ -122,21 +122,23 @@ impl VariantReader {
     ) -> Result<Self, FormatError> {
         let mut findings = Findings::new(tolerance);
         let (format, HeaderReader { mut header, version, .. }, records, bytes, progress) =
-            open(source, options, &mut findings.slips)?;
+            open(source, options, &mut findings.warnings)?;
         let file = Arc::clone(bytes.file());
         if let Some(contigs) = contigs {
             if let new @ 1.. = contigs.len().saturating_sub(header.contigs.len()) {
                 let lacks = || format!("it lacks `##contig` for {new} contigs that variants name");
-                findings.slips.at(Place::Header(None));
-                findings.slips.note("##contig of variants", lacks);
+                findings.warnings.at(RecordLocation::Header(None));
+                findings.warnings.note("##contig of variants", lacks);
             }
             header.contigs = contigs;
         }
         let rules = match tolerance.strict {
             false => None,
-            true => Some(Rules::of(&String::from_utf8_lossy(&header.text)).map_err(|(line, reason)| {
-                FormatError::Header { file: Arc::clone(&file), line: Some(line), reason }
-            })?),
+            true => {
+                Some(Rules::parse(&String::from_utf8_lossy(&header.text)).map_err(|(line, reason)| {
+                    FormatError::Header { file: Arc::clone(&file), line: Some(line), reason }
+                })?)
+            }
         };
         let (record, last, text) = (0, None, Vec::new());
         let codec = VariantCodec {
@@ -180,7 +182,7 @@ impl Codec for VariantCodec {
         findings: &mut Findings,
     ) -> Result<bool, FormatError> {
         let number = self.record + 1;
-        findings.slips.at(Place::Record(number));
+        findings.warnings.at(RecordLocation::Record(number));
         let line = match &self.records {
             None => self.bytes.line(LINE_BYTES_MAX),
             Some(records) => records
@@ -201,16 +203,16 @@ impl Codec for VariantCodec {
         };
         let packed = packed_line::split(line, samples).filter(|_| self.takes_packed_lines);
         let (columns, samples) = packed.map_or((line, samples), |(site, _)| (site, 0));
-        let place = line::place(columns, (self.version, samples), &mut findings.slips);
-        let place = place.and_then(|place| match &mut self.rules {
-            Some(rules) => rules.check(line).map(|()| place),
-            None => Ok(place),
+        let locus = line::locus(columns, (self.version, samples), &mut findings.warnings);
+        let locus = locus.and_then(|locus| match &mut self.rules {
+            Some(rules) => rules.check(line).map(|()| locus),
+            None => Ok(locus),
         });
-        match place {
-            Ok(place) => {
-                let contig = contig_id(&header.contigs, place.contig, &mut self.last);
+        match locus {
+            Ok(locus) => {
+                let contig = contig_id(&header.contigs, locus.contig, &mut self.last);
                 let Some(contig) = contig else {
-                    let (file, contig) = (Arc::clone(&self.file), readable(place.contig).into_owned());
+                    let (file, contig) = (Arc::clone(&self.file), readable(locus.contig).into_owned());
                     return Err(FormatError::UnlistedContig { file, record: number, contig });
                 };
                 let text = if self.has_calls
@@ -220,10 +222,10 @@ impl Codec for VariantCodec {
                 } else {
                     line::without_calls(line)
                 };
-                lines.push(&Line { contig: Some(contig), start: place.start, end: place.end, text });
+                lines.push(&Line { contig: Some(contig), start: locus.start, end: locus.end, text });
             }
             Err(fault) => {
-                findings.set_aside(number, None, fault, || readable(line).into_owned()).map_err(|fault| {
+                findings.reject(number, None, fault, || readable(line).into_owned()).map_err(|fault| {
                     let line = memchr::memchr_iter(b'\n', &header.text).count() as u64 + number;
                     FormatError::record(
                         &self.file,

@@ -41,26 +41,26 @@ impl Aliases {
                 let head = comment.trim().split('\t').enumerate();
                 let names: Vec<_> = head.filter(|(_, name)| REPORT_NAMES.contains(name)).collect();
                 if names.len() > 1 {
-                    columns = Some(names.into_iter().map(|(place, _)| place).collect());
+                    columns = Some(names.into_iter().map(|(index, _)| index).collect());
                 }
                 continue;
             }
             let cells = line.split('\t').enumerate();
-            let is_name = |place: &usize| columns.as_ref().is_none_or(|columns| columns.contains(place));
-            let names = cells.filter(|(place, _)| is_name(place)).map(|(_, name)| name.trim());
+            let is_name = |index: &usize| columns.as_ref().is_none_or(|columns| columns.contains(index));
+            let names = cells.filter(|(index, _)| is_name(index)).map(|(_, name)| name.trim());
             let names: Vec<String> =
                 names.filter(|name| !name.is_empty() && *name != "na").map(str::to_owned).collect();
             if names.len() > 1 {
-                let place = aliases.sequences.len();
-                aliases.by_name.extend(names.iter().map(|name| (name.clone(), place)));
+                let index = aliases.sequences.len();
+                aliases.by_name.extend(names.iter().map(|name| (name.clone(), index)));
                 aliases.sequences.push(names);
             }
         }
         aliases
     }
 
-    fn of(&self, name: &str) -> &[String] {
-        let found = self.by_name.get(name).and_then(|place| self.sequences.get(*place));
+    fn names_for(&self, name: &str) -> &[String] {
+        let found = self.by_name.get(name).and_then(|index| self.sequences.get(*index));
         found.map(Vec::as_slice).unwrap_or_default()
     }
 }
@@ -74,10 +74,10 @@ pub(super) fn aliases_of(name: &str, description: &str, aliases: &Aliases) -> Ve
             names.push(other.to_owned());
         }
     };
-    aliases.of(name).iter().for_each(|other| add(other));
+    aliases.names_for(name).iter().for_each(|other| add(other));
     let accession = description.split([' ', '\t']).find_map(|word| word.strip_prefix("AC:"));
     accession.into_iter().for_each(&mut add);
-    let number = of_description(description).or_else(|| chromosome(name));
+    let number = name_in_description(description).or_else(|| chromosome(name));
     if let Some(number) = number {
         let (plain, with_chr) = match number {
             "M" | "MT" => ("MT".to_owned(), "chrM".to_owned()),
@@ -97,7 +97,7 @@ fn chromosome(name: &str) -> Option<&str> {
 }
 
 /// Returns the chromosome that a description of NCBI names: `Homo sapiens chromosome 1, GRCh38 Primary Assembly`.
-fn of_description(description: &str) -> Option<&str> {
+fn name_in_description(description: &str) -> Option<&str> {
     let first = description.split(',').next()?;
     if first.ends_with(" mitochondrion") {
         return Some("MT");

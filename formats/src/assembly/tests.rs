@@ -1,4 +1,4 @@
-//! References: pieces with places, digests as samtools and refget compute them, and the text as it was.
+//! References: pieces with positions, digests as samtools and refget compute them, and the text as it was.
 
 use std::{collections::HashMap, io::Cursor};
 
@@ -6,7 +6,7 @@ use genomdb_genome::Lines;
 
 use super::*;
 
-/// The contig, the start and the letters of each piece.
+/// The contig, the start and the bases of each piece.
 type Pieces = Vec<(u32, i64, String)>;
 
 fn read(text: &str, strict: bool) -> Result<(Header, Pieces), FormatError> {
@@ -18,27 +18,27 @@ fn read(text: &str, strict: bool) -> Result<(Header, Pieces), FormatError> {
     for index in 0..lines.len() {
         let line = lines.get(index);
         assert_eq!(line.end - line.start, line.text.len() as i64);
-        let letters = String::from_utf8(line.text.to_vec()).unwrap();
-        pieces.push((line.contig.unwrap().0, line.start, letters));
+        let bases = String::from_utf8(line.text.to_vec()).unwrap();
+        pieces.push((line.contig.unwrap().0, line.start, bases));
     }
     Ok((reader.header().clone(), pieces))
 }
 
 #[test]
 fn sequences_are_cut_and_come_back() {
-    let long = "ACGTn".repeat(PIECE_LETTERS / 5 * 2 + 3);
+    let long = "ACGTn".repeat(PIECE_BASES / 5 * 2 + 3);
     let wrapped = |width: usize| {
         long.as_bytes().chunks(width).map(|line| format!("{}\n", str::from_utf8(line).unwrap())).collect()
     };
-    for letters in [format!("{long}\n"), wrapped(60), wrapped(PIECE_LETTERS)] {
-        let text = format!(">chr1 the first\n{letters}>empty\n>2\tx y\nacgt\nAC\n");
+    for bases in [format!("{long}\n"), wrapped(60), wrapped(PIECE_BASES)] {
+        let text = format!(">chr1 the first\n{bases}>empty\n>2\tx y\nacgt\nAC\n");
         let (header, pieces) = read(&text, true).unwrap();
         let mut by_name: HashMap<String, String> = HashMap::new();
-        for (contig, start, letters) in &pieces {
+        for (contig, start, bases) in &pieces {
             let whole = by_name.entry(header.contigs.get(ContigId(*contig)).unwrap().name.to_string());
             let whole = whole.or_default();
             assert_eq!(whole.len() as i64, *start);
-            whole.push_str(letters);
+            whole.push_str(bases);
         }
         assert_eq!(by_name["chr1"], long);
         assert_eq!(pieces.len(), 4);

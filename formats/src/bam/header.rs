@@ -4,10 +4,12 @@ use std::{io::Write, sync::Arc};
 
 use genomdb_genome::{Contig, Contigs};
 
-use crate::{FormatError, Header, Place, byte_stream::ByteStream, error::printable, slip::Slips};
+use crate::{
+    FormatError, Header, RecordLocation, byte_stream::ByteStream, error::printable, warning::Warnings,
+};
 
 /// Reads everything up to the first record.
-pub(super) fn read(bytes: &mut ByteStream, slips: &mut Slips) -> Result<Header, FormatError> {
+pub(super) fn read(bytes: &mut ByteStream, warnings: &mut Warnings) -> Result<Header, FormatError> {
     let file = bytes.file().clone();
     let error = |reason: &str| FormatError::Header { file: file.clone(), line: None, reason: reason.into() };
     if bytes.take(4)? != b"BAM\x01" {
@@ -19,9 +21,9 @@ pub(super) fn read(bytes: &mut ByteStream, slips: &mut Slips) -> Result<Header, 
         return Err(breaks_off(&file));
     }
     let text = text.to_vec();
-    let mut header = Header::parse(&file, text, slips)?;
-    slips.at(Place::Header(None));
-    let contigs = read_contigs(bytes, &file, slips)?;
+    let mut header = Header::parse(&file, text, warnings)?;
+    warnings.at(RecordLocation::Header(None));
+    let contigs = read_contigs(bytes, &file, warnings)?;
     if header.contigs.is_empty() {
         for contig in contigs.iter() {
             let length = contig.length.unwrap_or_default();
@@ -30,14 +32,18 @@ pub(super) fn read(bytes: &mut ByteStream, slips: &mut Slips) -> Result<Header, 
         }
         header.contigs = contigs;
     } else if let Some(reason) = contradiction(&header.contigs, &contigs) {
-        slips.forgive("@SQ and binary part", || reason).map_err(|reason| error(&reason))?;
+        warnings.forgive("@SQ and binary part", || reason).map_err(|reason| error(&reason))?;
         // Records name their contigs by numbers of the binary part.
         header.contigs = with_checksums(&contigs, &header.contigs).unwrap_or(contigs);
     }
     Ok(header)
 }
 
-fn read_contigs(bytes: &mut ByteStream, file: &Arc<str>, slips: &mut Slips) -> Result<Contigs, FormatError> {
+fn read_contigs(
+    bytes: &mut ByteStream,
+    file: &Arc<str>,
+    warnings: &mut Warnings,
+) -> Result<Contigs, FormatError> {
     let error = |reason: String| FormatError::Header { file: file.clone(), line: None, reason };
     let count = read_length(bytes, file)?;
     let mut contigs = Contigs::default();
@@ -53,7 +59,7 @@ fn read_contigs(bytes: &mut ByteStream, file: &Arc<str>, slips: &mut Slips) -> R
         let text = std::str::from_utf8(name).ok().filter(|text| !text.is_empty() && is_one_field(text));
         let text: Arc<str> = text.ok_or_else(|| error(refused()))?.into();
         if !name.iter().all(u8::is_ascii_graphic) {
-            slips.forgive("SN", refused).map_err(error)?;
+            warnings.forgive("SN", refused).map_err(error)?;
         }
         // Writers that do not know the length write 0.
         let length = Some(read_u32(bytes, file)?).filter(|&length| length > 0);

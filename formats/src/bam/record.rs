@@ -9,7 +9,7 @@ use genomdb_genome::{
 };
 
 use super::LongFields;
-use crate::{Fault, long_cigar, rules, sam, set_aside::readable, slip::Slips};
+use crate::{Fault, long_cigar, rejected::readable, rules, sam, warning::Warnings};
 
 /// Buffers for fields that cannot be lent from the file's bytes.
 #[derive(Default)]
@@ -23,15 +23,15 @@ pub(super) struct Buffers {
 type Named = (Option<Vec<u8>>, Fault);
 
 /// Decodes the bytes of a record (without `block_size`), checks them and appends the record, with the long fields
-/// that are wanted, and of its tags only those with some `keys` if these are given.
+/// that are needed, and of its tags only those with some `keys` if these are given.
 pub(super) fn push(
     bytes: &[u8],
     (contigs, fields, keys): (&Contigs, LongFields, Option<&[TagKey]>),
     buffers: &mut Buffers,
     records: &mut Records,
-    slips: &mut Slips,
+    warnings: &mut Warnings,
 ) -> Result<(), Named> {
-    let mut record = split(bytes, slips).map_err(|fault| (None, fault))?;
+    let mut record = split(bytes, warnings).map_err(|fault| (None, fault))?;
     let unused = fields.bases && record.base_count % 2 == 1;
     if let Some((&last, rest)) = record.bases.split_last().filter(|(last, _)| unused && *last & 0xf != 0) {
         buffers.bases.clear();
@@ -52,7 +52,7 @@ pub(super) fn push(
     if keys.is_some_and(|keys| tag::keep_and_check(record.tags, keys, &mut buffers.kept_tags)) {
         record.tags = &buffers.kept_tags;
     }
-    rules::check(&record, contigs, slips).map_err(|fault| (Some(record.name.to_vec()), fault))?;
+    rules::check(&record, contigs, warnings).map_err(|fault| (Some(record.name.to_vec()), fault))?;
     records.push(&record);
     Ok(())
 }
@@ -73,13 +73,13 @@ const fn narrow(record: &mut Record<'_>, fields: LongFields) {
 /// Writes a record that was refused as SAM, as far as that can be done.
 #[cold]
 pub(super) fn text(bytes: &[u8], contigs: &Contigs) -> String {
-    let line = split(bytes, &mut Slips::new(false)).ok().and_then(|record| sam::line_of(&record, contigs));
+    let line = split(bytes, &mut Warnings::new(false)).ok().and_then(|record| sam::line_of(&record, contigs));
     readable(line.as_deref().unwrap_or(bytes)).into_owned()
 }
 
 /// Cuts a record into its fields; every length is checked against the bytes that are there.
 #[inline(always)]
-fn split<'a>(bytes: &'a [u8], slips: &mut Slips) -> Result<Record<'a>, Fault> {
+fn split<'a>(bytes: &'a [u8], warnings: &mut Warnings) -> Result<Record<'a>, Fault> {
     let short = |field| Fault::new(field, "the record ends within it");
     let (fixed, rest) =
         bytes.split_first_chunk::<{ super::FIXED_BYTES }>().ok_or_else(|| short("the fixed fields"))?;
@@ -102,7 +102,7 @@ fn split<'a>(bytes: &'a [u8], slips: &mut Slips) -> Result<Record<'a>, Fault> {
     let name = match name {
         [b'*', 0] => &[],
         [name @ .., 0] if name.last().is_some_and(|&last| last != 0) => name,
-        _ => odd_name(name, slips)?,
+        _ => odd_name(name, warnings)?,
     };
     let cigar_bytes = usize::from(u16::from_le_bytes([c0, c1])) * 4;
     let (cigar, rest) = rest.split_at_checked(cigar_bytes).ok_or_else(|| short("CIGAR"))?;
@@ -127,14 +127,14 @@ fn split<'a>(bytes: &'a [u8], slips: &mut Slips) -> Result<Record<'a>, Fault> {
 
 /// Reads a name as htslib does: up to its first NUL, of which there may be none, or several.
 #[cold]
-fn odd_name<'a>(stored: &'a [u8], slips: &mut Slips) -> Result<&'a [u8], Fault> {
+fn odd_name<'a>(stored: &'a [u8], warnings: &mut Warnings) -> Result<&'a [u8], Fault> {
     let name = stored.split(|&byte| byte == 0).next().unwrap_or_default();
     let padding = stored.get(name.len()..).unwrap_or_default();
     if stored.is_empty() || padding.iter().any(|&byte| byte != 0) {
         return Err(Fault::new("QNAME", "has bytes after its NUL, or none at all"));
     }
     let what = if name.is_empty() { "is empty, and read as `*`" } else { "does not end in one NUL" };
-    slips.forgive("QNAME", || Fault::new("QNAME", what))?;
+    warnings.forgive("QNAME", || Fault::new("QNAME", what))?;
     Ok(if name == b"*" { &[] } else { name })
 }
 

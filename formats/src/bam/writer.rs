@@ -24,7 +24,7 @@ pub struct BamWriter<W> {
 
 impl<W: Write> BamWriter<W> {
     /// Writes the header: its text, and the contigs `ids`, in their order, of a table's dictionary. The records are
-    /// indexed if that is wished.
+    /// indexed if that is requested.
     ///
     /// # Errors
     ///
@@ -73,7 +73,7 @@ impl<W: Write> BamWriter<W> {
         out.extend(number_of_contig.to_le_bytes());
         out.extend(number(record.start, "POS")?);
         out.extend([name_length, record.mapping_quality]);
-        out.extend(Bin::of(record.start, record.end()).number_in_bam().to_le_bytes());
+        out.extend(Bin::containing(record.start, record.end()).number_in_bam().to_le_bytes());
         // A placeholder has two operations, other CIGARs as many as fit.
         out.extend(((cigar.len() / 4) as u16).to_le_bytes());
         out.extend(record.flag.to_le_bytes());
@@ -97,11 +97,11 @@ impl<W: Write> BamWriter<W> {
         }
         let length = number(out.len() - 4, "a record")?;
         out.iter_mut().zip(length).for_each(|(out, byte)| *out = byte);
-        let place = record.contig.map(|contig| (contig, "", record.start, record.end()));
-        self.output.record(out, place, record.flag & UNMAPPED == 0)
+        let locus = record.contig.map(|contig| (contig, "", record.start, record.end()));
+        self.output.record(out, locus, record.flag & UNMAPPED == 0)
     }
 
-    /// Returns the index of the records, if one was wished.
+    /// Returns the index of the records, if one was requested.
     pub fn into_index(self) -> Option<FileIndex> {
         self.output.into_index()
     }

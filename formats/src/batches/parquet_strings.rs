@@ -102,8 +102,8 @@ mod tests {
             runs in prop::collection::vec((prop::option::weighted(0.9, 0..4_usize), 1..400_usize), 0..8),
         ) {
             let text = |key: &Option<usize>| Some(["", "chr1", "é", "a name of more than thirty-two bytes"][(*key)?]);
-            let texts = || runs.iter().flat_map(|(key, length)| std::iter::repeat_n(text(key), *length));
-            prop_assert_eq!(strings(&texts().collect()).unwrap(), StringArray::from_iter(texts()));
+            let cells = || runs.iter().flat_map(|(key, length)| std::iter::repeat_n(text(key), *length));
+            prop_assert_eq!(strings(&cells().collect()).unwrap(), StringArray::from_iter(cells()));
         }
     }
 }

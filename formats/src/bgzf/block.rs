@@ -1,4 +1,4 @@
-//! One BGZF block: its gzip header, whose `BC` field says how long it is, and its inflation.
+//! One BGZF block: its gzip header, whose `BC` field states how long it is, and its inflation.
 
 use std::ops::Range;
 
@@ -21,7 +21,7 @@ pub(super) struct Block {
     pub(super) bytes: Range<usize>,
 }
 
-/// Tells whether a gzip file is a BGZF file: its first member says how long it is.
+/// Tells whether a gzip file is a BGZF file: its first member states how long it is.
 pub(crate) fn is_bgzf(first: &[u8]) -> bool {
     let extra =
         extra_field_bytes(first).ok().and_then(|length| first.get(FIXED_HEADER_BYTES..)?.get(..length));
@@ -36,7 +36,7 @@ pub(super) fn extra_field_bytes(header: &[u8]) -> Result<usize, &'static str> {
     if [id1, id2] != [0x1f, 0x8b] {
         return Err("it does not start with the magic number of gzip");
     }
-    // FLG: only FEXTRA, because a name or a comment would lie between the extra fields and the data.
+    // FLG: only FEXTRA, because a name or a comment would be between the extra fields and the data.
     if method != 8 || flags != 4 {
         return Err("it is gzip, but not BGZF");
     }
@@ -63,7 +63,7 @@ fn block_bytes(mut extra: &[u8]) -> Option<usize> {
     None
 }
 
-/// Returns how many bytes a block says it holds (ISIZE).
+/// Returns how many bytes a block states it holds (ISIZE).
 pub(super) fn inflated_bytes(block: &[u8]) -> Option<usize> {
     block.last_chunk::<4>().and_then(|&size| usize::try_from(u32::from_le_bytes(size)).ok())
 }

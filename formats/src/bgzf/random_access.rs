@@ -1,4 +1,4 @@
-//! BGZF read at any place, as a compressed FASTA needs it; blocks are found by an index, or by a walk over their lengths.
+//! BGZF read at any offset, as a compressed FASTA needs it; blocks are found by an index, or by a walk over their lengths.
 
 use std::io::{self, Read, Seek, SeekFrom};
 

@@ -21,7 +21,7 @@ const END: [u8; 28] =
 /// Blocks that a thread compresses at once.
 const BLOCKS_PER_THREAD: usize = 16;
 
-/// The places at which the blocks of a file begin, before and after compression.
+/// The offsets at which the blocks of a file begin, before and after compression.
 #[derive(Clone, Debug)]
 pub struct BlockStarts(Vec<(u64, u64)>);
 
@@ -49,11 +49,11 @@ impl BlockStarts {
         Ok(writer.into_inner())
     }
 
-    /// Returns the place of a byte as indexes have it: the start of its block in the file, and behind it, in 16 bits,
-    /// its place in the block.
+    /// Returns the offset of a byte as indexes have it: the start of its block in the file, and after it, in 16 bits,
+    /// its offset in the block.
     pub fn virtual_offset(&self, byte: u64) -> u64 {
-        let behind = self.0.partition_point(|(start, _)| *start <= byte);
-        let (start, packed_start) = self.0.get(behind.saturating_sub(1)).copied().unwrap_or_default();
+        let after = self.0.partition_point(|(start, _)| *start <= byte);
+        let (start, packed_start) = self.0.get(after.saturating_sub(1)).copied().unwrap_or_default();
         packed_start << 16 | (byte - start)
     }
 }
@@ -165,7 +165,7 @@ impl<W: Write> BgzfWriter<W> {
 /// A compressor with its bytes.
 type Work = (Compressor, Vec<u8>);
 
-/// Compressed blocks, one behind the other, and the bytes of each before and after compression.
+/// Compressed blocks, one after the other, and the bytes of each before and after compression.
 type Packed = (Vec<u8>, Vec<(usize, usize)>);
 
 fn pack(bytes: &[u8], compressor: &mut Compressor) -> io::Result<Packed> {

@@ -82,10 +82,10 @@ impl Blocks {
     }
 
     /// Lays out the ended blocks from an offset on: first a `count`, and last their index.
-    pub(super) fn placed(self, count: Vec<u8>, offset: u64) -> Part {
+    pub(super) fn laid_out(self, count: Vec<u8>, offset: u64) -> Part {
         let first = offset + count.len() as u64;
         let index_offset = first + self.written.iter().map(|(_, size)| size).sum::<u64>();
-        let index = tree::of_blocks(&self.written, first, index_offset);
+        let index = tree::block_tree(&self.written, first, index_offset);
         let block_bytes = u32::try_from(self.block_bytes).unwrap_or(u32::MAX);
         Part { count, blocks: self.file, index, index_offset, block_bytes }
     }

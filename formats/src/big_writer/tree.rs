@@ -8,7 +8,7 @@ const NODE_ITEMS: usize = 256;
 const NODE_HEADER_BYTES: usize = 4;
 
 /// Returns the tree of contigs, each a name, a number and a length, for an offset in the file.
-pub(super) fn of_contigs(mut contigs: Vec<(&[u8], (u32, u32))>, offset: u64) -> Vec<u8> {
+pub(super) fn contig_tree(mut contigs: Vec<(&[u8], (u32, u32))>, offset: u64) -> Vec<u8> {
     contigs.sort_unstable();
     let key_bytes = contigs.iter().map(|(name, _)| name.len()).max().unwrap_or(1);
     let sizes = [CONTIG_TREE_MAGIC as u32, contigs.len().clamp(1, NODE_ITEMS) as u32, key_bytes as u32, 8];
@@ -23,8 +23,8 @@ pub(super) fn of_contigs(mut contigs: Vec<(&[u8], (u32, u32))>, offset: u64) -> 
     out
 }
 
-/// Returns the tree of blocks, each a span and a size, that stand in the file from `first` up to the tree's `offset`.
-pub(super) fn of_blocks(blocks: &[(Span, u64)], mut first: u64, offset: u64) -> Vec<u8> {
+/// Returns the tree of blocks, each a span and a size, that appear in the file from `first` up to the tree's `offset`.
+pub(super) fn block_tree(blocks: &[(Span, u64)], mut first: u64, offset: u64) -> Vec<u8> {
     let leaves = blocks.iter().map(|&(Span { contig, start, end }, size)| {
         first += size;
         ([(contig, start), (contig, end)], [first - size, size].map(u64::to_le_bytes).concat())
@@ -47,7 +47,7 @@ pub(super) fn of_blocks(blocks: &[(Span, u64)], mut first: u64, offset: u64) -> 
     out
 }
 
-/// Appends the nodes of a tree, level by level from the root, to its header, which stands at `offset` in the file. The
+/// Appends the nodes of a tree, level by level from the root, to its header, which appears at `offset` in the file. The
 /// key of an inner item is that of its children, `joined`.
 fn put_nodes<Key: Copy>(
     leaves: Vec<(Key, Vec<u8>)>,

@@ -5,7 +5,7 @@
 
 use super::{
     compression_header::{Array, Number},
-    corrupt::{Broken, Corrupt},
+    corrupt::{Corrupt, DecodeError},
     records::{NO_QUALITY, Parts, QUALITIES_ARE_STORED, RecordReader, SEQUENCE_IS_UNKNOWN, Verbatim},
 };
 
@@ -30,9 +30,9 @@ struct Walk {
     length: i64,
     /// The length of the contig, past which the reference is unknown.
     contig_length: i64,
-    /// Whether there are reference bases, and the read lies on a contig.
+    /// Whether there are reference bases, and the read is on a contig.
     has_reference: bool,
-    /// Whether SEQ is `*`: the differences tell the CIGAR alone, and may lie past the length of the read.
+    /// Whether SEQ is `*`: the differences tell the CIGAR alone, and may be past the length of the read.
     bases_are_dropped: bool,
     /// 0-based, on the reference.
     reference_position: i64,
@@ -50,7 +50,7 @@ struct Walk {
 
 impl RecordReader<'_> {
     /// Reads a mapped read: its differences, mapping quality, and quality scores.
-    pub(super) fn read_mapped(&mut self, parts: &mut Parts, verbatim: Verbatim) -> Result<(), Broken> {
+    pub(super) fn read_mapped(&mut self, parts: &mut Parts, verbatim: Verbatim) -> Result<(), DecodeError> {
         let has_reference = self.reference.exist() && parts.contig >= 0;
         let known = parts.cram_flags & SEQUENCE_IS_UNKNOWN == 0 && self.header.reads_bases();
         let stated = || self.shared.contig(parts.contig).and_then(|contig| contig.length);
@@ -86,7 +86,7 @@ impl RecordReader<'_> {
         self.append_md_and_nm(&mut walk)
     }
 
-    fn walk(&mut self, walk: &mut Walk, cram_flags: i32) -> Result<(), Broken> {
+    fn walk(&mut self, walk: &mut Walk, cram_flags: i32) -> Result<(), DecodeError> {
         let mut last_position = 0_i64;
         for _ in 0..self.number(Number::FeatureCount)? {
             let code = self.byte(Number::FeatureCode)?;
@@ -111,7 +111,7 @@ impl RecordReader<'_> {
     }
 
     /// Takes the bases up to `position` of the read, exclusive, from the reference.
-    fn matches_up_to(&mut self, walk: &mut Walk, position: i64) -> Result<(), Broken> {
+    fn matches_up_to(&mut self, walk: &mut Walk, position: i64) -> Result<(), DecodeError> {
         let count = position - walk.read_position;
         let counts_on_reference = walk.has_reference || walk.contig >= 0 || position <= walk.length;
         if walk.has_reference && !walk.bases_are_dropped {
@@ -143,7 +143,7 @@ impl RecordReader<'_> {
         code: u8,
         position: i64,
         cram_flags: i32,
-    ) -> Result<(), Broken> {
+    ) -> Result<(), DecodeError> {
         match code {
             b'X' => self.substitution(walk, position),
             b'B' => self.read_base(walk, position, cram_flags),
@@ -199,7 +199,7 @@ impl RecordReader<'_> {
     }
 
     /// Reads an array of bases into the read at `position`, and returns how many.
-    fn bases_of(&mut self, walk: &Walk, series: Array, position: i64) -> Result<i64, Broken> {
+    fn bases_of(&mut self, walk: &Walk, series: Array, position: i64) -> Result<i64, DecodeError> {
         let mut bases = Vec::new();
         let count = match self.header.series.array(series) {
             Some(encoding) => encoding.append(&mut self.streams, &mut bases)?,
@@ -214,7 +214,7 @@ impl RecordReader<'_> {
         Ok(i64::try_from(count).unwrap_or(i64::MAX))
     }
 
-    fn put_bases(&mut self, walk: &Walk, position: i64, bases: &[u8]) -> Result<(), Broken> {
+    fn put_bases(&mut self, walk: &Walk, position: i64, bases: &[u8]) -> Result<(), DecodeError> {
         if walk.bases_are_dropped {
             return Ok(());
         }
@@ -227,7 +227,7 @@ impl RecordReader<'_> {
         position: i64,
         scores: &[u8],
         cram_flags: i32,
-    ) -> Result<(), Broken> {
+    ) -> Result<(), DecodeError> {
         if walk.bases_are_dropped {
             return Ok(());
         }
@@ -238,13 +238,13 @@ impl RecordReader<'_> {
         put(&mut self.decoded.qualities, walk.qualities, position, scores)
     }
 
-    fn inserted(&mut self, walk: &mut Walk, count: i64) -> Result<(), Broken> {
+    fn inserted(&mut self, walk: &mut Walk, count: i64) -> Result<(), DecodeError> {
         walk.read_position += count;
         walk.mismatches += count;
         self.operation(walk, INSERTION, count)
     }
 
-    fn substitution(&mut self, walk: &mut Walk, position: i64) -> Result<(), Broken> {
+    fn substitution(&mut self, walk: &mut Walk, position: i64) -> Result<(), DecodeError> {
         let code = self.byte(Number::Substitution)?;
         let mut reference = b'N';
         if !walk.has_reference || walk.reference_position >= walk.contig_length {
@@ -254,7 +254,7 @@ impl RecordReader<'_> {
                 walk.mismatches -= 1;
             }
         } else {
-            if self.reference.reach(walk.reference_position) {
+            if self.reference.covers(walk.reference_position) {
                 reference = self.reference_base(walk.reference_position)?;
             }
             walk.mismatch(reference);
@@ -265,14 +265,14 @@ impl RecordReader<'_> {
         self.aligned(walk, 1)
     }
 
-    fn reference_base(&mut self, position: i64) -> Result<u8, Broken> {
+    fn reference_base(&mut self, position: i64) -> Result<u8, DecodeError> {
         let mut base = Vec::with_capacity(1);
         self.reference.append(position, 1, &mut base)?;
         Ok(base.first().copied().unwrap_or(b'N'))
     }
 
     /// Reads `B`: a base and its quality score.
-    fn read_base(&mut self, walk: &mut Walk, position: i64, cram_flags: i32) -> Result<(), Broken> {
+    fn read_base(&mut self, walk: &mut Walk, position: i64, cram_flags: i32) -> Result<(), DecodeError> {
         let base = self.byte(Number::Base)?;
         self.put_bases(walk, position, &[base])?;
         if walk.make_md || walk.make_nm {
@@ -294,7 +294,7 @@ impl RecordReader<'_> {
     }
 
     /// Reads `b`: bases that all differ, without quality scores.
-    fn several_bases(&mut self, walk: &mut Walk, position: i64) -> Result<(), Broken> {
+    fn several_bases(&mut self, walk: &mut Walk, position: i64) -> Result<(), DecodeError> {
         let count = self.bases_of(walk, Array::Bases, position)?;
         if walk.make_md || walk.make_nm {
             walk.write_matches();
@@ -315,7 +315,7 @@ impl RecordReader<'_> {
         self.aligned(walk, count)
     }
 
-    fn deletion(&mut self, walk: &mut Walk) -> Result<(), Broken> {
+    fn deletion(&mut self, walk: &mut Walk) -> Result<(), DecodeError> {
         let count = self.count(Number::Deletion)?;
         if walk.make_md || walk.make_nm {
             walk.write_matches();
@@ -339,15 +339,15 @@ impl RecordReader<'_> {
         self.operation(walk, DELETION, count)
     }
 
-    /// Moves on by bases that lie on the reference.
-    fn aligned(&mut self, walk: &mut Walk, count: i64) -> Result<(), Broken> {
+    /// Moves on by bases that are on the reference.
+    fn aligned(&mut self, walk: &mut Walk, count: i64) -> Result<(), DecodeError> {
         walk.read_position += count;
         walk.reference_position += count;
         self.operation(walk, MATCH, count)
     }
 
     /// Lengthens the CIGAR; equal operations become one.
-    fn operation(&mut self, walk: &mut Walk, operation: u32, length: i64) -> Result<(), Broken> {
+    fn operation(&mut self, walk: &mut Walk, operation: u32, length: i64) -> Result<(), DecodeError> {
         if walk.operation != operation {
             self.end_operation(walk)?;
             walk.operation = operation;
@@ -356,7 +356,7 @@ impl RecordReader<'_> {
         Ok(())
     }
 
-    fn end_operation(&mut self, walk: &mut Walk) -> Result<(), Broken> {
+    fn end_operation(&mut self, walk: &mut Walk) -> Result<(), DecodeError> {
         let length = std::mem::take(&mut walk.operation_length);
         if length == 0 {
             return Ok(());
@@ -367,7 +367,7 @@ impl RecordReader<'_> {
         Ok(())
     }
 
-    fn append_md_and_nm(&mut self, walk: &mut Walk) -> Result<(), Broken> {
+    fn append_md_and_nm(&mut self, walk: &mut Walk) -> Result<(), DecodeError> {
         if walk.make_md {
             walk.write_matches();
             self.streams.budget.spend(walk.md.len())?;
@@ -425,12 +425,12 @@ impl Walk {
     }
 }
 
-/// Copies `bytes` into a read's part of a buffer, at a 1-based position that must lie in the read.
-fn put(buffer: &mut [u8], start: usize, position: i64, bytes: &[u8]) -> Result<(), Broken> {
-    let outside = || Broken::from("a difference is outside of the read");
+/// Copies `bytes` into a read's part of a buffer, at a 1-based position that must be in the read.
+fn put(buffer: &mut [u8], start: usize, position: i64, bytes: &[u8]) -> Result<(), DecodeError> {
+    let outside = || DecodeError::from("a difference is outside of the read");
     let from = usize::try_from(position - 1).ok().and_then(|offset| start.checked_add(offset));
     let from = from.ok_or_else(outside)?;
-    let place = from.checked_add(bytes.len()).and_then(|to| buffer.get_mut(from..to));
-    place.ok_or_else(outside)?.copy_from_slice(bytes);
+    let slot = from.checked_add(bytes.len()).and_then(|to| buffer.get_mut(from..to));
+    slot.ok_or_else(outside)?.copy_from_slice(bytes);
     Ok(())
 }

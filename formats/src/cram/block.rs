@@ -42,7 +42,7 @@ impl<'a> Block<'a> {
         Ok(Self { kind, content_id, method, length, bytes })
     }
 
-    /// Returns how many bytes the block at the front takes, as its sizes say.
+    /// Returns how many bytes the block at the front takes, as its sizes state.
     pub(super) fn size(bytes: &[u8], version: Version) -> Result<usize, Corrupt> {
         let mut cursor = Cursor(bytes);
         cursor.array::<2>()?;

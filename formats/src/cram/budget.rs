@@ -27,12 +27,12 @@ impl Budget {
     }
 
     /// Creates the budget for the blocks of a container of `bytes`.
-    pub(super) fn of_blocks(bytes: usize) -> Self {
+    pub(super) fn for_blocks(bytes: usize) -> Self {
         Self::new(bytes.saturating_mul(BLOCK_BYTES_PER_BYTE).max(FREE_BYTES))
     }
 
     /// Creates the budget for the records of a container, before any of its blocks is known.
-    pub(super) fn of_records() -> Self {
+    pub(super) fn for_records() -> Self {
         Self::new(FREE_BYTES)
     }
 

@@ -18,7 +18,7 @@ use std::io::Read;
 
 use super::{budget::Budget, corrupt::Corrupt};
 
-/// The memory for xz's dictionary, whose size a stream chooses: the largest preset asks for 64 MiB.
+/// The memory for xz's dictionary, whose size a stream chooses: the largest preset requires 64 MiB.
 const XZ_KIB_MAX: u32 = 128 << 10;
 
 /// Decompresses `bytes` into exactly `length` bytes.

@@ -18,7 +18,7 @@ pub(super) struct CompressionHeader {
     pub(super) has_names: bool,
     pub(super) starts_are_deltas: bool,
     pub(super) needs_reference: bool,
-    /// Whether quality scores stand in the order of SAM's sequence, not in that of the machine.
+    /// Whether quality scores appear in the order of SAM's sequence, not in that of the machine.
     pub(super) qualities_in_sequence_order: bool,
     pub(super) substitutions: Substitutions,
     pub(super) tag_lists: Vec<Vec<TagEncoding>>,
@@ -132,8 +132,8 @@ impl Substitutions {
         for ((row, byte), reference) in rows.iter_mut().zip(bytes).zip(BASES) {
             let others = BASES.into_iter().filter(|&base| base != reference);
             for (base, shift) in others.zip([6, 4, 2, 0]) {
-                if let Some(place) = row.get_mut(usize::from(byte >> shift & 3)) {
-                    *place = base;
+                if let Some(slot) = row.get_mut(usize::from(byte >> shift & 3)) {
+                    *slot = base;
                 }
             }
         }
@@ -231,10 +231,10 @@ impl CompressionHeader {
             let number = NUMBER_KEYS.iter().position(|&known| *known == key);
             let array = ARRAY_KEYS.iter().position(|&known| *known == key);
             let (cursor, slots) = (&mut map.cursor, &mut self.slots);
-            if let Some(place) = number.and_then(|index| self.series.numbers.get_mut(index)) {
-                *place = Encoding::parse(cursor, slots)?;
-            } else if let Some(place) = array.and_then(|index| self.series.arrays.get_mut(index)) {
-                *place = ArrayEncoding::parse(cursor, slots)?;
+            if let Some(slot) = number.and_then(|index| self.series.numbers.get_mut(index)) {
+                *slot = Encoding::parse(cursor, slots)?;
+            } else if let Some(slot) = array.and_then(|index| self.series.arrays.get_mut(index)) {
+                *slot = ArrayEncoding::parse(cursor, slots)?;
             } else {
                 // Series of CRAM 1 and of later versions say nothing about these records.
                 cursor.itf8()?;

@@ -132,8 +132,8 @@ impl<R: Read> Head<'_, R> {
         let mut bytes = [0; 9];
         let [first] = self.array()?;
         let length = 1 + first.leading_ones().min(follow_max) as usize;
-        for (index, place) in bytes.iter_mut().take(length).enumerate() {
-            *place = if index == 0 { first } else { self.array::<1>()?[0] };
+        for (index, slot) in bytes.iter_mut().take(length).enumerate() {
+            *slot = if index == 0 { first } else { self.array::<1>()?[0] };
         }
         Ok((bytes, length))
     }

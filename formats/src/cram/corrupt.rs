@@ -1,16 +1,16 @@
-//! Errors in the bytes of a container, before their place in the file is known.
+//! Errors in the bytes of a container, before their location in the file is known.
 
 use std::borrow::Cow;
 
 use crate::Fault;
 
-/// A reason without a place; the reader adds file and offset.
+/// A reason without a location; the reader adds file and offset.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub(super) struct Corrupt(pub(super) Cow<'static, str>);
 
 /// An error in decoding a container.
 #[derive(Debug)]
-pub(super) enum Broken {
+pub(super) enum DecodeError {
     /// The container itself is wrong.
     Container(Corrupt),
     /// One record is wrong; `index` counts from 0 in the container.
@@ -38,13 +38,13 @@ impl From<String> for Corrupt {
     }
 }
 
-impl From<Corrupt> for Broken {
+impl From<Corrupt> for DecodeError {
     fn from(corrupt: Corrupt) -> Self {
         Self::Container(corrupt)
     }
 }
 
-impl From<&'static str> for Broken {
+impl From<&'static str> for DecodeError {
     fn from(reason: &'static str) -> Self {
         Self::Container(reason.into())
     }

@@ -10,16 +10,17 @@ use super::{
     budget::Budget,
     compression_header::CompressionHeader,
     container::Container,
-    corrupt::Broken,
+    corrupt::DecodeError,
     cursor::Cursor,
     mates,
     records::{Decoded, NO_QUALITY, Parts, decode_records},
     slice::Slice,
 };
 use crate::{
-    Fault, LongFields, Place, long_cigar, rules, sam,
-    set_aside::{Findings, readable},
-    slip::Slips,
+    Fault, LongFields, RecordLocation, long_cigar,
+    rejected::{Findings, readable},
+    rules, sam,
+    warning::Warnings,
 };
 
 /// Decodes the slices of a container; `findings` counts its records from 1.
@@ -27,9 +28,9 @@ pub(super) fn decode_container(
     container: &Container,
     (shared, (wanted, wants_cigars)): (&Shared, (LongFields, bool)),
     findings: &mut Findings,
-) -> Result<Records, Broken> {
-    let mut block_budget = Budget::of_blocks(container.bytes.len());
-    let mut record_budget = Budget::of_records();
+) -> Result<Records, DecodeError> {
+    let mut block_budget = Budget::for_blocks(container.bytes.len());
+    let mut record_budget = Budget::for_records();
     let mut cursor = Cursor(&container.bytes);
     let mut header = CompressionHeader::read(&mut cursor, shared.version, &mut block_budget)?;
     header.narrow(wanted, wants_cigars);
@@ -46,11 +47,11 @@ pub(super) fn decode_container(
         let source = Source { shared, wanted: header.wanted, record_counter, decoded: &decoded };
         for number in 0..decoded.records.len() {
             let index = before + number as u64;
-            findings.slips.at(Place::Record(index + 1));
-            if let Err(fault) = source.emit(number, &mut buffers, &mut records, &mut findings.slips) {
+            findings.warnings.at(RecordLocation::Record(index + 1));
+            if let Err(fault) = source.emit(number, &mut buffers, &mut records, &mut findings.warnings) {
                 let (name, text) = (&buffers.name, || readable(&buffers.refused).into_owned());
-                let kept = findings.set_aside(index + 1, Some(name), fault, text);
-                kept.map_err(|fault| Broken::Record { index, name: name.clone(), fault })?;
+                let kept = findings.reject(index + 1, Some(name), fault, text);
+                kept.map_err(|fault| DecodeError::Record { index, name: name.clone(), fault })?;
             }
         }
     }
@@ -83,7 +84,7 @@ impl Source<'_> {
         index: usize,
         buffers: &mut Buffers,
         records: &mut Records,
-        slips: &mut Slips,
+        warnings: &mut Warnings,
     ) -> Result<(), Fault> {
         buffers.refused.clear();
         let Some(parts) = self.decoded.records.get(index) else { return Ok(()) };
@@ -99,7 +100,7 @@ impl Source<'_> {
             record.cigar = long.cigar;
             record.tags = &buffers.fewer_tags;
         }
-        if let Err(fault) = rules::check(&record, &self.shared.contigs, slips) {
+        if let Err(fault) = rules::check(&record, &self.shared.contigs, warnings) {
             buffers.refused = sam::line_of(&record, &self.shared.contigs).unwrap_or_default();
             return Err(fault);
         }
@@ -146,10 +147,10 @@ impl Source<'_> {
     ) -> Result<Record<'a>, Fault> {
         let decoded = self.decoded;
         let wanted = |bytes: Option<&'a [u8]>| bytes.filter(|_| self.wanted.bases).unwrap_or_default();
-        let letters = wanted(decoded.sequences.get(parts.sequence.clone()));
-        pack(letters, bases);
+        let characters = wanted(decoded.sequences.get(parts.sequence.clone()));
+        pack(characters, bases);
         let scores = wanted(decoded.qualities.get(parts.qualities.clone()));
-        let base_count = u32::try_from(letters.len());
+        let base_count = u32::try_from(characters.len());
         Ok(Record {
             flag: parts.flag,
             contig: contig_id("RNAME", parts.contig)?,
@@ -179,23 +180,23 @@ fn contig_id(field: &str, contig: i32) -> Result<Option<ContigId>, Fault> {
     }
 }
 
-/// Writes letters as codes of four bits, two a byte.
-fn pack(letters: &[u8], bases: &mut Vec<u8>) {
+/// Writes bases as codes of four bits, two a byte.
+fn pack(characters: &[u8], bases: &mut Vec<u8>) {
     bases.clear();
-    let (pairs, rest) = letters.as_chunks::<2>();
+    let (pairs, rest) = characters.as_chunks::<2>();
     bases.extend(pairs.iter().map(|&[high, low]| code(high) << 4 | code(low)));
     bases.extend(rest.iter().map(|&high| code(high) << 4));
 }
 
-/// Returns the code of a base's letter; what is no base is N (SAM v1 § 4.2).
+/// Returns the code of a base's character; what is no base is N (SAM v1 § 4.2).
 fn code(letter: u8) -> u8 {
     #[expect(clippy::indexing_slicing, reason = "evaluated by the compiler, over bytes")]
     const CODES: [u8; 256] = {
-        let letters = *b"=ACMGRSVTWYHKDBN";
+        let bases = *b"=ACMGRSVTWYHKDBN";
         let mut codes = [15; 256];
         let mut code = 0;
         while code < 16 {
-            let letter = letters[code as usize];
+            let letter = bases[code as usize];
             codes[letter as usize] = code;
             codes[letter.to_ascii_lowercase() as usize] = code;
             code += 1;

@@ -57,8 +57,8 @@ impl Slots {
     ) -> Vec<Option<Cursor<'a>>> {
         let mut arranged = vec![None; self.0.len()];
         for (content_id, bytes) in blocks {
-            if let Some(place) = self.0.get(&content_id).and_then(|&slot| arranged.get_mut(slot)) {
-                *place = Some(Cursor(bytes));
+            if let Some(target) = self.0.get(&content_id).and_then(|&slot| arranged.get_mut(slot)) {
+                *target = Some(Cursor(bytes));
             }
         }
         arranged

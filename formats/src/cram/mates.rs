@@ -1,6 +1,6 @@
 //! The fields that a record takes from its mate in the same slice: RNEXT, PNEXT, TLEN and three flags.
 //!
-//! CRAM v3 § 10.4 names them; the sign of TLEN where several segments start at one place is htslib's.
+//! CRAM v3 § 10.4 names them; the sign of TLEN where several segments start at one position is htslib's.
 
 use super::{
     corrupt::Corrupt,

@@ -7,7 +7,7 @@ use super::{
     bits::Bits,
     budget::Budget,
     compression_header::{Array, CompressionHeader, Number, TagEncoding},
-    corrupt::{Broken, Corrupt},
+    corrupt::{Corrupt, DecodeError},
     encoding::Streams,
     reference_bases::ReferenceBases,
     slice::{SEVERAL_CONTIGS, Slice},
@@ -27,7 +27,7 @@ pub(super) const REVERSE: u16 = 0x10;
 /// A byte in place of a missing quality score.
 pub(super) const NO_QUALITY: u8 = 0xff;
 
-/// The fixed fields of a record, and where its variable ones lie in [`Decoded`].
+/// The fixed fields of a record, and where its variable ones are in [`Decoded`].
 ///
 /// Positions are 1-based here, as CRAM has them.
 #[derive(Clone, Debug, Default)]
@@ -61,7 +61,7 @@ pub(super) struct Decoded {
     pub(super) records: Vec<Parts>,
     pub(super) names: Vec<u8>,
     pub(super) tags: Vec<u8>,
-    /// Letters, one byte a base.
+    /// The bases, one byte each.
     pub(super) sequences: Vec<u8>,
     pub(super) qualities: Vec<u8>,
     pub(super) cigars: Vec<u8>,
@@ -92,7 +92,7 @@ pub(super) fn decode_records(
     slice: &Slice,
     budget: &mut Budget,
     before: u64,
-) -> Result<Decoded, Broken> {
+) -> Result<Decoded, DecodeError> {
     let external = slice.external.iter().map(|(id, bytes)| (*id, bytes.as_slice()));
     let mut reader = RecordReader {
         shared,
@@ -117,7 +117,7 @@ pub(super) fn decode_records(
     for index in 0..slice.header.records {
         let mut parts = Parts::default();
         let read = reader.read_record(&mut parts);
-        read.map_err(|broken| reader.place(broken, before + index as u64, &parts))?;
+        read.map_err(|error| reader.locate(error, before + index as u64, &parts))?;
         reader.decoded.records.push(parts);
     }
     *budget = reader.streams.budget;
@@ -126,9 +126,9 @@ pub(super) fn decode_records(
 
 impl RecordReader<'_> {
     /// Adds the number and the name of the record to an error.
-    fn place(&self, broken: Broken, index: u64, parts: &Parts) -> Broken {
-        match broken {
-            Broken::Container(Corrupt(reason)) => Broken::Record {
+    fn locate(&self, error: DecodeError, index: u64, parts: &Parts) -> DecodeError {
+        match error {
+            DecodeError::Container(Corrupt(reason)) => DecodeError::Record {
                 index,
                 name: self.decoded.names.get(parts.name.clone()).unwrap_or_default().to_vec(),
                 fault: Fault::new("CRAM data", reason),
@@ -146,13 +146,13 @@ impl RecordReader<'_> {
         self.header.series.number(series)?.byte(&mut self.streams)
     }
 
-    fn read_record(&mut self, parts: &mut Parts) -> Result<(), Broken> {
+    fn read_record(&mut self, parts: &mut Parts) -> Result<(), DecodeError> {
         self.streams.budget.spend(size_of::<Parts>())?;
         let flag = self.number(Number::BamFlags)?;
         let known = u16::try_from(flag).ok().filter(|&flag| flag < 0x1000);
         parts.flag = known.ok_or_else(|| Corrupt::from(format!("FLAG is {flag}")))?;
         parts.cram_flags = self.number(Number::CramFlags)?;
-        self.read_place(parts)?;
+        self.read_position(parts)?;
         let names = self.decoded.names.len();
         if self.header.has_names {
             self.read_name()?;
@@ -174,7 +174,7 @@ impl RecordReader<'_> {
         Ok(())
     }
 
-    fn read_place(&mut self, parts: &mut Parts) -> Result<(), Broken> {
+    fn read_position(&mut self, parts: &mut Parts) -> Result<(), DecodeError> {
         let several = self.slice_contig == SEVERAL_CONTIGS;
         parts.contig = if several { self.number(Number::Contig)? } else { self.slice_contig };
         if parts.contig != -1 && self.shared.contig(parts.contig).is_none() {
@@ -274,7 +274,7 @@ impl RecordReader<'_> {
         Err(format!("the value of tag {key} does not match its type").into())
     }
 
-    fn read_alignment(&mut self, parts: &mut Parts, verbatim: Verbatim) -> Result<(), Broken> {
+    fn read_alignment(&mut self, parts: &mut Parts, verbatim: Verbatim) -> Result<(), DecodeError> {
         let length = parts.length;
         self.streams.budget.spend(length.saturating_mul(2))?;
         let (sequences, qualities) = (self.decoded.sequences.len(), self.decoded.qualities.len());

@@ -2,7 +2,7 @@
 
 use std::sync::Arc;
 
-use super::{Shared, corrupt::Broken};
+use super::{Shared, corrupt::DecodeError};
 use crate::reference::{CHUNK_BASES, Proof, Sequence};
 
 /// A source of reference bases for the records of a slice.
@@ -18,7 +18,7 @@ pub(super) enum ReferenceBases<'s> {
     },
     /// A sequence outside of the file, of one contig.
     External(External),
-    /// Sequences outside of the file, none asked for yet: the slice lies on several contigs.
+    /// Sequences outside of the file, none requested yet: the slice is on several contigs.
     Several,
 }
 
@@ -28,7 +28,7 @@ pub(super) struct External {
     contig: i32,
     /// The end of the slice; no base after it was checked against the slice's MD5.
     end: u64,
-    /// The chunk used last, for the next record most likely lies on it too.
+    /// The chunk used last, for the next record most likely is on it too.
     chunk: Option<(u64, Arc<[u8]>)>,
 }
 
@@ -43,14 +43,14 @@ impl<'s> ReferenceBases<'s> {
     }
 
     /// Turns to the contig of a record of a slice on several contigs.
-    pub(super) fn turn_to(&mut self, shared: &Shared, contig: i32) -> Result<(), Broken> {
+    pub(super) fn turn_to(&mut self, shared: &Shared, contig: i32) -> Result<(), DecodeError> {
         let turns = match self {
             Self::Several => true,
             Self::External(external) => external.contig != contig,
             Self::None | Self::Embedded { .. } => false,
         };
         if turns {
-            let sequence = shared.references.find(contig, &Proof::Whole).map_err(Broken::Reference)?;
+            let sequence = shared.references.find(contig, &Proof::Whole).map_err(DecodeError::Reference)?;
             let end = sequence.length();
             *self = Self::external(sequence, contig, end);
         }
@@ -66,7 +66,7 @@ impl<'s> ReferenceBases<'s> {
     }
 
     /// Tells whether `position`, 0-based, is before the end of what is known.
-    pub(super) fn reach(&self, position: i64) -> bool {
+    pub(super) fn covers(&self, position: i64) -> bool {
         match self {
             Self::None | Self::Several => false,
             Self::Embedded { start, bases } => position - (start - 1) < bases.len().cast_signed() as i64,
@@ -75,8 +75,8 @@ impl<'s> ReferenceBases<'s> {
     }
 
     /// Appends the bases of `start..start + length`, 0-based, to `out`.
-    pub(super) fn append(&mut self, start: i64, length: i64, out: &mut Vec<u8>) -> Result<(), Broken> {
-        let beyond = || Broken::from("the alignment extends beyond the reference bases of its slice");
+    pub(super) fn append(&mut self, start: i64, length: i64, out: &mut Vec<u8>) -> Result<(), DecodeError> {
+        let beyond = || DecodeError::from("the alignment extends beyond the reference bases of its slice");
         match self {
             Self::None | Self::Several => Err(beyond()),
             Self::Embedded { start: first, bases } => {
@@ -89,7 +89,7 @@ impl<'s> ReferenceBases<'s> {
                 let start = u64::try_from(start).map_err(|_| beyond())?;
                 let end = u64::try_from(length).ok().and_then(|length| start.checked_add(length));
                 let end = end.filter(|&end| end <= external.end).ok_or_else(beyond)?;
-                external.append(start, end, out).map_err(Broken::Reference)
+                external.append(start, end, out).map_err(DecodeError::Reference)
             }
         }
     }

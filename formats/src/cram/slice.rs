@@ -5,7 +5,7 @@ use super::{
     block::{Block, CORE_DATA, EXTERNAL_DATA, MAPPED_SLICE_HEADER, UNMAPPED_SLICE_HEADER},
     budget::Budget,
     compression_header::CompressionHeader,
-    corrupt::{Broken, Corrupt},
+    corrupt::{Corrupt, DecodeError},
     cursor::Cursor,
     reference_bases::ReferenceBases,
 };
@@ -29,7 +29,7 @@ pub(super) struct SliceHeader {
 /// Writers that compute no MD5 leave zeros.
 pub(super) const NO_MD5: [u8; 16] = [0; 16];
 
-/// The number of the contig if the slice's records lie on several.
+/// The number of the contig if the slice's records are on several.
 pub(super) const SEVERAL_CONTIGS: i32 = -2;
 
 impl SliceHeader {
@@ -110,7 +110,7 @@ impl Slice {
         &'s self,
         shared: &'s Shared,
         needs_reference: bool,
-    ) -> Result<ReferenceBases<'s>, Broken> {
+    ) -> Result<ReferenceBases<'s>, DecodeError> {
         let header = &self.header;
         if header.contig == SEVERAL_CONTIGS {
             return Ok(if needs_reference { ReferenceBases::Several } else { ReferenceBases::None });
@@ -135,12 +135,12 @@ impl Slice {
             NO_MD5 => Proof::Whole,
             md5 => Proof::Part { bases: start..end, md5 },
         };
-        let sequence = shared.references.find(header.contig, &proof).map_err(Broken::Reference)?;
+        let sequence = shared.references.find(header.contig, &proof).map_err(DecodeError::Reference)?;
         let end = end.min(sequence.length());
         Ok(ReferenceBases::external(sequence, header.contig, end))
     }
 
-    fn check_embedded(&self, shared: &Shared, bases: &[u8]) -> Result<(), Broken> {
+    fn check_embedded(&self, shared: &Shared, bases: &[u8]) -> Result<(), DecodeError> {
         let (header, found) = (&self.header, md5_of(bases));
         if header.md5 == NO_MD5 || header.md5 == found {
             return Ok(());
@@ -148,7 +148,7 @@ impl Slice {
         let (name, start, end) =
             (shared.contig_name(header.contig), header.start, header.start + header.span - 1);
         let (expected, found) = (hexadecimal(&header.md5), hexadecimal(&found));
-        Err(Broken::Reference(format!(
+        Err(DecodeError::Reference(format!(
             "the reference embedded in the file is damaged: the MD5 of {name}:{start}-{end} is {found}, not {expected}"
         )))
     }

@@ -7,19 +7,19 @@ use proptest::prelude::*;
 
 use super::{
     Reader, Shared, block::Block, budget::Budget, compression_header::CompressionHeader,
-    container::Container, corrupt::Broken, cursor::Cursor, decode::decode_container, name_prefix,
+    container::Container, corrupt::DecodeError, cursor::Cursor, decode::decode_container, name_prefix,
     records::decode_records, slice::Slice,
 };
 use crate::{
     Header, OpenOptions, Source, Tolerance,
     reference::{References, SearchPath},
-    set_aside::Findings,
-    slip::Slips,
+    rejected::Findings,
     source::Input,
+    warning::Warnings,
 };
 
 /// Decodes a container to a reader that forgives nothing.
-fn decode(container: &Container, shared: &Shared) -> Result<Records, Broken> {
+fn decode(container: &Container, shared: &Shared) -> Result<Records, DecodeError> {
     let tolerance = Tolerance { strict: true, ..Tolerance::default() };
     decode_container(container, (shared, (crate::LongFields::ALL, true)), &mut Findings::new(tolerance))
 }
@@ -41,7 +41,7 @@ fn fixture(name: &str) -> PathBuf {
 fn open(bytes: Vec<u8>) -> Reader {
     let source = Source::Reader { name: "hostile".into(), reader: Box::new(IoCursor::new(bytes)) };
     let options = OpenOptions { reference: Some(fixture("reads.fa")), threads: 1 };
-    Reader::open(Input::open(source).unwrap(), &options, None, &mut Slips::new(true)).unwrap().1
+    Reader::open(Input::open(source).unwrap(), &options, None, &mut Warnings::new(true)).unwrap().1
 }
 
 /// A block as its fields, its bytes inflated.
@@ -152,18 +152,18 @@ proptest! {
         CONTAINERS.with(|containers| {
             let (reader, container, blocks) = which.get(containers);
             let mut blocks = blocks.clone();
-            for (block, place, byte, kind) in changes {
+            for (block, offset, byte, kind) in changes {
                 let index = block.index(blocks.len());
                 let bytes = &mut blocks[index].bytes;
                 if bytes.is_empty() {
                     continue;
                 }
-                let place = place.index(bytes.len());
+                let offset = offset.index(bytes.len());
                 match kind {
-                    0 => bytes[place] = byte,
-                    1 => bytes[place] ^= 1 << (byte % 8),
-                    2 => bytes.truncate(place),
-                    _ => bytes.insert(place, byte),
+                    0 => bytes[offset] = byte,
+                    1 => bytes[offset] ^= 1 << (byte % 8),
+                    2 => bytes.truncate(offset),
+                    _ => bytes.insert(offset, byte),
                 }
             }
             let hostile = Container { bytes: write(&blocks, &reader.shared), ..container.clone() };
@@ -181,8 +181,8 @@ proptest! {
         CONTAINERS.with(|containers| {
             let (reader, container, _) = which.get(containers);
             let mut hostile = container.clone();
-            for (place, bit) in changes {
-                flip(&mut hostile.bytes, place.index(container.bytes.len()), bit, &reader.shared);
+            for (offset, bit) in changes {
+                flip(&mut hostile.bytes, offset.index(container.bytes.len()), bit, &reader.shared);
             }
             let _decoded = decode(&hostile, &reader.shared);
         });
@@ -190,16 +190,16 @@ proptest! {
 }
 
 /// Flips a bit of a block, and makes its checksum right again.
-fn flip(bytes: &mut [u8], place: usize, bit: u8, shared: &Shared) {
+fn flip(bytes: &mut [u8], offset: usize, bit: u8, shared: &Shared) {
     let (mut start, mut end) = (0, 0);
-    while end <= place {
+    while end <= offset {
         let Ok(size) = Block::size(&bytes[end..], shared.version) else { return };
         (start, end) = (end, end + size);
     }
     if end > bytes.len() || !shared.version.has_checksums() {
         return;
     }
-    bytes[place] ^= 1 << bit;
+    bytes[offset] ^= 1 << bit;
     let mut crc = libdeflater::Crc::new();
     crc.update(&bytes[start..end - 4]);
     bytes[end - 4..end].copy_from_slice(&crc.sum().to_le_bytes());
@@ -233,7 +233,7 @@ fn a_base_and_its_score_take_two_bytes_of_the_budget() {
             // The fields of a record, its tags, and its differences to the reference.
             let mut budget = Budget::new(2 * bases + 1_000 * records.len());
             let mut cursor = Cursor(&container.bytes);
-            let blocks = &mut Budget::of_blocks(container.bytes.len());
+            let blocks = &mut Budget::for_blocks(container.bytes.len());
             let header = CompressionHeader::read(&mut cursor, shared.version, blocks).unwrap();
             for _ in 0..container.slices {
                 let slice = Slice::read(&mut cursor, (shared, &header), blocks).unwrap();
@@ -246,11 +246,11 @@ fn a_base_and_its_score_take_two_bytes_of_the_budget() {
 
 #[test]
 fn a_budget_grows_with_the_bytes_that_are_there() {
-    let (mut blocks, mut records) = (Budget::of_blocks(100), Budget::of_records());
+    let (mut blocks, mut records) = (Budget::for_blocks(100), Budget::for_records());
     assert!(blocks.spend(usize::MAX).is_err() && blocks.spend((1 << 30) + 1).is_err());
     blocks.spend(1 << 30).unwrap();
     // Ten thousand reads of 100,000 bases, whose scores take 400 MB in the file.
-    Budget::of_blocks(400_000_000).spend(2_000_000_000).unwrap();
+    Budget::for_blocks(400_000_000).spend(2_000_000_000).unwrap();
     assert!(records.spend(2_000_000_000).is_err());
     records.grow(1_000_000_000);
     records.spend(2_000_000_000).unwrap();
@@ -258,20 +258,20 @@ fn a_budget_grows_with_the_bytes_that_are_there() {
 
 #[test]
 fn a_slice_of_another_reference_is_refused_by_its_own_md5() {
-    let folder = tempfile::tempdir().unwrap();
+    let directory = tempfile::tempdir().unwrap();
     let text = fs::read_to_string(fixture("reads.fa")).unwrap();
     // A base in the midst of the first contig.
-    let place = text.find('\n').unwrap() + 1_200;
-    let other = if text.as_bytes()[place] == b'A' { "C" } else { "A" };
-    let path = folder.path().join("changed.fa");
-    fs::write(&path, format!("{}{other}{}", &text[..place], &text[place + 1..])).unwrap();
+    let offset = text.find('\n').unwrap() + 1_200;
+    let other = if text.as_bytes()[offset] == b'A' { "C" } else { "A" };
+    let path = directory.path().join("changed.fa");
+    fs::write(&path, format!("{}{other}{}", &text[..offset], &text[offset + 1..])).unwrap();
     let mut reader = open(fs::read(fixture("v3.0.cram")).unwrap());
     let without_md5 = reader.shared.contigs.iter().cloned().map(|contig| Contig { md5: None, ..contig });
     let header = Header { contigs: Contigs::new(without_md5).unwrap(), ..Header::default() };
     let references = References::open(Some(&path), &header, SearchPath::default(), false);
     std::sync::Arc::get_mut(&mut reader.shared).unwrap().references = references.unwrap();
     let container = reader.next_container().unwrap().unwrap();
-    let Err(Broken::Reference(reason)) = decode(&container, &reader.shared) else {
+    let Err(DecodeError::Reference(reason)) = decode(&container, &reader.shared) else {
         panic!("another reference is taken");
     };
     for part in ["contig `one`", "the MD5 of one:", "changed.fa` has another `one`"] {

@@ -36,7 +36,7 @@ use self::{
     threads::Threads,
 };
 use super::Version;
-use crate::{Header, KnownSequences, slip::Slips};
+use crate::{Header, KnownSequences, warning::Warnings};
 
 /// The version of a CRAM that is written.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
@@ -103,7 +103,7 @@ struct Shared {
     version: Version,
     /// The numbers that the contigs have in the header.
     numbers: Vec<Option<i32>>,
-    /// The number of the header's line of each read group; an ID that stands there twice means the first.
+    /// The number of the header's line of each read group; an ID that appears there twice means the first.
     read_groups: HashMap<Vec<u8>, i32>,
     references: ContigReferences,
 }
@@ -115,7 +115,7 @@ struct Waiting {
     bases: u64,
     /// Records in the file before them.
     before: u64,
-    /// Whether they lie on several contigs.
+    /// Whether they are on several contigs.
     is_mixed: bool,
     /// Whether a container before has reads of the first contig alone.
     continues: bool,
@@ -153,7 +153,7 @@ impl<W: Write> CramWriter<W> {
         options: &CramOptions,
         adds_digests: bool,
     ) -> io::Result<Self> {
-        let header = Header::parse(&"the header".into(), text.to_vec(), &mut Slips::new(false));
+        let header = Header::parse(&"the header".into(), text.to_vec(), &mut Warnings::new(false));
         let header = header.map_err(io::Error::other)?;
         let minor = match options.version {
             CramVersion::V3_0 => 0,
@@ -195,7 +195,7 @@ impl<W: Write> CramWriter<W> {
     /// record before.
     pub fn write(&mut self, record: &Record<'_>) -> io::Result<()> {
         let waiting = &mut self.waiting;
-        let last = waiting.records.len().checked_sub(1).map(|last| waiting.records.place(last).0);
+        let last = waiting.records.len().checked_sub(1).map(|last| waiting.records.position(last).0);
         let changes = last.is_some_and(|last| last != record.contig);
         let is_full = waiting.records.len() >= RECORDS_MAX
             || waiting.bases >= BASES_MAX
@@ -219,7 +219,7 @@ impl<W: Write> CramWriter<W> {
         Ok(())
     }
 
-    /// Writes the waiting records and the mark of the end; returns the output, and the index if one was wished: the
+    /// Writes the waiting records and the mark of the end; returns the output, and the index if one was requested: the
     /// bytes of a `.crai` file.
     ///
     /// # Errors
@@ -284,14 +284,14 @@ impl Shared {
 fn contig_numbers(header: &Header, (contigs, ids): (&Contigs, &[ContigId])) -> io::Result<Vec<Option<i32>>> {
     let mut numbers = Vec::new();
     for &id in ids {
-        let place = id.0 as usize;
-        if numbers.len() <= place {
-            numbers.resize(place + 1, None);
+        let index = id.0 as usize;
+        if numbers.len() <= index {
+            numbers.resize(index + 1, None);
         }
         let contig = contigs.get(id).ok_or_else(|| other("a contig is unknown"))?;
         let number = header.contigs.id(&contig.name);
         let number = number.ok_or_else(|| other(format!("the header lacks contig `{}`", contig.name)))?;
-        if let Some(entry) = numbers.get_mut(place) {
+        if let Some(entry) = numbers.get_mut(index) {
             *entry = i32::try_from(number.0).ok();
         }
     }

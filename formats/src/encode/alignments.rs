@@ -15,7 +15,7 @@ use genomdb_genome::{
 use super::{
     Loaded, RowLayout, Strings,
     cells::{self, Cells, Positions, put_string},
-    needed_integers, of_row,
+    needed_integers, row_error,
 };
 use crate::{
     Fault, FormatError, Header, Renames,
@@ -49,12 +49,12 @@ impl AlignmentEncoder {
     ///
     /// If a row is no valid alignment; the error names the row and the field.
     pub fn encode(&self, batch: &RecordBatch, number: u64) -> Result<Records, FormatError> {
-        let columns = Columns::of(&self.layout, batch).map_err(|fault| of_row(number, None, fault))?;
+        let columns = Columns::new(&self.layout, batch).map_err(|fault| row_error(number, None, fault))?;
         let loaded = batch.column_by_name(ROW_LONG_FIELDS).and_then(|long| long.as_binary_opt::<i32>());
-        let texts = ["qname", "seq", "qual"]
+        let strings = ["qname", "seq", "qual"]
             .into_iter()
             .filter_map(|name| Some(batch.column_by_name(name)?.as_string_opt::<i32>()?.offsets()));
-        let long = texts.chain(columns.raw.iter().chain(loaded).map(BinaryArray::offsets));
+        let long = strings.chain(columns.raw.iter().chain(loaded).map(BinaryArray::offsets));
         let mut out = Output::default();
         out.records.reserve(long.flat_map(|offsets| offsets.lengths()).sum());
         for (row, number) in (0..batch.num_rows()).zip(number..) {
@@ -67,7 +67,11 @@ impl AlignmentEncoder {
             };
             pushed.map_err(|fault| {
                 let name = record.flatten().and_then(|record| std::str::from_utf8(record.name).ok());
-                of_row(number, name.filter(|name| !name.is_empty()).or_else(|| columns.string(0, row)), fault)
+                row_error(
+                    number,
+                    name.filter(|name| !name.is_empty()).or_else(|| columns.string(0, row)),
+                    fault,
+                )
             })?;
         }
         Ok(out.records)
@@ -79,8 +83,8 @@ impl AlignmentEncoder {
         let raw = columns.raw.as_ref().filter(|raw| raw.is_valid(row)).map(|raw| raw.value(row));
         columns.tags(row, (raw.unwrap_or_default(), self.renames_of(columns, row)), &mut out.tags)?;
         columns.check_end(row, strings[2])?;
-        let texts = strings.map(|text| text.unwrap_or("*").as_bytes());
-        out.parser.push_values(columns.numbers(row)?, texts, &out.tags, &self.header, &mut out.records)
+        let cells = strings.map(|text| text.unwrap_or("*").as_bytes());
+        out.parser.push_values(columns.numbers(row)?, cells, &out.tags, &self.header, &mut out.records)
     }
 
     /// Appends a row whose long fields are those of a loaded `record`.
@@ -102,7 +106,7 @@ impl AlignmentEncoder {
 
     /// Returns the new names of the read groups and programs of a row's source, if there are any.
     fn renames_of(&self, columns: &Columns, row: usize) -> Option<&Renames> {
-        if self.renames.is_empty() { None } else { columns.loaded.of_source(row, &self.renames) }
+        if self.renames.is_empty() { None } else { columns.loaded.for_source(row, &self.renames) }
     }
 }
 
@@ -137,19 +141,19 @@ impl Columns {
         self.strings.get(index)?.get(row).filter(|text| !text.is_empty())
     }
 
-    fn of(layout: &RowLayout, batch: &RecordBatch) -> Result<Self, Fault> {
+    fn new(layout: &RowLayout, batch: &RecordBatch) -> Result<Self, Fault> {
         let [flag, mapq, tlen] = ["flag", "mapq", "tlen"].map(|name| needed_integers(batch, name));
         let [own, mate] = [["pos", "start"], ["mate_pos", "mate_start"]]
-            .map(|names| Positions::of(names, batch, RecordBatch::column_by_name));
+            .map(|names| Positions::new(names, batch, RecordBatch::column_by_name));
         let tags = batch.column_by_name("tags").map(|tags| cells::fields("tags", tags)).transpose()?;
         let tags = tags.unwrap_or_default();
         let raw =
             tags.iter().find(|(name, _)| name == RAW_TAGS).and_then(|(_, raw)| raw.as_binary_opt().cloned());
         let views = tags.iter().filter(|_| raw.is_none());
-        let views = views.map(|(name, values)| Ok((name.clone(), Cells::of(name, values)?)));
+        let views = views.map(|(name, values)| Ok((name.clone(), Cells::new(name, values)?)));
         Ok(Self {
-            loaded: Loaded::of(batch)?,
-            strings: STRINGS.iter().map(|name| Strings::of(batch, name)).collect::<Result<_, _>>()?,
+            loaded: Loaded::new(batch)?,
+            strings: STRINGS.iter().map(|name| Strings::new(batch, name)).collect::<Result<_, _>>()?,
             integers: [flag?, mapq?, tlen?],
             positions: [own?, mate?],
             ends: layout
@@ -162,7 +166,7 @@ impl Columns {
             added: layout.added_cells(batch)?,
             read_groups: batch
                 .column_by_name("read_group")
-                .map(|_| Strings::of(batch, "read_group"))
+                .map(|_| Strings::new(batch, "read_group"))
                 .transpose()?,
         })
     }
@@ -306,15 +310,15 @@ fn tag_text(
 ///
 /// If a tag cannot hold a value; the first row has this `number` among all.
 pub fn tags_as_text(batch: &RecordBatch, number: u64) -> Result<Vec<String>, FormatError> {
-    let mut texts = vec![String::new(); batch.num_rows()];
+    let mut strings = vec![String::new(); batch.num_rows()];
     let columns = batch.schema_ref().fields().iter().zip(batch.columns());
     for (field, column) in columns.filter(|(field, _)| super::RecordFormat::Alignments.can_add(field)) {
-        let cells = Cells::of(field.name(), column).map_err(|fault| of_row(number, None, fault))?;
-        for (row, text) in texts.iter_mut().enumerate() {
+        let cells = Cells::new(field.name(), column).map_err(|fault| row_error(number, None, fault))?;
+        for (row, text) in strings.iter_mut().enumerate() {
             let tag = tag_text((field.name(), None), &cells, row)
-                .map_err(|fault| of_row(number + row as u64, None, fault))?;
+                .map_err(|fault| row_error(number + row as u64, None, fault))?;
             text.extend(tag.map(|tag| format!("\t{}", String::from_utf8_lossy(&tag))));
         }
     }
-    Ok(texts)
+    Ok(strings)
 }

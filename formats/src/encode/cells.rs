@@ -37,7 +37,7 @@ pub(super) fn cast(name: &str, column: &ArrayRef, to: &DataType) -> Result<Array
 
 /// Returns a column of integers.
 pub(super) fn integers(name: &str, column: &ArrayRef) -> Result<Int64Array, Fault> {
-    match Cells::of(name, column)? {
+    match Cells::new(name, column)? {
         Cells::Integers(integers) => Ok(integers),
         _ if column.logical_null_count() == column.len() => Ok(Int64Array::new_null(column.len())),
         _ => Err(Fault::new(name, format!("its type is {}, not an integer", column.data_type()))),
@@ -62,7 +62,7 @@ pub(super) struct Maps {
 
 impl Maps {
     /// Returns `None` for the type NULL.
-    pub(super) fn of(name: &str, column: &ArrayRef) -> Result<Option<Self>, Fault> {
+    pub(super) fn new(name: &str, column: &ArrayRef) -> Result<Option<Self>, Fault> {
         if *column.data_type() == DataType::Null {
             return Ok(None);
         }
@@ -88,7 +88,7 @@ pub(super) struct Positions {
 }
 
 impl Positions {
-    pub(super) fn of<'a>(
+    pub(super) fn new<'a>(
         names: [&'static str; 2],
         batch: &'a RecordBatch,
         column: impl Fn(&'a RecordBatch, &str) -> Option<&'a ArrayRef>,
@@ -140,7 +140,7 @@ impl Cells {
         Some(Shape { kind, is_list: false })
     }
 
-    pub(super) fn of(name: &str, column: &ArrayRef) -> Result<Self, Fault> {
+    pub(super) fn new(name: &str, column: &ArrayRef) -> Result<Self, Fault> {
         let to = |data_type| cast(name, column, &data_type);
         let shape = Self::shape(column.data_type());
         let shape = shape
@@ -148,7 +148,7 @@ impl Cells {
         Ok(match (column.data_type(), shape.kind) {
             (DataType::List(item) | DataType::LargeList(item) | DataType::FixedSizeList(item, _), _) => {
                 let lists: ListArray = to(DataType::List(item.clone()))?.as_list().clone();
-                let items = Box::new(Self::of(name, lists.values())?);
+                let items = Box::new(Self::new(name, lists.values())?);
                 Self::Lists(lists, items)
             }
             (DataType::Float32, _) => Self::Singles(column.as_primitive().clone()),
@@ -234,10 +234,10 @@ impl Cells {
         Ok(())
     }
 
-    /// Whether two texts stand for the same values of this column.
+    /// Whether two strings stand for the same values of this column.
     pub(super) fn is_read_as(&self, spelled: &[u8], written: &[u8]) -> bool {
-        fn both<T: std::str::FromStr>(texts: [&[u8]; 2]) -> Option<(T, T)> {
-            let [a, b] = texts.map(|text| std::str::from_utf8(text).ok()?.parse().ok());
+        fn both<T: std::str::FromStr>(strings: [&[u8]; 2]) -> Option<(T, T)> {
+            let [a, b] = strings.map(|text| std::str::from_utf8(text).ok()?.parse().ok());
             a.zip(b)
         }
         let is_same = |a: &[u8], b: &[u8]| match self.kind() {
@@ -297,7 +297,7 @@ mod tests {
     fn a_spelling_stays_only_with_its_value() {
         let lists = [Some(vec![Some(1000.0), None]), Some(vec![Some(1e-7)]), None];
         let column: ArrayRef = Arc::new(ListArray::from_iter_primitive::<Float64Type, _, _>(lists));
-        let cells = Cells::of("x", &column).unwrap();
+        let cells = Cells::new("x", &column).unwrap();
         for (row, spelled, expected) in [
             (0, "1e3,.", "1e3,."),
             (0, "1e3", "1000,."),

@@ -8,13 +8,13 @@ use std::collections::HashMap;
 use arrow_array::{Array as _, Int64Array, RecordBatch};
 use genomdb_genome::{
     ContigId, Line, Lines,
-    feature::{FeatureFormat, FeatureTexts, blocks},
+    feature::{FeatureColumns, FeatureFormat, blocks},
 };
 
-use super::{Loaded, RecordFormat, RowLayout, Strings, Values, needed_integers, of_row};
+use super::{Loaded, RecordFormat, RowLayout, Strings, Values, needed_integers, row_error};
 use crate::{
     Fault, FormatError,
-    features::{is_feature, put_line, texts},
+    features::{columns, is_feature, put_line},
 };
 use attributes::{Attributes, Pairs};
 pub use genes::Genes;
@@ -51,12 +51,12 @@ impl FeatureEncoder {
     ///
     /// As [`FeatureEncoder::encode`].
     pub fn encode_with(&self, batch: &RecordBatch, number: u64, genes: &Genes) -> Result<Lines, FormatError> {
-        let rows = Rows::of(self, batch).map_err(|fault| of_row(number, None, fault))?;
+        let rows = Rows::new(self, batch).map_err(|fault| row_error(number, None, fault))?;
         let (mut lines, mut text) = (Lines::default(), Vec::new());
         for (row, number) in (0..batch.num_rows()).zip(number..) {
             text.clear();
             rows.add_lines((row, number), genes, &mut text, &mut lines)
-                .map_err(|fault| of_row(number, None, fault))?;
+                .map_err(|fault| row_error(number, None, fault))?;
         }
         Ok(lines)
     }
@@ -70,7 +70,7 @@ struct Spelled<'a> {
     record: &'a [u8],
 }
 
-/// The values of a row beside its position.
+/// The values of a row other than its position.
 struct Feature {
     fields: [Vec<u8>; 6],
     attributes: Pairs,
@@ -93,7 +93,7 @@ struct Rows<'a> {
 }
 
 impl<'a> Rows<'a> {
-    fn of(encoder: &'a FeatureEncoder, batch: &RecordBatch) -> Result<Self, Fault> {
+    fn new(encoder: &'a FeatureEncoder, batch: &RecordBatch) -> Result<Self, Fault> {
         let layout = &encoder.layout;
         let [start, end] = ["start", "end"].map(|name| needed_integers(batch, name));
         let mut columns = RecordFormat::Features(FeatureFormat::Bed).needed().iter().chain(&FIELDS);
@@ -101,17 +101,17 @@ impl<'a> Rows<'a> {
             encoder,
             are_unchanged: layout.added.is_empty() && columns.all(|name| layout.unchanged.contains(*name)),
             has_new_intervals: ["start", "end"].iter().any(|name| !layout.unchanged.contains(*name)),
-            loaded: Loaded::of(batch)?,
-            contigs: Strings::of(batch, "chrom")?,
+            loaded: Loaded::new(batch)?,
+            contigs: Strings::new(batch, "chrom")?,
             interval: [start?, end?],
             fields: FIELDS.iter().map(|name| layout.values(batch, name)).collect::<Result<_, _>>()?,
-            attributes: Attributes::of(layout, batch)?,
+            attributes: Attributes::new(layout, batch)?,
         })
     }
 
     fn spelled(&self, row: usize) -> Option<Spelled<'_>> {
         let (format, whole) =
-            (*self.loaded.of_source(row, &self.encoder.sources)?, self.loaded.lines.get(row)?.as_bytes());
+            (*self.loaded.for_source(row, &self.encoder.sources)?, self.loaded.lines.get(row)?.as_bytes());
         let (comments, record) = whole.split_at(memchr::memrchr(b'\n', whole).map_or(0, |end| end + 1));
         Some(Spelled { format, comments, record })
     }
@@ -124,7 +124,7 @@ impl<'a> Rows<'a> {
         out: &mut Vec<u8>,
         lines: &mut Lines,
     ) -> Result<(), Fault> {
-        let source = self.loaded.of_source(row, &self.encoder.sources).copied();
+        let source = self.loaded.for_source(row, &self.encoder.sources).copied();
         let format = source
             .filter(|source| source.is_bed() && self.encoder.format.is_bed())
             .unwrap_or(self.encoder.format);
@@ -209,9 +209,9 @@ impl<'a> Rows<'a> {
     fn feature(&self, row: usize, format: FeatureFormat) -> Result<Feature, Fault> {
         let spelled = self.spelled(row).filter(|line| !line.record.is_empty());
         let spelled = spelled.map(|line| {
-            (line.format, texts(line.format, &Line { contig: None, start: 0, end: 0, text: line.record }))
+            (line.format, columns(line.format, &Line { contig: None, start: 0, end: 0, text: line.record }))
         });
-        let old = spelled.as_ref().map(|(_, texts)| texts.all()).unwrap_or_default();
+        let old = spelled.as_ref().map(|(_, strings)| strings.all()).unwrap_or_default();
         let mut fields: [Vec<u8>; 6] = Default::default();
         for ((name, values), (field, old)) in FIELDS.iter().zip(&self.fields).zip(fields.iter_mut().zip(old))
         {
@@ -252,7 +252,7 @@ impl<'a> Rows<'a> {
             *strand = b"+".to_vec();
         }
         let [name, score, strand, kind, source, phase] = &fields;
-        let texts = FeatureTexts {
+        let strings = FeatureColumns {
             name,
             score,
             strand,
@@ -262,7 +262,7 @@ impl<'a> Rows<'a> {
             attributes: attributes.into(),
             line: b"",
         };
-        put_line(format, contig, interval, &texts, out);
+        put_line(format, contig, interval, &strings, out);
         if format.is_bed() {
             self.attributes.put_columns(row, out)?;
         }
@@ -271,6 +271,6 @@ impl<'a> Rows<'a> {
 }
 
 /// Returns the number of the columns `name`, `score` and `strand` up to the last that is not `absent`.
-fn bed_columns(texts: &[&[u8]], absent: &[u8]) -> usize {
-    texts.iter().take(3).rposition(|text| *text != absent).map_or(0, |last| last + 1)
+fn bed_columns(strings: &[&[u8]], absent: &[u8]) -> usize {
+    strings.iter().take(3).rposition(|text| *text != absent).map_or(0, |last| last + 1)
 }

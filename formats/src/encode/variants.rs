@@ -17,7 +17,7 @@ use genomdb_genome::{
 use super::{
     Loaded, RowLayout, Strings, Values,
     cells::{self, Cells, Positions},
-    lines_of, of_row,
+    lines_of, row_error,
 };
 use crate::{
     Fault, FormatError,
@@ -57,7 +57,7 @@ impl VariantEncoder {
         Self {
             numbers: numbers.map(|(_, id, number)| (id.to_owned(), number)).collect(),
             layout,
-            header: crate::variants::Version::of(header),
+            header: crate::variants::Version::parse(header),
             sources: sources.collect(),
             samples: samples.iter().cloned().zip(0..).collect(),
         }
@@ -69,7 +69,7 @@ impl VariantEncoder {
     ///
     /// If VCF cannot hold a value; the error names the row and the field.
     pub fn encode(&self, batch: &RecordBatch, number: u64) -> Result<Lines, FormatError> {
-        let mut rows = Rows::of(self, batch).map_err(|fault| of_row(number, None, fault))?;
+        let mut rows = Rows::new(self, batch).map_err(|fault| row_error(number, None, fault))?;
         lines_of(batch, number, |row, text| rows.line(row, text))
     }
 }
@@ -89,21 +89,21 @@ struct Rows<'a> {
 }
 
 impl<'a> Rows<'a> {
-    fn of(encoder: &'a VariantEncoder, batch: &RecordBatch) -> Result<Self, Fault> {
+    fn new(encoder: &'a VariantEncoder, batch: &RecordBatch) -> Result<Self, Fault> {
         let layout = &encoder.layout;
         Ok(Self {
             encoder,
-            loaded: Loaded::of(batch)?,
-            contigs: Strings::of(batch, "chrom")?,
-            positions: Positions::of(["pos", "start"], batch, |batch, name| layout.changed(batch, name))?,
+            loaded: Loaded::new(batch)?,
+            contigs: Strings::new(batch, "chrom")?,
+            positions: Positions::new(["pos", "start"], batch, |batch, name| layout.changed(batch, name))?,
             ends: layout.changed(batch, "end").map(|ends| cells::integers("end", ends)).transpose()?,
             lengths: batch
                 .column_by_name(ROW_LENGTH)
                 .map(|lengths| cells::integers("end", lengths))
                 .transpose()?,
             fixed: FIXED.iter().map(|name| layout.values(batch, name)).collect::<Result<_, _>>()?,
-            info: Info::of(layout, batch)?,
-            calls: Calls::of(layout, batch, &encoder.samples)?,
+            info: Info::new(layout, batch)?,
+            calls: Calls::new(layout, batch, &encoder.samples)?,
         })
     }
 
@@ -127,7 +127,7 @@ impl<'a> Rows<'a> {
     }
 
     fn line<'t>(&mut self, row: usize, out: &'t mut Vec<u8>) -> Result<Line<'t>, Fault> {
-        let (columns, mut buffer) = (self.loaded.of_source(row, &self.encoder.sources), Vec::new());
+        let (columns, mut buffer) = (self.loaded.for_source(row, &self.encoder.sources), Vec::new());
         let line =
             self.loaded.lines.get(row).map(|line| self.calls.readable(line.as_bytes(), columns, &mut buffer));
         let (mut tabs, mut start) =
@@ -184,7 +184,7 @@ impl Field {
     fn all(name: &str, column: &arrow_array::ArrayRef) -> Result<Vec<Self>, Fault> {
         let mut fields: Vec<Self> = Vec::new();
         for (view, values) in cells::fields(name, column)? {
-            let (id, cells) = (field_id(&view), Cells::of(&format!("{name}.{view}"), &values)?);
+            let (id, cells) = (field_id(&view), Cells::new(&format!("{name}.{view}"), &values)?);
             match fields.iter_mut().filter(|_| id != view).find(|field| field.id == id) {
                 Some(field) => field.views.push(cells),
                 None => fields.push(Self { id: id.to_owned(), views: vec![cells] }),

@@ -10,7 +10,7 @@ use crate::byte_stream::ByteStream;
 /// Whether a text begins with the header of a chain.
 pub(crate) fn is_chain(first: &[u8]) -> bool {
     let line = first.split(|byte| *byte == b'\n').find(|line| !is_comment(line));
-    line.and_then(|line| Chain::of(std::str::from_utf8(line).ok()?, 0)).is_some()
+    line.and_then(|line| Chain::parse(std::str::from_utf8(line).ok()?, 0)).is_some()
 }
 
 /// One of the two sequences of a chain, with the part that is not yet read.
@@ -23,7 +23,7 @@ struct Side {
 }
 
 impl Side {
-    fn of([contig, length, strand, next, end]: [&str; 5]) -> Option<Self> {
+    fn parse([contig, length, strand, next, end]: [&str; 5]) -> Option<Self> {
         let (length, next, end) = (length.parse().ok()?, next.parse().ok()?, end.parse().ok()?);
         let side = Self { contig: contig.to_owned(), length, is_reversed: strand == "-", next, end };
         (matches!(strand, "+" | "-") && next <= end && end <= length).then_some(side)
@@ -47,11 +47,12 @@ struct Chain {
 }
 
 impl Chain {
-    fn of(line: &str, number: u64) -> Option<Self> {
+    fn parse(line: &str, number: u64) -> Option<Self> {
         let words: Vec<&str> = line.split_ascii_whitespace().collect();
         let (&["chain", score], rest) = words.split_first_chunk()? else { return None };
         let (from, rest) = rest.split_first_chunk()?;
-        let (from, to) = (Side::of(*from).filter(|from| !from.is_reversed)?, Side::of(*rest.first_chunk()?)?);
+        let (from, to) =
+            (Side::parse(*from).filter(|from| !from.is_reversed)?, Side::parse(*rest.first_chunk()?)?);
         Some(Self { number, score: score.parse().ok()?, from, to })
     }
 
@@ -98,7 +99,7 @@ impl Blocks {
             let Some(chain) = &mut self.chain else {
                 self.chains += 1;
                 self.chain = Some(
-                    Chain::of(&line, self.chains)
+                    Chain::parse(&line, self.chains)
                         .ok_or_else(|| wrong(self.lines, "invalid header of a chain"))?,
                 );
                 continue;

@@ -20,7 +20,7 @@ type Record<'a> = Vec<&'a [u8]>;
 pub(crate) fn is_interval_list(first: &[u8], named: Option<FeatureFormat>) -> bool {
     let mut lines = first.split(|&byte| byte == b'\n').map(<[u8]>::trim_ascii);
     match lines.find(|line| !line.is_empty() && !line.starts_with(b"@")) {
-        Some(line) => matches!(Fields::of(line).collect::<Record<'_>>()[..],
+        Some(line) => matches!(Fields::new(line).collect::<Record<'_>>()[..],
             [_, start, end, b"+" | b"-", ..] if is_whole(start) && is_whole(end)),
         None => named == Some(FeatureFormat::IntervalList),
     }
@@ -33,7 +33,7 @@ pub(crate) fn format_of(first: &[u8], named: Option<FeatureFormat>) -> Option<Fe
     let (mut declared, mut has_track, mut names) = (None, false, &b""[..]);
     while let Some(line) = lines.next_if(|line| is_comment(line)) {
         has_track |= line.starts_with(b"track") || line.starts_with(b"browser");
-        declared = declared.or_else(|| told(line));
+        declared = declared.or_else(|| declared_format(line));
         names = if line.is_empty() { names } else { line };
     }
     match lines.peek() {
@@ -44,7 +44,7 @@ pub(crate) fn format_of(first: &[u8], named: Option<FeatureFormat>) -> Option<Fe
     }
     let records = lines.filter(|line| !is_comment(line)).take(RECORDS_MAX);
     let mut records: Vec<Record<'_>> =
-        records.map(|line| Fields::of(line).map(<[u8]>::trim_ascii).collect()).collect();
+        records.map(|line| Fields::new(line).map(<[u8]>::trim_ascii).collect()).collect();
     // The last line may be cut off.
     if records.len() > 1 && !first.ends_with(b"\n") {
         records.pop();
@@ -69,7 +69,7 @@ fn paf(records: &[Record<'_>]) -> Option<FeatureFormat> {
 }
 
 /// Reads the format that a line before the first feature names.
-fn told(line: &[u8]) -> Option<FeatureFormat> {
+fn declared_format(line: &[u8]) -> Option<FeatureFormat> {
     if line.starts_with(b"##gff-version 3") || line.starts_with(b"##gff-version   3") {
         return Some(FeatureFormat::Gff3);
     }
@@ -168,7 +168,7 @@ fn is_matrix(records: &[Record<'_>]) -> bool {
 /// Whether the records are a table with 1-based positions, as `samtools coverage`, `samtools depth` and STAR write it.
 /// `names` is the comment before them.
 fn is_one_based(names: &[u8], records: &[Record<'_>]) -> bool {
-    let second = Fields::of(names).nth(1).filter(|_| names.contains(&b'\t')).unwrap_or_default();
+    let second = Fields::new(names).nth(1).filter(|_| names.contains(&b'\t')).unwrap_or_default();
     if [&b"pos"[..], b"position", b"startpos"].iter().any(|name| second.eq_ignore_ascii_case(name))
         || records.iter().all(is_coverage)
     {

@@ -11,7 +11,7 @@ use super::{
 };
 use crate::{
     Format, FormatError, Header, OpenOptions, ReadOptions, Source, byte_stream::ByteStream,
-    detect::detect_with, set_aside::readable, source::Input,
+    detect::detect_with, rejected::readable, source::Input,
 };
 
 /// The most bytes after the last feature that are kept: a GFF3 may end with its sequences.
@@ -23,13 +23,13 @@ pub struct Survey {
     /// The format.
     pub format: FeatureFormat,
     /// The contigs in the order of their first features, and the lines before the first and after the last
-    /// feature. A NUL stands between these.
+    /// feature. A NUL appears between these.
     pub header: Header,
 }
 
 /// The contigs of a file, and the lengths that it states.
 #[derive(Default)]
-struct FoundContigs {
+struct ContigCollector {
     contigs: Contigs,
     lengths: HashMap<String, u64>,
     last: Option<genomdb_genome::ContigId>,
@@ -37,7 +37,7 @@ struct FoundContigs {
     extents: Vec<(u64, Option<u64>)>,
 }
 
-impl FoundContigs {
+impl ContigCollector {
     /// Adds a contig unless it is known; `length` is called for a new one.
     fn add(&mut self, name: &[u8], length: impl FnOnce() -> Option<u64>) -> Result<(), String> {
         if !name.is_empty() && contig_id(&self.contigs, name, &mut self.last).is_none() {
@@ -62,7 +62,7 @@ impl FoundContigs {
     }
 
     fn add_feature(&mut self, format: FeatureFormat, line: &[u8]) -> Result<(), String> {
-        let column = |index| number(Fields::of(line).nth(index)?);
+        let column = |index| number(Fields::new(line).nth(index)?);
         match (format, line::contig(format, line)) {
             (FeatureFormat::Wiggle, _) if wiggle::is_declaration(line) => {
                 self.add(wiggle::contig(line), || None)
@@ -139,7 +139,7 @@ impl Survey {
             .filter(|_| format == FeatureFormat::Bed);
         let (mut bytes, listed) = text_of(input, options.threads)?;
         let invalid = |reason| FormatError::Header { file: Arc::clone(&file), line: None, reason };
-        let mut found = FoundContigs::default();
+        let mut found = ContigCollector::default();
         for (name, length) in listed {
             found.add(name.as_bytes(), || Some(length)).map_err(invalid)?;
         }

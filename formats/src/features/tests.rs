@@ -5,13 +5,13 @@ use std::io::Cursor;
 use genomdb_genome::feature::FeatureFormat;
 
 use super::*;
-use crate::{OnBadRecord, Slip};
+use crate::{FormatWarning, OnBadRecord};
 
 fn source(text: &[u8]) -> Source {
     Source::Reader { name: "x".into(), reader: Box::new(Cursor::new(text.to_vec())) }
 }
 
-/// Reads a file: its format, its lines with their places, and what it slipped on.
+/// Reads a file: its format, its lines with their positions, and its warnings.
 fn read(text: &[u8], tolerance: Tolerance) -> Result<(Survey, Lines, FeatureReader), String> {
     let options = OpenOptions::default();
     let survey = Survey::of(source(text), &options).map_err(|error| error.to_string())?;
@@ -26,17 +26,17 @@ fn read(text: &[u8], tolerance: Tolerance) -> Result<(Survey, Lines, FeatureRead
 fn again(text: &str) -> (FeatureFormat, String, usize) {
     let (survey, lines, _) = read(text.as_bytes(), Tolerance::default()).unwrap();
     let header = &survey.header.text;
-    let (before, behind) = header.split_at(header.iter().position(|byte| *byte == 0).unwrap_or(header.len()));
+    let (before, after) = header.split_at(header.iter().position(|byte| *byte == 0).unwrap_or(header.len()));
     let (mut out, mut odd) = (before.to_vec(), 0);
     for line in lines.iter() {
-        let texts = texts(survey.format, &line);
-        odd += usize::from(!texts.line.is_empty());
+        let strings = columns(survey.format, &line);
+        odd += usize::from(!strings.line.is_empty());
         let contig = line.contig.and_then(|id| survey.header.contigs.get(id));
         let contig = contig.map_or("", |contig| &*contig.name);
-        put_line(survey.format, contig.as_bytes(), (line.start, line.end), &texts, &mut out);
+        put_line(survey.format, contig.as_bytes(), (line.start, line.end), &strings, &mut out);
         out.push(b'\n');
     }
-    out.extend_from_slice(behind.get(1..).unwrap_or_default());
+    out.extend_from_slice(after.get(1..).unwrap_or_default());
     (survey.format, String::from_utf8(out).unwrap(), odd)
 }
 
@@ -75,20 +75,20 @@ fn blanks_around_a_score_and_a_strand_mean_nothing() {
     for text in ["chr1\t5\t9\tn \t7 \t+ \n", "chr1\tx\tgene\t6\t9\t 7\t+ \t.\tID=a; \n"] {
         let (survey, lines, reader) = read(text.as_bytes(), Tolerance::default()).unwrap();
         let line = lines.get(0);
-        let texts = texts(survey.format, &line);
-        assert_eq!((texts.score, texts.strand, reader.slips().len()), (&b"7"[..], &b"+"[..], 0));
+        let strings = columns(survey.format, &line);
+        assert_eq!((strings.score, strings.strand, reader.warnings().len()), (&b"7"[..], &b"+"[..], 0));
         assert_eq!(again(text).1, text);
     }
 }
 
 #[test]
-fn places_and_contigs_are_read() {
+fn positions_and_contigs_are_read() {
     let text = b"##gff-version 3\n##sequence-region chr2 1 99\nchr2\t.\tx\t1\t9\t.\t+\t.\t.\nchr10\t.\tx\t3\t3\t.\t+\t.\t.\nchr2\t.\tx\t4\t9\t.\t+\t.\t.\n";
     let (survey, lines, _) = read(text, Tolerance::default()).unwrap();
     let contigs: Vec<_> = survey.header.contigs.iter().map(|contig| (&*contig.name, contig.length)).collect();
     assert_eq!(contigs, [("chr2", Some(99)), ("chr10", None)]);
-    let places: Vec<_> = lines.iter().map(|line| (line.contig.unwrap().0, line.start, line.end)).collect();
-    assert_eq!(places, [(0, 0, 9), (1, 2, 3), (0, 3, 9)]);
+    let loci: Vec<_> = lines.iter().map(|line| (line.contig.unwrap().0, line.start, line.end)).collect();
+    assert_eq!(loci, [(0, 0, 9), (1, 2, 3), (0, 3, 9)]);
 }
 
 #[test]
@@ -107,25 +107,25 @@ fn mistakes_name_line_and_column() {
         );
         let skip = Tolerance { on_bad_record: OnBadRecord::Skip, strict: false };
         let (_, lines, mut reader) = read(text.as_bytes(), skip).unwrap();
-        assert_eq!((lines.len(), reader.take_set_aside().len()), (1, 1), "{text}");
+        assert_eq!((lines.len(), reader.take_rejected().len()), (1, 1), "{text}");
     }
     let (_, _, reader) = read(b"chr1 5 9\nchr1 6 9\n", Tolerance::default()).unwrap();
     assert_eq!(
-        reader.slips()[0].to_string(),
+        reader.warnings()[0].to_string(),
         "record 1: columns: spaces separate them, not tabs (and once more)"
     );
     let (_, _, reader) = read(b"chr1\t5\t9\tcaf\xe9\n", Tolerance::default()).unwrap();
     assert_eq!(
-        reader.slips()[0].to_string(),
+        reader.warnings()[0].to_string(),
         "record 1: text: it is not UTF-8, and `\u{fffd}` replaces the invalid bytes"
     );
     let strict = Tolerance { strict: true, ..Tolerance::default() };
     assert!(read(b"chr1 5 9\n", strict).is_err());
     let (_, lines, reader) = read(b"chr1\t8e+02\t900\tn\thigh\n", Tolerance::default()).unwrap();
     assert_eq!(lines.get(0).start, 800);
-    let slips: Vec<_> = reader.slips().iter().map(Slip::to_string).collect();
+    let warnings: Vec<_> = reader.warnings().iter().map(FormatWarning::to_string).collect();
     assert_eq!(
-        slips,
+        warnings,
         [
             "record 1: start: `8e+02` has an exponent",
             "record 1: score: `high` is not a valid number, and read as NULL"
@@ -134,12 +134,12 @@ fn mistakes_name_line_and_column() {
 }
 
 #[test]
-fn a_declaration_places_the_values_behind_it() {
+fn a_declaration_positions_the_values_after_it() {
     let text = "fixedStep chrom=chr1 start=11 step=10 span=5\n1\n2\nvariableStep chrom=chr2\n7 1\n";
     let (survey, lines, _) = read(text.as_bytes(), Tolerance::default()).unwrap();
     assert_eq!(survey.header.contigs.iter().count(), 2);
-    let places: Vec<_> = lines.iter().map(|line| (line.contig.unwrap().0, line.start, line.end)).collect();
-    assert_eq!(places, [(0, 10, 15), (0, 20, 25), (1, 6, 7)]);
+    let loci: Vec<_> = lines.iter().map(|line| (line.contig.unwrap().0, line.start, line.end)).collect();
+    assert_eq!(loci, [(0, 10, 15), (0, 20, 25), (1, 6, 7)]);
     for (text, expected) in [
         ("fixedStep start=1\n1\n", "the declaration has none"),
         ("fixedStep chrom=1 step=0\n1\n", "`0` is not a positive integer"),

@@ -1,8 +1,8 @@
-//! Wiggle: values along a contig, whose places a declaration before them gives.
+//! Wiggle: values along a contig, whose positions a declaration before them gives.
 
 use crate::{Fault, error::printable};
 
-/// The places of the values behind a declaration.
+/// The positions of the values after a declaration.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub(super) struct Steps {
     pub(super) contig: Vec<u8>,
@@ -14,7 +14,7 @@ pub(super) struct Steps {
     span: i64,
 }
 
-/// Tells whether a line declares the places of those behind it.
+/// Tells whether a line declares the positions of those after it.
 pub(super) fn is_declaration(line: &[u8]) -> bool {
     line.starts_with(b"fixedStep") || line.starts_with(b"variableStep")
 }
@@ -52,7 +52,7 @@ impl Steps {
     }
 
     /// Returns start and end of the next value.
-    pub(super) fn place(&mut self, line: &[u8]) -> Result<(i64, i64), Fault> {
+    pub(super) fn locus(&mut self, line: &[u8]) -> Result<(i64, i64), Fault> {
         if self.contig.is_empty() {
             return Err(Fault::new("chrom", "no declaration appears before the value"));
         }

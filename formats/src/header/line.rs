@@ -1,11 +1,11 @@
 //! One line of a header: its fields, and the rules for their values (SAM v1 § 1.3).
 //!
 //! The rules are those of the specification, except where its own tests break them: each such place says so.
-//! A value that breaks a rule is a slip, and counts as absent.
+//! A value that breaks a rule gives a warning, and counts as absent.
 
 use std::borrow::Cow;
 
-use crate::{error::printable, slip::Slips};
+use crate::{error::printable, warning::Warnings};
 
 /// The kinds of header lines.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Hash)]
@@ -62,7 +62,7 @@ pub(super) struct ContigLine {
 }
 
 impl<'a> Line<'a> {
-    pub(super) fn parse(bytes: &'a [u8], slips: &mut Slips) -> Result<Self, String> {
+    pub(super) fn parse(bytes: &'a [u8], warnings: &mut Warnings) -> Result<Self, String> {
         // A BAM may hold the header of a SAM file with Windows line ends.
         let bytes = bytes.strip_suffix(b"\r").unwrap_or(bytes);
         let mut parts = bytes.split(|&byte| byte == b'\t');
@@ -76,7 +76,7 @@ impl<'a> Line<'a> {
             b"@CO" => Kind::Comment,
             b"" => return Err("it is empty".into()),
             [b'@', ..] => {
-                slips.forgive("a line of another kind", unknown)?;
+                warnings.forgive("a line of another kind", unknown)?;
                 Kind::Comment
             }
             _ => return Err(unknown()),
@@ -84,10 +84,10 @@ impl<'a> Line<'a> {
         let mut line = Self { kind, fields: Vec::new() };
         for part in parts.take_while(|_| kind != Kind::Comment) {
             match split_field(part) {
-                Some(field) => line.add(field, slips)?,
+                Some(field) => line.add(field, warnings)?,
                 // A command line (CL) may hold tabs that nobody escaped.
                 None if kind == Kind::Program => {}
-                None => slips.forgive("a field without a value", || {
+                None => warnings.forgive("a field without a value", || {
                     format!("`{}` is not of the form TAG:VALUE", printable(part))
                 })?,
             }
@@ -95,9 +95,9 @@ impl<'a> Line<'a> {
         Ok(line)
     }
 
-    fn add(&mut self, (key, value): (&'a [u8; 2], &'a [u8]), slips: &mut Slips) -> Result<(), String> {
+    fn add(&mut self, (key, value): (&'a [u8; 2], &'a [u8]), warnings: &mut Warnings) -> Result<(), String> {
         if self.kind != Kind::Program && value.iter().any(|&byte| byte < b' ') {
-            slips.forgive("a control character", || {
+            warnings.forgive("a control character", || {
                 format!("{}: `{}` has a control character", printable(key), printable(value))
             })?;
         }
@@ -106,7 +106,7 @@ impl<'a> Line<'a> {
             return Ok(());
         };
         if self.kind != Kind::Program {
-            slips.forgive("a field twice", || format!("{} appears twice", printable(key)))?;
+            warnings.forgive("a field twice", || format!("{} appears twice", printable(key)))?;
         }
         // As in htslib, the first of repeated fields counts, but the last SN and LN.
         if self.kind == Kind::Contig && [b"SN", b"LN"].contains(&key) {
@@ -121,12 +121,12 @@ impl<'a> Line<'a> {
     }
 
     /// Returns the value of a field, with U+FFFD where it is not UTF-8.
-    pub(super) fn text(&self, key: &[u8; 2], slips: &mut Slips) -> Result<Option<String>, String> {
+    pub(super) fn text(&self, key: &[u8; 2], warnings: &mut Warnings) -> Result<Option<String>, String> {
         let Some(value) = self.value(key) else { return Ok(None) };
         match String::from_utf8_lossy(value) {
             Cow::Borrowed(text) => Ok(Some(text.to_owned())),
             Cow::Owned(text) => {
-                slips.forgive("a value that is not UTF-8", || {
+                warnings.forgive("a value that is not UTF-8", || {
                     format!("{}: it is not UTF-8", printable(key))
                 })?;
                 Ok(Some(text))
@@ -139,35 +139,35 @@ impl<'a> Line<'a> {
         &self,
         key: &'static str,
         what: &str,
-        slips: &mut Slips,
+        warnings: &mut Warnings,
         good: impl Fn(&str) -> bool,
     ) -> Result<Option<String>, String> {
         let Some(key_bytes) = key.as_bytes().first_chunk::<2>() else { return Ok(None) };
-        let value = self.text(key_bytes, slips)?;
+        let value = self.text(key_bytes, warnings)?;
         match value.as_deref().filter(|value| !good(value)) {
             Some(wrong) => {
-                slips.forgive(key, || refused(key, wrong, what))?;
+                warnings.forgive(key, || refused(key, wrong, what))?;
                 Ok(None)
             }
             None => Ok(value),
         }
     }
 
-    fn missing(&self, key: &'static str, slips: &mut Slips) -> Result<(), String> {
-        slips.forgive(key, || format!("{} has no {key}", self.kind.code()))
+    fn missing(&self, key: &'static str, warnings: &mut Warnings) -> Result<(), String> {
+        warnings.forgive(key, || format!("{} has no {key}", self.kind.code()))
     }
 
     /// Checks the fields of an `@HD` line.
-    pub(super) fn check_file(&self, slips: &mut Slips) -> Result<(), String> {
+    pub(super) fn check_file(&self, warnings: &mut Warnings) -> Result<(), String> {
         if self.value(b"VN").is_none() {
-            self.missing("VN", slips)?;
+            self.missing("VN", warnings)?;
         }
-        self.good("VN", "a version", slips, is_version)?;
+        self.good("VN", "a version", warnings, is_version)?;
         // `sorted` is not in the specification; old sorters wrote it. The order is looked at, not believed.
         const ORDERS: [&str; 5] = ["unknown", "unsorted", "queryname", "coordinate", "sorted"];
-        self.good("SO", "a sort order", slips, |value| ORDERS.contains(&value))?;
-        self.good("GO", "a grouping", slips, |value| ["none", "query", "reference"].contains(&value))?;
-        self.good("SS", "a sub-sorting order", slips, is_sub_sorting)?;
+        self.good("SO", "a sort order", warnings, |value| ORDERS.contains(&value))?;
+        self.good("GO", "a grouping", warnings, |value| ["none", "query", "reference"].contains(&value))?;
+        self.good("SS", "a sub-sorting order", warnings, is_sub_sorting)?;
         Ok(())
     }
 
@@ -179,9 +179,9 @@ impl<'a> Line<'a> {
     }
 
     /// Reads an `@SQ` line; `None` if it names no contig.
-    pub(super) fn contig(&self, names: Names, slips: &mut Slips) -> Result<Option<ContigLine>, String> {
+    pub(super) fn contig(&self, names: Names, warnings: &mut Warnings) -> Result<Option<ContigLine>, String> {
         let Some(name) = self.value(b"SN") else {
-            self.missing("SN", slips)?;
+            self.missing("SN", warnings)?;
             return Ok(None);
         };
         // Records refer to the contig by this name, so that it cannot be repaired.
@@ -191,24 +191,24 @@ impl<'a> Line<'a> {
             Names::Plain => is_contig_name(&name),
         };
         if !is_name {
-            slips.forgive("SN", || refused("SN", &name, "a name of a reference sequence"))?;
+            warnings.forgive("SN", || refused("SN", &name, "a name of a reference sequence"))?;
         }
         if self.value(b"LN").is_none() {
-            self.missing("LN", slips)?;
+            self.missing("LN", warnings)?;
         }
         let number = |value: &str| value.parse().ok().filter(|length| (1..=i64::MAX as u64).contains(length));
-        let length = self.good("LN", "a length", slips, |value| number(value).is_some())?;
-        let md5 = self.text(b"M5", slips)?;
+        let length = self.good("LN", "a length", warnings, |value| number(value).is_some())?;
+        let md5 = self.text(b"M5", warnings)?;
         let is_md5 =
             |value: &&String| value.len() == 32 && value.bytes().all(|byte| byte.is_ascii_hexdigit());
         let what = "an MD5 in 32 lower-case hexadecimal digits";
-        self.good("M5", what, slips, |value| {
+        self.good("M5", what, warnings, |value| {
             value.len() == 32 && value.bytes().all(|byte| matches!(byte, b'0'..=b'9' | b'a'..=b'f'))
         })?;
-        self.good("TP", "`linear` or `circular`", slips, |value| ["linear", "circular"].contains(&value))?;
-        self.good("AH", "a locus", slips, is_locus)?;
+        self.good("TP", "`linear` or `circular`", warnings, |value| ["linear", "circular"].contains(&value))?;
+        self.good("AH", "a locus", warnings, is_locus)?;
         let names =
-            self.good("AN", "a list of names", slips, |value| value.split(',').all(is_contig_name))?;
+            self.good("AN", "a list of names", warnings, |value| value.split(',').all(is_contig_name))?;
         let names = names.iter().flat_map(|names| names.split(',')).map(str::to_owned).collect();
         Ok(Some(ContigLine {
             name,
@@ -219,15 +219,15 @@ impl<'a> Line<'a> {
     }
 
     /// Checks the fields of an `@RG` line, apart from `ID`.
-    pub(super) fn check_read_group(&self, slips: &mut Slips) -> Result<(), String> {
-        self.good("PI", "an insert size", slips, |value| {
+    pub(super) fn check_read_group(&self, warnings: &mut Warnings) -> Result<(), String> {
+        self.good("PI", "an insert size", warnings, |value| {
             value.parse::<f64>().is_ok_and(f64::is_finite) && !value.contains('.')
         })?;
-        self.good("DT", "a date", slips, is_date)?;
+        self.good("DT", "a date", warnings, is_date)?;
         // Nothing depends on the platform, and each version of the specification adds some: only a strict
         // reader checks it.
-        if slips.is_strict() {
-            self.good("PL", "a platform", slips, is_platform)?;
+        if warnings.is_strict() {
+            self.good("PL", "a platform", warnings, is_platform)?;
         }
         Ok(())
     }

@@ -102,8 +102,8 @@ impl AlignmentHeader<'_> {
     /// Returns the text, which has each line once, and the renames of each source: of different `@RG` or `@PG` lines
     /// with one ID, the later get `-2`, `-3` and so on.
     pub fn merge(&self) -> (Vec<u8>, Vec<Renames>) {
-        let texts: Vec<_> = self.sources.iter().map(|header| String::from_utf8_lossy(header)).collect();
-        let mut out = self.dictionary(texts.iter().flat_map(|text| text.lines()));
+        let strings: Vec<_> = self.sources.iter().map(|header| String::from_utf8_lossy(header)).collect();
+        let mut out = self.dictionary(strings.iter().flat_map(|text| text.lines()));
         // A group that is chosen by its ID has the ID that it would have beside all others.
         let is_foreign = |line: &str, by_id: bool| {
             line.starts_with("@RG")
@@ -112,12 +112,12 @@ impl AlignmentHeader<'_> {
         let is_taken = |line: &&str| {
             !(line.starts_with("@HD\t") || line.starts_with("@SQ\t") || is_foreign(line, false))
         };
-        let all = texts.iter().flat_map(|text| text.lines());
+        let all = strings.iter().flat_map(|text| text.lines());
         let mut ids: HashSet<(&str, String)> =
             all.map(|line| (kind(line), field(line, "ID:").to_owned())).collect();
         let (mut defined, mut written) = (HashMap::new(), HashSet::new());
         let (mut all_renames, mut program) = (Vec::new(), String::new());
-        for text in &texts {
+        for text in &strings {
             let (mut renames, mut own) = (Renames::default(), HashSet::new());
             // Of the lines of one source with one ID, the first counts.
             let lines = text.lines().filter(is_taken);
@@ -215,7 +215,7 @@ mod tests {
     const FIRST: &str = "@HD|VN:1.5|SO:queryname\n@SQ|SN:a|LN:9|M5:x\n@RG|ID:1|SM:s\n@PG|ID:bwa\n@CO|x\n";
 
     #[test]
-    fn every_line_stands_once() {
+    fn every_line_appears_once() {
         let second = "@SQ|SN:b|LN:9\n@SQ|SN:a|LN:9\n@RG|ID:2|SM:t\n@PG|ID:bwa\n@PG|ID:genomdb|PP:bwa\n";
         let version = env!("CARGO_PKG_VERSION");
         let expected = format!(

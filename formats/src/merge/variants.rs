@@ -11,7 +11,7 @@ use genomdb_genome::{
     variant::{Section, ValueKind, VariantField},
 };
 
-use crate::{plink::family::with_names, set_aside::readable};
+use crate::{plink::family::with_names, rejected::readable};
 
 const COLUMNS: &str = "#CHROM\tPOS\tID\tREF\tALT\tQUAL\tFILTER\tINFO";
 /// The types, each after those whose values it can hold.
@@ -131,7 +131,7 @@ fn definition(line: &str) -> Option<(&str, &str)> {
     Some((kind, value(line, "ID")?))
 }
 
-/// Returns the value of a key, such as `Type`, that stands before the description.
+/// Returns the value of a key, such as `Type`, that appears before the description.
 fn value<'a>(line: &'a str, key: &str) -> Option<&'a str> {
     let mut parts = line.split_once('<')?.1.split([',', '>']);
     parts.find_map(|part| part.trim_start().strip_prefix(key)?.strip_prefix('='))

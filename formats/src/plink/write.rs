@@ -9,7 +9,7 @@ use genomdb_genome::variant::Calls;
 use genomdb_genome::{notes::Note, variant::GenotypeClass};
 
 use super::{MARK, family::UNKNOWN};
-use crate::set_aside::readable;
+use crate::rejected::readable;
 
 /// Converts the text of a VCF, in pieces of any length.
 ///
@@ -131,15 +131,15 @@ impl PlinkEncoder {
             return Ok(());
         }
         let cannot = |what: &str| {
-            let place = Vec::from_iter(line.split(|byte| *byte == b'\t').take(2).map(readable)).join(":");
-            refused(format!("{place}: PLINK cannot hold {what}"))
+            let locus = Vec::from_iter(line.split(|byte| *byte == b'\t').take(2).map(readable)).join(":");
+            refused(format!("{locus}: PLINK cannot hold {what}"))
         };
         let packed = crate::packed_line::split(line, self.samples);
         let format = self.set_variant(packed.map_or(line, |(site, _)| site)).map_err(|what| cannot(&what))?;
         bim.write_all(&self.variant)?;
-        let place = format.split(|byte| *byte == b':').position(|field| field == b"GT");
-        if let Some((_, letters)) = packed {
-            put_packed(&letters.bytes(), &mut self.codes).map_err(|what| cannot(&what))?;
+        let index = format.split(|byte| *byte == b':').position(|field| field == b"GT");
+        if let Some((_, genotypes)) = packed {
+            put_packed(&genotypes.bytes(), &mut self.codes).map_err(|what| cannot(&what))?;
             return bed.write_all(&self.codes);
         }
         self.codes.clear();
@@ -147,7 +147,7 @@ impl PlinkEncoder {
         let calls = line
             .splitn(10, |byte| *byte == b'\t')
             .nth(9)
-            .filter(|calls| place == Some(0) && calls.len() + 1 == 4 * self.samples);
+            .filter(|calls| index == Some(0) && calls.len() + 1 == 4 * self.samples);
         if calls
             .is_some_and(|calls| put_diploid(line.split_at(line.len() - calls.len() - 1).1, &mut self.codes))
         {
@@ -156,8 +156,8 @@ impl PlinkEncoder {
         for sample in 0..self.samples {
             let genotype = columns
                 .next()
-                .zip(place)
-                .and_then(|(call, place)| call.split(|byte| *byte == b':').nth(place));
+                .zip(index)
+                .and_then(|(call, index)| call.split(|byte| *byte == b':').nth(index));
             let code = code(genotype.unwrap_or(b".")).map_err(|what| cannot(&what))?;
             self.codes.get_mut(sample / 4).into_iter().for_each(|byte| *byte |= code << (sample % 4 * 2));
         }

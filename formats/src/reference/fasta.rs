@@ -12,7 +12,7 @@ use std::{
 };
 
 use super::{
-    index::{FastaIndex, Place},
+    index::{FaiRecord, FastaIndex},
     sequence::{Cache, Sequence},
 };
 use crate::{
@@ -108,7 +108,7 @@ pub(super) struct Fasta {
 }
 
 impl Fasta {
-    /// Opens a FASTA file. Its index (`.fai`) is used where it lies beside it; else the file is read once to
+    /// Opens a FASTA file. Its index (`.fai`) is used where it is next to it; else the file is read once to
     /// make one in memory.
     pub(super) fn open(path: &Path, cache: &Arc<Cache>) -> Result<Self, String> {
         let named = |error: &dyn fmt::Display| format!("`{}`: {error}", path.display());
@@ -126,11 +126,11 @@ impl Fasta {
             }
         };
         let file = Arc::new(SequenceFile { path: path.to_owned(), text: Mutex::new(text) });
-        let sequence = |(name, place): (Vec<u8>, Place)| {
-            let sequence = Sequence::new(&name, file.clone(), place, cache.clone());
+        let sequence = |(name, record): (Vec<u8>, FaiRecord)| {
+            let sequence = Sequence::new(&name, file.clone(), record, cache.clone());
             (name, Arc::new(sequence))
         };
-        Ok(Self { path: path.to_owned(), by_name: index.into_places().map(sequence).collect() })
+        Ok(Self { path: path.to_owned(), by_name: index.into_entries().map(sequence).collect() })
     }
 
     pub(super) fn by_name(&self, name: &str) -> Option<Arc<Sequence>> {
@@ -150,7 +150,7 @@ impl Fasta {
 pub struct FastaFile(Fasta);
 
 impl FastaFile {
-    /// Opens a file, plain or BGZF. Its index (`.fai`) is used where it lies beside it; else the file is read once.
+    /// Opens a file, plain or BGZF. Its index (`.fai`) is used where it is next to it; else the file is read once.
     ///
     /// # Errors
     ///
@@ -169,15 +169,15 @@ impl FastaFile {
         aliases.next().filter(|_| aliases.next().is_none())
     }
 
-    /// Returns the letters of a sequence in a stretch, as far as it goes.
+    /// Returns the bases of a sequence in an interval, as far as it goes.
     ///
     /// # Errors
     ///
     /// If there is no such sequence, the file cannot be read, or its index does not fit.
-    pub fn letters(&self, name: &str, bases: Range<u64>) -> Result<String, String> {
+    pub fn bases(&self, name: &str, bases: Range<u64>) -> Result<String, String> {
         let sequence = self.named(name).and_then(|name| self.0.by_name(name));
         let sequence = sequence.ok_or_else(|| format!("there is no sequence `{name}`"))?;
-        sequence.letters(bases).map(|letters| String::from_utf8_lossy(&letters).into_owned())
+        sequence.bases_verbatim(bases).map(|characters| String::from_utf8_lossy(&characters).into_owned())
     }
 }
 
@@ -193,5 +193,5 @@ pub(super) fn open_bare(path: &Path, cache: &Arc<Cache>) -> Result<Option<Arc<Se
     };
     let length = text.seek(SeekFrom::End(0)).map_err(named)?;
     let file = Arc::new(SequenceFile { path: path.to_owned(), text: Mutex::new(text) });
-    Ok(Some(Arc::new(Sequence::new(b"", file, Place::of_one_line(length), cache.clone()))))
+    Ok(Some(Arc::new(Sequence::new(b"", file, FaiRecord::single_line(length), cache.clone()))))
 }

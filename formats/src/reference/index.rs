@@ -1,4 +1,4 @@
-//! The places of the sequences in a FASTA file, from its `.fai` or from one pass over the file.
+//! The locations of the sequences in a FASTA file, from its `.fai` or from one pass over the file.
 
 use std::{
     io::{self, BufRead, Write as _},
@@ -7,13 +7,13 @@ use std::{
 
 use crate::text;
 
-/// The names and places of the sequences, in the order of the file.
+/// The names and locations of the sequences, in the order of the file.
 #[derive(Debug, Default)]
-pub(super) struct FastaIndex(Vec<(Vec<u8>, Place)>);
+pub(super) struct FastaIndex(Vec<(Vec<u8>, FaiRecord)>);
 
-/// The place of one sequence.
+/// The location of one sequence: a line of a `.fai`.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
-pub(super) struct Place {
+pub(super) struct FaiRecord {
     /// Bases.
     pub(super) length: u64,
     /// Byte of the first base.
@@ -26,9 +26,9 @@ pub(super) struct Place {
     pub(super) irregular: bool,
 }
 
-impl Place {
-    /// Returns the place of a sequence in a file that is one line of bases.
-    pub(super) fn of_one_line(length: u64) -> Self {
+impl FaiRecord {
+    /// Returns the location of a sequence in a file that is one line of bases.
+    pub(super) fn single_line(length: u64) -> Self {
         let line = length.max(1);
         Self { length, offset: 0, line_bases: line, line_bytes: line, irregular: false }
     }
@@ -47,8 +47,8 @@ impl Place {
 }
 
 impl FastaIndex {
-    /// Returns the names and places. The first sequence of a name comes last, so that a map keeps it.
-    pub(super) fn into_places(self) -> impl Iterator<Item = (Vec<u8>, Place)> {
+    /// Returns the names and locations. The first sequence of a name comes last, so that a map keeps it.
+    pub(super) fn into_entries(self) -> impl Iterator<Item = (Vec<u8>, FaiRecord)> {
         self.0.into_iter().rev()
     }
 
@@ -61,8 +61,8 @@ impl FastaIndex {
             if line.is_empty() {
                 continue;
             }
-            let (name, place) = parse_line(line).ok_or_else(|| format!("line {number} is malformed"))?;
-            index.0.push((name.to_vec(), place));
+            let (name, record) = parse_line(line).ok_or_else(|| format!("line {number} is malformed"))?;
+            index.0.push((name.to_vec(), record));
         }
         Ok(index)
     }
@@ -82,16 +82,16 @@ impl FastaIndex {
     }
 }
 
-fn parse_line(line: &[u8]) -> Option<(&[u8], Place)> {
+fn parse_line(line: &[u8]) -> Option<(&[u8], FaiRecord)> {
     let mut fields = line.split(|&byte| byte == b'\t');
     let name = fields.next()?;
     let mut number = || std::str::from_utf8(fields.next()?).ok()?.parse::<u64>().ok();
     let (length, offset, line_bases, line_bytes) = (number()?, number()?, number()?, number()?);
     let sound = line_bytes >= line_bases && (line_bases > 0 || length == 0);
-    sound.then_some((name, Place { length, offset, line_bases, line_bytes, irregular: false }))
+    sound.then_some((name, FaiRecord { length, offset, line_bases, line_bytes, irregular: false }))
 }
 
-/// A pass over the text of a FASTA, which finds the places of its sequences.
+/// A pass over the text of a FASTA, which finds the locations of its sequences.
 #[derive(Debug, Default)]
 pub struct FastaScan {
     index: FastaIndex,
@@ -103,7 +103,7 @@ pub struct FastaScan {
     name_ended: bool,
     line_bytes: u64,
     last_byte: u8,
-    sequence: Option<(Vec<u8>, Place)>,
+    sequence: Option<(Vec<u8>, FaiRecord)>,
     /// Whether a line was shorter than the first: it must be the last.
     short_line: bool,
 }
@@ -137,7 +137,7 @@ impl FastaScan {
     /// With the reason for which the file cannot have one.
     pub fn into_fai(self) -> Result<Vec<u8>, &'static str> {
         let mut out = Vec::new();
-        for (name, Place { length, offset, line_bases, line_bytes, irregular }) in self.end().0 {
+        for (name, FaiRecord { length, offset, line_bases, line_bytes, irregular }) in self.end().0 {
             if irregular {
                 return Err("the lines of a sequence differ in length");
             }
@@ -177,19 +177,20 @@ impl FastaScan {
         self.line_bytes = 0;
         if std::mem::take(&mut self.is_header) {
             self.end_sequence();
-            self.sequence = Some((self.name.clone(), Place { offset: self.offset, ..Place::default() }));
+            self.sequence =
+                Some((self.name.clone(), FaiRecord { offset: self.offset, ..FaiRecord::default() }));
             return;
         }
-        let Some((_, place)) = &mut self.sequence else { return };
-        if bases > 0 && self.short_line || place.line_bases > 0 && bases > place.line_bases {
-            place.irregular = true;
+        let Some((_, record)) = &mut self.sequence else { return };
+        if bases > 0 && self.short_line || record.line_bases > 0 && bases > record.line_bases {
+            record.irregular = true;
         }
-        if place.line_bases == 0 && bases > 0 {
-            (place.line_bases, place.line_bytes) = (bases, bytes);
-        } else if bases < place.line_bases || bytes != place.line_bytes {
+        if record.line_bases == 0 && bases > 0 {
+            (record.line_bases, record.line_bytes) = (bases, bytes);
+        } else if bases < record.line_bases || bytes != record.line_bytes {
             self.short_line = true;
         }
-        place.length += bases;
+        record.length += bases;
     }
 
     fn end_sequence(&mut self) {
@@ -209,11 +210,11 @@ mod tests {
         let text = b">a first\nACGT\nACGT\nAC\n>b\r\nAC\r\nAC\r\n\r\n>c\nACG\nA\nACG\n>d\n>e\nAC";
         for capacity in [1, 3, 1000] {
             let reader = io::BufReader::with_capacity(capacity, &text[..]);
-            let index: HashMap<_, _> = FastaIndex::scan(reader, 0).unwrap().into_places().collect();
+            let index: HashMap<_, _> = FastaIndex::scan(reader, 0).unwrap().into_entries().collect();
             let expected = [("a", 10, 9, 4, 5, false), ("b", 4, 26, 2, 4, false), ("c", 7, 39, 3, 4, true)];
             for (name, length, offset, line_bases, line_bytes, irregular) in expected {
-                let place = Place { length, offset, line_bases, line_bytes, irregular };
-                assert_eq!(index.get(name.as_bytes()), Some(&place), "{name}");
+                let record = FaiRecord { length, offset, line_bases, line_bytes, irregular };
+                assert_eq!(index.get(name.as_bytes()), Some(&record), "{name}");
             }
             assert_eq!(index[&b"d"[..]].length, 0);
             assert_eq!(index[&b"e"[..]].bytes(0..2), Some((text.len() as u64 - 2, text.len() as u64)));

@@ -16,10 +16,10 @@ pub trait KnownSequences: fmt::Debug + Send + Sync {
 
 /// A sequence of a program.
 pub trait KnownSequence: fmt::Debug + Send + Sync {
-    /// Returns the number of letters.
+    /// Returns the number of bases.
     fn length(&self) -> u64;
 
-    /// Returns some letters, counted from 0.
+    /// Returns some bases, counted from 0.
     ///
     /// # Errors
     ///

@@ -2,12 +2,12 @@
 
 use std::{collections::HashMap, path::PathBuf};
 
-/// The place that a header names for a sequence.
+/// The location that a header names for a sequence.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub(super) enum Location {
     /// A file of this machine.
     File(PathBuf),
-    /// A place that is not searched, with the reason.
+    /// A location that is not searched, with the reason.
     Elsewhere(String),
 }
 

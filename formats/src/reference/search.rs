@@ -3,36 +3,36 @@
 
 use std::path::PathBuf;
 
-/// The places of files that are named for the MD5 of the one sequence in them.
+/// The locations of files that are named for the MD5 of the one sequence in them.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub(crate) struct SearchPath {
     /// Paths in which `%s` stands for the MD5 and `%2s` for its next two digits; the digits left over are the
     /// file's name.
     templates: Vec<String>,
-    /// Servers that `REF_PATH` names; they are never asked.
+    /// Servers that `REF_PATH` names; they are never queried.
     servers: Vec<String>,
 }
 
 impl SearchPath {
     /// Reads the variables of the environment.
-    pub(crate) fn of_environment() -> Self {
-        Self::of(&|name| std::env::var(name).ok())
+    pub(crate) fn from_environment() -> Self {
+        Self::from_variables(&|name| std::env::var(name).ok())
     }
 
-    pub(super) fn of(variable: &dyn Fn(&str) -> Option<String>) -> Self {
+    pub(super) fn from_variables(variable: &dyn Fn(&str) -> Option<String>) -> Self {
         let variable = |name: &str| variable(name).filter(|value| !value.is_empty());
         let cache = variable("REF_CACHE").or_else(|| {
-            // The folder in which samtools keeps fetched sequences by default.
-            let folder = variable("XDG_CACHE_HOME").or_else(|| Some(variable("HOME")? + "/.cache"))?;
-            Some(folder + "/hts-ref/%2s/%2s/%s")
+            // The directory in which samtools keeps fetched sequences by default.
+            let directory = variable("XDG_CACHE_HOME").or_else(|| Some(variable("HOME")? + "/.cache"))?;
+            Some(directory + "/hts-ref/%2s/%2s/%s")
         });
         let mut search = Self { templates: Vec::from_iter(cache), servers: Vec::new() };
         for element in elements(&variable("REF_PATH").unwrap_or_default()) {
-            let place = element.strip_prefix('|').unwrap_or(&element);
-            let place = place.strip_prefix("URL=").unwrap_or(place);
-            let place = place.strip_prefix("file://").unwrap_or(place);
-            let list = if place.contains("://") { &mut search.servers } else { &mut search.templates };
-            list.push(place.to_owned());
+            let location = element.strip_prefix('|').unwrap_or(&element);
+            let location = location.strip_prefix("URL=").unwrap_or(location);
+            let location = location.strip_prefix("file://").unwrap_or(location);
+            let list = if location.contains("://") { &mut search.servers } else { &mut search.templates };
+            list.push(location.to_owned());
         }
         search
     }
@@ -44,10 +44,10 @@ impl SearchPath {
 
     /// Describes the search, for the message about a sequence that was not found.
     pub(super) fn describe(&self) -> String {
-        let places: Vec<_> = self.templates.iter().map(|template| format!("`{template}`")).collect();
-        let mut text = match places.is_empty() {
+        let locations: Vec<_> = self.templates.iter().map(|template| format!("`{template}`")).collect();
+        let mut text = match locations.is_empty() {
             true => "REF_PATH and REF_CACHE name no directory".to_owned(),
-            false => format!("no file is named for its M5 in {} (REF_PATH, REF_CACHE)", places.join(", ")),
+            false => format!("no file is named for its M5 in {} (REF_PATH, REF_CACHE)", locations.join(", ")),
         };
         for server in &self.servers {
             text += &format!("; `{server}` in REF_PATH is not fetched, because only local files are read");
@@ -94,8 +94,8 @@ fn expand(template: &str, md5: &str) -> String {
     while let Some((before, after)) = rest.split_once('%') {
         path += before;
         let count = after.len() - after.trim_start_matches(|next: char| next.is_ascii_digit()).len();
-        let (number, behind) = after.split_at_checked(count).unwrap_or_default();
-        let Some(behind) = behind.strip_prefix('s') else {
+        let (number, following) = after.split_at_checked(count).unwrap_or_default();
+        let Some(following) = following.strip_prefix('s') else {
             path.push('%');
             rest = after;
             continue;
@@ -103,7 +103,7 @@ fn expand(template: &str, md5: &str) -> String {
         let count = number.parse().ok().filter(|&count| 0 < count && count < digits.len());
         let (taken, left) = digits.split_at_checked(count.unwrap_or(digits.len())).unwrap_or((digits, ""));
         path += taken;
-        (digits, rest) = (left, behind);
+        (digits, rest) = (left, following);
     }
     path += rest;
     if !digits.is_empty() {
@@ -120,7 +120,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn templates_and_folders() {
+    fn templates_and_directories() {
         for (template, expected) in [
             ("/refs/%2s/%2s/%s", "/refs/01/23/456789"),
             ("/refs/%2s/%2s", "/refs/01/23/456789"),
@@ -137,7 +137,7 @@ mod tests {
     #[test]
     fn a_search_path_as_samtools_reads_it() {
         let search = |path: &str, cache: &str, home: &str| {
-            SearchPath::of(&|name| match name {
+            SearchPath::from_variables(&|name| match name {
                 "REF_PATH" => Some(path.to_owned()),
                 "REF_CACHE" => Some(cache.to_owned()),
                 "HOME" => Some(home.to_owned()),

@@ -11,7 +11,7 @@ use std::{
 
 use md5::{Digest, Md5};
 
-use super::{fasta::SequenceFile, index::Place, known::KnownSequence};
+use super::{fasta::SequenceFile, index::FaiRecord, known::KnownSequence};
 
 /// Bases in a chunk.
 pub(crate) const CHUNK_BASES: u64 = 1 << 18;
@@ -19,10 +19,10 @@ pub(crate) const CHUNK_BASES: u64 = 1 << 18;
 /// Chunks kept in memory: 32 MiB.
 const CHUNKS_MAX: usize = 128;
 
-/// The place of a sequence's letters.
+/// The location of a sequence's bases.
 #[derive(Debug)]
-enum Letters {
-    File(Arc<SequenceFile>, Place),
+enum Origin {
+    File(Arc<SequenceFile>, FaiRecord),
     Known(Arc<dyn KnownSequence>),
 }
 
@@ -31,8 +31,8 @@ enum Letters {
 pub(crate) struct Sequence {
     /// The name in the file; empty if the file holds one sequence without a name.
     name: String,
-    letters: Letters,
-    /// The MD5 of all bases, computed when it is first asked for.
+    origin: Origin,
+    /// The MD5 of all bases, computed when it is first needed.
     md5: OnceLock<Result<[u8; 16], String>>,
     cache: Arc<Cache>,
     /// Its number in the cache.
@@ -40,24 +40,24 @@ pub(crate) struct Sequence {
 }
 
 impl Sequence {
-    pub(super) fn new(name: &[u8], file: Arc<SequenceFile>, place: Place, cache: Arc<Cache>) -> Self {
-        Self::at(String::from_utf8_lossy(name).into_owned(), Letters::File(file, place), cache)
+    pub(super) fn new(name: &[u8], file: Arc<SequenceFile>, record: FaiRecord, cache: Arc<Cache>) -> Self {
+        Self::at(String::from_utf8_lossy(name).into_owned(), Origin::File(file, record), cache)
     }
 
-    pub(super) fn known(name: &str, letters: Arc<dyn KnownSequence>, cache: Arc<Cache>) -> Self {
-        Self::at(name.to_owned(), Letters::Known(letters), cache)
+    pub(super) fn known(name: &str, sequence: Arc<dyn KnownSequence>, cache: Arc<Cache>) -> Self {
+        Self::at(name.to_owned(), Origin::Known(sequence), cache)
     }
 
-    fn at(name: String, letters: Letters, cache: Arc<Cache>) -> Self {
+    fn at(name: String, origin: Origin, cache: Arc<Cache>) -> Self {
         let number = cache.new_number();
-        Self { name, letters, md5: OnceLock::new(), cache, number }
+        Self { name, origin, md5: OnceLock::new(), cache, number }
     }
 
     /// Returns the number of bases.
     pub(crate) fn length(&self) -> u64 {
-        match &self.letters {
-            Letters::File(_, place) => place.length,
-            Letters::Known(known) => known.length(),
+        match &self.origin {
+            Origin::File(_, record) => record.length,
+            Origin::Known(known) => known.length(),
         }
     }
 
@@ -66,7 +66,7 @@ impl Sequence {
         self.md5.get_or_init(|| self.md5_of(0..self.length())).clone()
     }
 
-    /// Returns the MD5 of some bases; what lies beyond the end does not count.
+    /// Returns the MD5 of some bases; what is beyond the end does not count.
     pub(crate) fn md5_of(&self, bases: Range<u64>) -> Result<[u8; 16], String> {
         let mut hasher = Md5::new();
         let (mut position, end) = (bases.start, bases.end.min(self.length()));
@@ -95,24 +95,24 @@ impl Sequence {
 
     fn read_chunk(&self, number: u64) -> Result<Vec<u8>, String> {
         let start = number.saturating_mul(CHUNK_BASES);
-        let mut bases = self.letters(start..start.saturating_add(CHUNK_BASES))?;
+        let mut bases = self.bases_verbatim(start..start.saturating_add(CHUNK_BASES))?;
         bases.make_ascii_uppercase();
         Ok(bases)
     }
 
-    /// Returns the letters of a stretch as they stand in the file, as far as the sequence goes.
-    pub(super) fn letters(&self, bases: Range<u64>) -> Result<Vec<u8>, String> {
+    /// Returns the bases of an interval as they appear in the file, as far as the sequence goes.
+    pub(super) fn bases_verbatim(&self, bases: Range<u64>) -> Result<Vec<u8>, String> {
         let end = bases.end.min(self.length());
         let start = bases.start.min(end);
-        let (file, place) = match &self.letters {
-            Letters::File(file, place) => (file, place),
-            Letters::Known(known) => return Ok(known.letters(start..end)?.into_bytes()),
+        let (file, record) = match &self.origin {
+            Origin::File(file, record) => (file, record),
+            Origin::Known(known) => return Ok(known.letters(start..end)?.into_bytes()),
         };
         let path = file.path.display();
-        if place.irregular {
+        if record.irregular {
             return Err(format!("the lines of `{}` in `{path}` differ in length", self.name));
         }
-        let (from, to) = place.bytes(start..end).ok_or("the FASTA index is out of bounds")?;
+        let (from, to) = record.bytes(start..end).ok_or("the FASTA index is out of bounds")?;
         let mut bytes = Vec::new();
         {
             let mut text = file.text.lock().unwrap_or_else(PoisonError::into_inner);

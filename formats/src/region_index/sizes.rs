@@ -1,7 +1,7 @@
 //! Checks the counts of a BAI, TBI or CSI against its bytes, before noodles allocates memory for them.
 
 /// Returns `None` unless the inflated index has all that it counts, and its bins hold positions of 63 bits; false if
-/// it is a CSI whose auxiliary data is not a tabix header, behind which noodles would read other counts.
+/// it is a CSI whose auxiliary data is not a tabix header, after which noodles would read other counts.
 pub(super) fn check(bytes: &[u8]) -> Option<bool> {
     let mut is_readable = true;
     let (magic, rest) = bytes.split_first_chunk::<4>()?;

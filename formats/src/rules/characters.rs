@@ -1,8 +1,8 @@
 //! How far a text keeps to a range of characters, eight bytes at a time.
 
-/// Returns how many bytes from the start lie in `low..=high`; both are ASCII.
+/// Returns how many bytes from the start are in `low..=high`; both are ASCII.
 ///
-/// Names and texts are short and many: a byte at a time was a tenth of the time of reading a BAM.
+/// Names and strings are short and many: a byte at a time was a tenth of the time of reading a BAM.
 #[inline]
 pub(super) fn prefix_within(bytes: &[u8], low: u8, high: u8) -> usize {
     debug_assert!(0 < low && low <= high && high < 0x7f);

@@ -4,7 +4,7 @@ use genomdb_genome::alignment::{Cigar, Record};
 
 use crate::{
     error::{Fault, printable},
-    slip::Slips,
+    warning::Warnings,
 };
 
 /// FLAG of a read that is not mapped.
@@ -20,7 +20,7 @@ const CONSUMES_REFERENCE: u32 = 0b1_1000_1101;
 
 /// Checks the CIGAR of a record against itself, SEQ and POS.
 #[inline]
-pub(super) fn check(record: &Record<'_>, slips: &mut Slips) -> Result<(), Fault> {
+pub(super) fn check(record: &Record<'_>, warnings: &mut Warnings) -> Result<(), Fault> {
     let fault = |reason| Err(Fault::new("CIGAR", reason));
     let (operations, rest) = record.cigar.as_bytes().as_chunks::<4>();
     if !rest.is_empty() {
@@ -39,7 +39,7 @@ pub(super) fn check(record: &Record<'_>, slips: &mut Slips) -> Result<(), Fault>
         clip_inside |= !clips.accept(code);
     }
     if clip_inside {
-        slips.forgive("CIGAR with a clip inside", || {
+        warnings.forgive("CIGAR with a clip inside", || {
             Fault::new("CIGAR", format!("a clip is inside `{}`", shown(record.cigar)))
         })?;
     }
@@ -49,7 +49,7 @@ pub(super) fn check(record: &Record<'_>, slips: &mut Slips) -> Result<(), Fault>
         if record.flag & UNMAPPED == 0 {
             return fault(reason());
         }
-        slips.forgive("CIGAR of an unmapped read", || Fault::new("CIGAR", reason()))?;
+        warnings.forgive("CIGAR of an unmapped read", || Fault::new("CIGAR", reason()))?;
     }
     if i64::try_from(spanned).ok().and_then(|span| record.start.max(0).checked_add(span)).is_none() {
         return fault(format!("spans {spanned} bases of the reference, beyond any position"));
@@ -57,7 +57,7 @@ pub(super) fn check(record: &Record<'_>, slips: &mut Slips) -> Result<(), Fault>
     Ok(())
 }
 
-/// The check of clips: H stands only outermost, S only there or next to H.
+/// The check of clips: H appears only outermost, S only there or next to H.
 #[derive(Clone, Copy, Default)]
 enum Clips {
     #[default]

@@ -5,18 +5,18 @@ use genomdb_genome::alignment::tag::value_width;
 use super::{characters::prefix_within, ends_a_field};
 use crate::{
     error::{Fault, printable},
-    slip::Slips,
+    warning::Warnings,
 };
 
 /// Checks the bytes of a record's optional fields.
-pub(super) fn check(bytes: &[u8], slips: &mut Slips) -> Result<(), Fault> {
+pub(super) fn check(bytes: &[u8], warnings: &mut Warnings) -> Result<(), Fault> {
     let mut rest = bytes;
     while let Some((&[first, second, kind], value)) = rest.split_first_chunk::<3>() {
         // The specification allows only a letter or digit as the second; htslib and its tests have more.
         if !first.is_ascii_alphabetic() || !second.is_ascii_graphic() {
-            check_odd_key([first, second], slips)?;
+            check_odd_key([first, second], warnings)?;
         }
-        // Most values are small numbers and printable texts.
+        // Most values are small numbers and printable strings.
         let plain = match kind {
             b'C' | b'c' => value.get(1..),
             b'Z' => value.get(prefix_within(value, b' ', b'~')..).and_then(|end| end.strip_prefix(&[0])),
@@ -26,12 +26,12 @@ pub(super) fn check(bytes: &[u8], slips: &mut Slips) -> Result<(), Fault> {
             rest = next;
             continue;
         }
-        let (length, slip) = value_length(kind, value).map_err(|reason| fault([first, second], reason))?;
+        let (length, warning) = value_length(kind, value).map_err(|reason| fault([first, second], reason))?;
         rest = value.get(length..).ok_or_else(|| fault([first, second], breaks_off()))?;
-        if let Some(slip) = slip {
+        if let Some(warning) = warning {
             let value = value.get(..length).unwrap_or_default();
-            slip.check(value).map_err(|reason| fault([first, second], reason))?;
-            slips.forgive(slip.kind(), || fault([first, second], slip.reason(value)))?;
+            warning.check(value).map_err(|reason| fault([first, second], reason))?;
+            warnings.forgive(warning.kind(), || fault([first, second], warning.reason(value)))?;
         }
     }
     match rest {
@@ -45,10 +45,10 @@ fn fault(key: [u8; 2], reason: String) -> Fault {
 }
 
 #[cold]
-fn check_odd_key(key: [u8; 2], slips: &mut Slips) -> Result<(), Fault> {
+fn check_odd_key(key: [u8; 2], warnings: &mut Warnings) -> Result<(), Fault> {
     let fault = || Fault::new("optional fields", format!("`{}` is not a key", printable(&key)));
     let is_written = key.iter().all(u8::is_ascii_graphic);
-    if is_written { slips.forgive("a key of an optional field", fault) } else { Err(fault()) }
+    if is_written { warnings.forgive("a key of an optional field", fault) } else { Err(fault()) }
 }
 
 /// Breaches of the specification in a value whose length is known.

@@ -121,7 +121,7 @@ mod tests {
     }
 
     #[test]
-    fn floats_read_as_the_specification_says_and_print_as_c_does() {
+    fn floats_read_as_specified_and_print_as_c_does() {
         for (text, expected) in [
             ("0", "0"),
             ("-0", "-0"),

@@ -12,7 +12,7 @@ use crate::{
     Header,
     error::{Fault, printable},
     long_cigar, rules,
-    slip::Slips,
+    warning::Warnings,
 };
 
 /// The mandatory fields of a line.
@@ -85,12 +85,12 @@ pub(crate) struct Parser {
 
 impl Parser {
     /// Reads a line and appends its record.
-    pub(super) fn push(
+    pub(crate) fn push(
         &mut self,
         line: &[u8],
         header: &Header,
         records: &mut Records,
-        slips: &mut Slips,
+        warnings: &mut Warnings,
     ) -> Result<(), Fault> {
         let mut rest = line;
         let mut fields: [&[u8]; 11] = [&[]; 11];
@@ -109,10 +109,10 @@ impl Parser {
                 if field.is_empty() {
                     return Err(empty());
                 }
-                slips.forgive("an empty field", empty)?;
+                warnings.forgive("an empty field", empty)?;
             }
         }
-        self.push_fields(fields, rest, header, records, slips)
+        self.push_fields(fields, rest, header, records, warnings)
     }
 
     fn push_fields(
@@ -121,30 +121,30 @@ impl Parser {
         tags: &[u8],
         header: &Header,
         records: &mut Records,
-        slips: &mut Slips,
+        warnings: &mut Warnings,
     ) -> Result<(), Fault> {
-        let flag = parse_flag(flag, slips)?;
-        let contig = self.contig("RNAME", contig, header, slips)?;
+        let flag = parse_flag(flag, warnings)?;
+        let contig = self.contig("RNAME", contig, header, warnings)?;
         let start = parse_position("POS", position)?;
-        let (flag, contig) = placed(flag, contig, start, cigar != b"*", slips);
+        let (flag, contig) = unmapped_if_unplaced(flag, contig, start, cigar != b"*", warnings);
         parse_cigar(cigar, &mut self.cigar)?;
-        let mate_contig = if mate == b"=" { contig } else { self.contig("RNEXT", mate, header, slips)? };
+        let mate_contig = if mate == b"=" { contig } else { self.contig("RNEXT", mate, header, warnings)? };
         let mate_start = parse_position("PNEXT", mate_position)?;
-        let has_place = mate_start >= 0 || mate_contig.is_none();
-        if !has_place {
-            slips.note("a mate without a position", || {
+        let has_position = mate_start >= 0 || mate_contig.is_none();
+        if !has_position {
+            warnings.note("a mate without a position", || {
                 "PNEXT: it is 0 for a mate on a contig, which counts as none".to_owned()
             });
         }
-        let mate_contig = mate_contig.filter(|_| has_place);
-        let base_count = self.parse_bases(bases, slips)?;
+        let mate_contig = mate_contig.filter(|_| has_position);
+        let base_count = self.parse_bases(bases, warnings)?;
         self.parse_scores(scores, base_count)?;
-        self.parse_tags(tags, slips)?;
+        self.parse_tags(tags, warnings)?;
         let mut record = Record {
             flag,
             contig,
             start,
-            mapping_quality: parse_mapping_quality(mapq, slips)?,
+            mapping_quality: parse_mapping_quality(mapq, warnings)?,
             mate_contig,
             mate_start,
             template_length: number::signed(tlen).ok_or_else(|| not("TLEN", tlen, "a number"))?,
@@ -160,7 +160,7 @@ impl Parser {
             record.cigar = long.cigar;
             record.tags = &self.other_tags;
         }
-        rules::check(&record, &header.contigs, slips)?;
+        rules::check(&record, &header.contigs, warnings)?;
         records.push(&record);
         Ok(())
     }
@@ -174,11 +174,11 @@ impl Parser {
         header: &Header,
         records: &mut Records,
     ) -> Result<(), Fault> {
-        let slips = &mut Slips::new(false);
-        let contig = self.contig("RNAME", contig, header, slips)?;
-        let mate_contig = if mate == b"=" { contig } else { self.contig("RNEXT", mate, header, slips)? };
+        let warnings = &mut Warnings::new(false);
+        let contig = self.contig("RNAME", contig, header, warnings)?;
+        let mate_contig = if mate == b"=" { contig } else { self.contig("RNEXT", mate, header, warnings)? };
         parse_cigar(cigar, &mut self.cigar)?;
-        let base_count = self.parse_bases(bases, slips)?;
+        let base_count = self.parse_bases(bases, warnings)?;
         self.parse_scores(scores, base_count)?;
         let record = Record {
             flag,
@@ -195,7 +195,7 @@ impl Parser {
             quality_scores: &self.scores,
             tags,
         };
-        rules::check(&record, &header.contigs, slips)?;
+        rules::check(&record, &header.contigs, warnings)?;
         records.push(&record);
         Ok(())
     }
@@ -210,14 +210,14 @@ impl Parser {
         header: &Header,
         records: &mut Records,
     ) -> Result<(), Fault> {
-        let slips = &mut Slips::new(false);
-        let contig = self.contig("RNAME", contig, header, slips)?;
-        let mate_contig = if mate == b"=" { contig } else { self.contig("RNEXT", mate, header, slips)? };
+        let warnings = &mut Warnings::new(false);
+        let contig = self.contig("RNAME", contig, header, warnings)?;
+        let mate_contig = if mate == b"=" { contig } else { self.contig("RNEXT", mate, header, warnings)? };
         let record =
             Record { flag, contig, start, mapping_quality, mate_contig, mate_start, template_length, ..long };
         let unchecked =
             Record { name: &[], quality_scores: &[], tags: new_tags.unwrap_or_default(), ..record };
-        rules::check(&unchecked, &header.contigs, slips)?;
+        rules::check(&unchecked, &header.contigs, warnings)?;
         records.push(&Record { tags: new_tags.unwrap_or(long.tags), ..record });
         Ok(())
     }
@@ -227,7 +227,7 @@ impl Parser {
         field: &'static str,
         name: &[u8],
         header: &Header,
-        slips: &mut Slips,
+        warnings: &mut Warnings,
     ) -> Result<Option<ContigId>, Fault> {
         if name == b"*" {
             return Ok(None);
@@ -235,7 +235,7 @@ impl Parser {
         if self.last_contig.is_none() || self.last_name != name {
             let id = std::str::from_utf8(name).ok().and_then(|name| header.contigs.id(name));
             if id.is_none() {
-                return self.contig_by_other_name(field, name, header, slips).map(Some);
+                return self.contig_by_other_name(field, name, header, warnings).map(Some);
             }
             self.last_contig = id;
             self.last_name.clear();
@@ -250,21 +250,21 @@ impl Parser {
         field: &'static str,
         name: &[u8],
         header: &Header,
-        slips: &mut Slips,
+        warnings: &mut Warnings,
     ) -> Result<ContigId, Fault> {
         let names = self.other_names.get_or_insert_with(|| header.other_names());
         let Some(&id) = names.get(name) else {
             let reason = format!("the header has no contig `{}`", printable(name));
             return Err(Fault::new(field, reason));
         };
-        slips.forgive("another name of a contig", || {
+        warnings.forgive("another name of a contig", || {
             let contig = header.contigs.get(id).map_or("", |contig| &contig.name);
             Fault::new(field, format!("`{}` is an alias (AN) of `{contig}`", printable(name)))
         })?;
         Ok(id)
     }
 
-    fn parse_bases(&mut self, text: &[u8], slips: &mut Slips) -> Result<u32, Fault> {
+    fn parse_bases(&mut self, text: &[u8], warnings: &mut Warnings) -> Result<u32, Fault> {
         self.bases.clear();
         if text == b"*" {
             return Ok(0);
@@ -283,16 +283,16 @@ impl Parser {
             self.bases.push(code(letter) << 4);
         }
         if seen > 15 {
-            self.parse_odd_bases(text, slips)?;
+            self.parse_odd_bases(text, warnings)?;
         }
         Ok(count)
     }
 
     /// Reads bases again of which some are no letters.
     #[cold]
-    fn parse_odd_bases(&mut self, text: &[u8], slips: &mut Slips) -> Result<(), Fault> {
+    fn parse_odd_bases(&mut self, text: &[u8], warnings: &mut Warnings) -> Result<(), Fault> {
         let code = |letter: u8| BASE_CODES.get(usize::from(letter)).copied().unwrap_or(NO_BASE) & 15;
-        slips.forgive("SEQ", || {
+        warnings.forgive("SEQ", || {
             let is_odd = |letter: &&u8| !letter.is_ascii_alphabetic() && !b"=.".contains(letter);
             let letter = text.iter().find(is_odd).copied().unwrap_or(b' ');
             let base = if code(letter) == 15 { "N" } else { "a base" };
@@ -327,7 +327,7 @@ impl Parser {
         Ok(())
     }
 
-    fn parse_tags(&mut self, mut text: &[u8], slips: &mut Slips) -> Result<(), Fault> {
+    fn parse_tags(&mut self, mut text: &[u8], warnings: &mut Warnings) -> Result<(), Fault> {
         self.tags.clear();
         while let Some((_tab, rest)) = text.split_first() {
             let end = memchr::memchr(b'\t', rest).unwrap_or(rest.len());
@@ -336,11 +336,11 @@ impl Parser {
             if let Err(fault) = optional_field::parse(field, &mut self.tags) {
                 self.tags.truncate(before);
                 if text.iter().all(|&byte| byte == b'\t') {
-                    return slips.forgive("a tab at the end", || {
+                    return warnings.forgive("a tab at the end", || {
                         Fault::new("optional fields", "the line ends in a tab")
                     });
                 }
-                self.salvage_tag(field, fault, slips)?;
+                self.salvage_tag(field, fault, warnings)?;
             }
             text = rest;
         }
@@ -349,42 +349,42 @@ impl Parser {
 
     /// Reads an optional field that is refused by the specification and not by htslib.
     #[cold]
-    fn salvage_tag(&mut self, field: &[u8], fault: Fault, slips: &mut Slips) -> Result<(), Fault> {
+    fn salvage_tag(&mut self, field: &[u8], fault: Fault, warnings: &mut Warnings) -> Result<(), Fault> {
         let before = self.tags.len();
-        if slips.is_strict() || salvage::optional_field(field, &mut self.tags).is_none() {
+        if warnings.is_strict() || salvage::optional_field(field, &mut self.tags).is_none() {
             return Err(fault);
         }
         let read = self.tags.get(before..).unwrap_or_default();
-        slips.forgive("a value of an optional field", || {
+        warnings.forgive("a value of an optional field", || {
             let mut written = Vec::new();
             let tag = tag::tags(read).find_map(Result::ok);
             // Memory does not fail.
             let _written = tag.map(|tag| optional_field::write(&tag, &mut written));
-            let as_it_stands = written == field;
+            let is_verbatim = written == field;
             let Fault { field, reason } = fault;
             let read =
-                if as_it_stands { String::new() } else { format!("; read as `{}`", printable(&written)) };
+                if is_verbatim { String::new() } else { format!("; read as `{}`", printable(&written)) };
             Fault { field, reason: format!("{reason}{read}") }
         })
     }
 }
 
-/// Marks a read without a place as unmapped, as htslib does, and notes the change.
-fn placed(
+/// Marks a read without a position as unmapped, as htslib does, and notes the change.
+fn unmapped_if_unplaced(
     flag: u16,
     contig: Option<ContigId>,
     start: i64,
     has_cigar: bool,
-    slips: &mut Slips,
+    warnings: &mut Warnings,
 ) -> (u16, Option<ContigId>) {
     if start < 0 && contig.is_some() {
-        slips.note("a read on a contig without a position", || {
+        warnings.note("a read on a contig without a position", || {
             "POS: it is 0 for a read on a contig, which counts as unmapped and on none".to_owned()
         });
         return (flag | UNMAPPED, None);
     }
     if (contig.is_none() || !has_cigar) && flag & UNMAPPED == 0 {
-        slips.note("a mapped read without a position", || {
+        warnings.note("a mapped read without a position", || {
             let missing = if contig.is_none() { "RNAME" } else { "CIGAR" };
             format!("{missing}: it is `*` for a mapped read, which counts as unmapped")
         });
@@ -406,37 +406,37 @@ fn parse_unsigned(field: &str, text: &[u8], max: u64) -> Result<u64, Fault> {
     number::unsigned(text, max).ok_or_else(|| not(field, text, &format!("a number from 0 to {max}")))
 }
 
-fn parse_flag(text: &[u8], slips: &mut Slips) -> Result<u16, Fault> {
+fn parse_flag(text: &[u8], warnings: &mut Warnings) -> Result<u16, Fault> {
     let has_zeros = text.len() > 1 && text.starts_with(b"0");
     let number = number::unsigned(text, u16::MAX.into()).filter(|_| !has_zeros);
     if let Some(number) = number.and_then(|number| u16::try_from(number).ok()) {
         return Ok(number);
     }
     let what = if has_zeros { "a decimal number without leading zeros" } else { "a number from 0 to 65535" };
-    read_otherwise("FLAG", text, what, salvage::flag(text), slips)
+    read_otherwise("FLAG", text, what, salvage::flag(text), warnings)
 }
 
-fn parse_mapping_quality(text: &[u8], slips: &mut Slips) -> Result<u8, Fault> {
+fn parse_mapping_quality(text: &[u8], warnings: &mut Warnings) -> Result<u8, Fault> {
     match number::unsigned(text, u8::MAX.into()).and_then(|number| u8::try_from(number).ok()) {
         Some(number) => Ok(number),
         None => {
             let read = salvage::mapping_quality(text);
-            read_otherwise("MAPQ", text, "a number from 0 to 255", read, slips)
+            read_otherwise("MAPQ", text, "a number from 0 to 255", read, warnings)
         }
     }
 }
 
-/// Returns the value that htslib reads from a text against the specification, and counts a slip.
+/// Returns the value that htslib reads from a text against the specification, and counts a warning.
 #[cold]
 fn read_otherwise<T: Copy + std::fmt::Display>(
     field: &'static str,
     text: &[u8],
     what: &str,
     read: Option<T>,
-    slips: &mut Slips,
+    warnings: &mut Warnings,
 ) -> Result<T, Fault> {
-    let Some(read) = read.filter(|_| !slips.is_strict()) else { return Err(not(field, text, what)) };
-    slips.forgive(field, || {
+    let Some(read) = read.filter(|_| !warnings.is_strict()) else { return Err(not(field, text, what)) };
+    warnings.forgive(field, || {
         let Fault { field, reason } = not(field, text, what);
         Fault { field, reason: format!("{reason}; read as {read}") }
     })?;

@@ -1,4 +1,4 @@
-//! Reads fields that break the specification as htslib does; the caller counts a slip.
+//! Reads fields that break the specification as htslib does; the caller counts a warning.
 //!
 //! Numbers that htslib would change without a trace are kept: it reads `B:C,-5` as 0.
 

@@ -118,7 +118,7 @@ fn put_numbers(numbers: &[i64], line: &mut Vec<u8>) {
     }
 }
 
-/// Appends the optional fields of a record, given as BAM stores them, each behind a tab.
+/// Appends the optional fields of a record, given as BAM stores them, each after a tab.
 ///
 /// # Errors
 ///
@@ -154,12 +154,12 @@ pub fn write_optional_fields(mut tags: &[u8], line: &mut Vec<u8>) -> io::Result<
 fn write_bases(record: &Record<'_>, line: &mut Vec<u8>) {
     match record.base_count {
         0 => line.push(b'*'),
-        _ => put_letters(record, line),
+        _ => put_bases(record, line),
     }
 }
 
-/// Appends the bases of a record as letters.
-pub(crate) fn put_letters(record: &Record<'_>, out: &mut Vec<u8>) {
+/// Appends the bases of a record as characters.
+pub(crate) fn put_bases(record: &Record<'_>, out: &mut Vec<u8>) {
     let end = out.len() + record.base_count as usize;
     unpack_bases(record.bases, out);
     out.truncate(end);

@@ -1,4 +1,4 @@
-//! Sequences: every field as it stands in the file, and the text written again.
+//! Sequences: every field as it appears in the file, and the text written again.
 
 use std::io::Cursor;
 
@@ -6,7 +6,7 @@ use proptest::prelude::*;
 
 use super::{text::put_sequence, *};
 
-/// Reads a file: its sequences, and what was said of them.
+/// Reads a file: its sequences, and their warnings.
 fn read(text: &[u8], strict: bool) -> Result<(Vec<Sequence>, Vec<String>), String> {
     let source = Source::Reader { name: "x".into(), reader: Box::new(Cursor::new(text.to_vec())) };
     let tolerance = Tolerance { strict, ..Tolerance::default() };
@@ -16,7 +16,7 @@ fn read(text: &[u8], strict: bool) -> Result<(Vec<Sequence>, Vec<String>), Strin
     while reader.next().map_err(|error| error.to_string())? {
         sequences.push(reader.sequence.clone());
     }
-    Ok((sequences, reader.slips().iter().map(ToString::to_string).collect()))
+    Ok((sequences, reader.warnings().iter().map(ToString::to_string).collect()))
 }
 
 fn written(sequences: &[Sequence]) -> String {
@@ -26,7 +26,7 @@ fn written(sequences: &[Sequence]) -> String {
             [
                 Some(&own.name),
                 own.description.as_deref(),
-                Some(&own.letters),
+                Some(&own.bases),
                 own.qualities.as_deref(),
                 own.lines.as_deref(),
             ],
@@ -37,12 +37,12 @@ fn written(sequences: &[Sequence]) -> String {
 }
 
 #[test]
-fn a_sequence_has_its_name_its_letters_and_its_lines() {
+fn a_sequence_has_its_name_its_bases_and_its_lines() {
     let text = ">chr1 first one\nACGTNN\nacgtRY\nAC\n>2\nAC*-\n>empty\n>odd\t x\nAC\nACGT\n\nA\n";
-    let (sequences, said) = read(text.as_bytes(), true).unwrap();
+    let (sequences, messages) = read(text.as_bytes(), true).unwrap();
     let shown = sequences.iter().map(|sequence| {
-        let Sequence { name, description, letters, lines, .. } = sequence;
-        (name.as_str(), description.as_deref(), letters.as_str(), lines.as_deref())
+        let Sequence { name, description, bases, lines, .. } = sequence;
+        (name.as_str(), description.as_deref(), bases.as_str(), lines.as_deref())
     });
     let expected = [
         ("chr1", Some("first one"), "ACGTNNacgtRYAC", Some("6")),
@@ -51,22 +51,22 @@ fn a_sequence_has_its_name_its_letters_and_its_lines() {
         ("odd", Some("\t x"), "ACACGTA", Some("2x1,4x1,0x1,1x1")),
     ];
     assert_eq!(shown.collect::<Vec<_>>(), expected);
-    assert_eq!((written(&sequences).as_str(), said.len()), (text, 0));
+    assert_eq!((written(&sequences).as_str(), messages.len()), (text, 0));
 }
 
 #[test]
-fn reads_have_a_quality_for_each_letter() {
+fn reads_have_a_quality_for_each_base() {
     let text = "@r1/1 1:N:0\nACGT\n+r1/1 1:N:0\n@+II\n@r2\nACGT\nAC\n+\n@III\nII\n@r3\n\n+\n\n@r4\nN\n+\n!\n";
-    let (sequences, said) = read(text.as_bytes(), true).unwrap();
+    let (sequences, messages) = read(text.as_bytes(), true).unwrap();
     let qualities = sequences.iter().map(|read| (read.qualities.as_deref().unwrap(), read.lines.as_deref()));
     let expected = [("@+II", Some("+")), ("@IIIII", Some("4")), ("", None), ("!", None)];
     assert_eq!(qualities.collect::<Vec<_>>(), expected);
-    assert_eq!((written(&sequences).as_str(), said.len()), (text, 0));
+    assert_eq!((written(&sequences).as_str(), messages.len()), (text, 0));
 }
 
 #[test]
-fn slips_are_counted_and_a_strict_reader_refuses_them() {
-    for (text, expected, said) in [
+fn warnings_are_counted_and_a_strict_reader_refuses_them() {
+    for (text, expected, messages) in [
         (&b"> a\nAC GT \n"[..], ">a\nACGT\n", "record 1: name: leading whitespace is ignored"),
         (
             b">a M\xfcller\nAC\n",
@@ -87,7 +87,7 @@ fn slips_are_counted_and_a_strict_reader_refuses_them() {
     ] {
         let (sequences, found) = read(text, false).unwrap();
         assert_eq!(written(&sequences), expected);
-        assert!(found[0].starts_with(said), "{found:?}");
+        assert!(found[0].starts_with(messages), "{found:?}");
         assert!(read(text, true).is_err());
     }
 }
@@ -119,12 +119,12 @@ proptest! {
         let mut text = String::new();
         for (name, description, lines, repeats) in records {
             let header = format!("{name}{}", description.map(|text| format!(" {text}")).unwrap_or_default());
-            let letters = lines.join("\n");
+            let bases = lines.join("\n");
             text += &if reads {
-                let qualities = letters.replace(|letter| letter != '\n', "I");
-                format!("@{header}\n{letters}\n+{}\n{qualities}\n", if repeats { &header } else { "" })
+                let qualities = bases.replace(|letter| letter != '\n', "I");
+                format!("@{header}\n{bases}\n+{}\n{qualities}\n", if repeats { &header } else { "" })
             } else {
-                format!(">{header}\n{letters}\n")
+                format!(">{header}\n{bases}\n")
             };
         }
         let (sequences, _) = read(text.as_bytes(), true).map_err(TestCaseError::fail)?;
@@ -133,7 +133,7 @@ proptest! {
 }
 
 #[test]
-fn what_cannot_be_read_is_set_aside_with_its_lines() {
+fn what_cannot_be_read_is_rejected_with_its_lines() {
     let text = b"@a\nACGT\n+\nII\n@b\nAC\n+\nII\n@c x\nA\x01C\n+\n@II\n@d\nA\n+\nI\n@e\nAC\n+\n";
     let source = Source::Reader { name: "x".into(), reader: Box::new(Cursor::new(text.to_vec())) };
     let tolerance = Tolerance { on_bad_record: OnBadRecord::Skip, ..Tolerance::default() };
@@ -143,8 +143,8 @@ fn what_cannot_be_read_is_set_aside_with_its_lines() {
         names.push(reader.sequence.name.clone());
     }
     assert_eq!(names, ["b", "d"]);
-    let set_aside = reader.take_set_aside();
-    let shown = set_aside.iter().map(|aside| (aside.record, aside.reason.as_str(), aside.text.as_deref()));
+    let rejected = reader.take_rejected();
+    let shown = rejected.iter().map(|record| (record.record, record.reason.as_str(), record.text.as_deref()));
     let expected = [
         (1, "qualities: 2 for 4 bases", Some("@a\nACGT\n+\nII")),
         (3, "sequence: `\\x01` is not allowed there", Some("@c x\nA\\x01C\n+\n@II")),

@@ -7,18 +7,18 @@ use arrow_array::{Array as _, RecordBatch, cast::AsArray as _};
 /// A sequence as FASTA or FASTQ has it.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub(super) struct Sequence {
-    /// The first word behind `>` or `@`.
+    /// The first word after `>` or `@`.
     pub(super) name: String,
-    /// The rest of the line behind the name, without the first blank, unless another one follows.
+    /// The rest of the line after the name, without the first blank, unless another one follows.
     pub(super) description: Option<String>,
-    /// The letters of all lines.
-    pub(super) letters: String,
-    /// FASTQ: a character for each letter.
+    /// The bases of all lines.
+    pub(super) bases: String,
+    /// FASTQ: a character for each base.
     pub(super) qualities: Option<String>,
-    /// The form of the text, if the letters do not stand in one line.
+    /// The form of the text, if the bases do not appear in one line.
     ///
-    /// `60`: all lines but the last have 60 letters. `60x4,20x1,60x3`: the lengths of all lines, and how many lines
-    /// have each. `+` at the end: the name stands before the qualities, too.
+    /// `60`: all lines but the last have 60 bases. `60x4,20x1,60x3`: the lengths of all lines, and how many lines
+    /// have each. `+` at the end: the name appears before the qualities, too.
     pub(super) lines: Option<String>,
 }
 
@@ -58,8 +58,8 @@ impl LineLengths {
             [(length, 2..)] if *length > 0 => out.push_str(&length.to_string()),
             [(length, _), (last, 1)] if 0 < *last && last < length => out.push_str(&length.to_string()),
             runs => {
-                for (place, (length, count)) in runs.iter().enumerate() {
-                    let comma = if place > 0 { "," } else { "" };
+                for (index, (length, count)) in runs.iter().enumerate() {
+                    let comma = if index > 0 { "," } else { "" };
                     // Writing to a text does not fail.
                     let _written = write!(out, "{comma}{length}x{count}");
                 }
@@ -84,10 +84,10 @@ pub fn put_sequences(rows: &RecordBatch, out: &mut Vec<u8>) {
 
 /// Appends a sequence as the text that it was: FASTQ if it has qualities, otherwise FASTA.
 pub(super) fn put_sequence(
-    [name, description, letters, qualities, lines]: [Option<&str>; 5],
+    [name, description, bases, qualities, lines]: [Option<&str>; 5],
     out: &mut Vec<u8>,
 ) {
-    let [name, letters, lines] = [name, letters, lines].map(Option::unwrap_or_default);
+    let [name, bases, lines] = [name, bases, lines].map(Option::unwrap_or_default);
     let (lines, repeats_name) = lines.strip_suffix('+').map_or((lines, false), |lines| (lines, true));
     let put_header = |out: &mut Vec<u8>| {
         out.extend_from_slice(name.as_bytes());
@@ -102,12 +102,12 @@ pub(super) fn put_sequence(
     put_header(out);
     out.push(b'\n');
     let Some(qualities) = qualities else {
-        if !letters.is_empty() || !lines.is_empty() {
-            put_lines(letters, lines, out);
+        if !bases.is_empty() || !lines.is_empty() {
+            put_lines(bases, lines, out);
         }
         return;
     };
-    put_lines(letters, lines, out);
+    put_lines(bases, lines, out);
     out.push(b'+');
     if repeats_name {
         put_header(out);

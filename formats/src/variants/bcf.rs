@@ -10,7 +10,7 @@ use genomdb_genome::variant::Section;
 
 use self::text::{put_diploid, put_genotype, put_numbers, put_text, put_values};
 use super::header::HeaderReader;
-use crate::{FormatError, byte_stream::ByteStream, set_aside::readable, slip::Slips};
+use crate::{FormatError, byte_stream::ByteStream, rejected::readable, warning::Warnings};
 
 /// The names that records refer to by numbers.
 pub(super) struct Records {
@@ -50,7 +50,7 @@ enum Number {
     Float(f32),
 }
 
-/// A record breaks off, or says what is impossible.
+/// A record is truncated, or says what is impossible.
 struct Damaged;
 
 impl Kind {
@@ -143,7 +143,7 @@ impl Records {
     pub(super) fn open(
         bytes: &mut ByteStream,
         header: &mut HeaderReader,
-        slips: &mut Slips,
+        warnings: &mut Warnings,
     ) -> Result<Self, FormatError> {
         let file = Arc::clone(bytes.file());
         let error =
@@ -175,7 +175,7 @@ impl Records {
             if let Some(line) = &line {
                 records.add(line, number);
             }
-            if header.read(line.as_deref(), &file, slips)? {
+            if header.read(line.as_deref(), &file, warnings)? {
                 records.samples = header.header.samples.len();
                 return Ok(records);
             }
@@ -283,8 +283,8 @@ impl Records {
         line.push(b'\t');
         let filters = shared.typed()?;
         let numbers = shared.values(filters)?;
-        for (place, bytes) in numbers.chunks_exact(filters.kind.width().max(1)).enumerate() {
-            if place > 0 {
+        for (index, bytes) in numbers.chunks_exact(filters.kind.width().max(1)).enumerate() {
+            if index > 0 {
                 line.push(b';');
             }
             let Number::Integer(filter) = number(filters.kind, bytes) else { return Err(Damaged) };
@@ -344,8 +344,8 @@ impl Records {
         }
         for sample in 0..self.samples {
             line.push(b'\t');
-            for (place, (is_genotype, typed, width, values)) in fields.iter().enumerate() {
-                if place > 0 {
+            for (index, (is_genotype, typed, width, values)) in fields.iter().enumerate() {
+                if index > 0 {
                     line.push(b':');
                 }
                 let values = values.get(sample * width..(sample + 1) * width).ok_or(Damaged)?;
@@ -381,7 +381,7 @@ pub(super) fn without_number(line: &[u8]) -> (Vec<u8>, Option<usize>) {
     }
 }
 
-/// Returns the name to which a line of the header gives a number, of what stands behind its `<`. htslib leaves out a line
+/// Returns the name to which a line of the header gives a number, of what appears after its `<`. htslib leaves out a line
 /// with a part that is no key with its value, as in `<ID=1,A>`.
 pub(super) fn defined_name(definition: &str) -> Option<&str> {
     let definition = definition.trim_end();

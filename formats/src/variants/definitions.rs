@@ -1,4 +1,4 @@
-//! The rules of VCF for the lines of a header, which only a strict reader checks, and what the specification says of
+//! The rules of VCF for the lines of a header, which only a strict reader checks, and what the specification states of
 //! fields with known names.
 
 use genomdb_genome::variant::Section;
@@ -80,7 +80,7 @@ const RESERVED: [(Section, &str, Number, Type); 36] = {
     ]
 };
 
-/// Returns what the specification says of a field.
+/// Returns what the specification states of a field.
 pub(super) fn reserved(section: Section, id: &str) -> Option<Definition> {
     let found = RESERVED.iter().find(|(known, name, ..)| (*known, *name) == (section, id));
     found.map(|&(_, _, number, data_type)| Definition { number, data_type, is_reserved: true })
@@ -92,7 +92,7 @@ impl Number {
             "A" => Some(Self::Alternatives),
             "R" => Some(Self::Alleles),
             "G" => Some(Self::Genotypes),
-            // The last five count what a call says of local alleles, of its own or of base modifications.
+            // The last five count what a call states of local alleles, of its own or of base modifications.
             "." | "LA" | "LR" | "LG" | "P" | "M" => Some(Self::Any),
             count => count.parse().ok().map(Self::Count),
         }
@@ -239,13 +239,13 @@ fn parse(mut text: &str) -> Result<Vec<(String, Value)>, String> {
     }
 }
 
-/// Returns the place of the quote that ends a text.
+/// Returns the offset of the quote that ends a text.
 fn end_of_quoted(text: &str) -> Option<usize> {
     let mut is_escaped = false;
-    text.char_indices().find_map(|(place, character)| {
+    text.char_indices().find_map(|(offset, character)| {
         let ends = character == '"' && !is_escaped;
         is_escaped = character == '\\' && !is_escaped;
-        ends.then_some(place)
+        ends.then_some(offset)
     })
 }
 

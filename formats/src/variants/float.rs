@@ -15,7 +15,7 @@ pub(super) fn put_float(number: f32, out: &mut Vec<u8>) {
 
 /// Writes a number with six digits; halves are rounded away from zero.
 fn put_six_digits(number: f32, out: &mut Vec<u8>) {
-    /// Digits behind the point that take part in the rounding.
+    /// Digits after the point that take part in the rounding.
     const DECIMALS: u32 = 10;
     let number = f64::from(number);
     if number.is_sign_negative() {

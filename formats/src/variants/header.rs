@@ -9,7 +9,8 @@ use genomdb_genome::{
 
 use super::LINE_BYTES_MAX;
 use crate::{
-    FormatError, Header, Place, byte_stream::ByteStream, error::printable, set_aside::readable, slip::Slips,
+    FormatError, Header, RecordLocation, byte_stream::ByteStream, error::printable, rejected::readable,
+    warning::Warnings,
 };
 
 /// The version of a VCF: 5 for `VCFv4.5`.
@@ -18,7 +19,7 @@ pub(crate) struct Version(pub(super) u32);
 
 impl Version {
     /// Reads the version from the beginning of a header.
-    pub(crate) fn of(header: &[u8]) -> Self {
+    pub(crate) fn parse(header: &[u8]) -> Self {
         let first = header.split(|&byte| byte == b'\n').next().unwrap_or_default();
         let minor =
             first.strip_prefix(b"##fileformat=VCFv4.").and_then(|minor| std::str::from_utf8(minor).ok());
@@ -43,11 +44,11 @@ impl HeaderReader {
         &mut self,
         line: Option<&[u8]>,
         file: &Arc<str>,
-        slips: &mut Slips,
+        warnings: &mut Warnings,
     ) -> Result<bool, FormatError> {
         self.lines += 1;
         let number = self.lines;
-        slips.at(Place::Header(Some(number)));
+        warnings.at(RecordLocation::Header(Some(number)));
         let error = |reason| FormatError::Header { file: Arc::clone(file), line: Some(number), reason };
         let Some(line) = line else {
             return Err(error("the line with the names of the columns, `#CHROM`, is missing".to_owned()));
@@ -56,21 +57,21 @@ impl HeaderReader {
         self.header.text.push(b'\n');
         if std::str::from_utf8(line).is_err() {
             let reason = || "it is not UTF-8, and `\\x` and two digits stand for other bytes".to_owned();
-            slips.forgive("text that is not UTF-8", reason).map_err(error)?;
+            warnings.forgive("text that is not UTF-8", reason).map_err(error)?;
         }
         if !line.starts_with(b"##") {
             let line = line.trim_ascii_end();
             self.header.samples = samples(line).map_err(error)?;
             if line.ends_with(b"\tFORMAT") {
                 let reason = || "FORMAT is present without a sample".to_owned();
-                slips.forgive("#CHROM", reason).map_err(error)?;
+                warnings.forgive("#CHROM", reason).map_err(error)?;
             }
             return Ok(true);
         }
         if line.starts_with(b"##fileformat=VCFv4.") {
-            self.version = Version::of(line);
+            self.version = Version::parse(line);
         }
-        add(line, &mut self.header, slips).map_err(error)?;
+        add(line, &mut self.header, warnings).map_err(error)?;
         Ok(false)
     }
 }
@@ -100,9 +101,9 @@ fn samples(line: &[u8]) -> Result<Vec<String>, String> {
 }
 
 /// Adds what a line that begins with `##` defines.
-fn add(line: &[u8], header: &mut Header, slips: &mut Slips) -> Result<(), String> {
+fn add(line: &[u8], header: &mut Header, warnings: &mut Warnings) -> Result<(), String> {
     if let Some(count) = genomdb_genome::notes::Note::Excluded.of(line) {
-        slips.note("excluded", || {
+        warnings.note("excluded", || {
             format!(
                 "variants with a negative position in the .bim are left out, as in PLINK: {}",
                 count.concat()
@@ -114,17 +115,18 @@ fn add(line: &[u8], header: &mut Header, slips: &mut Slips) -> Result<(), String
     let values = values(definition.trim_end().strip_suffix('>').unwrap_or(definition));
     let value = |key: &str| values.iter().find(|(known, _)| known == key).map(|(_, value)| value.as_str());
     let section = match kind {
-        "##contig" => return add_contig(&value, header, slips),
+        "##contig" => return add_contig(&value, header, warnings),
         "##INFO" => Section::Info,
         "##FORMAT" => Section::Format,
         _ => return Ok(()),
     };
     let kind = if section == Section::Info { "##INFO" } else { "##FORMAT" };
     let (Some(id), Some(number), Some(name)) = (value("ID"), value("Number"), value("Type")) else {
-        return slips.forgive(kind, || format!("`{kind}` needs an ID, a Number and a Type"));
+        return warnings.forgive(kind, || format!("`{kind}` needs an ID, a Number and a Type"));
     };
     if header.fields.iter().any(|field| field.section == section && field.id == id) {
-        return slips.forgive(kind, || format!("`{id}` is defined twice, and the first definition counts"));
+        return warnings
+            .forgive(kind, || format!("`{id}` is defined twice, and the first definition counts"));
     }
     let value_kind = match name {
         "Flag" => ValueKind::Flag,
@@ -132,7 +134,7 @@ fn add(line: &[u8], header: &mut Header, slips: &mut Slips) -> Result<(), String
         "Float" => ValueKind::Float,
         "String" | "Character" => ValueKind::Text,
         _ => {
-            slips.forgive(kind, || format!("`{id}` is of type `{name}`, and read as String"))?;
+            warnings.forgive(kind, || format!("`{id}` is of type `{name}`, and read as String"))?;
             ValueKind::Text
         }
     };
@@ -148,16 +150,16 @@ fn add(line: &[u8], header: &mut Header, slips: &mut Slips) -> Result<(), String
 fn add_contig<'a>(
     value: &impl Fn(&str) -> Option<&'a str>,
     header: &mut Header,
-    slips: &mut Slips,
+    warnings: &mut Warnings,
 ) -> Result<(), String> {
     let Some(name) = value("ID").filter(|name| !name.is_empty()) else {
-        return slips.forgive("##contig", || "a contig has no ID".to_owned());
+        return warnings.forgive("##contig", || "a contig has no ID".to_owned());
     };
     let length = value("length").and_then(|length| length.parse().ok());
     let md5 = value("md5").or_else(|| value("M5")).map(|md5| md5.to_ascii_lowercase().into());
     match header.contigs.push(Contig { name: name.into(), length, md5 }) {
         Ok(_) => Ok(()),
-        Err(error) => slips.forgive("##contig", || error.to_string()),
+        Err(error) => warnings.forgive("##contig", || error.to_string()),
     }
 }
 
@@ -178,13 +180,13 @@ fn values(mut text: &str) -> Vec<(String, String)> {
     values
 }
 
-/// Reads up to the quote that ends a text, and returns the rest behind it.
+/// Reads up to the quote that ends a text, and returns the rest after it.
 fn unquoted(quoted: &str) -> (String, &str) {
     let mut text = String::new();
     let mut characters = quoted.char_indices();
-    while let Some((place, character)) = characters.next() {
+    while let Some((offset, character)) = characters.next() {
         match character {
-            '"' => return (text, quoted.get(place + 1..).unwrap_or_default()),
+            '"' => return (text, quoted.get(offset + 1..).unwrap_or_default()),
             '\\' => text.extend(characters.next().map(|(_, escaped)| escaped)),
             other => text.push(other),
         }
@@ -192,7 +194,7 @@ fn unquoted(quoted: &str) -> (String, &str) {
     (text, "")
 }
 
-/// Reads the contigs that the variants of a file name, in their order, behind those of its header.
+/// Reads the contigs that the variants of a file name, in their order, after those of its header.
 pub(super) fn contigs_of_variants(bytes: &mut ByteStream, header: &Contigs) -> Result<Contigs, FormatError> {
     let file = Arc::clone(bytes.file());
     let mut contigs = header.clone();
@@ -220,7 +222,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn definitions_are_read_whatever_their_texts_hold() {
+    fn definitions_are_read_whatever_their_strings_hold() {
         let check = |text: &str, expected: &[(&str, &str)]| {
             let found = values(text);
             let found: Vec<_> = found.iter().map(|(key, value)| (key.as_str(), value.as_str())).collect();

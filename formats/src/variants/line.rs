@@ -1,19 +1,19 @@
-//! One line of a VCF: its place, its texts, and the same line again.
+//! One line of a VCF: its position, its columns, and the same line again.
 
 use std::borrow::Cow;
 
 use genomdb_genome::{
     Line,
-    variant::{NO_VALUE, TEXTS as VARIANT_TEXTS, is_breakend, spans_bases},
+    variant::{NO_VALUE, STRING_COLUMNS, is_breakend, spans_bases},
 };
 use memchr::{memchr, memmem};
 
 use super::header::Version;
-use crate::{Fault, error::printable, slip::Slips};
+use crate::{Fault, error::printable, warning::Warnings};
 
-/// The place of a variant.
+/// The position of a variant.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub(super) struct VariantPlace<'a> {
+pub(super) struct VariantLocus<'a> {
     pub(super) contig: &'a [u8],
     pub(super) start: i64,
     pub(super) end: i64,
@@ -28,7 +28,7 @@ struct Columns<'a> {
 
 impl<'a> Columns<'a> {
     /// Divides a line; `None` if it has fewer than eight columns.
-    fn of(line: &'a [u8]) -> Option<Self> {
+    fn parse(line: &'a [u8]) -> Option<Self> {
         let (mut fixed, mut columns, mut end) = ([b"".as_slice(); 8], genomdb_kernels::split(line, b'\t'), 0);
         for column in &mut fixed {
             *column = columns.next()?;
@@ -49,20 +49,20 @@ fn without_blanks(mut line: &[u8]) -> &[u8] {
 /// Divides a text at the first `byte`, if it has one.
 #[inline]
 fn split(text: &[u8], byte: u8) -> (&[u8], Option<&[u8]>) {
-    match genomdb_kernels::find(text, byte).and_then(|place| text.split_at_checked(place)) {
+    match genomdb_kernels::find(text, byte).and_then(|index| text.split_at_checked(index)) {
         Some((before, rest)) => (before, rest.get(1..)),
         None => (text, None),
     }
 }
 
-/// Reads the place of a line of a file with so many samples.
-pub(super) fn place<'a>(
+/// Reads the position of a line of a file with so many samples.
+pub(super) fn locus<'a>(
     line: &'a [u8],
     (version, samples): (Version, usize),
-    slips: &mut Slips,
-) -> Result<VariantPlace<'a>, Fault> {
+    warnings: &mut Warnings,
+) -> Result<VariantLocus<'a>, Fault> {
     let Some(Columns { fixed: [contig, pos, _, reference, alternate, _, _, info], calls }) =
-        Columns::of(line)
+        Columns::parse(line)
     else {
         return Err(Fault::new("columns", "there are fewer than eight, with tabs between them"));
     };
@@ -75,11 +75,11 @@ pub(super) fn place<'a>(
     }
     if !is_utf8(line) {
         let foreign = || Fault::new("text", "it is not UTF-8, and `\u{fffd}` replaces the invalid bytes");
-        slips.forgive("text that is not UTF-8", foreign)?;
+        warnings.forgive("text that is not UTF-8", foreign)?;
     }
     if line.ends_with(b" ") {
         let blanks = || Fault::new("text", "the line has trailing whitespace");
-        slips.forgive("blanks at the end of a line", blanks)?;
+        warnings.forgive("blanks at the end of a line", blanks)?;
     }
     let pos = integer(pos).filter(|pos| *pos >= 0);
     let pos = pos.ok_or_else(|| Fault::new("POS", "it is not a valid position"))?;
@@ -92,7 +92,7 @@ pub(super) fn place<'a>(
     if let Some(found) = value(info, b"END").filter(|found| *found != b"." && is_extent()) {
         match integer(found).filter(|found| *found >= pos) {
             Some(found) => end = end.max(found),
-            None => slips.forgive("END", || {
+            None => warnings.forgive("END", || {
                 let found = printable(found);
                 Fault::new(
                     "END",
@@ -116,14 +116,14 @@ pub(super) fn place<'a>(
     {
         end = end.max(start.saturating_add(longest_block(calls)));
     }
-    Ok(VariantPlace { contig, start, end })
+    Ok(VariantLocus { contig, start, end })
 }
 
 /// Returns the start and the end of a line of a file with this version and so many samples.
 pub(crate) fn interval_of(line: &[u8], file: (Version, usize)) -> Result<(i64, i64), Fault> {
     let (line, file) =
         super::packed_line::split(line, file.1).map_or((line, file), |(site, _)| (site, (file.0, 0)));
-    place(line, file, &mut Slips::new(false)).map(|place| (place.start, place.end))
+    locus(line, file, &mut Warnings::new(false)).map(|index| (index.start, index.end))
 }
 
 /// Returns a line up to its FORMAT.
@@ -139,9 +139,9 @@ pub(crate) fn info_end(info: &[u8]) -> Option<i64> {
 /// Returns the largest LEN of all samples, 0 without one.
 fn longest_block(calls: &[u8]) -> i64 {
     let (format, samples) = split(calls, b'\t');
-    let Some(place) = format.split(|&byte| byte == b':').position(|id| id == b"LEN") else { return 0 };
+    let Some(index) = format.split(|&byte| byte == b':').position(|id| id == b"LEN") else { return 0 };
     let samples = samples.unwrap_or_default().split(|&byte| byte == b'\t');
-    let lengths = samples.filter_map(|call| integer(call.split(|&byte| byte == b':').nth(place)?));
+    let lengths = samples.filter_map(|call| integer(call.split(|&byte| byte == b':').nth(index)?));
     lengths.max().unwrap_or(0)
 }
 
@@ -163,9 +163,9 @@ fn value<'a>(info: &'a [u8], key: &[u8]) -> Option<&'a [u8]> {
     Some(split(info.get(at + key.len() + 1..)?, b';').0)
 }
 
-/// The texts of a variant beside its place.
+/// The columns of a variant other than its position.
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub struct VariantTexts<'a> {
+pub struct VcfColumns<'a> {
     /// ID, REF, ALT, QUAL, FILTER.
     fixed: [&'a [u8]; 5],
     info: &'a [u8],
@@ -173,27 +173,27 @@ pub struct VariantTexts<'a> {
     keys: Cow<'a, [u8]>,
     format: &'a [u8],
     calls: &'a [u8],
-    /// The whole line, if the other texts would not give the same bytes again.
+    /// The whole line, if the other columns would not give the same bytes again.
     line: &'a [u8],
 }
 
-/// Returns the texts of a line that a reader let pass.
-pub fn texts<'a>(line: &Line<'a>) -> VariantTexts<'a> {
+/// Returns the columns of a line that a reader let pass.
+pub fn columns<'a>(line: &Line<'a>) -> VcfColumns<'a> {
     divided(line, true)
 }
 
-/// Returns the texts for one query, in less time: they always have the whole line, and never the keys of INFO.
-pub fn values<'a>(line: &Line<'a>) -> VariantTexts<'a> {
+/// Returns the columns for one query, in less time: they always have the whole line, and never the keys of INFO.
+pub fn values<'a>(line: &Line<'a>) -> VcfColumns<'a> {
     divided(line, false)
 }
 
-fn divided<'a>(line: &Line<'a>, is_stored: bool) -> VariantTexts<'a> {
+fn divided<'a>(line: &Line<'a>, is_stored: bool) -> VcfColumns<'a> {
     let (text, trimmed) = (line.text, without_blanks(line.text));
     let Some(Columns { fixed: [contig, pos, id, reference, alternate, quality, filter, info], calls }) =
-        Columns::of(trimmed)
+        Columns::parse(trimmed)
     else {
         // No reader lets such a line pass.
-        return VariantTexts {
+        return VcfColumns {
             fixed: [&[]; 5],
             info: &[],
             keys: Cow::Borrowed(&[]),
@@ -214,7 +214,7 @@ fn divided<'a>(line: &Line<'a>, is_stored: bool) -> VariantTexts<'a> {
         && calls.is_none_or(|_| !format.is_empty())
         && has_plain_calls(format, samples)
         && is_utf8(text);
-    VariantTexts {
+    VcfColumns {
         fixed: [id, reference, alternate, quality, filter],
         info,
         keys,
@@ -311,10 +311,10 @@ fn has_plain_calls(format: &[u8], samples: Option<&[u8]>) -> bool {
     is_plain && start < samples.len() && colons < most
 }
 
-impl<'a> VariantTexts<'a> {
-    /// Returns the fixed texts in the order in which they are stored: ID, REF, ALT, QUAL, FILTER, the keys of INFO,
+impl<'a> VcfColumns<'a> {
+    /// Returns the fixed columns in the order in which they are stored: ID, REF, ALT, QUAL, FILTER, the keys of INFO,
     /// FORMAT, and the whole line if the others would not give the same bytes again.
-    pub fn all(&self) -> [&[u8]; VARIANT_TEXTS] {
+    pub fn all(&self) -> [&[u8]; STRING_COLUMNS] {
         let [id, reference, alternate, quality, filter] = self.fixed;
         [id, reference, alternate, quality, filter, &self.keys, self.format, self.line]
     }
@@ -343,7 +343,7 @@ impl<'a> VariantTexts<'a> {
         self.calls
     }
 
-    /// Calls `take` with each sample's number, the place of a field in FORMAT, and its value.
+    /// Calls `take` with each sample's number, the position of a field in FORMAT, and its value.
     pub fn each_call(&self, mut take: impl FnMut(usize, usize, &'a [u8])) {
         if self.calls.is_empty() {
             return;
@@ -364,33 +364,33 @@ impl<'a> VariantTexts<'a> {
 
 /// Writes a variant as its file had it, without the end of the line.
 ///
-/// `texts` are those of [`VariantTexts::all`]; `info` returns the value of a field, `call` that of a sample's field,
+/// `strings` are those of [`VcfColumns::all`]; `info` returns the value of a field, `call` that of a sample's field,
 /// empty if there is none.
 pub fn put_line<V: AsRef<[u8]>>(
     contig: &[u8],
     start: i64,
-    texts: &[&[u8]; VARIANT_TEXTS],
+    strings: &[&[u8]; STRING_COLUMNS],
     info: impl Fn(&[u8]) -> Vec<u8>,
     (samples, call): (usize, impl Fn(usize, &[u8]) -> V),
     out: &mut Vec<u8>,
 ) {
-    let [.., keys, format, line] = texts;
+    let [.., keys, format, line] = strings;
     let put_info = |out: &mut Vec<u8>| {
-        for (place, key) in keys.split(|&byte| byte == b';').enumerate() {
-            out.extend((place > 0).then_some(b';'));
+        for (index, key) in keys.split(|&byte| byte == b';').enumerate() {
+            out.extend((index > 0).then_some(b';'));
             out.extend_from_slice(key);
             out.extend(key.strip_suffix(b"=").map(&info).unwrap_or_default());
         }
     };
-    put_site(contig, start, texts, put_info, out);
+    put_site(contig, start, strings, put_info, out);
     if !line.is_empty() || format.is_empty() {
         return;
     }
     for sample in 0..samples {
         out.push(b'\t');
         let mut end = out.len();
-        for (place, id) in format.split(|&byte| byte == b':').enumerate() {
-            if place > 0 {
+        for (index, id) in format.split(|&byte| byte == b':').enumerate() {
+            if index > 0 {
                 out.push(b':');
             }
             let value = call(sample, id);
@@ -403,15 +403,15 @@ pub fn put_line<V: AsRef<[u8]>>(
     }
 }
 
-/// Writes a variant up to its FORMAT, or its whole line if the `texts` have that.
+/// Writes a variant up to its FORMAT, or its whole line if the `strings` have that.
 pub fn put_site(
     contig: &[u8],
     start: i64,
-    texts: &[&[u8]; VARIANT_TEXTS],
+    strings: &[&[u8]; STRING_COLUMNS],
     put_info: impl FnOnce(&mut Vec<u8>),
     out: &mut Vec<u8>,
 ) {
-    let [fixed @ .., _, format, line] = texts;
+    let [fixed @ .., _, format, line] = strings;
     if !line.is_empty() {
         return out.extend_from_slice(line);
     }

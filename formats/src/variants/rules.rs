@@ -26,7 +26,7 @@ fn need(is_right: bool, field: &str, reason: impl FnOnce() -> String) -> Checked
 
 impl Rules {
     /// Reads the header of a file.
-    pub(super) fn of(header: &str) -> Result<Self, (u64, String)> {
+    pub(super) fn parse(header: &str) -> Result<Self, (u64, String)> {
         let mut rules = Self::default();
         for (number, line) in (1..).zip(header.lines().filter(|line| line.starts_with("##"))) {
             let defined = check(line, number == 1).map_err(|reason| (number, reason))?;
@@ -69,7 +69,7 @@ impl Rules {
         }
     }
 
-    /// Checks that no change of bases stands in two variants.
+    /// Checks that no change of bases appears in two variants.
     fn check_twice<'a>(
         &mut self,
         (chrom, pos): (&str, &str),
@@ -124,10 +124,10 @@ impl Rules {
     fn check_calls(&self, format: &str, samples: &[&str], alternatives: usize) -> Checked {
         let ids: Vec<&str> = format.split(':').collect();
         let mut known = HashSet::new();
-        for (place, id) in ids.iter().enumerate() {
+        for (index, id) in ids.iter().enumerate() {
             need(is_id(id), "FORMAT", || format!("`{id}` is not a valid field name"))?;
             need(known.insert(id), "FORMAT", || format!("`{id}` appears twice"))?;
-            need(*id != "GT" || place == 0, "FORMAT", || "GT must come first".to_owned())?;
+            need(*id != "GT" || index == 0, "FORMAT", || "GT must come first".to_owned())?;
         }
         for call in samples {
             let values: Vec<&str> = call.split(':').collect();
@@ -154,10 +154,9 @@ impl Rules {
 /// Returns a change without the bases that both sides begin or end with.
 fn change(pos: u64, reference: &str, allele: &str) -> Change {
     let (reference, allele) = (reference.to_ascii_uppercase(), allele.to_ascii_uppercase());
-    let behind = reference.bytes().rev().zip(allele.bytes().rev()).take_while(|(a, b)| a == b).count();
-    let behind = behind.min(reference.len().min(allele.len()) - 1);
-    let (reference, allele) =
-        (reference.get(..reference.len() - behind), allele.get(..allele.len() - behind));
+    let after = reference.bytes().rev().zip(allele.bytes().rev()).take_while(|(a, b)| a == b).count();
+    let after = after.min(reference.len().min(allele.len()) - 1);
+    let (reference, allele) = (reference.get(..reference.len() - after), allele.get(..allele.len() - after));
     let (reference, allele) = (reference.unwrap_or_default(), allele.unwrap_or_default());
     let before = reference.bytes().zip(allele.bytes()).take_while(|(a, b)| a == b).count();
     let rest = |text: &str| text.get(before..).unwrap_or_default().to_owned();
@@ -207,11 +206,11 @@ fn is_allele(text: &str, is_bases: impl Fn(&str) -> bool) -> bool {
     if let Some(first) = text.find(['[', ']']) {
         let (before, rest) = text.split_at(first);
         let bracket = rest.get(..1).unwrap_or_default();
-        let Some((place, after)) = rest.get(1..).and_then(|rest| rest.split_once(bracket)) else {
+        let Some((index, after)) = rest.get(1..).and_then(|rest| rest.split_once(bracket)) else {
             return false;
         };
         let has_bases = [before, after].map(|side| is_bases(side.trim_matches('.')) || side == ".");
-        return place.contains(':') && (before.is_empty() || after.is_empty()) && has_bases != [false, false];
+        return index.contains(':') && (before.is_empty() || after.is_empty()) && has_bases != [false, false];
     }
     text == "*" || is_bases(text.strip_prefix('.').or_else(|| text.strip_suffix('.')).unwrap_or(text))
 }
@@ -245,7 +244,7 @@ fn fits_alleles(value: &str, definition: Definition, alternatives: usize, ploidy
         (Number::Alleles, _) => alternatives + 1,
         // The multisets of so many alleles.
         (Number::Genotypes, Some(ploidy)) => {
-            (1..=ploidy).fold(1, |count, place| count * (alternatives + place) / place)
+            (1..=ploidy).fold(1, |count, index| count * (alternatives + index) / index)
         }
     };
     let is_right = |value: &&str| match definition.data_type {

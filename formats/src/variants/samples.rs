@@ -4,7 +4,7 @@
 const INFO: usize = 7;
 const FIXED: usize = 9;
 
-/// Appends a line, or the one that names the columns, with only the samples at the places `chosen`, from 0.
+/// Appends a line, or the one that names the columns, with only the samples at the indexes `chosen`, from 0.
 ///
 /// AC and AN count the alleles of these samples. Other fields of INFO stay as they are. Without any sample, FORMAT goes
 /// as well.
@@ -13,11 +13,11 @@ pub fn put_samples(line: &[u8], chosen: &[usize], out: &mut Vec<u8>) {
     columns.extend(genomdb_kernels::split(line, b'\t'));
     let Some((fixed, calls)) = columns.split_at_checked(FIXED) else { return out.extend_from_slice(line) };
     let calls: Vec<&[u8]> = chosen.iter().map(|&sample| calls.get(sample).copied().unwrap_or(b".")).collect();
-    for (place, column) in fixed.iter().take(if calls.is_empty() { FIXED - 1 } else { FIXED }).enumerate() {
-        if place > 0 {
+    for (index, column) in fixed.iter().take(if calls.is_empty() { FIXED - 1 } else { FIXED }).enumerate() {
+        if index > 0 {
             out.push(b'\t');
         }
-        match place {
+        match index {
             INFO => put_info(fixed, &calls, out),
             _ => out.extend_from_slice(column),
         }
@@ -30,7 +30,7 @@ pub fn put_samples(line: &[u8], chosen: &[usize], out: &mut Vec<u8>) {
 
 /// Appends INFO with AC and AN of the calls; without genotypes, these are left out.
 fn put_info(fixed: &[&[u8]], calls: &[&[u8]], out: &mut Vec<u8>) {
-    let column = |place: usize| fixed.get(place).copied().unwrap_or_default();
+    let column = |index: usize| fixed.get(index).copied().unwrap_or_default();
     let (info, start) = (column(INFO), out.len());
     let is_count = |field: &[u8]| field.starts_with(b"AC=") || field.starts_with(b"AN=");
     if !info.split(|&byte| byte == b';').any(is_count) {
@@ -60,11 +60,11 @@ fn put_info(fixed: &[&[u8]], calls: &[&[u8]], out: &mut Vec<u8>) {
 
 /// Counts the calls of each allele, that of the reference first; `None` if the calls have no genotypes.
 pub(super) fn counts(alternatives: &[u8], format: &[u8], calls: &[&[u8]]) -> Option<Vec<usize>> {
-    let place = format.split(|&byte| byte == b':').position(|id| id == b"GT")?;
+    let index = format.split(|&byte| byte == b':').position(|id| id == b"GT")?;
     let alleles = if alternatives == b"." { 0 } else { alternatives.split(|&byte| byte == b',').count() };
     let mut counts = vec![0; alleles + 1];
     for call in calls {
-        if let (0, [first @ b'0'..=b'9', b'|' | b'/', second @ b'0'..=b'9', rest @ ..]) = (place, call)
+        if let (0, [first @ b'0'..=b'9', b'|' | b'/', second @ b'0'..=b'9', rest @ ..]) = (index, call)
             && matches!(rest, [] | [b':', ..])
         {
             for allele in [first, second] {
@@ -72,7 +72,7 @@ pub(super) fn counts(alternatives: &[u8], format: &[u8], calls: &[&[u8]]) -> Opt
             }
             continue;
         }
-        let genotype = call.split(|&byte| byte == b':').nth(place).unwrap_or_default();
+        let genotype = call.split(|&byte| byte == b':').nth(index).unwrap_or_default();
         for allele in genotype.split(|byte| matches!(byte, b'|' | b'/')) {
             let allele = std::str::from_utf8(allele).ok().and_then(|allele| allele.parse::<usize>().ok());
             allele.and_then(|allele| counts.get_mut(allele)).into_iter().for_each(|count| *count += 1);

@@ -23,17 +23,17 @@ fn read(
     Ok((reader, lines))
 }
 
-/// Reads one variant, and writes it again; returns its place and whether its line had to be kept as a whole.
+/// Reads one variant, and writes it again; returns its position and whether its line had to be kept as a whole.
 fn again(columns: &str, samples: &str) -> (i64, i64, bool) {
     let text = format!("{HEAD}{samples}\n{columns}\n");
     let (reader, lines) = read(&text, Tolerance::default(), None).unwrap();
     let line = lines.get(0);
-    let texts = texts(&line);
-    let info: Vec<_> = texts.info().collect();
+    let strings = line::columns(&line);
+    let info: Vec<_> = strings.info().collect();
     let of_info = |id: &[u8]| info.iter().find(|(key, _)| *key == id).map(|(_, value)| value.to_vec());
-    let ids: Vec<_> = texts.format_ids().collect();
+    let ids: Vec<_> = strings.format_ids().collect();
     let mut calls = Vec::new();
-    texts.each_call(|sample, field, value| calls.push((sample, ids.get(field).copied(), value.to_vec())));
+    strings.each_call(|sample, field, value| calls.push((sample, ids.get(field).copied(), value.to_vec())));
     let call = |sample: usize, id: &[u8]| {
         let found = calls.iter().find(|(of, field, _)| (*of, *field) == (sample, Some(id)));
         found.map(|(_, _, value)| value.clone()).unwrap_or_default()
@@ -42,14 +42,14 @@ fn again(columns: &str, samples: &str) -> (i64, i64, bool) {
     let contig = reader.header().contigs.get(line.contig.unwrap()).unwrap().name.clone();
     let of_info = |id: &[u8]| of_info(id).unwrap_or_default();
     let samples = (reader.header().samples.len(), call);
-    put_line(contig.as_bytes(), line.start, &texts.all(), of_info, samples, &mut out);
+    put_line(contig.as_bytes(), line.start, &strings.all(), of_info, samples, &mut out);
     assert_eq!(String::from_utf8(out).unwrap(), columns);
-    (line.start, line.end, !texts.all()[7].is_empty())
+    (line.start, line.end, !strings.all()[7].is_empty())
 }
 
 #[test]
 fn a_line_comes_back_as_it_was() {
-    for (columns, samples, place) in [
+    for (columns, samples, locus) in [
         ("1\t10\t.\tAC\tA,<*>\t29.5\tPASS\tDP=3;DB;AF=0.5,.", "", (9, 11, false)),
         ("1\t10\trs1;rs2\tA\t.\t.\tq10;s50\t.", "", (9, 10, false)),
         ("1\t10\t.\tA\tG\t.\t.\tDP=3\tGT:DP:AD\t0|1:3:1,2\t./.\t.:.:.", "\tFORMAT\ta\tb\tc", (9, 10, false)),
@@ -73,7 +73,7 @@ fn a_line_comes_back_as_it_was() {
         ("1\t10\t.\tA\tG\t.\t.\t.\tGT\t0/1:7\t0/1", "\tFORMAT\ta\tb", (9, 10, true)),
         ("1\t10\t.\tA\tG\t.\t.\t.\tGT:GT\t0/1:1\t0/1", "\tFORMAT\ta\tb", (9, 10, true)),
     ] {
-        assert_eq!(again(columns, samples), place, "{columns}");
+        assert_eq!(again(columns, samples), locus, "{columns}");
     }
 }
 
@@ -98,7 +98,7 @@ fn what_is_no_variant_is_an_error() {
     let skip = Tolerance { on_bad_record: OnBadRecord::Skip, ..Tolerance::default() };
     let text = format!("{HEAD}\n1\tx\n1\t5\t.\tA\tG\t.\t.\t.\n");
     let (mut reader, lines) = read(&text, skip, None).unwrap();
-    assert_eq!((lines.len(), reader.take_set_aside().len()), (1, 1));
+    assert_eq!((lines.len(), reader.take_rejected().len()), (1, 1));
 }
 
 #[test]
@@ -109,7 +109,10 @@ fn contigs_that_the_header_lacks_are_found() {
     let contigs = variant_contigs(source(&text), &OpenOptions::default()).unwrap();
     let (reader, lines) = read(&text, Tolerance::default(), Some(contigs.clone())).unwrap();
     assert_eq!((lines.len(), reader.header().contigs.len()), (2, 3));
-    assert_eq!(reader.slips()[0].to_string(), "header: it lacks `##contig` for 1 contigs that variants name");
+    assert_eq!(
+        reader.warnings()[0].to_string(),
+        "header: it lacks `##contig` for 1 contigs that variants name"
+    );
 }
 
 #[test]

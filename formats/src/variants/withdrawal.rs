@@ -158,8 +158,8 @@ impl Withdrawal {
 fn ids_of(ids: &[u8], alleles: &[&[u8]], left: &[usize]) -> Vec<u8> {
     let is_by_allele = alleles.len() > 2 && split(ids, b';').count() + 1 == alleles.len();
     let gone = || alleles.iter().enumerate().filter(|(number, _)| !left.contains(number));
-    let stays = |(place, id): &(usize, &[u8])| {
-        gone().all(|(number, text)| !(is_by_allele && number == place + 1 || has_word(id, text)))
+    let stays = |(index, id): &(usize, &[u8])| {
+        gone().all(|(number, text)| !(is_by_allele && number == index + 1 || has_word(id, text)))
     };
     let kept = Vec::from_iter(split(ids, b';').enumerate().filter(stays).map(|(_, id)| id));
     if kept.is_empty() { b".".to_vec() } else { kept.join(&b';') }
@@ -262,8 +262,8 @@ impl Record<'_> {
         }
         let fields = || split(format, b':').zip(split(call, b':'));
         let other = |id: &[u8]| fields().find_map(|(own, values)| (own == id).then_some(values));
-        for (place, (id, values)) in fields().enumerate() {
-            out.extend((place > 0).then_some(b':'));
+        for (index, (id, values)) in fields().enumerate() {
+            out.extend((index > 0).then_some(b':'));
             match id {
                 b"GT" => self.renumbering.put_genotype(values, out),
                 _ => out.extend(self.values((Section::Format, id), values, other)),

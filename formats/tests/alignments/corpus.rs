@@ -5,7 +5,7 @@ use genomdb_test_support::has_program;
 
 use crate::{Case, corpus, corpus_root, read, read_strictly, samtools_view};
 
-/// Files in a `failed` folder that obey the specification, each with the reason.
+/// Files in a `failed` directory that obey the specification, each with the reason.
 const FAILED_BUT_RIGHT: [(&str, &str); 1] =
     [("hts-specs/test/sam/failed/hdr.HD3.sam", "the same bytes as passed/hdr.HD6.sam: `GO:none` is legal")];
 
@@ -112,7 +112,7 @@ fn what_is_right_is_read_strictly() {
 }
 
 #[test]
-fn other_files_are_told_apart() {
+fn other_files_are_distinguished() {
     let Some(root) = corpus_root() else { return };
     let oracle = std::fs::read_to_string(root.join("ORACLE.tsv")).unwrap();
     let mut checked = 0;

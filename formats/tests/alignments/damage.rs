@@ -21,7 +21,7 @@ const SEED: u64 = 20_261_120;
 const CUTS: usize = 50;
 const FLIPS: usize = 150;
 
-type Found = Result<(usize, Vec<u8>), FormatError>;
+type Outcome = Result<(usize, Vec<u8>), FormatError>;
 
 fn each_file(check: impl Fn(&str, &[u8], &mut Random)) {
     let Some(root) = corpus_root() else { return };
@@ -38,7 +38,7 @@ fn inflate(file: &[u8]) -> Vec<u8> {
 }
 
 /// Text that was accepted must still be lines of fields, whatever the bytes were.
-fn check_text(found: &Found, what: &str) {
+fn check_text(found: &Outcome, what: &str) {
     let Ok((count, text)) = found else { return };
     let lines: Vec<&[u8]> = text.strip_suffix(b"\n").unwrap_or(text).split(|&byte| byte == b'\n').collect();
     let (header, records) = lines.split_at(lines.len() - count);

@@ -15,8 +15,8 @@ const CONTIGS: [(&str, u32); 2] = [("one", 2_000_000_000), ("two", 5000)];
 /// A line that the specification allows, or that htslib reads in its own way.
 fn line(random: &mut Random, number: usize) -> String {
     let length = [0, 1, 2, 7, 40, 151][random.below(6)];
-    let letters = |random: &mut Random| random.pick(&["A", "C", "G", "T", "N", "=", "a", "r", "X", ".", "Z"]);
-    let seq: String = (0..length).map(|_| letters(random)).collect();
+    let bases = |random: &mut Random| random.pick(&["A", "C", "G", "T", "N", "=", "a", "r", "X", ".", "Z"]);
+    let seq: String = (0..length).map(|_| bases(random)).collect();
     let qual: String = (0..length).map(|_| char::from(b'!' + random.below(94) as u8)).collect();
     // A single `*` is "no scores", whatever was meant.
     let qual = if length == 0 || random.below(5) == 0 { "*".into() } else { qual };
@@ -92,11 +92,11 @@ fn gzip(bytes: &[u8]) -> Vec<u8> {
 
 #[test]
 fn samtools_prints_generated_text_as_we_do() {
-    let folder = tempfile::tempdir().unwrap();
+    let directory = tempfile::tempdir().unwrap();
     for (seed, line_end) in
         [(1, "\n"), (2, "\r\n"), (3, "\n"), (4, "\n"), (5, "\n"), (6, "\n"), (8, "\n"), (9, "\n")]
     {
-        let path = folder.path().join(format!("{seed}.sam"));
+        let path = directory.path().join(format!("{seed}.sam"));
         std::fs::write(&path, text(seed, 4000, line_end)).unwrap();
         let (count, ours) = read(Source::Path(path.clone())).unwrap();
         assert_eq!(count, 4000);
@@ -107,7 +107,7 @@ fn samtools_prints_generated_text_as_we_do() {
         let difference = first_difference(&ours, &theirs);
         assert!(difference.is_none(), "seed {seed}: {}", difference.unwrap());
 
-        let bam = folder.path().join(format!("{seed}.bam"));
+        let bam = directory.path().join(format!("{seed}.bam"));
         let level = ["-u", "-1", "-b"][seed as usize % 3];
         let output =
             Command::new("samtools").args(["view", "--no-PG", level, "-o"]).arg(&bam).arg(&path).output();
@@ -183,8 +183,8 @@ fn a_long_cigar_comes_back_from_its_tag() {
 
 #[test]
 fn a_reader_tells_how_far_it_is() {
-    let folder = tempfile::tempdir().unwrap();
-    let path = folder.path().join("reads.sam");
+    let directory = tempfile::tempdir().unwrap();
+    let path = directory.path().join("reads.sam");
     std::fs::write(&path, text(1, 100, "\n")).unwrap();
     let size = std::fs::metadata(&path).unwrap().len();
     let mut reader = open(Source::Path(path), &OpenOptions::default()).unwrap();
@@ -202,7 +202,7 @@ fn check(sam: &str, expected: expect_test::Expect) {
 }
 
 #[test]
-fn what_is_wrong_with_a_line_is_said() {
+fn what_is_wrong_with_a_line_is_reported() {
     use expect_test::expect;
     check(
         "@CO\nr 4 * 0 0 * * 0 0 * *\n\nr 4 * 0 0 * * 0 0 * *\n",

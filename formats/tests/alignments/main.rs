@@ -10,8 +10,8 @@ mod corpus;
 mod cram;
 mod damage;
 mod generated;
-mod set_aside;
-mod slips;
+mod rejected;
+mod warnings;
 
 use std::{
     fs,
@@ -24,7 +24,7 @@ use genomdb_formats::{FormatError, OpenOptions, Source, Tolerance, open_with, sa
 use genomdb_genome::alignment::Records;
 use genomdb_test_support::corpus_root;
 
-/// A file of the corpus and what htslib says of it.
+/// A file of the corpus and what htslib states of it.
 struct Case {
     path: String,
     accepted: bool,

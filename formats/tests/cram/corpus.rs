@@ -22,7 +22,7 @@ const CUT: &str = "it lacks the container that ends a file";
 const REFUSED: [(&str, &str); 8] = [
     ("bedtools2/test/intersect/a.cram", NO_REFERENCE),
     ("bedtools2/test/intersect/b.cram", NO_REFERENCE),
-    // The header says LN:30 and an M5 that no sequence `xx` of the corpus has.
+    // The header states LN:30 and an M5 that no sequence `xx` of the corpus has.
     ("htslib/test/xx#large_aux_java.cram", NO_REFERENCE),
     ("igv.js/cram/heart_slc25a3.cram", NO_REFERENCE),
     ("polars-bio/tests/data/io/cram/external_ref/test_chr20.cram", NO_REFERENCE),
@@ -34,8 +34,8 @@ const REFUSED: [(&str, &str); 8] = [
 #[test]
 fn every_cram_reads_as_samtools_prints_it() {
     let Some(root) = corpus_root() else { return };
-    let references = References::of(&root);
-    let folder = tempfile::tempdir().unwrap();
+    let references = References::collect(&root);
+    let directory = tempfile::tempdir().unwrap();
     let oracle = fs::read_to_string(root.join("ORACLE.tsv")).unwrap();
     let mut failures = Vec::new();
     let mut copies = HashMap::new();
@@ -53,7 +53,7 @@ fn every_cram_reads_as_samtools_prints_it() {
         // A copy, because samtools writes an index beside it.
         let reference = reference.map(|path| {
             let next = copies.len();
-            copies.entry(path.clone()).or_insert_with(|| copy(&path, folder.path(), next)).clone()
+            copies.entry(path.clone()).or_insert_with(|| copy(&path, directory.path(), next)).clone()
         });
         if let Err(failure) = compare(&path, reference, count, fields[0]) {
             failures.push(format!("{}: {failure}", fields[0]));
@@ -62,8 +62,8 @@ fn every_cram_reads_as_samtools_prints_it() {
     assert!(failures.is_empty(), "{} files differ:\n{}", failures.len(), failures.join("\n"));
 }
 
-fn copy(fasta: &Path, folder: &Path, number: usize) -> PathBuf {
-    let copy = folder.join(format!("{number}.fa"));
+fn copy(fasta: &Path, directory: &Path, number: usize) -> PathBuf {
+    let copy = directory.join(format!("{number}.fa"));
     fs::copy(fasta, &copy).unwrap();
     copy
 }
@@ -89,10 +89,10 @@ fn compare(path: &Path, reference: Option<PathBuf>, count: Option<usize>, name: 
         return Ok(());
     }
     let (found, expected) = (lines(&found.1), lines(&expected));
-    let place = found.iter().zip(&expected).position(|(found, expected)| found != expected);
-    let place = place.unwrap_or(found.len().min(expected.len()));
-    let shown = |lines: &[String]| lines.get(place).map_or("(no line)", String::as_str).to_owned();
-    Err(format!("line {}:\n  ours: {}\n  theirs: {}", place + 1, shown(&found), shown(&expected)))
+    let offset = found.iter().zip(&expected).position(|(found, expected)| found != expected);
+    let offset = offset.unwrap_or(found.len().min(expected.len()));
+    let shown = |lines: &[String]| lines.get(offset).map_or("(no line)", String::as_str).to_owned();
+    Err(format!("line {}:\n  ours: {}\n  theirs: {}", offset + 1, shown(&found), shown(&expected)))
 }
 
 /// Returns what samtools prints, where it is installed.

@@ -59,19 +59,19 @@ fn a_reference_is_needed_only_where_the_bases_are_not_in_the_file() {
 
 #[test]
 fn a_reference_is_taken_by_its_sequences() {
-    let folder = tempfile::tempdir().unwrap();
+    let directory = tempfile::tempdir().unwrap();
     let fasta = fs::read_to_string(fixture("reads.fa")).unwrap();
     let read_with = |name: &str, text: &str, file: &str| {
-        let path = folder.path().join(name);
+        let path = directory.path().join(name);
         fs::write(&path, text).unwrap();
         read(Source::Path(fixture(file)), &OpenOptions { reference: Some(path), threads: 1 })
     };
     let first_base = fasta.find('\n').unwrap() + 1;
-    // A base in the midst, on which reads lie.
-    let place = first_base + 1_200;
-    let other = if fasta.as_bytes()[place] == b'A' { "C" } else { "A" };
+    // A base in the midst, to which reads are aligned.
+    let offset = first_base + 1_200;
+    let other = if fasta.as_bytes()[offset] == b'A' { "C" } else { "A" };
     let mut changed = fasta.clone();
-    changed.replace_range(place..=place, other);
+    changed.replace_range(offset..=offset, other);
     let shorter = fasta.replacen(&fasta[first_base..first_base + 71], "", 1);
     let irregular = fasta.replacen("\n>two", "ACGTACGT\nACGTACGTAC\n>two", 1);
     for (file, text) in FIXTURES {

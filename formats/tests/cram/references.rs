@@ -19,7 +19,7 @@ struct Fasta {
 pub(crate) struct References(Vec<Fasta>);
 
 impl References {
-    pub(crate) fn of(corpus: &Path) -> Self {
+    pub(crate) fn collect(corpus: &Path) -> Self {
         let mut paths = Vec::new();
         collect(corpus, &mut paths);
         paths.sort();
@@ -27,7 +27,7 @@ impl References {
     }
 
     /// Returns the FASTA that holds most contigs of a file as its header describes them, or else one that may
-    /// hold the parts on which reads lie.
+    /// hold the parts to which reads are aligned.
     pub(crate) fn find(&self, contigs: &Contigs) -> Option<&Path> {
         let matching = |fasta: &Fasta| {
             let (mut same, mut alike) = (0, 0);
@@ -45,9 +45,9 @@ impl References {
     }
 }
 
-fn collect(folder: &Path, paths: &mut Vec<PathBuf>) {
+fn collect(directory: &Path, paths: &mut Vec<PathBuf>) {
     const FASTA_BYTES_MAX: u64 = 50 << 20;
-    for entry in fs::read_dir(folder).unwrap() {
+    for entry in fs::read_dir(directory).unwrap() {
         let path = entry.unwrap().path();
         let metadata = fs::metadata(&path).unwrap();
         let extension = path.extension().and_then(|extension| extension.to_str());

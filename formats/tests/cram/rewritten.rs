@@ -8,7 +8,7 @@ use genomdb_genome::alignment::Records;
 use crate::{
     corpus_root, read,
     references::References,
-    written::{kept, samtools, write},
+    written::{preserved, samtools, write},
 };
 
 /// CRAM has 32 bits for a position.
@@ -17,8 +17,8 @@ const TOO_LONG: &str = "POS is too large for CRAM";
 #[test]
 fn every_sam_and_bam_comes_back_from_a_cram() {
     let Some(root) = corpus_root() else { return };
-    let references = References::of(&root);
-    let folder = tempfile::tempdir().unwrap();
+    let references = References::collect(&root);
+    let directory = tempfile::tempdir().unwrap();
     let oracle = fs::read_to_string(root.join("ORACLE.tsv")).unwrap();
     let (mut wrong, mut copies, mut count) = (Vec::new(), HashMap::new(), 0);
     for line in oracle.lines().skip(1) {
@@ -34,7 +34,7 @@ fn every_sam_and_bam_comes_back_from_a_cram() {
         while let Ok(true) = reader.read_batch(&mut records, 1 << 20) {}
         // A copy, because samtools writes an index beside it.
         let reference: Option<PathBuf> = references.find(&header.contigs).map(|path| {
-            let copy = folder.path().join(format!("{}.fa", copies.len()));
+            let copy = directory.path().join(format!("{}.fa", copies.len()));
             let copied = || fs::copy(path, &copy).map(|_| copy.clone()).unwrap();
             copies.entry(path.to_owned()).or_insert_with(copied).clone()
         });
@@ -49,9 +49,9 @@ fn every_sam_and_bam_comes_back_from_a_cram() {
                 continue;
             }
         };
-        let path = folder.path().join("x.cram");
+        let path = directory.path().join("x.cram");
         fs::write(&path, cram).unwrap();
-        let expected = kept(&header, &records);
+        let expected = preserved(&header, &records);
         let found =
             read(Source::Path(path.clone()), &OpenOptions { reference: reference.clone(), threads: 1 });
         match found {

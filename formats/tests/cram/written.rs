@@ -66,8 +66,8 @@ impl Genome {
         format!("@HD\tVN:1.6\n{contigs}@RG\tID:a\tSM:s\n@RG\tID:b\n@RG\tID:UNKNOWN\n@CO\tanything\n")
     }
 
-    fn write_fasta(&self, folder: &Path, count: usize) -> PathBuf {
-        let path = folder.join("genome.fa");
+    fn write_fasta(&self, directory: &Path, count: usize) -> PathBuf {
+        let path = directory.join("genome.fa");
         let lines = |bases: &str| {
             let lines: Vec<_> =
                 bases.as_bytes().chunks(60).map(|line| str::from_utf8(line).unwrap()).collect();
@@ -83,7 +83,7 @@ impl Genome {
 /// The alignment of a read: its CIGAR, its bases, and the bases of the reference that it covers.
 fn alignment(random: &mut Random, contig: &str, start: usize) -> (String, String, usize) {
     let (mut cigar, mut bases, mut position) = (String::new(), String::new(), start);
-    let letters = |count: usize, random: &mut Random| -> String {
+    let characters = |count: usize, random: &mut Random| -> String {
         (0..count).map(|_| random.pick(&["A", "C", "G", "T", "N", "R", "="])).collect()
     };
     if random.one_in(9) {
@@ -92,7 +92,7 @@ fn alignment(random: &mut Random, contig: &str, start: usize) -> (String, String
     if random.one_in(5) {
         let count = 1 + random.below(9);
         write!(cigar, "{count}S").unwrap();
-        bases += &letters(count, random);
+        bases += &characters(count, random);
     }
     for part in 0..1 + random.below(4) {
         if part > 0 {
@@ -100,7 +100,7 @@ fn alignment(random: &mut Random, contig: &str, start: usize) -> (String, String
             let kind = random.pick(&["I", "D", "N", "P", "I", "D"]);
             write!(cigar, "{count}{kind}").unwrap();
             match kind {
-                "I" => bases += &letters(count, random),
+                "I" => bases += &characters(count, random),
                 "D" | "N" => position += count,
                 _ => {}
             }
@@ -108,9 +108,9 @@ fn alignment(random: &mut Random, contig: &str, start: usize) -> (String, String
         let longest = if random.one_in(50) { 400 } else { 60 };
         let count = 1 + random.below(longest);
         write!(cigar, "{count}{}", random.pick(&["M", "M", "M", "=", "X"])).unwrap();
-        for place in position..position + count {
-            // Behind the end of the contig lies what the read says.
-            let own = contig.get(place..=place).filter(|_| !random.one_in(40));
+        for offset in position..position + count {
+            // Behind the end of the contig is what the read says.
+            let own = contig.get(offset..=offset).filter(|_| !random.one_in(40));
             let other = random.pick(&["A", "C", "G", "T", "N", "K", "="]);
             bases += &own.unwrap_or(other).to_ascii_uppercase();
         }
@@ -119,7 +119,7 @@ fn alignment(random: &mut Random, contig: &str, start: usize) -> (String, String
     if random.one_in(5) {
         let count = 1 + random.below(9);
         write!(cigar, "{count}S").unwrap();
-        bases += &letters(count, random);
+        bases += &characters(count, random);
     }
     (cigar, bases, position - start)
 }
@@ -184,8 +184,8 @@ fn lines(random: &mut Random, genome: &Genome, count: usize) -> Vec<String> {
                     flags.1, tags[1]
                 );
                 // Before or after its mate, or after another one.
-                let place = lines.len() - random.below(3).min(lines.len());
-                lines.insert(place, line);
+                let offset = lines.len() - random.below(3).min(lines.len());
+                lines.insert(offset, line);
             }
             _ => lines.push(format!(
                 "{read}\t{}\t{name}\t{position}\t{mapq}\t{cigar}\t*\t0\t0\t{bases}\t{scores}{}",
@@ -197,7 +197,7 @@ fn lines(random: &mut Random, genome: &Genome, count: usize) -> Vec<String> {
     lines
 }
 
-/// Reads text to records; `sorts` brings them in the order of their places.
+/// Reads text to records; `sorts` sorts them by coordinate.
 fn records_of(text: &str, sorts: bool) -> (Header, Records) {
     let source =
         Source::Reader { name: "text".into(), reader: Box::new(Cursor::new(text.as_bytes().to_vec())) };
@@ -209,7 +209,7 @@ fn records_of(text: &str, sorts: bool) -> (Header, Records) {
     }
     let mut order: Vec<usize> = (0..records.len()).collect();
     order.sort_by_key(|&index| {
-        let (contig, start) = records.place(index);
+        let (contig, start) = records.position(index);
         (contig.map_or(u32::MAX, |contig| contig.0), start)
     });
     let mut sorted = Records::default();
@@ -231,17 +231,17 @@ pub(crate) fn write(
 }
 
 /// Returns the text of records as a CRAM keeps them: what the documentation of the writer lists is gone.
-pub(crate) fn kept(header: &Header, records: &Records) -> Vec<u8> {
+pub(crate) fn preserved(header: &Header, records: &Records) -> Vec<u8> {
     let mut writer = sam::Writer::new(Vec::new());
     writer.write_header(header).unwrap();
     for record in records.iter() {
-        let mut kept = Record { flag: record.flag & 0xfff, ..record };
+        let mut preserved = Record { flag: record.flag & 0xfff, ..record };
         if record.start < 0 {
-            kept.flag |= 4;
+            preserved.flag |= 4;
         }
         let mut cigar: Vec<u8> = Vec::new();
-        if kept.flag & 4 != 0 {
-            kept.mapping_quality = 0;
+        if preserved.flag & 4 != 0 {
+            preserved.mapping_quality = 0;
         } else if record.cigar.is_empty() {
             let length = record.base_count << 4;
             cigar.extend(length.to_le_bytes().iter().filter(|_| length > 0));
@@ -259,11 +259,11 @@ pub(crate) fn kept(header: &Header, records: &Records) -> Vec<u8> {
             }
             cigar.extend(operations.iter().flat_map(|(code, length)| (length << 4 | code).to_le_bytes()));
         }
-        kept.cigar = Cigar::from_bytes(&cigar);
-        if kept.flag & 1 == 0 {
-            kept.mate_contig = None;
+        preserved.cigar = Cigar::from_bytes(&cigar);
+        if preserved.flag & 1 == 0 {
+            preserved.mate_contig = None;
         }
-        writer.write(&kept, &header.contigs).unwrap();
+        writer.write(&preserved, &header.contigs).unwrap();
     }
     writer.into_inner()
 }
@@ -290,15 +290,15 @@ pub(crate) fn samtools(arguments: &[&str], path: &Path) -> Option<Vec<u8>> {
 
 #[test]
 fn odd_records_come_back() {
-    let folder = tempfile::tempdir().unwrap();
+    let directory = tempfile::tempdir().unwrap();
     for seed in 1..genomdb_test_support::sized(5, 13) {
         let mut random = Random(seed);
         let genome = Genome::new(&mut random);
         let text = genome.header() + &lines(&mut random, &genome, 2_500).join("\n") + "\n";
         let (header, records) = records_of(&text, seed % 3 != 0);
-        let expected = kept(&header, &records);
+        let expected = preserved(&header, &records);
         let contigs = [4, 0, 3][seed as usize % 3];
-        let reference = (contigs > 0).then(|| genome.write_fasta(folder.path(), contigs));
+        let reference = (contigs > 0).then(|| genome.write_fasta(directory.path(), contigs));
         let version = if seed % 4 < 2 { CramVersion::V3_0 } else { CramVersion::V3_1 };
         let threads = 1 + seed as usize % 2;
         let options =
@@ -306,7 +306,7 @@ fn odd_records_come_back() {
         let (cram, index) = write(&header, &records, &options).unwrap();
         assert_eq!(index, None);
         let what = format!("seed {seed}, {version:?}, {contigs} contigs known");
-        let path = folder.path().join("x.cram");
+        let path = directory.path().join("x.cram");
         fs::write(&path, &cram).unwrap();
         let (_, found) =
             read(Source::Path(path.clone()), &OpenOptions { reference: reference.clone(), threads }).unwrap();
@@ -324,18 +324,18 @@ fn odd_records_come_back() {
 /// Regions of a sorted file of several containers, found through our index and through that of samtools.
 #[test]
 fn a_region_is_found_through_the_index() {
-    let folder = tempfile::tempdir().unwrap();
+    let directory = tempfile::tempdir().unwrap();
     let mut random = Random(99);
     let genome = Genome::new(&mut random);
     let text = genome.header() + &lines(&mut random, &genome, 25_000).join("\n") + "\n";
     let (header, records) = records_of(&text, true);
-    let reference = Some(genome.write_fasta(folder.path(), 4));
+    let reference = Some(genome.write_fasta(directory.path(), 4));
     let options = CramOptions { reference, threads: 2, has_index: true, ..CramOptions::default() };
     let (cram, index) = write(&header, &records, &options).unwrap();
-    let [ours, theirs] = ["ours.cram", "theirs.cram"].map(|name| folder.path().join(name));
+    let [ours, theirs] = ["ours.cram", "theirs.cram"].map(|name| directory.path().join(name));
     fs::write(&ours, &cram).unwrap();
     fs::write(&theirs, &cram).unwrap();
-    fs::write(folder.path().join("ours.cram.crai"), index.unwrap()).unwrap();
+    fs::write(directory.path().join("ours.cram.crai"), index.unwrap()).unwrap();
     if samtools(&["index"], &theirs).is_none() {
         return;
     }
@@ -377,15 +377,15 @@ fn records_of_no_sam_come_back() {
         change(&mut record);
         odd.push(&record);
     }
-    let folder = tempfile::tempdir().unwrap();
-    let path = folder.path().join("x.cram");
-    let fasta = folder.path().join("one.fa");
+    let directory = tempfile::tempdir().unwrap();
+    let path = directory.path().join("x.cram");
+    let fasta = directory.path().join("one.fa");
     fs::write(&fasta, format!(">one\n{}\n", "ACGTT".repeat(20))).unwrap();
     for reference in [None, Some(fasta)] {
         let options = CramOptions { reference: reference.clone(), ..CramOptions::default() };
         fs::write(&path, write(&header, &odd, &options).unwrap().0).unwrap();
         let (_, found) = read(Source::Path(path.clone()), &OpenOptions { reference, threads: 1 }).unwrap();
-        assert_same(&found, &kept(&header, &odd), "odd records");
+        assert_same(&found, &preserved(&header, &odd), "odd records");
     }
     let text = |record: Record<'_>| {
         let mut records = Records::default();
@@ -437,7 +437,7 @@ fn reads_are_packed_against_a_sequence_that_the_program_knows() {
     let mut reader = open_knowing(source(), &OpenOptions::default(), Tolerance::default(), known).unwrap();
     let mut found = Records::default();
     while reader.read_batch(&mut found, 1 << 20).unwrap() {}
-    assert_same(&kept(&header, &found), &kept(&header, &records), "known sequence");
+    assert_same(&preserved(&header, &found), &preserved(&header, &records), "known sequence");
 }
 
 /// Secondary alignments of long reads have no SEQ, but long clips.
@@ -453,5 +453,5 @@ fn clips_of_reads_without_bases_fill_a_container() {
     assert_eq!(lines.lines().count(), 3);
     let source = Source::Reader { name: "cram".into(), reader: Box::new(Cursor::new(cram)) };
     let (_, found) = crate::read(source, &OpenOptions::default()).unwrap();
-    assert_same(&found, &kept(&header, &records), "clips");
+    assert_same(&found, &preserved(&header, &records), "clips");
 }

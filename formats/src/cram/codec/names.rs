@@ -92,8 +92,8 @@ fn read_streams(
                 rans_nx16::decode(bytes, None, budget)?
             }
         };
-        let place = positions.last_mut().and_then(|position| position.get_mut(kind));
-        *place.ok_or("a token stream appears before its position")? = bytes;
+        let slot = positions.last_mut().and_then(|position| position.get_mut(kind));
+        *slot.ok_or("a token stream appears before its position")? = bytes;
     }
     Ok(positions)
 }
@@ -104,7 +104,7 @@ enum Token {
     Text { start: usize, length: usize },
     /// A number, and how many digits it has at least.
     Number { value: u32, width: Option<u8> },
-    /// A place that holds nothing.
+    /// A slot that holds nothing.
     Nothing,
 }
 

@@ -82,8 +82,8 @@ fn split<'a>(name: &'a [u8], tokens: &mut Vec<Token<'a>>) {
             _ if first.is_ascii_alphabetic() => same(u8::is_ascii_alphabetic),
             _ => 1,
         };
-        let (part, behind) = rest.split_at(length);
-        rest = behind;
+        let (part, after) = rest.split_at(length);
+        rest = after;
         tokens.push(if first.is_ascii_digit() && !is_last {
             let value = part.iter().fold(0, |value, digit| value * 10 + u32::from(digit - b'0'));
             // htslib prints a 0 without a width as nothing.

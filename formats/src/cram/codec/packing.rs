@@ -91,8 +91,8 @@ pub(super) fn unstripe(
     for (index, size) in sizes.into_iter().enumerate() {
         let stripe_length = length / stripes + usize::from(length % stripes > index);
         let stripe = decode(cursor.take(size)?, stripe_length, budget)?;
-        for (place, byte) in decoded.iter_mut().skip(index).step_by(stripes).zip(stripe) {
-            *place = byte;
+        for (slot, byte) in decoded.iter_mut().skip(index).step_by(stripes).zip(stripe) {
+            *slot = byte;
         }
     }
     Ok(decoded)

@@ -35,21 +35,21 @@ pub(super) fn decode(bytes: &[u8], length: usize) -> Result<Vec<u8>, Corrupt> {
     let mut decoded = vec![0; length];
     let mut reversed: Vec<(usize, usize)> = Vec::new();
     let mut read = Read::default();
-    let mut place = 0;
-    while place < length {
+    let mut offset = 0;
+    while offset < length {
         let parameters = start_read(&header, &mut models, &mut decoder, &mut read)?;
-        let end = place.checked_add(read.length).filter(|&end| end <= length && read.length > 0);
+        let end = offset.checked_add(read.length).filter(|&end| end <= length && read.length > 0);
         let end = end.ok_or("a read's qualities pass the end")?;
         if header.flags & REVERSES != 0 && models.reversed.decode(&mut decoder)? != 0 {
-            reversed.push((place, end));
+            reversed.push((offset, end));
         }
         if parameters.flags & DEDUPLICATES != 0 && models.duplicate.decode(&mut decoder)? != 0 {
-            let before = place.checked_sub(read.length).ok_or("the first read repeats another")?;
-            decoded.copy_within(before..place, place);
-        } else if let Some(qualities) = decoded.get_mut(place..end) {
+            let before = offset.checked_sub(read.length).ok_or("the first read repeats another")?;
+            decoded.copy_within(before..offset, offset);
+        } else if let Some(qualities) = decoded.get_mut(offset..end) {
             decode_read(parameters, &mut models, &mut decoder, read.selector, qualities)?;
         }
-        place = end;
+        offset = end;
     }
     for (start, end) in reversed {
         if let Some(qualities) = decoded.get_mut(start..end) {
@@ -73,10 +73,10 @@ struct Parameters {
     symbols: usize,
     quality_bits: u32,
     quality_shift: u32,
-    quality_place: u32,
-    selector_place: u32,
-    position_place: u32,
-    delta_place: u32,
+    quality_location: u32,
+    selector_location: u32,
+    position_location: u32,
+    delta_location: u32,
     quality_map: Option<Vec<u8>>,
     quality_table: Option<Vec<u8>>,
     position_table: Option<Vec<u8>>,
@@ -108,8 +108,8 @@ impl Parameters {
         let symbol_max = cursor.byte()?;
         let mut halves = || cursor.byte().map(|byte| (u32::from(byte >> 4), u32::from(byte & 0x0f)));
         let (quality_bits, quality_shift) = halves()?;
-        let (quality_place, selector_place) = halves()?;
-        let (position_place, delta_place) = halves()?;
+        let (quality_location, selector_location) = halves()?;
+        let (position_location, delta_location) = halves()?;
         let mut quality_map = None;
         if flags & HAS_QUALITY_MAP != 0 {
             quality_map = Some(cursor.take(usize::from(symbol_max))?.to_vec());
@@ -124,10 +124,10 @@ impl Parameters {
             symbols: usize::from(symbol_max) + 1,
             quality_bits,
             quality_shift,
-            quality_place,
-            selector_place,
-            position_place,
-            delta_place,
+            quality_location,
+            selector_location,
+            position_location,
+            delta_location,
             quality_map,
             quality_table: table(HAS_QUALITY_TABLE, 256)?,
             position_table: table(HAS_POSITION_TABLE, 1024)?,
@@ -243,11 +243,11 @@ fn decode_read(
     let look_up = |table: &Option<Vec<u8>>, index: usize| {
         table.as_ref().and_then(|table| table.get(index)).copied().map_or(0, u32::from)
     };
-    for place in qualities {
+    for slot in qualities {
         let model = models.qualities.get_mut(context as usize).ok_or("a context is above 16 bits")?;
         let model = model.get_or_insert_with(|| Box::new(Model::new(models.symbols)));
         let quality = model.decode(decoder)?;
-        *place = match &parameters.quality_map {
+        *slot = match &parameters.quality_map {
             Some(map) => *map.get(usize::from(quality)).ok_or("a quality is outside of its map")?,
             None => quality,
         };
@@ -258,10 +258,10 @@ fn decode_read(
         history = (history << parameters.quality_shift).wrapping_add(step);
         let next = parameters
             .context
-            .wrapping_add((history & mask) << parameters.quality_place)
-            .wrapping_add(look_up(&parameters.position_table, left.min(1023)) << parameters.position_place)
-            .wrapping_add(look_up(&parameters.delta_table, delta.min(255)) << parameters.delta_place)
-            .wrapping_add(selected << parameters.selector_place);
+            .wrapping_add((history & mask) << parameters.quality_location)
+            .wrapping_add(look_up(&parameters.position_table, left.min(1023)) << parameters.position_location)
+            .wrapping_add(look_up(&parameters.delta_table, delta.min(255)) << parameters.delta_location)
+            .wrapping_add(selected << parameters.selector_location);
         context = next & 0xffff;
         delta += usize::from(last != quality);
         last = quality;

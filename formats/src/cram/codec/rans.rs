@@ -53,15 +53,15 @@ pub(super) fn enter_pairs(
     mut enter: impl FnMut(usize, &Steps, u8),
 ) {
     let part = bytes.len() / lanes;
-    let mut put = |lane: usize, place: usize, begins: bool| {
-        let context = if begins { 0 } else { bytes.get(place.wrapping_sub(1)).copied().unwrap_or(0) };
+    let mut put = |lane: usize, position: usize, begins: bool| {
+        let context = if begins { 0 } else { bytes.get(position.wrapping_sub(1)).copied().unwrap_or(0) };
         let steps = all_steps.get(usize::from(context)).and_then(Option::as_deref);
-        if let (Some(steps), Some(&byte)) = (steps, bytes.get(place)) {
+        if let (Some(steps), Some(&byte)) = (steps, bytes.get(position)) {
             enter(lane, steps, byte);
         }
     };
-    for place in (part * lanes..bytes.len()).rev() {
-        put(lanes - 1, place, place == 0);
+    for position in (part * lanes..bytes.len()).rev() {
+        put(lanes - 1, position, position == 0);
     }
     for index in (0..part).rev() {
         for lane in (0..lanes).rev() {
@@ -95,7 +95,7 @@ pub(super) fn normalise(counts: &Counts, total: u32) -> Counts {
     frequencies
 }
 
-/// Appends ascending symbols, in which neighbours stand as the length of their run; `each` appends what follows one.
+/// Appends ascending symbols, in which neighbours appear as the length of their run; `each` appends what follows one.
 pub(super) fn put_symbols(symbols: &[u8], out: &mut Vec<u8>, mut each: impl FnMut(u8, &mut Vec<u8>)) {
     let (mut run, mut last) = (0_u8, None);
     for (index, &symbol) in symbols.iter().enumerate() {

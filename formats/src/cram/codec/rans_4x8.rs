@@ -132,8 +132,8 @@ fn order_1(cursor: &mut Cursor<'_>, length: usize) -> Result<Vec<u8>, Corrupt> {
     let mut tables: Vec<Option<Table>> = (0..256).map(|_| None).collect();
     read_symbols(cursor, |cursor, context| {
         let table = Table::read(cursor)?;
-        if let Some(place) = tables.get_mut(usize::from(context)) {
-            *place = Some(table);
+        if let Some(slot) = tables.get_mut(usize::from(context)) {
+            *slot = Some(table);
         }
         Ok(())
     })?;

@@ -44,8 +44,8 @@ pub(in crate::cram) fn order_1(bytes: &[u8]) -> Vec<u8> {
             let counts = counts.get(usize::from(context));
             let frequencies = counts.map_or([0; 256], |counts| normalise(counts, TOTAL));
             put_frequencies(&frequencies, out);
-            if let Some(place) = all_steps.get_mut(usize::from(context)) {
-                *place = Some(Box::new(steps(&frequencies, TOTAL_BITS, RENORMAL)));
+            if let Some(entry) = all_steps.get_mut(usize::from(context)) {
+                *entry = Some(Box::new(steps(&frequencies, TOTAL_BITS, RENORMAL)));
             }
         });
         let mut states = States::new(bytes.len());

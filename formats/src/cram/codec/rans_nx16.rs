@@ -207,8 +207,8 @@ fn order_0(cursor: &mut Cursor<'_>, length: usize, lanes: usize) -> Result<Vec<u
     }
     let mut frequencies = [0; 256];
     for symbol in read_alphabet(cursor)? {
-        if let Some(place) = frequencies.get_mut(usize::from(symbol)) {
-            *place = frequency(cursor)?;
+        if let Some(slot) = frequencies.get_mut(usize::from(symbol)) {
+            *slot = frequency(cursor)?;
         }
     }
     let table = Table::new(&frequencies, ORDER_0_BITS)?;
@@ -238,8 +238,8 @@ fn read_tables(cursor: &mut Cursor<'_>, bits: u32) -> Result<Vec<Option<Table>>,
             if read == 0 {
                 zeros = cursor.byte()?;
             }
-            if let Some(place) = frequencies.get_mut(usize::from(symbol)) {
-                *place = read;
+            if let Some(slot) = frequencies.get_mut(usize::from(symbol)) {
+                *slot = read;
             }
         }
         if frequencies.iter().any(|&frequency| frequency > 0)
@@ -275,9 +275,9 @@ fn order_1(
     let mut states = read_states(cursor, lanes)?;
     let mut contexts = [0_u8; LANES_MAX];
     let part = length / lanes;
-    let mut step = |lane: usize, place: usize| -> Result<(), Corrupt> {
+    let mut step = |lane: usize, position: usize| -> Result<(), Corrupt> {
         let (Some(state), Some(context), Some(out)) =
-            (states.get_mut(lane), contexts.get_mut(lane), decoded.get_mut(place))
+            (states.get_mut(lane), contexts.get_mut(lane), decoded.get_mut(position))
         else {
             return Ok(());
         };
@@ -292,6 +292,6 @@ fn order_1(
         }
     }
     // The last state also decodes what the parts leave over.
-    (part * lanes..length).try_for_each(|place| step(lanes - 1, place))?;
+    (part * lanes..length).try_for_each(|position| step(lanes - 1, position))?;
     Ok(decoded)
 }

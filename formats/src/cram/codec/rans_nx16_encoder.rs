@@ -103,8 +103,8 @@ fn pack(bytes: &[u8], head: &mut Vec<u8>) -> Option<Vec<u8>> {
     };
     let mut codes = [0_u8; 256];
     for (code, &symbol) in (0..).zip(&symbols) {
-        if let Some(place) = codes.get_mut(usize::from(symbol)) {
-            *place = code;
+        if let Some(slot) = codes.get_mut(usize::from(symbol)) {
+            *slot = code;
         }
     }
     let code = |byte: u8| codes.get(usize::from(byte)).copied().unwrap_or_default();
@@ -196,8 +196,8 @@ fn order_1(bytes: &[u8], lanes: usize) -> Vec<u8> {
         let counts = counts.get(usize::from(context));
         let frequencies = counts.map_or([0; 256], |counts| normalise(counts, 1 << ORDER_1_BITS));
         put_frequencies(&frequencies, &alphabet, &mut tables);
-        if let Some(place) = all_steps.get_mut(usize::from(context)) {
-            *place = Some(Box::new(steps(&frequencies, ORDER_1_BITS, renormal(ORDER_1_BITS))));
+        if let Some(slot) = all_steps.get_mut(usize::from(context)) {
+            *slot = Some(Box::new(steps(&frequencies, ORDER_1_BITS, renormal(ORDER_1_BITS))));
         }
     }
     let packed = order_0(&tables, 4);
@@ -216,7 +216,7 @@ fn order_1(bytes: &[u8], lanes: usize) -> Vec<u8> {
     out
 }
 
-/// Appends the frequencies of an alphabet, in which zeros stand as the length of their run.
+/// Appends the frequencies of an alphabet, in which zeros appear as the length of their run.
 fn put_frequencies(frequencies: &Counts, alphabet: &[u8], out: &mut Vec<u8>) {
     let frequency = |symbol: &u8| frequencies.get(usize::from(*symbol)).copied().unwrap_or_default();
     for run in alphabet.chunk_by(|a, b| frequency(a) == 0 && frequency(b) == 0) {

@@ -14,25 +14,25 @@ use super::{
 };
 use crate::cram::budget::Budget;
 
-/// Returns the folder of the vectors, if the corpus is there.
+/// Returns the directory of the vectors, if the corpus is there.
 fn vectors() -> Option<PathBuf> {
     corpus_path("hts-specs/test/cram/codecs")
 }
 
-/// The folder and the method of each codec.
+/// The directory and the method of each codec.
 const CODECS: [(&str, u8); 5] = [("rans4x8", 4), ("ransNx16", 5), ("range", 6), ("fqzcomp", 7), ("tok3", 8)];
 
-fn files(folder: &Path) -> Vec<PathBuf> {
-    let mut files: Vec<_> = fs::read_dir(folder).unwrap().map(|entry| entry.unwrap().path()).collect();
+fn files(directory: &Path) -> Vec<PathBuf> {
+    let mut files: Vec<_> = fs::read_dir(directory).unwrap().map(|entry| entry.unwrap().path()).collect();
     files.sort();
     files
 }
 
 /// Returns the data of a vector as the codec saw it.
-fn original(folder: &Path, file: &Path) -> Vec<u8> {
+fn original(directory: &Path, file: &Path) -> Vec<u8> {
     let data = file.file_stem().unwrap().to_str().unwrap();
     let mut text = Vec::new();
-    let packed = fs::File::open(folder.join("gzip").join(format!("{data}.gz"))).unwrap();
+    let packed = fs::File::open(directory.join("gzip").join(format!("{data}.gz"))).unwrap();
     flate2::read::MultiGzDecoder::new(packed).read_to_end(&mut text).unwrap();
     if data == "u32" {
         text
@@ -53,15 +53,15 @@ fn decode(method: u8, bytes: &[u8], length: usize) -> Result<Vec<u8>, Corrupt> {
 
 #[test]
 fn decodes_the_vectors_of_the_specification() {
-    let Some(folder) = vectors() else { return };
+    let Some(directory) = vectors() else { return };
     let mut count = 0;
     for (codec, method) in CODECS {
-        for file in files(&folder.join(codec)) {
-            let expected = original(&folder, &file);
+        for file in files(&directory.join(codec)) {
+            let expected = original(&directory, &file);
             let found = decode(method, &fs::read(&file).unwrap(), expected.len());
             let found = found.unwrap_or_else(|error| panic!("{}: {error:?}", file.display()));
-            let place = found.iter().zip(&expected).position(|(found, expected)| found != expected);
-            assert_eq!(place, None, "{} is decoded wrongly", file.display());
+            let index = found.iter().zip(&expected).position(|(found, expected)| found != expected);
+            assert_eq!(index, None, "{} is decoded wrongly", file.display());
             count += 1;
         }
     }
@@ -70,15 +70,15 @@ fn decodes_the_vectors_of_the_specification() {
 
 #[test]
 fn damaged_vectors_give_an_error_or_bytes() {
-    let Some(folder) = vectors() else { return };
+    let Some(directory) = vectors() else { return };
     for (codec, method) in CODECS {
-        for file in files(&folder.join(codec)).into_iter().step_by(9) {
+        for file in files(&directory.join(codec)).into_iter().step_by(9) {
             let bytes = fs::read(&file).unwrap();
-            let length = original(&folder, &file).len();
-            for place in (0..bytes.len().min(40)).chain([bytes.len() / 2, bytes.len() - 1]) {
-                let _cut = decode(method, &bytes[..place], length);
+            let length = original(&directory, &file).len();
+            for index in (0..bytes.len().min(40)).chain([bytes.len() / 2, bytes.len() - 1]) {
+                let _cut = decode(method, &bytes[..index], length);
                 let mut flipped = bytes.clone();
-                flipped[place] ^= 0x55;
+                flipped[index] ^= 0x55;
                 let _flipped = decode(method, &flipped, length);
             }
         }
@@ -99,13 +99,13 @@ const XZ: [u8; 96] = [
 fn xz_is_inflated_and_damage_found() {
     let expected = [b"ACGT".repeat(40), b"NNNN the same again ".repeat(5)].concat();
     assert_eq!(decode(3, &XZ, expected.len()), Ok(expected.clone()));
-    for place in 0..XZ.len() {
-        assert!(decode(3, &XZ[..place], expected.len()).is_err(), "cut at {place}");
+    for index in 0..XZ.len() {
+        assert!(decode(3, &XZ[..index], expected.len()).is_err(), "cut at {index}");
         for bit in 0..8 {
             let mut flipped = XZ;
-            flipped[place] ^= 1 << bit;
+            flipped[index] ^= 1 << bit;
             let decoded = decode(3, &flipped, expected.len());
-            assert!(decoded.is_err() || decoded == Ok(expected.clone()), "bit {bit} of byte {place}");
+            assert!(decoded.is_err() || decoded == Ok(expected.clone()), "bit {bit} of byte {index}");
         }
     }
 }
@@ -139,7 +139,7 @@ fn kinds_of_bytes(seed: u64) -> Vec<Vec<u8>> {
         all.push((0..length).map(|_| random() as u8).collect());
         all.push((0..length).map(|_| b"ACGT"[random() as usize % 4]).collect());
         all.push((0..length).map(|_| (random() % 100 / 60 * 40) as u8 + 33).collect());
-        all.push((0..length).map(|place| (place / 300) as u8).collect());
+        all.push((0..length).map(|index| (index / 300) as u8).collect());
         let skewed = |random: u32| (random % 17).leading_zeros() as u8 * (random >> 8 & 1) as u8;
         all.push((0..length).map(|_| skewed(random())).collect());
     }

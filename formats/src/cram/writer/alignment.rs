@@ -14,7 +14,7 @@ use super::{
 
 /// The tags that a reader makes of the differences.
 #[derive(Debug, Default)]
-pub(super) struct Made {
+pub(super) struct DerivedTags {
     /// MD.
     pub(super) md: Vec<u8>,
     /// NM.
@@ -26,7 +26,7 @@ pub(super) struct Made {
     matches: u64,
 }
 
-impl Made {
+impl DerivedTags {
     fn clear(&mut self) {
         self.md.clear();
         (self.nm, self.matches) = (0, 0);
@@ -44,9 +44,9 @@ pub(super) struct Walk<'a, 's> {
     pub(super) series: &'a mut Series,
     /// The bases of the contig, if they are known to readers.
     pub(super) reference: Option<&'a mut ReferenceWindow<'s>>,
-    pub(super) made: &'a mut Made,
-    /// The letters of the read, none if it has no SEQ.
-    pub(super) letters: &'a [u8],
+    pub(super) made: &'a mut DerivedTags,
+    /// The bases of the read, none if it has no SEQ.
+    pub(super) read_bases: &'a [u8],
     /// 0-based, on the reference and on the read.
     pub(super) reference_position: u64,
     pub(super) read_position: usize,
@@ -61,7 +61,7 @@ impl Walk<'_, '_> {
         self.made.clear();
         self.made.is_certain = self.reference.as_ref().is_some_and(|reference| reference.is_true());
         if record.cigar.is_empty() {
-            self.put_aligned(self.letters.len())?;
+            self.put_aligned(self.read_bases.len())?;
         }
         for operation in record.cigar.operations().filter(|operation| operation.length > 0) {
             let length = operation.length as usize;
@@ -81,15 +81,15 @@ impl Walk<'_, '_> {
             }
         }
         self.made.put_matches();
-        self.series.of(Number::FeatureCount).push(self.differences);
+        self.series.values(Number::FeatureCount).push(self.differences);
         Ok(())
     }
 
     /// Begins a difference at the current position of the read.
     fn begin(&mut self, code: u8) -> io::Result<()> {
         let position = number(self.read_position + 1, "a read")?;
-        self.series.of(Number::FeatureCode).push_byte(code);
-        self.series.of(Number::FeatureStep).push(position - self.last_position);
+        self.series.values(Number::FeatureCode).push_byte(code);
+        self.series.values(Number::FeatureStep).push(position - self.last_position);
         self.last_position = position;
         self.differences += 1;
         Ok(())
@@ -97,7 +97,7 @@ impl Walk<'_, '_> {
 
     fn put_length(&mut self, code: u8, series: Number, length: usize) -> io::Result<()> {
         self.begin(code)?;
-        self.series.of(series).push(number(length, "an operation of the CIGAR")?);
+        self.series.values(series).push(number(length, "an operation of the CIGAR")?);
         Ok(())
     }
 
@@ -105,8 +105,8 @@ impl Walk<'_, '_> {
     fn put_read_bases(&mut self, code: u8, series: Array, length: usize) -> io::Result<()> {
         self.begin(code)?;
         let end = self.read_position + length;
-        match self.letters.get(self.read_position..end) {
-            Some(letters) => self.series.push_array(series, letters)?,
+        match self.read_bases.get(self.read_position..end) {
+            Some(read_bases) => self.series.push_array(series, read_bases)?,
             // Without SEQ, the array tells only how long the operation is.
             None => self.series.push_array(series, &vec![b'N'; length])?,
         }
@@ -120,8 +120,8 @@ impl Walk<'_, '_> {
             return self.put_read_bases(b'I', Array::Insertion, length);
         }
         self.begin(b'i')?;
-        let letter = self.letters.get(self.read_position).copied().unwrap_or(b'N');
-        self.series.of(Number::Base).extend(&[letter]);
+        let letter = self.read_bases.get(self.read_position).copied().unwrap_or(b'N');
+        self.series.values(Number::Base).extend(&[letter]);
         self.read_position += 1;
         Ok(())
     }
@@ -141,11 +141,11 @@ impl Walk<'_, '_> {
         self.put_length(b'D', Number::Deletion, length)
     }
 
-    /// Writes the bases that lie on the reference and differ from it, or all where it is not known.
+    /// Writes the bases that are on the reference and differ from it, or all where it is not known.
     fn put_aligned(&mut self, length: usize) -> io::Result<()> {
         let start = self.reference_position;
         self.reference_position += length as u64;
-        if self.letters.is_empty() {
+        if self.read_bases.is_empty() {
             self.read_position += length;
             return Ok(());
         }
@@ -169,17 +169,18 @@ impl Walk<'_, '_> {
     /// Compares the next bases of the read with those of the reference.
     fn compare(&mut self, reference: &[u8]) -> io::Result<()> {
         let end = self.read_position + reference.len();
-        let letters = self.letters;
-        let letters = letters.get(self.read_position..end).unwrap_or_default();
+        let read_bases = self.read_bases;
+        let read_bases = read_bases.get(self.read_position..end).unwrap_or_default();
         let mut at = 0;
         loop {
-            let (letters, reference) = (letters.get(at..), reference.get(at..));
-            let (letters, reference) = (letters.unwrap_or_default(), reference.unwrap_or_default());
-            let same = common_prefix(letters, reference);
-            self.made.is_certain &= memchr::memchr(b'N', letters.get(..same).unwrap_or_default()).is_none();
+            let (read_bases, reference) = (read_bases.get(at..), reference.get(at..));
+            let (read_bases, reference) = (read_bases.unwrap_or_default(), reference.unwrap_or_default());
+            let same = common_prefix(read_bases, reference);
+            self.made.is_certain &=
+                memchr::memchr(b'N', read_bases.get(..same).unwrap_or_default()).is_none();
             self.made.matches += same as u64;
             self.read_position += same;
-            let (Some(&base), Some(&expected)) = (letters.get(same), reference.get(same)) else { break };
+            let (Some(&base), Some(&expected)) = (read_bases.get(same), reference.get(same)) else { break };
             self.put_mismatch(base, expected)?;
             at += same + 1;
         }
@@ -195,13 +196,13 @@ impl Walk<'_, '_> {
             return self.put_read_bases(b'b', Array::Bases, 1);
         };
         self.begin(b'X')?;
-        self.series.of(Number::Substitution).push_byte(code);
+        self.series.values(Number::Substitution).push_byte(code);
         self.read_position += 1;
         Ok(())
     }
 }
 
-/// Returns how many bytes two texts have in common at their beginning.
+/// Returns how many bytes two strings have in common at their beginning.
 fn common_prefix(left: &[u8], right: &[u8]) -> usize {
     let (left_words, right_words) = (left.as_chunks::<8>().0, right.as_chunks::<8>().0);
     for (number, (left, right)) in left_words.iter().zip(right_words).enumerate() {

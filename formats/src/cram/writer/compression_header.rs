@@ -14,9 +14,9 @@ const SUBSTITUTIONS: [u8; 5] = [0x1b; 5];
 
 /// Returns the code of a base where the reference has another one, if there is a code for both.
 pub(super) fn substitution(reference: u8, base: u8) -> Option<u8> {
-    let place = |base| b"ACGTN".iter().position(|&known| known == base);
+    let index = |base| b"ACGTN".iter().position(|&known| known == base);
     // Whatever is none of the five counts as N.
-    let (row, base) = (place(reference).unwrap_or(4), place(base)?);
+    let (row, base) = (index(reference).unwrap_or(4), index(base)?);
     match base.cmp(&row) {
         std::cmp::Ordering::Less => Some(base as u8),
         std::cmp::Ordering::Equal => None,

@@ -8,16 +8,16 @@ use super::{super::records::UNMAPPED, span::Span};
 pub(super) struct Consensus {
     /// The first position, counted from 0.
     pub(super) start: u64,
-    /// Letters; N where no read has a base.
+    /// Bases; N where no read has a base.
     pub(super) bases: Vec<u8>,
 }
 
-/// How often A, C, G and T lie on a position.
+/// How often A, C, G and T are on a position.
 type Counts = [u16; 4];
 
 impl Consensus {
     /// Makes the reference of a slice on one contig, unless its `bases` are few for its length.
-    pub(super) fn of(records: &Records, span: &Span, bases: u64) -> Option<Self> {
+    pub(super) fn new(records: &Records, span: &Span, bases: u64) -> Option<Self> {
         // 32 MiB of counts.
         const LENGTH_MAX: u64 = 1 << 22;
         // Between reads it is N, which takes next to nothing.
@@ -40,7 +40,7 @@ impl Consensus {
     }
 }
 
-/// Counts the bases of a read that lie on the reference.
+/// Counts the bases of a read that are on the reference.
 fn count(record: &Record<'_>, start: u64, counts: &mut [Counts]) {
     let position = u64::try_from(record.start).ok().and_then(|position| position.checked_sub(start));
     let (mut on_reference, mut on_read) = (position.unwrap_or(u64::MAX) as usize, 0_usize);
@@ -48,11 +48,11 @@ fn count(record: &Record<'_>, start: u64, counts: &mut [Counts]) {
         let length = operation.length as usize;
         let (of_reference, of_read) = (operation.kind.consumes_reference(), operation.kind.consumes_query());
         if of_reference && of_read {
-            let places = counts.get_mut(on_reference..).unwrap_or_default();
-            for (place, counts) in (on_read..on_read + length).zip(places) {
-                let pair = record.bases.get(place / 2).copied().unwrap_or_default();
-                let code = if place % 2 == 0 { pair >> 4 } else { pair & 15 };
-                // The codes of A, C, G and T are single bits; other letters say less.
+            let indexes = counts.get_mut(on_reference..).unwrap_or_default();
+            for (index, counts) in (on_read..on_read + length).zip(indexes) {
+                let pair = record.bases.get(index / 2).copied().unwrap_or_default();
+                let code = if index % 2 == 0 { pair >> 4 } else { pair & 15 };
+                // The codes of A, C, G and T are single bits; other codes are ambiguous.
                 if code.is_power_of_two()
                     && let Some(count) = counts.get_mut(code.trailing_zeros() as usize)
                 {

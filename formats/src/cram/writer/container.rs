@@ -69,11 +69,11 @@ impl Head {
     }
 }
 
-/// A container as it stands in the file.
+/// A container as it appears in the file.
 pub(super) struct Encoded {
     pub(super) bytes: Vec<u8>,
     pub(super) span: Span,
-    /// The byte behind the container's header at which the slice begins, and the bytes of the slice.
+    /// The byte after the container's header at which the slice begins, and the bytes of the slice.
     pub(super) slice: (usize, usize),
     /// The bytes that its blocks took by each codec, of those that were tried.
     pub(super) trials: Vec<(i32, Vec<usize>)>,
@@ -81,11 +81,11 @@ pub(super) struct Encoded {
 
 /// Encodes a container.
 pub(super) fn encode(waiting: &Waiting, shared: &Shared, choices: &Choices) -> io::Result<Encoded> {
-    let span = Span::of(waiting, shared)?;
+    let span = Span::new(waiting, shared)?;
     let is_known = |contig| contig < 0 || shared.references.find(contig).is_some();
     let has_reference = span.suits_a_reference() && span.contigs.iter().all(|&(contig, ..)| is_known(contig));
     let own_reference =
-        if has_reference { None } else { Consensus::of(&waiting.records, &span, waiting.bases) };
+        if has_reference { None } else { Consensus::new(&waiting.records, &span, waiting.bases) };
     // Steps back would take five bytes each.
     let starts_are_deltas = span.is_sorted && !span.has_several_contigs();
     let references = (has_reference, own_reference.as_ref());
@@ -129,7 +129,7 @@ pub(super) fn encode(waiting: &Waiting, shared: &Shared, choices: &Choices) -> i
     Ok(Encoded { bytes, span, slice, trials: compression.into_trials() })
 }
 
-/// Returns the MD5 of the reference under a slice, if that lies on one contig.
+/// Returns the MD5 of the reference under a slice, if that is on one contig.
 fn md5(span: &Span, shared: &Shared) -> io::Result<[u8; 16]> {
     if span.contig < 0 {
         return Ok(NO_MD5);

@@ -1,4 +1,4 @@
-//! The index beside a CRAM: where the slices with the reads of a contig begin (CRAM v3 § 12).
+//! The sidecar index of a CRAM: where the slices with the reads of a contig begin (CRAM v3 § 12).
 
 use std::io::{self, Write as _};
 

@@ -63,7 +63,7 @@ fn agree(first: &Record<'_>, second: &Record<'_>) -> bool {
         true => first.end().max(second.end()) - first.start.min(second.start),
         false => 0,
     };
-    // Of two that start at one place, the first segment counts as the left one.
+    // Of two that start at one position, the first segment counts as the left one.
     let is_left = |record: &Record<'_>, other: &Record<'_>| match record.start.cmp(&other.start) {
         std::cmp::Ordering::Equal => record.flag & FIRST != 0,
         order => order.is_lt(),
@@ -74,7 +74,7 @@ fn agree(first: &Record<'_>, second: &Record<'_>) -> bool {
     agrees(first, second) && agrees(second, first)
 }
 
-/// Tells whether a record says where its mate lies, and how.
+/// Tells whether a record says where its mate is, and how.
 fn names(record: &Record<'_>, mate: &Record<'_>) -> bool {
     record.mate_contig == mate.contig
         && record.mate_start == mate.start
@@ -125,7 +125,7 @@ mod tests {
         // The mate of one that does not agree may follow.
         check(&[("a", 99, 4, 20, 25), first, second], &[Detached, Downstream(0), Upstream]);
         check(&[first, ("a", 2195, 20, 5, -25), second], &[Downstream(1), Detached, Upstream]);
-        // Both start at one place: the first segment counts as the left one.
+        // Both start at one position: the first segment counts as the left one.
         check(&[("a", 99, 5, 5, 10), ("a", 147, 5, 5, -10)], &[Downstream(0), Upstream]);
         check(&[("a", 99, 5, 5, -10), ("a", 147, 5, 5, 10)], &[Detached, Detached]);
         // A read that is not mapped has no TLEN.

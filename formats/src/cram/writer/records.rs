@@ -13,7 +13,7 @@ use super::{
         },
     },
     Shared,
-    alignment::{Made, Walk},
+    alignment::{DerivedTags, Walk},
     consensus::Consensus,
     mates::Mate,
     number,
@@ -22,7 +22,7 @@ use super::{
     span::Span,
     tags::{StoredTag, Tags, split},
 };
-use crate::sam::put_letters;
+use crate::sam::put_bases;
 
 /// The bits of FLAG that have a meaning.
 const FLAGS: u16 = 0xfff;
@@ -41,8 +41,8 @@ pub(super) struct RecordWriter<'s> {
     last_start: Option<i32>,
     pub(super) series: Series,
     pub(super) tags: Tags,
-    letters: Vec<u8>,
-    made: Made,
+    read_bases: Vec<u8>,
+    made: DerivedTags,
     keys: Vec<u8>,
 }
 
@@ -63,8 +63,8 @@ impl<'s> RecordWriter<'s> {
             last_start,
             series: Series::default(),
             tags: Tags::default(),
-            letters: Vec::new(),
-            made: Made::default(),
+            read_bases: Vec::new(),
+            made: DerivedTags::default(),
             keys: Vec::new(),
         }
     }
@@ -78,8 +78,8 @@ impl<'s> RecordWriter<'s> {
             flag |= UNMAPPED;
         }
         let is_mapped = flag & UNMAPPED == 0;
-        self.letters.clear();
-        put_letters(record, &mut self.letters);
+        self.read_bases.clear();
+        put_bases(record, &mut self.read_bases);
         let mut cram_flags = match mate {
             Mate::Detached => MATE_IS_DETACHED,
             Mate::Downstream(_) => MATE_IS_DOWNSTREAM,
@@ -94,28 +94,30 @@ impl<'s> RecordWriter<'s> {
             length = record.cigar.query_length();
         }
         let series = &mut self.series;
-        series.of(Number::BamFlags).push(i32::from(flag));
-        series.of(Number::CramFlags).push(cram_flags);
+        series.values(Number::BamFlags).push(i32::from(flag));
+        series.values(Number::CramFlags).push(cram_flags);
         if self.span.has_several_contigs() {
-            series.of(Number::Contig).push(contig);
+            series.values(Number::Contig).push(contig);
         }
-        series.of(Number::Length).push(number(length, "a read")?);
-        series.of(Number::Start).push(start.wrapping_sub(self.last_start.unwrap_or(0)));
+        series.values(Number::Length).push(number(length, "a read")?);
+        series.values(Number::Start).push(start.wrapping_sub(self.last_start.unwrap_or(0)));
         self.last_start = self.last_start.map(|_| start);
         let name = if record.name.is_empty() { b"*" } else { record.name };
         series.push_array(Array::Names, name)?;
         match mate {
             Mate::Detached => self.put_mate(record, flag)?,
-            Mate::Downstream(distance) => series.of(Number::MateDistance).push(number(distance, "a slice")?),
+            Mate::Downstream(distance) => {
+                series.values(Number::MateDistance).push(number(distance, "a slice")?)
+            }
             Mate::Upstream => {}
         }
         if is_mapped {
             self.put_alignment(record, contig)?;
-            self.series.of(Number::MappingQuality).push(i32::from(record.mapping_quality));
+            self.series.values(Number::MappingQuality).push(i32::from(record.mapping_quality));
         } else {
-            self.series.of(Number::Base).extend(&self.letters);
+            self.series.values(Number::Base).extend(&self.read_bases);
         }
-        self.series.of(Number::Quality).extend(record.quality_scores);
+        self.series.values(Number::Quality).extend(record.quality_scores);
         self.put_tags(record, is_mapped && contig >= 0 && self.has_reference && record.base_count > 0)
     }
 
@@ -130,10 +132,10 @@ impl<'s> RecordWriter<'s> {
             mate_flags |= DETACHED_UNMAPPED;
         }
         let series = &mut self.series;
-        series.of(Number::MateFlags).push(mate_flags);
-        series.of(Number::MateContig).push(self.shared.number(record.mate_contig)?);
-        series.of(Number::MateStart).push(number(record.mate_start + 1, "PNEXT")?);
-        series.of(Number::TemplateLength).push(number(record.template_length, "TLEN")?);
+        series.values(Number::MateFlags).push(mate_flags);
+        series.values(Number::MateContig).push(self.shared.number(record.mate_contig)?);
+        series.values(Number::MateStart).push(number(record.mate_start + 1, "PNEXT")?);
+        series.values(Number::TemplateLength).push(number(record.template_length, "TLEN")?);
         Ok(())
     }
 
@@ -146,7 +148,7 @@ impl<'s> RecordWriter<'s> {
             series: &mut self.series,
             reference: self.reference.as_mut().filter(|_| has_reference),
             made: &mut self.made,
-            letters: &self.letters,
+            read_bases: &self.read_bases,
             reference_position: u64::try_from(record.start).unwrap_or(0),
             read_position: 0,
             last_position: 0,
@@ -169,15 +171,15 @@ impl<'s> RecordWriter<'s> {
         if makes_tags {
             leave_out_made(&mut tags, &self.made);
         }
-        self.series.of(Number::ReadGroup).push(read_group);
+        self.series.values(Number::ReadGroup).push(read_group);
         let list = self.tags.push(&tags, &mut self.keys)?;
-        self.series.of(Number::TagList).push(list);
+        self.series.values(Number::TagList).push(list);
         Ok(())
     }
 }
 
 /// Takes off MD and NM at the end if a reader makes the same ones there; notes which of them a reader must not make.
-fn leave_out_made(tags: &mut Vec<StoredTag<'_>>, made: &Made) {
+fn leave_out_made(tags: &mut Vec<StoredTag<'_>>, made: &DerivedTags) {
     // The value of the tag `cF`, which htslib defines: 1 for no MD, 2 for no NM.
     const NOTES: [&[u8]; 4] = [&[0], &[1], &[2], &[3]];
     let is_nm = match tags.last().map(|(key, value)| (key, *value)) {

@@ -22,7 +22,7 @@ pub(super) struct ContigReferences {
 }
 
 impl ContigReferences {
-    /// Prepares the search in the places that the options name, and nowhere else.
+    /// Prepares the search in the locations that the options name, and nowhere else.
     pub(super) fn open(header: &Header, options: &CramOptions) -> Result<Self, String> {
         let references =
             References::open(options.reference.as_deref(), header, SearchPath::default(), false)?;
@@ -56,7 +56,7 @@ impl ContigReferences {
         }
     }
 
-    /// Returns the number of bases of a contig, behind which readers see no reference.
+    /// Returns the number of bases of a contig, after which readers see no reference.
     fn length(&self, contig: i32) -> u64 {
         let length = usize::try_from(contig).ok().and_then(|contig| self.lengths.get(contig));
         length.copied().flatten().unwrap_or(u64::MAX)
@@ -85,10 +85,10 @@ impl ContigReferences {
 /// The bases of one contig that readers know.
 pub(super) struct ReferenceWindow<'s> {
     pub(super) contig: i32,
-    /// The position behind the last base.
+    /// The position after the last base.
     pub(super) end: u64,
     source: Source<'s>,
-    /// Bases that lie in several chunks.
+    /// Bases that are in several chunks.
     joined: Vec<u8>,
 }
 
@@ -111,8 +111,8 @@ impl ReferenceWindow<'_> {
         let (sequence, chunk) = match &mut self.source {
             Source::Contig { sequence, chunk } => (sequence, chunk),
             Source::Slice(own) => {
-                let place = |position: u64| position.checked_sub(own.start).map(|place| place as usize);
-                let bases = place(range.start).zip(place(range.end));
+                let index = |position: u64| position.checked_sub(own.start).map(|index| index as usize);
+                let bases = index(range.start).zip(index(range.end));
                 return bases.and_then(|(start, end)| own.bases.get(start..end)).ok_or_else(shorter);
             }
         };

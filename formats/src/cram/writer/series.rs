@@ -123,7 +123,7 @@ impl Series {
     /// Returns the values of a series.
     #[inline]
     #[expect(clippy::indexing_slicing, reason = "there is one series for each variant")]
-    pub(super) fn of(&mut self, series: Number) -> &mut Values {
+    pub(super) fn values(&mut self, series: Number) -> &mut Values {
         &mut self.numbers[series as usize]
     }
 

@@ -11,7 +11,7 @@ use super::{
 };
 use crate::reference::CHUNK_BASES;
 
-/// The place of a slice. Positions are 1-based, as CRAM has them.
+/// The position of a slice. Positions are 1-based, as CRAM has them.
 #[derive(Debug, Default)]
 pub(super) struct Span {
     /// The number of the contig; -1 for none, -2 for several.
@@ -30,16 +30,16 @@ pub(super) struct Span {
 }
 
 impl Span {
-    pub(super) fn of(waiting: &Waiting, shared: &Shared) -> io::Result<Self> {
+    pub(super) fn new(waiting: &Waiting, shared: &Shared) -> io::Result<Self> {
         let mut span = Self { is_sorted: true, ..Self::default() };
-        let (mut places, mut place, mut last_id) = (HashMap::new(), 0, None);
+        let (mut indexes, mut index, mut last_id) = (HashMap::new(), 0, None);
         let (mut last_start, mut last_chunk, mut has_start) = (i64::MIN, None, true);
         for record in waiting.records.iter() {
             if last_id != Some(record.contig) {
                 let contig = shared.number(record.contig)?;
-                place = *places.entry(contig).or_insert(span.contigs.len());
-                span.is_sorted &= place == span.contigs.len();
-                if place == span.contigs.len() {
+                index = *indexes.entry(contig).or_insert(span.contigs.len());
+                span.is_sorted &= index == span.contigs.len();
+                if index == span.contigs.len() {
                     span.contigs.push((contig, i32::MAX, 0));
                 }
                 (last_id, last_start) = (Some(record.contig), i64::MIN);
@@ -50,7 +50,7 @@ impl Span {
             span.has_mapped |=
                 record.flag & UNMAPPED == 0 && record.contig.is_some() && record.base_count > 0;
             let (start, end) = (number(record.start + 1, "POS")?, number(record.end(), "the end of a read")?);
-            if let Some((contig, first, last)) = span.contigs.get_mut(place) {
+            if let Some((contig, first, last)) = span.contigs.get_mut(index) {
                 (*first, *last) = ((*first).min(start), (*last).max(end));
                 let chunk = Some((*contig, u64::try_from(record.start).unwrap_or(0) / CHUNK_BASES));
                 if last_chunk != chunk {
@@ -77,7 +77,7 @@ impl Span {
         if self.contig < 0 { 0 } else { self.end - self.start + 1 }
     }
 
-    /// Tells whether reads lie so that their reference is read once, and not anew for each.
+    /// Tells whether reads are so close that their reference is read once, and not anew for each.
     pub(super) fn suits_a_reference(&self) -> bool {
         // Readers keep some hundred parts of the sequences in memory.
         const CHUNKS_MAX: usize = 100;

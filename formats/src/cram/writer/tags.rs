@@ -9,7 +9,7 @@ use super::{
     series::{Values, put_with_lengths, put_with_stop},
 };
 
-/// The byte that ends a text, behind its NUL; no text of SAM has it.
+/// The byte that ends a text, after its NUL; no text of SAM has it.
 const STOP: u8 = b'\t';
 /// Marks the content id of the lengths of a tag's values.
 const OF_LENGTHS: i32 = 1 << 24;
@@ -17,12 +17,12 @@ const OF_LENGTHS: i32 = 1 << 24;
 /// The tags of all records.
 #[derive(Debug, Default)]
 pub(super) struct Tags {
-    /// The places of the tags in `series`, by the keys and types of a record.
+    /// The indexes of the tags in `series`, by the keys and types of a record.
     lists: HashMap<Vec<u8>, (i32, Vec<usize>)>,
     /// The lists as the compression header has them.
     list_bytes: Vec<u8>,
     series: Vec<TagSeries>,
-    places: HashMap<[u8; 3], usize>,
+    indexes: HashMap<[u8; 3], usize>,
 }
 
 /// The values of one tag of one type.
@@ -44,9 +44,9 @@ impl Tags {
         if !self.lists.contains_key(keys) {
             self.add_list(tags, keys)?;
         }
-        let Some((number, places)) = self.lists.get(keys) else { return Ok(0) };
-        for ((key, value), &place) in tags.iter().zip(places) {
-            let Some(series) = self.series.get_mut(place) else { continue };
+        let Some((number, indexes)) = self.lists.get(keys) else { return Ok(0) };
+        for ((key, value), &index) in tags.iter().zip(indexes) {
+            let Some(series) = self.series.get_mut(index) else { continue };
             series.bytes.extend_from_slice(value);
             if !series.has_stop() {
                 series.lengths.push(super::number(value.len(), "an optional field")?);
@@ -61,17 +61,17 @@ impl Tags {
 
     #[cold]
     fn add_list(&mut self, tags: &[StoredTag<'_>], keys: &[u8]) -> io::Result<()> {
-        let mut places = Vec::new();
+        let mut indexes = Vec::new();
         for (key, _) in tags {
             let next = self.series.len();
-            let place = *self.places.entry(*key).or_insert(next);
-            if place == next {
+            let index = *self.indexes.entry(*key).or_insert(next);
+            if index == next {
                 self.series.push(TagSeries { key: *key, lengths: Values::default(), bytes: Vec::new() });
             }
-            places.push(place);
+            indexes.push(index);
         }
         let number = super::number(self.lists.len(), "the number of lists of tags")?;
-        self.lists.insert(keys.to_vec(), (number, places));
+        self.lists.insert(keys.to_vec(), (number, indexes));
         self.list_bytes.extend_from_slice(keys);
         self.list_bytes.push(0);
         Ok(())

@@ -25,12 +25,12 @@ pub(super) struct Attributes {
 }
 
 impl Attributes {
-    pub(super) fn of(layout: &RowLayout, batch: &RecordBatch) -> Result<Self, Fault> {
-        let maps = layout.changed(batch, "attributes").map(|column| Maps::of("attributes", column));
+    pub(super) fn new(layout: &RowLayout, batch: &RecordBatch) -> Result<Self, Fault> {
+        let maps = layout.changed(batch, "attributes").map(|column| Maps::new("attributes", column));
         let maps = maps
             .transpose()?
             .flatten()
-            .map(|maps| Cells::of("attributes", maps.maps.values()).map(|values| (maps, values)));
+            .map(|maps| Cells::new("attributes", maps.maps.values()).map(|values| (maps, values)));
         let are_spelled = layout.unchanged.contains("attributes");
         Ok(Self { are_spelled, maps: maps.transpose()?, added: layout.added_cells(batch)? })
     }

@@ -5,7 +5,7 @@ use std::collections::HashMap;
 use arrow_array::RecordBatch;
 use genomdb_genome::feature::{FeatureFormat, GeneModel, attribute};
 
-use super::{Feature, FeatureEncoder, Rows, of_row};
+use super::{Feature, FeatureEncoder, Rows, row_error};
 use crate::{Fault, FormatError};
 
 /// The gene model of some rows.
@@ -54,12 +54,12 @@ impl Genes {
     ///
     /// If the format cannot hold a value.
     pub fn add(&mut self, encoder: &FeatureEncoder, batch: &RecordBatch) -> Result<(), FormatError> {
-        let rows = Rows::of(encoder, batch).map_err(|fault| of_row(self.rows + 1, None, fault))?;
+        let rows = Rows::new(encoder, batch).map_err(|fault| row_error(self.rows + 1, None, fault))?;
         for (row, (start, end)) in rows.interval[0].values().iter().zip(rows.interval[1].values()).enumerate()
         {
             self.rows += 1;
             let Feature { fields, attributes, .. } =
-                rows.feature(row, encoder.format).map_err(|fault| of_row(self.rows, None, fault))?;
+                rows.feature(row, encoder.format).map_err(|fault| row_error(self.rows, None, fault))?;
             self.model.add(&String::from_utf8_lossy(&fields[3]), &attributes);
             let Some(extents) = self.extents.as_mut().filter(|_| encoder.format == FeatureFormat::Gff3)
             else {

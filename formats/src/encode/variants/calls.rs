@@ -51,9 +51,9 @@ pub(super) struct Spelled<'a> {
 }
 
 impl<'a> Spelled<'a> {
-    pub(super) fn of((text, columns): (&'a [u8], &Columns)) -> Self {
-        let mut texts = genomdb_kernels::split(text, b'\t');
-        let (format, own) = (texts.next().unwrap_or_default(), texts.collect::<Vec<_>>());
+    pub(super) fn new((text, columns): (&'a [u8], &Columns)) -> Self {
+        let mut strings = genomdb_kernels::split(text, b'\t');
+        let (format, own) = (strings.next().unwrap_or_default(), strings.collect::<Vec<_>>());
         Self { format, calls: columns.of_samples.iter().map(|column| own.get((*column)?).copied()).collect() }
     }
 
@@ -68,14 +68,14 @@ pub(super) fn no_call(first: Option<&[u8]>) -> &'static [u8] {
 }
 
 impl<'a> Calls<'a> {
-    pub(super) fn of(
+    pub(super) fn new(
         layout: &RowLayout,
         batch: &RecordBatch,
         samples: &'a HashMap<String, usize>,
     ) -> Result<Self, Fault> {
         let column = layout.changed(batch, "genotypes");
-        let packed = column.map_or(Ok(None), |column| Packed::of(column, samples))?;
-        let genotypes = column.filter(|_| packed.is_none()).map(|column| Maps::of("genotypes", column));
+        let packed = column.map_or(Ok(None), |column| Packed::new(column, samples))?;
+        let genotypes = column.filter(|_| packed.is_none()).map(|column| Maps::new("genotypes", column));
         let genotypes = genotypes.transpose()?.flatten();
         let fields = genotypes.as_ref().map(|genotypes| Field::all("genotypes", genotypes.maps.values()));
         let are_spelled = layout.unchanged.contains("genotypes");
@@ -114,7 +114,7 @@ impl<'a> Calls<'a> {
             return Ok(());
         }
         let entries = self.entries(row)?;
-        let spelled = line.map(Spelled::of).unwrap_or_default();
+        let spelled = line.map(Spelled::new).unwrap_or_default();
         match self.are_spelled && line.is_some() {
             _ if self.samples.is_empty() => {}
             true => {
@@ -156,19 +156,20 @@ impl<'a> Calls<'a> {
         fields.sort_by_key(|(field, index)| (field.id != "GT", index.unwrap_or(usize::MAX)));
         let ids: Vec<&str> = fields.iter().map(|(field, _)| field.id.as_str()).collect();
         put_column(if ids.is_empty() { ".".to_owned() } else { ids.join(":") }.as_bytes(), out);
-        let mut texts = Vec::new();
+        let mut strings = Vec::new();
         for (sample, entry) in entries.iter().enumerate() {
             let Some(entry) = entry.filter(|_| !fields.is_empty()) else {
                 put_column(no_call(ids.first().map(|id| id.as_bytes())), out);
                 continue;
             };
             let call = spelled.calls.get(sample).copied().flatten();
-            texts.clear();
-            texts.extend(call.into_iter().flat_map(|call| call.split(|byte| *byte == b':')));
+            strings.clear();
+            strings.extend(call.into_iter().flat_map(|call| call.split(|byte| *byte == b':')));
             let mut end = None;
             for (field, index) in &fields {
                 out.push(if end.is_none() { b'\t' } else { b':' });
-                let text = index.and_then(|index| texts.get(index)).copied().filter(|text| !text.is_empty());
+                let text =
+                    index.and_then(|index| strings.get(index)).copied().filter(|text| !text.is_empty());
                 let cells = field.view(|cells| !cells.is_missing(entry));
                 match cells {
                     Some(cells) => cells

@@ -22,7 +22,7 @@ pub(super) struct Info {
 }
 
 impl Info {
-    pub(super) fn of(layout: &RowLayout, batch: &RecordBatch) -> Result<Self, Fault> {
+    pub(super) fn new(layout: &RowLayout, batch: &RecordBatch) -> Result<Self, Fault> {
         let own = layout.changed(batch, "info").map(|info| Field::all("info", info)).transpose()?;
         let mut fields = own.unwrap_or_default();
         fields.retain(|field| !layout.added.contains(&field.id));
@@ -51,7 +51,7 @@ impl Info {
             else {
                 continue;
             };
-            if number.places(1, alleles, count).is_none() {
+            if number.value_indexes(1, alleles, count).is_none() {
                 let reason = format!(
                     "{count} values do not fit Number={} with {alleles} alternate alleles; split_multiallelic gives each a record",
                     number.letter()

@@ -22,7 +22,7 @@ pub(super) struct Packed {
 
 impl Packed {
     /// Reads a column, if it is packed; `samples` are those of the file, with their columns.
-    pub(super) fn of(column: &ArrayRef, samples: &HashMap<String, usize>) -> Result<Option<Self>, Fault> {
+    pub(super) fn new(column: &ArrayRef, samples: &HashMap<String, usize>) -> Result<Option<Self>, Fault> {
         let Some([rosters, calls]) = column.as_struct_opt().map(|own| own.columns()) else { return Ok(None) };
         let Some((rosters, calls)) = rosters.as_dictionary_opt::<Int32Type>().zip(calls.as_binary_opt())
         else {
@@ -78,13 +78,13 @@ impl Packed {
             .get(&self.keys.value(row))
             .filter(|_| self.keys.is_valid(row))
             .map_or(&[][..], Vec::as_slice);
-        let texts: Vec<&[u8]> = calls
+        let strings: Vec<&[u8]> = calls
             .genotypes()
             .map(|(text, _)| if matches!(text, b"" | NO_VALUE) { b"." } else { text })
             .collect();
         let mut codes = vec![0_u32; calls.samples()];
         calls.each(|position, code| codes.get_mut(position).into_iter().for_each(|own| *own = code as u32));
-        let genotype = |sample: usize| texts.get(*codes.get((*positions.get(sample)?)?)? as usize).copied();
+        let genotype = |sample: usize| strings.get(*codes.get((*positions.get(sample)?)?)? as usize).copied();
         if has_only_gt {
             put_column(b"GT", out);
             for sample in 0..samples {
@@ -95,7 +95,7 @@ impl Packed {
             }
             return;
         }
-        let spelled = line.map(Spelled::of).unwrap_or_default();
+        let spelled = line.map(Spelled::new).unwrap_or_default();
         let (index, absent) =
             (spelled.ids().position(|id| id == b"GT"), no_call(spelled.ids().find(|id| *id == b"GT")));
         put_call(spelled.format, b"GT", index, out);

@@ -18,7 +18,7 @@ pub(crate) struct Dialect {
     pub(super) delimiter: u8,
     /// Whether runs of spaces separate the cells; they become the delimiter.
     pub(super) is_spaced: bool,
-    /// The character that ends lines, before which a `\r` may stand.
+    /// The character that ends lines, before which a `\r` may appear.
     pub(super) line_end: u8,
     /// The number of columns of most rows.
     pub(super) columns: usize,
@@ -28,7 +28,7 @@ pub(crate) struct Dialect {
 
 impl Dialect {
     /// Detects the form from the first bytes of a text; `None` if its lines have no columns in common.
-    pub(crate) fn of(first: &[u8]) -> Option<Self> {
+    pub(crate) fn detect(first: &[u8]) -> Option<Self> {
         /// Of a thousand rows, those that must have the same number of columns: titles and notes may precede them.
         const SHARE_MIN: usize = 600;
         // `sep=;` is for spreadsheets.
@@ -75,7 +75,7 @@ impl Dialect {
     }
 
     /// Returns the form of a text with one value in each line, such as a list of genes.
-    pub(crate) fn of_one_column(first: &[u8]) -> Option<Self> {
+    pub(crate) fn detect_one_column(first: &[u8]) -> Option<Self> {
         let (plain, lines) = Self::table_lines(first)?;
         let is_value = |line: &&[u8]| {
             let line = line.trim_ascii();
@@ -140,7 +140,7 @@ impl Dialect {
         Some((alike * 1000 / lengths.len(), Self { columns, ..self }))
     }
 
-    /// Returns the format of a sheet of this form.
+    /// Returns the format of a tabular file of this form.
     pub(crate) fn format(self) -> Format {
         if self.delimiter == b'\t' { Format::Tsv } else { Format::Csv }
     }
@@ -178,7 +178,7 @@ mod tests {
             ("a,b\n1,2\0\n", None),
             ("", None),
         ] {
-            let found = Dialect::of(text.as_bytes()).map(|dialect| (dialect.delimiter, dialect.columns));
+            let found = Dialect::detect(text.as_bytes()).map(|dialect| (dialect.delimiter, dialect.columns));
             assert_eq!(found, expected, "{text}");
         }
     }

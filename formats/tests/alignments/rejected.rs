@@ -1,29 +1,31 @@
-//! Records that cannot be read are set aside, and the rest is read.
+//! Records that cannot be read are rejected, and the rest is read.
 
 use expect_test::{Expect, expect};
-use genomdb_formats::{FormatError, OnBadRecord, OpenOptions, SetAside, Source, Tolerance, open, open_with};
+use genomdb_formats::{
+    FormatError, OnBadRecord, OpenOptions, RejectedRecord, Source, Tolerance, open, open_with,
+};
 use genomdb_genome::alignment::Records;
 
 use crate::{bam, bytes, read};
 
 const HEADER: &str = "@HD\tVN:1.6\n@SQ\tSN:chr1\tLN:1000\n";
 
-pub(crate) fn skip(source: Source) -> Result<(usize, Vec<SetAside>), FormatError> {
+pub(crate) fn skip(source: Source) -> Result<(usize, Vec<RejectedRecord>), FormatError> {
     let tolerance = Tolerance { on_bad_record: OnBadRecord::Skip, ..Tolerance::default() };
     let mut reader = open_with(source, &OpenOptions { threads: 2, ..OpenOptions::default() }, tolerance)?;
-    let (mut records, mut set_aside) = (Records::default(), Vec::new());
+    let (mut records, mut rejected) = (Records::default(), Vec::new());
     while reader.read_batch(&mut records, 1 << 10)? {
-        set_aside.extend(reader.take_set_aside());
+        rejected.extend(reader.take_rejected());
     }
-    set_aside.extend(reader.take_set_aside());
+    rejected.extend(reader.take_rejected());
     assert!(!reader.read_batch(&mut records, 1 << 10)?, "the end stays the end");
-    Ok((records.len(), set_aside))
+    Ok((records.len(), rejected))
 }
 
-fn check(found: Result<(usize, Vec<SetAside>), FormatError>, expected: Expect) {
-    let (count, set_aside) = found.unwrap();
+fn check(found: Result<(usize, Vec<RejectedRecord>), FormatError>, expected: Expect) {
+    let (count, rejected) = found.unwrap();
     let mut shown = format!("{count} records\n");
-    for SetAside { record, name, reason, text } in set_aside {
+    for RejectedRecord { record, name, reason, text } in rejected {
         shown.push_str(&format!("{record} {name:?} {reason} | {text:?}\n"));
     }
     expected.assert_eq(&shown);
@@ -49,7 +51,7 @@ fn inflated_bam(count: usize) -> (Vec<u8>, Vec<usize>) {
 }
 
 #[test]
-fn bad_lines_are_set_aside_with_their_text() {
+fn bad_lines_are_rejected_with_their_text() {
     let sam = format!(
         "{HEADER}{}bad\t0\tchr9\t1\t0\t4M\t*\t0\t0\tACGT\tIIII\nshort\t0\nl\u{e9}ngth\t0\tchr1\t1\t0\t5M\t*\t0\t0\tACGT\tIIII\n{}",
         records(2),
@@ -68,7 +70,7 @@ fn bad_lines_are_set_aside_with_their_text() {
 }
 
 #[test]
-fn bad_records_of_a_bam_are_set_aside_as_sam() {
+fn bad_records_of_a_bam_are_rejected_as_sam() {
     let (mut file, starts) = inflated_bam(4);
     // A contig that does not exist, and a name that is longer than its record.
     file[starts[1] + 4] = 7;
@@ -85,7 +87,7 @@ fn bad_records_of_a_bam_are_set_aside_as_sam() {
 }
 
 #[test]
-fn what_lies_before_a_cut_is_read() {
+fn what_precedes_a_cut_is_read() {
     let (inflated, _) = inflated_bam(5_000);
     let whole = bam::bgzf(&inflated, 5_000);
     for (cut, expected) in [
@@ -117,7 +119,7 @@ fn what_lies_before_a_cut_is_read() {
 }
 
 #[test]
-fn what_lies_before_a_damaged_block_is_read() {
+fn what_precedes_a_damaged_block_is_read() {
     let (inflated, _) = inflated_bam(5_000);
     let mut file = bam::bgzf(&inflated, 5_000);
     file.extend_from_slice(&bam::END);
@@ -134,6 +136,6 @@ fn what_lies_before_a_damaged_block_is_read() {
 }
 
 #[test]
-fn without_a_header_nothing_is_set_aside() {
+fn without_a_header_nothing_is_rejected() {
     assert!(matches!(skip(bytes(records(3).into_bytes())), Err(FormatError::Header { .. })));
 }

@@ -1,4 +1,4 @@
-//! What the text of a cell may mean, and what the texts of a column mean together.
+//! What the text of a cell may mean, and what the strings of a column mean together.
 
 use std::collections::HashSet;
 
@@ -35,7 +35,7 @@ impl Meaning {
 const MEANINGS: [Meaning; 5] =
     [Meaning::Boolean, Meaning::Integer, Meaning::Decimal, Meaning::DecimalComma, Meaning::Date];
 
-/// Texts that stand for no value in a column that has none but numbers, dates or truth values otherwise.
+/// Strings that stand for no value in a column that has none but numbers, dates or truth values otherwise.
 const MISSING: [&str; 11] = ["NA", "N/A", "n/a", "#N/A", "NaN", "nan", "NULL", "null", "None", ".", "-"];
 
 /// Tells whether a text may stand for no value.
@@ -116,7 +116,7 @@ fn is_out_of_range(cell: &str) -> bool {
 /// Tells whether a text is a day as `2024-03-31`.
 fn is_date(cell: &str) -> bool {
     let is_shaped = cell.len() == 10
-        && cell.bytes().enumerate().all(|(place, byte)| match place {
+        && cell.bytes().enumerate().all(|(index, byte)| match index {
             4 | 7 => byte == b'-',
             _ => byte.is_ascii_digit(),
         });
@@ -142,18 +142,18 @@ fn is_day_and_month(cell: &str) -> bool {
 /// The most shapes that are kept of a column.
 const SHAPES_MAX: usize = 256;
 
-/// The texts of a column, as far as they have been read.
+/// The strings of a column, as far as they have been read.
 #[derive(Clone, Debug)]
 pub(super) struct Column {
-    /// Whether each of [`MEANINGS`] fits all texts so far.
+    /// Whether each of [`MEANINGS`] fits all strings so far.
     fits: [bool; MEANINGS.len()],
     /// Whether a text had a value.
     pub(super) has_value: bool,
     /// The first number with leading zeros.
     pub(super) padded: Option<String>,
-    /// Whether a comma stood where it can only begin a fraction.
+    /// Whether a comma appeared where it can only begin a fraction.
     has_fraction: bool,
-    /// Whether a point stood where it can only begin a fraction.
+    /// Whether a point appeared where it can only begin a fraction.
     has_decimal_point: bool,
     /// The first text that may stand for no value.
     pub(super) missing: Option<String>,
@@ -161,7 +161,7 @@ pub(super) struct Column {
     pub(super) out_of_range: Option<String>,
     /// Whether all values are numbers, if separators of thousands are allowed, and the first that has some.
     thousands: (bool, Option<String>),
-    /// The shapes of some texts.
+    /// The shapes of some strings.
     shapes: HashSet<String>,
     /// The only shapes that are still looked for, if not all are.
     sought: Option<Vec<String>>,
@@ -174,8 +174,8 @@ pub(super) struct Column {
 enum Expected {
     Nothing,
     Integers,
-    /// Texts that begin with no zero. The bits are the [`ends`] of those that may have a shape that is sought.
-    Texts(u16),
+    /// Strings that begin with no zero. The bits are the [`ends`] of those that may have a shape that is sought.
+    Strings(u16),
 }
 
 /// Numbers the kinds of the first and the last byte of a text: digit, capital letter, or other.
@@ -223,7 +223,7 @@ impl Column {
         }
     }
 
-    /// Adds the texts of a later part.
+    /// Adds the strings of a later part.
     pub(super) fn merge(&mut self, later: Self) {
         self.fits.iter_mut().zip(later.fits).for_each(|(own, later)| *own &= later);
         self.has_value |= later.has_value;
@@ -254,7 +254,7 @@ impl Column {
                 let all = bounds.flat_map(|(first, last)| {
                     bytes(first).map(|first| bytes(last).map(|last| ends(first, last)))
                 });
-                Expected::Texts(all.flatten().fold(0, |bits, ends| bits | 1 << ends))
+                Expected::Strings(all.flatten().fold(0, |bits, ends| bits | 1 << ends))
             }
             [false, .., false] if !sought.iter().any(|shape| shape.ends_with('9')) => Expected::Integers,
             _ => Expected::Nothing,
@@ -294,7 +294,7 @@ impl Column {
                 let number = cell.as_bytes().split_at(usize::from(first == b'-')).1;
                 is_plain(number) && number.iter().all(u8::is_ascii_digit)
             }
-            Expected::Texts(sought) => first != b'0' && sought >> ends(first, last) & 1 == 0,
+            Expected::Strings(sought) => first != b'0' && sought >> ends(first, last) & 1 == 0,
         };
         if !is_expected {
             self.add_unexpected(cell);
@@ -369,7 +369,7 @@ impl Column {
         self.has_decimal_point && self.meaning() == Ok(Meaning::Decimal)
     }
 
-    /// Returns the meaning of all texts; `Err` if they may be numbers of thousands, or have a fraction.
+    /// Returns the meaning of all strings; `Err` if they may be numbers of thousands, or have a fraction.
     pub(super) fn meaning(&self) -> Result<Meaning, Meaning> {
         let fitting = self.fits.iter().zip(MEANINGS).find(|(fits, _)| **fits && self.has_value);
         match fitting.map_or(Meaning::Text, |(_, meaning)| meaning) {
@@ -385,7 +385,7 @@ impl Column {
             Ok(meaning) if meaning != Meaning::Text => Some(can_mean(cell, meaning) || is_missing(cell)),
             _ => {
                 let shape = shape(cell);
-                // Names seldom have the digits that the texts of their columns have.
+                // Names seldom have the digits that the strings of their columns have.
                 if self.shapes.contains(&shape) { shape.contains('9').then_some(true) } else { Some(false) }
             }
         }
@@ -431,7 +431,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn a_column_means_what_all_of_its_texts_can_mean() {
+    fn a_column_means_what_all_of_its_strings_can_mean() {
         use Meaning::{Boolean, Date, Decimal, DecimalComma, Integer, Text};
         for (cells, expected) in [
             ("1 -5 0 NA", Ok(Integer)),

@@ -1,9 +1,9 @@
-//! The rows of a sheet: without titles above them, and without what spreadsheets add around them.
+//! The rows of a tabular file: without titles above them, and without what spreadsheets add around them.
 
 use std::sync::Arc;
 
 use super::{cell::is_gene_made_date, cells::Cells, text::TextRows, workbook::Workbook};
-use crate::{Fault, FormatError, Place, SetAside, slip::Slips};
+use crate::{Fault, FormatError, RecordLocation, RejectedRecord, warning::Warnings};
 
 /// A row, with a cell for each column.
 #[derive(Clone, Debug, Default)]
@@ -33,25 +33,25 @@ pub(super) struct Rows {
     /// The text that stands for NULL.
     pub(super) null: Option<String>,
     /// The rows that could not be read; `None` if such a row is an error.
-    pub(super) set_aside: Option<Vec<SetAside>>,
+    pub(super) rejected: Option<Vec<RejectedRecord>>,
 }
 
-/// The place where rows come from, as they stand there.
+/// The source of the unchanged rows.
 pub(super) enum RowSource {
     Text(TextRows),
     Workbook(Workbook),
 }
 
-/// What a sheet has that is read otherwise than it stands there, or is an error.
+/// What a tabular file has that is read otherwise than it appears there, or is an error.
 pub(super) struct Findings {
     pub(super) file: Arc<str>,
     line: u64,
-    pub(super) slips: Slips,
+    pub(super) warnings: Warnings,
 }
 
 impl Findings {
     pub(super) fn new(file: Arc<str>, is_strict: bool) -> Self {
-        Self { file, line: 1, slips: Slips::new(is_strict) }
+        Self { file, line: 1, warnings: Warnings::new(is_strict) }
     }
 
     /// Returns an error of the present line.
@@ -62,23 +62,23 @@ impl Findings {
     /// Sets the line of the next findings.
     pub(super) fn at(&mut self, line: u64) {
         self.line = line;
-        self.slips.at(Place::Line(line));
+        self.warnings.at(RecordLocation::Line(line));
     }
 
     /// Warns of a row that lacks cells.
     pub(super) fn check_length(&mut self, Row { length, cells, .. }: &Row) -> Result<(), FormatError> {
         let reason = || format!("it has {length} of {} columns; the others are NULL", cells.len());
-        if *length < cells.len() { self.slip("short row", || Fault::new("row", reason())) } else { Ok(()) }
+        if *length < cells.len() { self.warn("short row", || Fault::new("row", reason())) } else { Ok(()) }
     }
 
     /// Counts what is read all the same; an error to a strict reader.
-    pub(super) fn slip(
+    pub(super) fn warn(
         &mut self,
         kind: &'static str,
         fault: impl FnOnce() -> Fault,
     ) -> Result<(), FormatError> {
-        let slip = self.slips.forgive(kind, fault);
-        slip.map_err(|fault| self.wrong(fault.to_string()))
+        let warning = self.warnings.forgive(kind, fault);
+        warning.map_err(|fault| self.wrong(fault.to_string()))
     }
 }
 
@@ -98,13 +98,13 @@ impl Rows {
         Ok(cells)
     }
 
-    /// Reads the next row that has a value; returns false at the end. One that cannot be read is set aside if it
+    /// Reads the next row that has a value; returns false at the end. One that cannot be read is rejected if it
     /// may be.
     pub(super) fn next(&mut self, row: &mut Row) -> Result<bool, FormatError> {
         loop {
-            match (self.read(row), &mut self.set_aside) {
-                (Err(FormatError::Sheet { line, reason, .. }), Some(set_aside)) => {
-                    set_aside.push(SetAside::of_row(line, reason, row.cells.join("\t")));
+            match (self.read(row), &mut self.rejected) {
+                (Err(FormatError::Sheet { line, reason, .. }), Some(rejected)) => {
+                    rejected.push(RejectedRecord::from_row(line, reason, row.cells.join("\t")));
                 }
                 (read, _) => return read,
             }
@@ -134,7 +134,7 @@ impl Rows {
             }
             if has_skipped {
                 findings
-                    .slips
+                    .warnings
                     .note("empty row", || "a row without any value before this line is skipped".to_owned());
             }
             let length = row.cells.len();
@@ -142,7 +142,7 @@ impl Rows {
             let is_comment = row.cells.first().is_some_and(|first| first.starts_with('#'));
             if !self.has_begun && (filled < columns.min(2) || (is_comment && length != columns)) {
                 let title = || format!("`{}` precedes the columns, and is ignored", row.cells.concat());
-                findings.slips.note("title", title);
+                findings.warnings.note("title", title);
                 continue;
             }
             let beyond = row.cells.iter().skip(columns).find(|cell| !cell.is_empty());
@@ -175,7 +175,7 @@ fn trim(cell: &mut String, findings: &mut Findings) -> Result<(), FormatError> {
     let trimmed = cell.trim();
     if is_gene_made_date(trimmed) {
         let reason = || format!("`{trimmed}` may be a gene whose name a spreadsheet took for a date");
-        findings.slips.note("dates", reason);
+        findings.warnings.note("dates", reason);
     }
     if trimmed.len() == cell.len() {
         return Ok(());
@@ -183,7 +183,7 @@ fn trim(cell: &mut String, findings: &mut Findings) -> Result<(), FormatError> {
     let trimmed = trimmed.to_owned();
     if !trimmed.is_empty() {
         findings
-            .slip("blanks", || Fault::new("text", format!("whitespace around `{trimmed}` is ignored")))?;
+            .warn("blanks", || Fault::new("text", format!("whitespace around `{trimmed}` is ignored")))?;
     }
     *cell = trimmed;
     Ok(())

@@ -18,7 +18,7 @@ use crate::{
     text::from_windows_1252,
 };
 
-/// Bytes that tell the form of a sheet.
+/// Bytes that tell the form of a tabular file.
 const LOOKED_AT_BYTES: usize = 1 << 20;
 /// The most line breaks within a cell; more mean that a quote is not closed.
 const LINES_OF_CELL_MAX: usize = 1000;
@@ -53,7 +53,7 @@ pub(super) fn open(
 ) -> Result<(TextLines, Dialect), FormatError> {
     let mut stream = ByteStream::new(input, compression, options.threads)?;
     let first = stream.take(LOOKED_AT_BYTES)?.to_vec();
-    let detected = || Dialect::of(&first).or_else(|| Dialect::of_one_column(&first));
+    let detected = || Dialect::detect(&first).or_else(|| Dialect::detect_one_column(&first));
     let dialect = match (read.delimiter, read.format) {
         (Some(delimiter), _) => Dialect::with_delimiter(&first, delimiter),
         (None, Some(Format::Tsv)) => Dialect::with_delimiter(&first, b'\t'),
@@ -87,9 +87,9 @@ impl TextRows {
         }))
     }
 
-    /// Returns all cells, if no row is read yet and [all are plain](Cells::of_plain).
+    /// Returns all cells, if no row is read yet and [all are plain](Cells::from_plain).
     pub(super) fn plain_cells(&mut self) -> Option<Cells> {
-        Cells::of_plain(std::mem::take(&mut self.bytes), self.before, self.dialect)
+        Cells::from_plain(std::mem::take(&mut self.bytes), self.before, self.dialect)
             .map_err(|bytes| self.bytes = bytes)
             .ok()
     }
@@ -107,8 +107,8 @@ impl TextRows {
         findings.at(row.line);
         row.cells.resize(self.record.len(), String::new());
         let last = self.record.len().saturating_sub(1);
-        for (place, (bytes, cell)) in self.record.iter().zip(&mut row.cells).enumerate() {
-            let bytes = bytes.strip_suffix(b"\r").filter(|_| place == last).unwrap_or(bytes);
+        for (index, (bytes, cell)) in self.record.iter().zip(&mut row.cells).enumerate() {
+            let bytes = bytes.strip_suffix(b"\r").filter(|_| index == last).unwrap_or(bytes);
             if bytes.len() > LINES_OF_CELL_MAX
                 && memchr::memchr_iter(b'\n', bytes).count() > LINES_OF_CELL_MAX
             {
@@ -120,7 +120,7 @@ impl TextRows {
                 Err(_) => {
                     cell.push_str(&from_windows_1252(bytes));
                     let reason = format!("it is not UTF-8, and read as Windows-1252: `{cell}`");
-                    findings.slip("encoding", || Fault::new("text", reason))?;
+                    findings.warn("encoding", || Fault::new("text", reason))?;
                 }
             }
         }

@@ -1,4 +1,4 @@
-//! One FORMAT field of a record, from the texts of its calls or from their stored values.
+//! One FORMAT field of a record, from the strings of its calls or from their stored values.
 
 use std::io;
 
@@ -23,7 +23,7 @@ impl BcfField<'_> {
     /// # Errors
     ///
     /// If a value is not of the type that the header gives the field.
-    pub fn put_texts(self, values: &[Option<&[u8]>]) -> io::Result<()> {
+    pub fn put_strings(self, values: &[Option<&[u8]>]) -> io::Result<()> {
         let (field, out) = (Field("FORMAT", self.id), self.out);
         match self.kind {
             _ if self.id == b"GT" => {

@@ -1,4 +1,4 @@
-//! Sheets as people save them: the same table, or an error that names the cause.
+//! Tabular files as people save them: the same table, or an error that names the cause.
 
 use std::io::{Cursor, Write as _};
 
@@ -11,15 +11,31 @@ fn source(text: &[u8]) -> Source {
     Source::Reader { name: "x".into(), reader: Box::new(Cursor::new(text.to_vec())) }
 }
 
-/// Reads a sheet: the types of its columns, its rows and what was said of them.
-fn read(text: &[u8], wish: &SheetOptions) -> Result<(String, Vec<String>), String> {
+#[derive(Default)]
+struct Requested {
+    header: Option<bool>,
+    table: Option<SchemaRef>,
+}
+
+fn layout_of(
+    source: Source,
+    tolerance: Tolerance,
+    requested: &Requested,
+) -> Result<TabularLayout, FormatError> {
+    let read = ReadOptions { header: requested.header, ..ReadOptions::default() };
+    TabularLayout::with_options(source, (&OpenOptions::default(), read), tolerance, requested.table.as_ref())
+}
+
+/// Reads a tabular file: the types of its columns, its rows and its warnings.
+fn read(text: &[u8], requested: &Requested) -> Result<(String, Vec<String>), String> {
     let options = OpenOptions::default();
-    let sheet = Sheet::of(source(text), &options, Tolerance::default(), wish);
-    let sheet = sheet.map_err(|error| error.to_string())?;
-    let types = sheet.schema().fields().iter().map(|field| format!("{}:{}", field.name(), field.data_type()));
+    let layout = layout_of(source(text), Tolerance::default(), requested);
+    let layout = layout.map_err(|error| error.to_string())?;
+    let types =
+        layout.schema().fields().iter().map(|field| format!("{}:{}", field.name(), field.data_type()));
     let types = types.collect::<Vec<_>>().join(" ");
-    let said = sheet.slips().iter().map(ToString::to_string).collect();
-    let mut reader = SheetReader::open(source(text), &options, sheet).unwrap();
+    let messages = layout.warnings().iter().map(ToString::to_string).collect();
+    let mut reader = TabularReader::open(source(text), &options, layout).unwrap();
     let mut batches: Vec<RecordBatch> = Vec::new();
     while let Some(batch) = reader.next_batch().map_err(|error| error.to_string())? {
         batches.push(batch);
@@ -27,11 +43,11 @@ fn read(text: &[u8], wish: &SheetOptions) -> Result<(String, Vec<String>), Strin
     let table = pretty_format_batches(&batches).unwrap().to_string();
     let rows = table.lines().skip(3).filter(|line| line.starts_with('|'));
     let cells = rows.map(|row| row.trim_matches('|').split('|').map(str::trim).collect::<Vec<_>>().join(","));
-    Ok((format!("{types}; {}", cells.collect::<Vec<_>>().join("; ")), said))
+    Ok((format!("{types}; {}", cells.collect::<Vec<_>>().join("; ")), messages))
 }
 
 fn table(text: &str) -> String {
-    read(text.as_bytes(), &SheetOptions::default()).unwrap().0
+    read(text.as_bytes(), &Requested::default()).unwrap().0
 }
 
 #[test]
@@ -60,7 +76,7 @@ fn a_sample_sheet_is_the_same_however_it_was_saved() {
         ("quotes and empty columns", plain.replace("Zoë", "\"Zoë\"").replace('\n', ",,\n").into_bytes()),
     ];
     for (name, text) in variants {
-        let found = read(&text, &SheetOptions::default());
+        let found = read(&text, &Requested::default());
         assert_eq!(found.unwrap_or_else(|error| panic!("{name}: {error}")).0, expected, "{name}");
     }
 }
@@ -76,21 +92,21 @@ fn the_first_row_has_names_or_values() {
         assert_eq!(table(text), expected, "{text}");
     }
     let unclear = "gene,2019,2020\nBRCA1,5,6\n";
-    let error = read(unclear.as_bytes(), &SheetOptions::default()).unwrap_err();
+    let error = read(unclear.as_bytes(), &Requested::default()).unwrap_err();
     assert!(error.contains("`gene, 2019, 2020` may be the names of the columns or values"), "{error}");
     let groups = "Details,,Values,\nsample,sex,age,dose\nNA1,m,4,5\nNA2,f,4,5\n";
-    let error = read(groups.as_bytes(), &SheetOptions::default()).unwrap_err();
+    let error = read(groups.as_bytes(), &Requested::default()).unwrap_err();
     assert_eq!(error, "x: line 1: it names only 2 of 4 columns; are the names further down?");
-    let wish = SheetOptions { header: Some(true), table: None };
-    assert_eq!(read(unclear.as_bytes(), &wish).unwrap().0, "gene:Utf8 2019:Int64 2020:Int64; BRCA1,5,6");
+    let requested = Requested { header: Some(true), table: None };
+    assert_eq!(read(unclear.as_bytes(), &requested).unwrap().0, "gene:Utf8 2019:Int64 2020:Int64; BRCA1,5,6");
 }
 
 #[test]
-fn a_table_says_what_its_columns_are() {
+fn a_table_decides_the_columns() {
     let fields = [("name", DataType::Utf8), ("n", DataType::Int32), ("x", DataType::Float32)];
     let fields = fields.map(|(name, data_type)| Field::new(name, data_type, true));
-    let wish = SheetOptions { header: None, table: Some(Arc::new(Schema::new(fields.to_vec()))) };
-    let read = |text: &str| read(text.as_bytes(), &wish).map(|(table, _)| table);
+    let requested = Requested { header: None, table: Some(Arc::new(Schema::new(fields.to_vec()))) };
+    let read = |text: &str| read(text.as_bytes(), &requested).map(|(table, _)| table);
     let columns = "name:Utf8 n:Int32 x:Float32";
     assert_eq!(read("N,name\n5,1.50\nNA,7\n").unwrap(), format!("{columns}; 1.50,5,; 7,,"));
     assert_eq!(read("7\t8\t0.5\n").unwrap(), format!("{columns}; 7,8,0.5"));
@@ -102,12 +118,12 @@ fn a_table_says_what_its_columns_are() {
 }
 
 #[test]
-fn what_is_read_otherwise_is_said() {
+fn what_is_read_otherwise_is_reported() {
     let text = b"sample,x,y,gene\n a ,NA,\"1,234\",1-Mar\nb2,5,\"2,500\",TP53\nc,6\n";
-    let (table, said) = read(text, &SheetOptions::default()).unwrap();
+    let (table, messages) = read(text, &Requested::default()).unwrap();
     assert_eq!(table, "sample:Utf8 x:Int64 y:Utf8 gene:Utf8; a,,1,234,1-Mar; b2,5,2,500,TP53; c,6,,");
     assert_eq!(
-        said,
+        messages,
         [
             "line 2: text: whitespace around `a` is ignored",
             "line 2: `1-Mar` may be a gene whose name a spreadsheet took for a date",
@@ -117,9 +133,9 @@ fn what_is_read_otherwise_is_said() {
         ]
     );
     let strict = Tolerance { strict: true, ..Tolerance::default() };
-    let refused = Sheet::of(source(text), &OpenOptions::default(), strict, &SheetOptions::default());
+    let refused = layout_of(source(text), strict, &Requested::default());
     assert_eq!(refused.unwrap_err().to_string(), "x: line 2: text: whitespace around `a` is ignored");
-    let long = read(b"a,b\n1,2\n1,2,3\n1,2\n", &SheetOptions::default()).unwrap_err();
+    let long = read(b"a,b\n1,2\n1,2,3\n1,2\n", &Requested::default()).unwrap_err();
     assert_eq!(long, "x: line 3: there are 2 columns, and `3` follows them");
 }
 
@@ -171,7 +187,7 @@ fn workbook(sheets: &[(&str, &str)]) -> Vec<u8> {
 #[test]
 fn a_workbook_is_read_as_its_sheet_looks() {
     let text =
-        |place: &str, text: &str| format!("<c r=\"{place}\" t=\"inlineStr\"><is><t>{text}</t></is></c>");
+        |address: &str, text: &str| format!("<c r=\"{address}\" t=\"inlineStr\"><is><t>{text}</t></is></c>");
     let names = ["sample", "age", "born", "ok"].iter().zip(["A", "B", "C", "D"]);
     let names: String = names.map(|(name, column)| text(&format!("{column}3"), name)).collect();
     let rows = format!(
@@ -184,17 +200,17 @@ fn a_workbook_is_read_as_its_sheet_looks() {
     );
     let other = format!("<row r=\"1\">{}</row>", text("A1", "a note"));
     let book = workbook(&[("empty", ""), ("samples", &rows), ("notes", &other)]);
-    let (table, said) = read(&book, &SheetOptions::default()).unwrap();
+    let (table, messages) = read(&book, &Requested::default()).unwrap();
     assert_eq!(table, "sample:Utf8 age:Int64 born:Date32 ok:Boolean; 007,41,1982-03-01,true; x,,,");
     assert_eq!(
-        said,
+        messages,
         [
             "header: `samples` is read, and not the other sheets: notes",
             "line 1: `Table S1` precedes the columns, and is ignored",
             "line 3: age: `#N/A` in this column is read as NULL",
         ]
     );
-    let cut = read(book.get(..book.len() / 2).unwrap(), &SheetOptions::default()).unwrap_err();
+    let cut = read(book.get(..book.len() / 2).unwrap(), &Requested::default()).unwrap_err();
     assert!(cut.starts_with("x: workbook: "), "{cut}");
 }
 
@@ -228,7 +244,7 @@ fn a_quote_never_swallows_rows() {
         assert_eq!(table(text), format!("{rows}; 1,two; ,lines; 2,b"), "{text}");
     }
     for text in ["n,note\n1,a\n2,\"b\n3,c\n", "n,note\n1,a\n2,\"b\n3,\"c\n4,d\n"] {
-        let error = read(text.as_bytes(), &SheetOptions::default()).unwrap_err();
+        let error = read(text.as_bytes(), &Requested::default()).unwrap_err();
         assert_eq!(error, "x: text: line 3: a quote is not closed");
     }
 }
@@ -246,13 +262,13 @@ fn layouts_of_other_programs() {
         assert_eq!(table(text), expected, "{text}");
     }
     let compressed = zstd::encode_all(&b"id,n\nS1,5\nS2,6\n"[..], 0).unwrap();
-    assert_eq!(read(&compressed, &SheetOptions::default()).unwrap().0, expected);
-    assert!(read(&compressed[..compressed.len() - 3], &SheetOptions::default()).is_err());
+    assert_eq!(read(&compressed, &Requested::default()).unwrap().0, expected);
+    assert!(read(&compressed[..compressed.len() - 3], &Requested::default()).is_err());
 }
 
 #[test]
 fn numbers_that_do_not_fit_get_a_warning() {
-    let (table, warnings) = read(b"p\tn\n1e-400\t1,234,567\n.5\t12\n", &SheetOptions::default()).unwrap();
+    let (table, warnings) = read(b"p\tn\n1e-400\t1,234,567\n.5\t12\n", &Requested::default()).unwrap();
     assert_eq!(table, "p:Float64 n:Utf8; 0.0,1,234,567; 0.5,12");
     let expected = [
         "line 1: p: `1e-400` is beyond the range of DOUBLE, and is read as 0 or infinity",
@@ -262,7 +278,7 @@ fn numbers_that_do_not_fit_get_a_warning() {
 }
 
 #[test]
-fn a_point_beside_decimal_commas_separates_thousands() {
+fn a_point_among_decimal_commas_separates_thousands() {
     for (text, rows, warning) in [
         ("q;n\n1,5;1.200\n2,5;-980\n", "1.5,1200.0; 2.5,-980.0", "a thousands separator, since"),
         ("q\tn\n1,5\t1.200\n2,5\t980\n", "1.5,1.2; 2.5,980.0", "a decimal point, although"),
@@ -270,13 +286,13 @@ fn a_point_beside_decimal_commas_separates_thousands() {
         ("q;n\n1,5;1.200\n2,5;9.8\n", "1.5,1.2; 2.5,9.8", ""),
         ("q;n\n1.5;1.200\n2.5;980\n", "1.5,1.2; 2.5,980.0", ""),
     ] {
-        let (table, warnings) = read(text.as_bytes(), &SheetOptions::default()).unwrap();
+        let (table, warnings) = read(text.as_bytes(), &Requested::default()).unwrap();
         assert_eq!(table, format!("q:Float64 n:Float64; {rows}"));
         let expected =
             format!("line 1: n: the point of `1.200` is read as {warning} the file has decimal commas");
         assert_eq!(warnings, Vec::from_iter((!warning.is_empty()).then_some(expected)), "{text}");
     }
-    let (table, warnings) = read(b"q;n;k\n1,5;1.200;0.5\n2,5;980;1\n", &SheetOptions::default()).unwrap();
+    let (table, warnings) = read(b"q;n;k\n1,5;1.200;0.5\n2,5;980;1\n", &Requested::default()).unwrap();
     assert_eq!((&*table, warnings.len()), ("q:Float64 n:Float64 k:Float64; 1.5,1.2,0.5; 2.5,980.0,1.0", 1));
 }
 
@@ -284,7 +300,7 @@ fn a_point_beside_decimal_commas_separates_thousands() {
 fn an_endless_row_is_refused() {
     let reader = Box::new(std::io::Read::chain(&b"a,b\n1,2\n3,"[..], std::io::repeat(b'x')));
     let source = Source::Reader { name: "x".into(), reader };
-    let error = Sheet::of(source, &OpenOptions::default(), Tolerance::default(), &SheetOptions::default());
+    let error = layout_of(source, Tolerance::default(), &Requested::default());
     assert_eq!(error.unwrap_err().to_string(), "x: text: line 3: a row is limited to 64 MiB");
 }
 
@@ -299,6 +315,6 @@ fn text_cells_and_times_of_a_workbook_keep_their_values() {
     let time = "<c r=\"C2\" s=\"1\"><v>0.4375</v></c>";
     let rows =
         [row(1, ["version", "n"], &text("C1", "at")), row(2, ["1.10", "41"], time), row(3, ["1.1", "5"], "")];
-    let (table, _) = read(&workbook(&[("a", &rows.concat())]), &SheetOptions::default()).unwrap();
+    let (table, _) = read(&workbook(&[("a", &rows.concat())]), &Requested::default()).unwrap();
     assert_eq!(table, "version:Utf8 n:Int64 at:Utf8; 1.10,41,10:30:00; 1.1,5,");
 }

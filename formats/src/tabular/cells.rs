@@ -17,7 +17,7 @@ pub(super) struct Cells {
 impl Cells {
     /// Divides whole lines, which follow so many `before` them, without the CSV reader. Gives the bytes back if a row
     /// needs more than that, or may cause a warning.
-    pub(super) fn of_plain(bytes: Vec<u8>, before: u64, dialect: Dialect) -> Result<Self, Vec<u8>> {
+    pub(super) fn from_plain(bytes: Vec<u8>, before: u64, dialect: Dialect) -> Result<Self, Vec<u8>> {
         let text = String::from_utf8(bytes).map_err(|error| error.into_bytes())?;
         let Some(bounds) = plain_bounds(&text, dialect) else { return Err(text.into_bytes()) };
         let lines = (before + 1..).take(bounds.len() / dialect.columns).collect();
@@ -94,11 +94,11 @@ fn plain_bounds(
         }
         let is_tight = |offset: usize| bytes.get(offset).is_some_and(u8::is_ascii_graphic);
         // A date has a month at one end.
-        let is_letter = |offset: usize| bytes.get(offset).is_some_and(|byte| *byte > b'9');
+        let is_sequence_character = |offset: usize| bytes.get(offset).is_some_and(|byte| *byte > b'9');
         let last = end.saturating_sub(1);
         let is_suspect = !is_tight(start)
             | !is_tight(last)
-            | (matches!(end - start, 5 | 6) & (is_letter(start) | is_letter(last)));
+            | (matches!(end - start, 5 | 6) & (is_sequence_character(start) | is_sequence_character(last)));
         if is_suspect
             && text
                 .get(start..end)
@@ -124,8 +124,8 @@ mod tests {
     proptest! {
         #[test]
         fn plain_rows_are_those_of_the_csv_reader(text in "((([a-zä]{1,30}|\"[a-z,\"\n]{0,2}\"| ?),){2}(x|\"y\"|,|)\r?\n){1,4}") {
-            let dialect = Dialect::of(b"a,b,c\n1,2,3\n").unwrap();
-            let Ok(cells) = Cells::of_plain(text.clone().into_bytes(), 0, dialect) else { return Ok(()) };
+            let dialect = Dialect::detect(b"a,b,c\n1,2,3\n").unwrap();
+            let Ok(cells) = Cells::from_plain(text.clone().into_bytes(), 0, dialect) else { return Ok(()) };
             let rows: Vec<_> = dialect.reader(text.as_bytes()).records().map(Result::unwrap).collect();
             for index in 0..4 {
                 prop_assert!(cells.column(index).eq(rows.iter().map(|row| row.get(index).unwrap_or_default().trim())));

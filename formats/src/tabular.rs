@@ -1,6 +1,6 @@
-//! Sheets: tables of text whose cells a character divides, as spreadsheets, R and pandas save them.
+//! Tabular files: tables of text whose cells a character divides, as spreadsheets, R and pandas save them.
 //!
-//! No sheet says what its columns hold, so a [`Sheet`] is found by reading all of it; a [`SheetReader`] then makes
+//! No tabular file says what its columns hold, so a [`TabularLayout`] is found by reading all of it; a [`TabularReader`] then makes
 //! record batches of its rows. A value of a text column stays as it was, but for blanks around it.
 
 mod cell;
@@ -18,71 +18,47 @@ use std::{collections::HashSet, sync::Arc};
 use arrow_schema::{DataType, Field, Schema, SchemaRef};
 
 pub(crate) use self::dialect::Dialect;
-pub use self::reader::SheetReader;
+pub use self::reader::TabularReader;
 use self::{
     cell::{Column, Meaning},
     parts::Parts,
     rows::{Findings, Row, Rows},
 };
 use crate::{
-    Fault, Format, FormatError, OnBadRecord, OpenOptions, ReadOptions, Slip, Source, Tolerance, Workers,
-    batches::widened, slip::Slips,
+    Fault, Format, FormatError, FormatWarning, OnBadRecord, OpenOptions, ReadOptions, Source, Tolerance,
+    Workers, batches::widened, warning::Warnings,
 };
 
-/// The wishes for a sheet.
-#[derive(Clone, Debug, Default)]
-pub struct SheetOptions {
-    /// Whether the first row has the names of the columns; by default, the rows tell.
-    pub header: Option<bool>,
-    /// The columns of the table that takes the rows, if there is one.
-    pub table: Option<SchemaRef>,
-}
-
-/// The form and the columns of a sheet.
+/// The form and the columns of a tabular file.
 #[derive(Debug)]
-pub struct Sheet {
+pub struct TabularLayout {
     format: Format,
     /// Whether the first row has the names of the columns.
     has_names: bool,
-    columns: Vec<SheetColumn>,
+    columns: Vec<TabularColumn>,
     schema: SchemaRef,
     /// The schema, with wider types where the table's cannot hold the values.
     widened: SchemaRef,
-    slips: Slips,
+    warnings: Warnings,
     on_bad_record: OnBadRecord,
     read: ReadOptions,
 }
 
 /// A column of the record batches.
 #[derive(Clone, Debug)]
-struct SheetColumn {
-    /// Its place in the rows; `None` if the sheet lacks it.
-    place: Option<usize>,
+struct TabularColumn {
+    /// Its index in the rows; `None` if the tabular file lacks it.
+    position: Option<usize>,
     meaning: Meaning,
 }
 
-impl Sheet {
-    /// Reads a sheet to its end.
+impl TabularLayout {
+    /// Reads a tabular file to its end; `table` has the columns that take its rows.
     ///
     /// # Errors
     ///
-    /// If it cannot be read or is no sheet, if nothing tells whether its first row has names or values, or if its
+    /// If it cannot be read or is no tabular file, if nothing tells whether its first row has names or values, or if its
     /// columns are not those of the table.
-    pub fn of(
-        source: Source,
-        options: &OpenOptions,
-        tolerance: Tolerance,
-        wish: &SheetOptions,
-    ) -> Result<Self, FormatError> {
-        let read = ReadOptions { header: wish.header, ..ReadOptions::default() };
-        Self::with_options(source, (options, read), tolerance, wish.table.as_ref())
-    }
-
-    /// Reads a sheet as [`Sheet::of`] does, with any options; `table` has the columns that take its rows.
-    ///
-    /// # Errors
-    ///
-    /// As [`Sheet::of`].
     pub fn with_options(
         source: Source,
         (options, read): (&OpenOptions, ReadOptions),
@@ -108,7 +84,7 @@ impl Sheet {
         if has_row_names {
             let reason =
                 || format!("the header has one name too few, as from R; the row names are `{}`", numbered(0));
-            findings.slips.note("row names", reason);
+            findings.warnings.note("row names", reason);
         } else {
             findings.check_length(&first)?;
         }
@@ -136,12 +112,21 @@ impl Sheet {
         };
         let on_bad_record = tolerance.on_bad_record;
         let own = read_columns.iter().map(|column| {
-            let own = columns.get(column.place?).filter(|own| own.has_value)?;
-            Some((own, *found.get(column.place?)?))
+            let own = columns.get(column.position?).filter(|own| own.has_value)?;
+            Some((own, *found.get(column.position?)?))
         });
         let widened = widened_by(&schema, &own.collect::<Vec<_>>(), table.is_none(), &mut findings);
         let columns = read_columns;
-        Ok(Self { format, has_names, columns, schema, widened, slips: findings.slips, on_bad_record, read })
+        Ok(Self {
+            format,
+            has_names,
+            columns,
+            schema,
+            widened,
+            warnings: findings.warnings,
+            on_bad_record,
+            read,
+        })
     }
 
     /// Returns the columns of the record batches.
@@ -157,7 +142,7 @@ impl Sheet {
 
     /// Returns whether the file has a column of the record batches.
     pub fn has_column(&self, index: usize) -> bool {
-        self.columns.get(index).is_some_and(|column| column.place.is_some())
+        self.columns.get(index).is_some_and(|column| column.position.is_some())
     }
 
     /// Returns the format of the file.
@@ -165,13 +150,13 @@ impl Sheet {
         self.format
     }
 
-    /// Returns what is read otherwise than it stands in the sheet, one entry for each kind.
-    pub fn slips(&self) -> &[Slip] {
-        self.slips.found()
+    /// Returns what is read otherwise than it appears in the tabular file, one entry for each kind.
+    pub fn warnings(&self) -> &[FormatWarning] {
+        self.warnings.all()
     }
 }
 
-/// Returns a schema that also holds the values of a sheet, whose columns are `None` where it has none. These are of
+/// Returns a schema that also holds the values of a tabular file, whose columns are `None` where it has none. These are of
 /// the type Null if the schema `is_own`, so that another file decides.
 fn widened_by(
     schema: &Schema,
@@ -190,7 +175,7 @@ fn widened_by(
                         field.name()
                     )
                 };
-                findings.slips.note("leading zeros", reason);
+                findings.warnings.note("leading zeros", reason);
             }
             Arc::new(Field::clone(field).with_data_type(DataType::Utf8))
         }
@@ -199,7 +184,7 @@ fn widened_by(
     Arc::new(Schema::new_with_metadata(fields.collect::<Vec<_>>(), schema.metadata().clone()))
 }
 
-/// Reads the rows after the `first`. The second reading hands out those that are set aside.
+/// Reads the rows after the `first`. The second reading hands out those that are rejected.
 fn survey(parts: &mut Parts, first: &Row, threads: usize) -> Result<Vec<Column>, FormatError> {
     let read = |mut rows: Rows, mut columns: Vec<Column>| {
         let cells = rows.cells()?;
@@ -210,21 +195,21 @@ fn survey(parts: &mut Parts, first: &Row, threads: usize) -> Result<Vec<Column>,
             .strings
             .iter()
             .for_each(|index| columns.get_mut(*index).into_iter().for_each(Column::make_text));
-        Ok::<_, FormatError>((columns, rows.findings.slips))
+        Ok::<_, FormatError>((columns, rows.findings.warnings))
     };
     let columns = vec![Column::default(); first.cells.len()];
     let Some(rows) = parts.next()? else { return Ok(columns) };
-    let ((mut columns, slips), mut workers) = (read(rows, columns)?, Workers::new(threads));
-    parts.first.findings.slips.add(slips, 0);
+    let ((mut columns, warnings), mut workers) = (read(rows, columns)?, Workers::new(threads));
+    parts.first.findings.warnings.add(warnings, 0);
     // Above row names, each name is one column further left.
     let shift = usize::from(first.cells.last().is_some_and(String::is_empty));
     let names = |index: usize| first.cells.get(index.saturating_sub(shift)..=index).unwrap_or_default();
     let later: Arc<[_]> =
         columns.iter().enumerate().map(|(index, own)| own.for_later_part(names(index))).collect();
     let read = move |rows| read(rows, later.to_vec());
-    while let Some((later, slips)) = parts.read_next(&mut workers, read.clone())? {
+    while let Some((later, warnings)) = parts.read_next(&mut workers, read.clone())? {
         columns.iter_mut().zip(later).for_each(|(column, later)| column.merge(later));
-        parts.first.findings.slips.add(slips, 0);
+        parts.first.findings.warnings.add(warnings, 0);
     }
     Ok(columns)
 }
@@ -305,16 +290,17 @@ fn meanings(
     let has_decimal_commas = columns.iter().any(|column| column.meaning() == Ok(Meaning::DecimalComma));
     let has_decimal_points = columns.iter().any(Column::has_decimal_point);
     let mut meanings = Vec::with_capacity(columns.len());
-    for (place, column) in columns.iter().enumerate() {
-        let name =
-            || names.and_then(|names| names.cells.get(place)).cloned().unwrap_or_else(|| numbered(place));
+    for (position, column) in columns.iter().enumerate() {
+        let name = || {
+            names.and_then(|names| names.cells.get(position)).cloned().unwrap_or_else(|| numbered(position))
+        };
         let meaning = match column.meaning() {
             Ok(Meaning::Text) => {
                 if let Some(value) = column.with_thousands() {
                     let reason = || {
                         format!("{}: `{value}` has thousands separators, so it is read as a string", name())
                     };
-                    findings.slips.note("thousands", reason);
+                    findings.warnings.note("thousands", reason);
                 }
                 Meaning::Text
             }
@@ -336,12 +322,12 @@ fn meanings(
                         name()
                     )
                 };
-                findings.slips.note("points", reason);
+                findings.warnings.note("points", reason);
                 meaning
             }
             Ok(meaning) => meaning,
             Err(meaning) => {
-                findings.slip("thousands", || {
+                findings.warn("thousands", || {
                     Fault::new(
                         name(),
                         "its commas may be thousands or decimal separators, so it is read as a string",
@@ -352,37 +338,37 @@ fn meanings(
         };
         if let Some(missing) = column.missing.as_ref().filter(|_| meaning != Meaning::Text) {
             findings
-                .slips
+                .warnings
                 .note("missing", || format!("{}: `{missing}` in this column is read as NULL", name()));
         }
         if let Some(value) = column.out_of_range.as_ref().filter(|_| meaning != Meaning::Text) {
             let reason = || format!("`{value}` is beyond the range of DOUBLE, and is read as 0 or infinity");
-            findings.slip("range", || Fault::new(name(), reason()))?;
+            findings.warn("range", || Fault::new(name(), reason()))?;
         }
         meanings.push(meaning);
     }
     Ok(meanings)
 }
 
-fn numbered(place: usize) -> String {
-    format!("column{}", place + 1)
+fn numbered(position: usize) -> String {
+    format!("column{}", position + 1)
 }
 
-/// Returns the columns as the sheet has them, and their schema.
+/// Returns the columns as the tabular file has them, and their schema.
 fn own_columns(
     meanings: &[Meaning],
     names: Option<&Row>,
     findings: &mut Findings,
-) -> Result<(Vec<SheetColumn>, SchemaRef), FormatError> {
+) -> Result<(Vec<TabularColumn>, SchemaRef), FormatError> {
     let (mut fields, mut taken) = (Vec::with_capacity(meanings.len()), HashSet::new());
-    for (place, meaning) in meanings.iter().enumerate() {
-        let named = names.and_then(|names| names.cells.get(place)).filter(|name| !name.is_empty());
-        let name = named.cloned().unwrap_or_else(|| numbered(place));
+    for (position, meaning) in meanings.iter().enumerate() {
+        let named = names.and_then(|names| names.cells.get(position)).filter(|name| !name.is_empty());
+        let name = named.cloned().unwrap_or_else(|| numbered(position));
         let mut free =
             std::iter::once(name.clone()).chain((2_u64..).map(|number| format!("{name}_{number}")));
         let free = free.find(|name| taken.insert(name.clone())).unwrap_or_default();
         if free != name {
-            findings.slip("names", || {
+            findings.warn("names", || {
                 Fault::new(name, format!("several columns have this name; one is `{free}` now"))
             })?;
         }
@@ -391,34 +377,34 @@ fn own_columns(
     let columns = meanings
         .iter()
         .enumerate()
-        .map(|(place, meaning)| SheetColumn { place: Some(place), meaning: *meaning });
+        .map(|(position, meaning)| TabularColumn { position: Some(position), meaning: *meaning });
     Ok((columns.collect(), Arc::new(Schema::new(fields))))
 }
 
-/// Finds the columns of a table in a sheet: by their names, or in their order if the sheet has none.
+/// Finds the columns of a table in a tabular file: by their names, or in their order if the tabular file has none.
 fn columns_of(
     table: &Schema,
     meanings: &[Meaning],
     names: Option<&Row>,
     findings: &Findings,
-) -> Result<Vec<SheetColumn>, FormatError> {
-    let mut places = vec![None; table.fields().len()];
-    for place in 0..meanings.len() {
-        let name = names.and_then(|names| names.cells.get(place));
+) -> Result<Vec<TabularColumn>, FormatError> {
+    let mut indexes = vec![None; table.fields().len()];
+    for position in 0..meanings.len() {
+        let name = names.and_then(|names| names.cells.get(position));
         let column = match name {
-            Some(name) if name.is_empty() => find(table, &numbered(place)),
+            Some(name) if name.is_empty() => find(table, &numbered(position)),
             Some(name) => find(table, name),
-            None => Some(place).filter(|place| *place < places.len()),
+            None => Some(position).filter(|position| *position < indexes.len()),
         };
-        let free = column.and_then(|column| places.get_mut(column)).filter(|known| known.is_none());
+        let free = column.and_then(|column| indexes.get_mut(column)).filter(|known| known.is_none());
         let unknown = || match name {
             Some(name) => format!("the table has no column `{name}`, or the file has two"),
             None => format!("it has {} columns, the table {}", meanings.len(), table.fields().len()),
         };
-        *free.ok_or_else(|| findings.wrong(unknown()))? = Some(place);
+        *free.ok_or_else(|| findings.wrong(unknown()))? = Some(position);
     }
-    let column = |(place, field): (Option<usize>, &Arc<Field>)| {
-        let found = place.and_then(|place| meanings.get(place)).copied().unwrap_or(Meaning::Text);
+    let column = |(position, field): (Option<usize>, &Arc<Field>)| {
+        let found = position.and_then(|position| meanings.get(position)).copied().unwrap_or(Meaning::Text);
         let is_text = matches!(field.data_type(), DataType::Utf8 | DataType::LargeUtf8 | DataType::Utf8View);
         // A text stays as it is, whatever it may mean; of other types, only the mark of fractions matters.
         let meaning = match found {
@@ -426,9 +412,9 @@ fn columns_of(
             Meaning::DecimalComma => found,
             _ => Meaning::Decimal,
         };
-        SheetColumn { place, meaning }
+        TabularColumn { position, meaning }
     };
-    Ok(places.into_iter().zip(table.fields()).map(column).collect())
+    Ok(indexes.into_iter().zip(table.fields()).map(column).collect())
 }
 
 #[cfg(test)]

@@ -1,4 +1,4 @@
-//! Slips: files that break the specification as tools do, read as samtools reads them, and said once a kind.
+//! Warnings: files that break the specification as tools do, read as samtools reads them, and said once a kind.
 
 use expect_test::{Expect, expect};
 use genomdb_formats::{OpenOptions, open};
@@ -9,23 +9,23 @@ use crate::{bam, bytes, corpus::first_difference, read, read_strictly, samtools_
 
 const HEADER: &str = "@HD\tVN:1.6\n@SQ\tSN:chr1\tLN:1000\tAN:1\n";
 
-/// Shows the slips of a file, which a strict reader must refuse and samtools print as we do.
+/// Shows the warnings of a file, which a strict reader must refuse and samtools print as we do.
 fn check(sam: &str, expected: Expect) {
     let sam = sam.as_bytes().to_vec();
     let mut reader = open(bytes(sam.clone()), &OpenOptions::default()).unwrap();
     while reader.read_batch(&mut Records::default(), 1 << 20).unwrap() {}
-    let slips: Vec<_> = reader.slips().iter().map(|slip| format!("{slip}\n")).collect();
-    expected.assert_eq(&slips.concat());
+    let warnings: Vec<_> = reader.warnings().iter().map(|warning| format!("{warning}\n")).collect();
+    expected.assert_eq(&warnings.concat());
     let refused = read_strictly(bytes(sam.clone())).map(|(count, _)| count);
-    assert!(refused.is_err(), "a strict reader read {refused:?} records with {slips:?}");
+    assert!(refused.is_err(), "a strict reader read {refused:?} records with {warnings:?}");
 
-    let folder = tempfile::tempdir().unwrap();
-    let path = folder.path().join("x.sam");
+    let directory = tempfile::tempdir().unwrap();
+    let path = directory.path().join("x.sam");
     std::fs::write(&path, &sam).unwrap();
     if has_program("samtools") {
         let theirs = samtools_view(&path);
         let (_, ours) = read(bytes(sam)).unwrap();
-        assert_eq!(first_difference(&ours, &theirs), None, "{slips:?}");
+        assert_eq!(first_difference(&ours, &theirs), None, "{warnings:?}");
     }
 }
 
@@ -34,7 +34,7 @@ fn check_record(fields: &str, expected: Expect) {
 }
 
 #[test]
-fn a_header_with_slips_is_read() {
+fn a_header_with_warnings_is_read() {
     check(
         "@CO\thello\n@HD\tVN:3.0.0\tSO:UNKNOWN\n",
         expect![[r#"
@@ -54,7 +54,7 @@ fn a_header_with_slips_is_read() {
 }
 
 #[test]
-fn a_record_with_slips_is_read() {
+fn a_record_with_warnings_is_read() {
     check_record(
         "r_x 0 chr1 10 60 4M * 0 0 ACGT IIII",
         expect![[r#"
@@ -113,7 +113,7 @@ fn a_record_with_slips_is_read() {
 }
 
 #[test]
-fn optional_fields_with_slips_are_read() {
+fn optional_fields_with_warnings_are_read() {
     check_record(
         "r 0 chr1 10 60 4M * 0 0 ACGT IIII XX:f:nan XY:f:inf XZ:f:1.",
         expect![[r#"
@@ -137,7 +137,7 @@ fn optional_fields_with_slips_are_read() {
 }
 
 #[test]
-fn a_kind_is_said_once_with_its_first_place() {
+fn a_kind_is_reported_once_with_its_first_location() {
     let line = |name: &str| format!("{name}\t0\tchr1\t10\t60\t4M\t*\t0\t0\tACGT\tIIII\n");
     let sam = [HEADER, &line("a"), &line("b c"), &line("d e"), &line("f"), &line("g h")].concat();
     check(
@@ -150,16 +150,16 @@ fn a_kind_is_said_once_with_its_first_place() {
 
 /// samtools warns of each such record; the specification does not forbid it.
 #[test]
-fn a_mapped_read_without_a_place_is_said_to_be_unmapped() {
+fn a_mapped_read_without_a_position_is_reported_as_unmapped() {
     let sam = format!("{HEADER}r\t0\tchr1\t0\t60\t4M\tchr1\t0\t0\tACGT\tIIII\n");
     let mut reader = open(bytes(sam.into_bytes()), &OpenOptions::default()).unwrap();
     while reader.read_batch(&mut Records::default(), 1 << 20).unwrap() {}
-    let slips: Vec<_> = reader.slips().iter().map(|slip| format!("{slip}\n")).collect();
+    let warnings: Vec<_> = reader.warnings().iter().map(|warning| format!("{warning}\n")).collect();
     expect![[r#"
         record 1: POS: it is 0 for a read on a contig, which counts as unmapped and on none
         record 1: PNEXT: it is 0 for a mate on a contig, which counts as none
     "#]]
-    .assert_eq(&slips.concat());
+    .assert_eq(&warnings.concat());
 }
 
 #[test]

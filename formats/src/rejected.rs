@@ -1,27 +1,27 @@
-//! Records that cannot be read, and files that break off: an error, or set aside while the rest is read.
+//! Records that cannot be read, and truncated files: an error, or a rejected record while the rest is read.
 
 use std::borrow::Cow;
 
-use crate::{Fault, FormatError, Slip, slip::Slips};
+use crate::{Fault, FormatError, FormatWarning, warning::Warnings};
 
 /// How a reader treats mistakes in a file.
 ///
-/// By default, slips are counted ([`Slip`]), and a mistake that would lose or change data is an error.
+/// By default, warnings are counted ([`FormatWarning`]), and a mistake that would lose or change data is an error.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 pub struct Tolerance {
-    /// Slips are errors, too.
+    /// Warnings are errors, too.
     pub strict: bool,
     /// The treatment of records that cannot be read.
     pub on_bad_record: OnBadRecord,
 }
 
-/// The treatment of records that cannot be read, and of a file that is damaged or cut off behind its header.
+/// The treatment of records that cannot be read, and of a file that is damaged or cut off after its header.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 pub enum OnBadRecord {
     /// The load fails.
     #[default]
     Fail,
-    /// The record is set aside ([`SetAside`]), and the others are read; records behind the damage are lost.
+    /// The record is rejected ([`RejectedRecord`]), and the others are read; records after the damage are lost.
     Skip,
 }
 
@@ -31,53 +31,54 @@ impl OnBadRecord {
 
     /// Returns the treatment of a name, whatever its case.
     pub fn of_name(name: &str) -> Option<Self> {
-        let wishes = [Self::Fail, Self::Skip];
-        let found = Self::NAMES.into_iter().zip(wishes).find(|(known, _)| known.eq_ignore_ascii_case(name));
-        found.map(|(_, wish)| wish)
+        let treatments = [Self::Fail, Self::Skip];
+        let found =
+            Self::NAMES.into_iter().zip(treatments).find(|(known, _)| known.eq_ignore_ascii_case(name));
+        found.map(|(_, treatment)| treatment)
     }
 }
 
-/// A record that could not be read, or the place at which a file breaks off.
+/// A record that could not be read, or the location at which a file is truncated.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
-pub struct SetAside {
-    /// Its number in the file, from 1; those that are set aside count. Of a row in a sheet, the line.
+pub struct RejectedRecord {
+    /// Its number in the file, from 1; those that are rejected count. Of a row in a tabular file, the line.
     pub record: u64,
     /// QNAME or the name of a sequence, where it could be read.
     pub name: Option<String>,
     /// The mistake, in words.
     pub reason: String,
-    /// The record as text, bytes that are no text as `\x` and two digits; none where the file breaks off.
+    /// The record as text, bytes that are no text as `\x` and two digits; none where the file is truncated.
     pub text: Option<String>,
 }
 
-impl SetAside {
-    /// Describes a row of a sheet, which is known by its line.
-    pub(crate) fn of_row(line: u64, reason: String, text: String) -> Self {
+impl RejectedRecord {
+    /// Describes a row of a tabular file, which is known by its line.
+    pub(crate) fn from_row(line: u64, reason: String, text: String) -> Self {
         Self { record: line, name: None, reason, text: Some(text) }
     }
 }
 
-/// Slips and set-aside records that a reader met.
+/// Warnings and rejected records that a reader met.
 #[derive(Debug)]
 pub struct Findings {
-    pub(crate) slips: Slips,
+    pub(crate) warnings: Warnings,
     tolerance: Tolerance,
-    set_aside: Vec<SetAside>,
-    /// Bytes of the texts that wait in `set_aside`.
+    rejected: Vec<RejectedRecord>,
+    /// Bytes of the strings that wait in `rejected`.
     waiting_bytes: usize,
-    /// Whether the file broke off, so that nothing more is read of it.
+    /// Whether the file was truncated, so that nothing more is read of it.
     is_cut: bool,
 }
 
 impl Findings {
-    /// The bytes of waiting texts at which the caller must take them before more is read.
+    /// The bytes of waiting strings at which the caller must take them before more is read.
     const WAITING_BYTES_MAX: usize = 16 << 20;
 
     pub(crate) fn new(tolerance: Tolerance) -> Self {
         Self {
-            slips: Slips::new(tolerance.strict),
+            warnings: Warnings::new(tolerance.strict),
             tolerance,
-            set_aside: Vec::new(),
+            rejected: Vec::new(),
             waiting_bytes: 0,
             is_cut: false,
         }
@@ -87,40 +88,40 @@ impl Findings {
         self.tolerance
     }
 
-    /// Adds what was found in a part of the file behind `before` records, whose records count from 1.
+    /// Adds what was found in a part of the file after `before` records, whose records count from 1.
     pub(crate) fn add(&mut self, part: Self, before: u64) {
-        self.slips.add(part.slips, before);
-        for record in part.set_aside {
-            self.push(SetAside { record: record.record + before, ..record });
+        self.warnings.add(part.warnings, before);
+        for record in part.rejected {
+            self.push(RejectedRecord { record: record.record + before, ..record });
         }
     }
 
     /// Returns how many records wait to be taken.
     pub(crate) fn waiting(&self) -> u64 {
-        self.set_aside.len() as u64
+        self.rejected.len() as u64
     }
 
     pub(crate) fn is_cut(&self) -> bool {
         self.is_cut
     }
 
-    /// Tells whether the caller must take the records set aside before more is read.
+    /// Tells whether the caller must take the rejected records before more is read.
     pub(crate) fn is_full(&self) -> bool {
         self.waiting_bytes >= Self::WAITING_BYTES_MAX
     }
 
-    pub(crate) fn slips(&self) -> &[Slip] {
-        self.slips.found()
+    pub(crate) fn warnings(&self) -> &[FormatWarning] {
+        self.warnings.all()
     }
 
-    pub(crate) fn take_set_aside(&mut self) -> Vec<SetAside> {
+    pub(crate) fn take_rejected(&mut self) -> Vec<RejectedRecord> {
         self.waiting_bytes = 0;
-        std::mem::take(&mut self.set_aside)
+        std::mem::take(&mut self.rejected)
     }
 
-    /// Sets a record aside, or returns its fault if bad records are errors.
+    /// Rejects a record, or returns its fault if bad records are errors.
     #[cold]
-    pub(crate) fn set_aside(
+    pub(crate) fn reject(
         &mut self,
         record: u64,
         name: Option<&[u8]>,
@@ -131,7 +132,7 @@ impl Findings {
             return Err(fault);
         }
         let name = name.filter(|name| !name.is_empty()).map(|name| readable(name).into_owned());
-        self.push(SetAside { record, name, reason: fault.to_string(), text: Some(text()) });
+        self.push(RejectedRecord { record, name, reason: fault.to_string(), text: Some(text()) });
         Ok(())
     }
 
@@ -149,13 +150,13 @@ impl Findings {
             return Err(error);
         }
         self.is_cut = true;
-        self.push(SetAside { record, name: None, reason, text: None });
+        self.push(RejectedRecord { record, name: None, reason, text: None });
         Ok(())
     }
 
-    fn push(&mut self, record: SetAside) {
+    fn push(&mut self, record: RejectedRecord) {
         self.waiting_bytes += record.text.as_ref().map_or(0, String::len) + 256;
-        self.set_aside.push(record);
+        self.rejected.push(record);
     }
 }
 

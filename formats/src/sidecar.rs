@@ -1,21 +1,21 @@
-//! The files that belong beside another one, by which other programs find their way in it.
+//! Sidecar files: the indexes by which other programs seek in a file.
 
 use std::io;
 
 use crate::{BlockStarts, FileIndex};
 
-/// A file beside another one.
+/// A sidecar file: an index that is stored next to its data file.
 #[derive(Debug)]
-pub enum Beside {
+pub enum SidecarFile {
     /// The index of the records of a BGZF file.
     Records(FileIndex),
-    /// The places of the blocks of a BGZF file, as `bgzip -i` writes them.
+    /// The offsets of the blocks of a BGZF file, as `bgzip -i` writes them.
     Blocks,
-    /// Any other index: the ending that it adds to the name of the file, and its bytes.
+    /// Any other index: the extension that it adds to the name of the file, and its bytes.
     Other(&'static str, Vec<u8>),
 }
 
-impl Beside {
+impl SidecarFile {
     /// Returns the reason for which the file cannot have the index, if there is one.
     pub const fn fault(&self) -> Option<&'static str> {
         match self {
@@ -24,12 +24,12 @@ impl Beside {
         }
     }
 
-    /// Returns the ending that the index adds to the name of its file.
-    pub fn ending(&self) -> &'static str {
+    /// Returns the extension that the index adds to the name of its file.
+    pub fn extension(&self) -> &'static str {
         match self {
-            Self::Records(index) => index.ending(),
+            Self::Records(index) => index.extension(),
             Self::Blocks => "gzi",
-            Self::Other(ending, _) => ending,
+            Self::Other(extension, _) => extension,
         }
     }
 

@@ -17,7 +17,7 @@ use super::{
     bcf::{defined_name, has_first_phase, without_number},
     header::HeaderReader,
 };
-use crate::slip::Slips;
+use crate::warning::Warnings;
 
 /// The bits that stand for a missing number with decimals, and for the end of a vector that is shorter than others.
 const NO_FLOAT: u32 = 0x7f80_0001;
@@ -148,7 +148,7 @@ impl BcfEncoder {
         for line in text.split(|&byte| byte == b'\n').filter(|line| !line.is_empty()) {
             let (line, _) = without_number(line);
             defined.extend(own.define(&line));
-            reader.read(Some(&line), &file, &mut Slips::new(false)).map_err(io::Error::other)?;
+            reader.read(Some(&line), &file, &mut Warnings::new(false)).map_err(io::Error::other)?;
         }
         let mut out = reader.header.text;
         let names = out.iter().rposition(|&byte| byte == b'\n').and_then(|end| out.get(..end));
@@ -207,7 +207,7 @@ impl BcfEncoder {
         let fields = columns.next().map_or(0, |format| format.split(|&byte| byte == b':').count());
         let (samples, calls) = (self.names.samples, by_field(columns.next(), fields, self.names.samples));
         self.put_with(line, length, out, |index, field| {
-            field.put_texts(calls.get(index * samples..(index + 1) * samples).unwrap_or_default())
+            field.put_strings(calls.get(index * samples..(index + 1) * samples).unwrap_or_default())
         })
     }
 
@@ -244,7 +244,7 @@ impl BcfEncoder {
     ) -> io::Result<()> {
         let (names, columns) =
             (&*self.names, Vec::from_iter(genomdb_kernels::split(line, b'\t').take(FIXED)));
-        let column = |place: usize| columns.get(place).copied().unwrap_or(b".");
+        let column = |at: usize| columns.get(at).copied().unwrap_or(b".");
         let contig = names.contigs.get(column(0)).copied();
         let contig = contig.ok_or_else(|| wrong("CHROM", column(0), "has no line in the header"))?;
         let position = integer("POS", column(1))?;
@@ -297,7 +297,7 @@ impl BcfEncoder {
 /// Splits a text at the first such byte.
 fn split(text: &[u8], byte: u8) -> (&[u8], Option<&[u8]>) {
     match memchr::memchr(byte, text) {
-        Some(place) => (text.get(..place).unwrap_or_default(), text.get(place + 1..)),
+        Some(index) => (text.get(..index).unwrap_or_default(), text.get(index + 1..)),
         None => (text, None),
     }
 }

@@ -1,4 +1,4 @@
-//! Stretches of a BGZF file as a BGZF file of their own: whole blocks as they are, and those that a stretch begins or
+//! Chunks of a BGZF file as a BGZF file of their own: whole blocks as they are, and those that a chunk begins or
 //! ends in packed anew.
 
 use std::{
@@ -10,28 +10,28 @@ use super::{
     BgzfWriter,
     block::{BLOCK_INFLATED_BYTES_MAX, FIXED_HEADER_BYTES, Inflater, extra_field_bytes, rest_bytes},
 };
-use crate::region_index::Stretch;
+use crate::region_index::Chunk;
 
-/// Reads stretches of a file, one behind the other, with the mark of the end behind the last.
-pub struct Stretches<R> {
+/// Reads chunks of a file, one after the other, with the mark of the end after the last.
+pub struct ChunkReader<R> {
     file: R,
-    waiting: vec::IntoIter<Stretch>,
+    waiting: vec::IntoIter<Chunk>,
     /// Bytes that were packed anew.
     packed: Cursor<Vec<u8>>,
-    /// The number of bytes that are handed out from the file as they are, and the offset behind these at which the
-    /// stretch ends.
+    /// The number of bytes that are handed out from the file as they are, and the offset after these at which the
+    /// chunk ends.
     whole: (u64, u64),
     has_ended: bool,
 }
 
-impl<R: Read + Seek> Stretches<R> {
-    /// Prepares to read stretches of a BGZF file.
-    pub fn new(file: R, stretches: Vec<Stretch>) -> Self {
-        let waiting = stretches.into_iter();
+impl<R: Read + Seek> ChunkReader<R> {
+    /// Prepares to read chunks of a BGZF file.
+    pub fn new(file: R, chunks: Vec<Chunk>) -> Self {
+        let waiting = chunks.into_iter();
         Self { file, waiting, packed: Cursor::default(), whole: (0, 0), has_ended: false }
     }
 
-    /// Reads the block at an offset: its bytes, inflated, and the offset behind it. At the end of the file, there are
+    /// Reads the block at an offset: its bytes, inflated, and the offset after it. At the end of the file, there are
     /// none.
     fn block(&mut self, offset: u64) -> io::Result<(Vec<u8>, u64)> {
         let wrong = |reason: &str| {
@@ -69,11 +69,11 @@ impl<R: Read + Seek> Stretches<R> {
         Ok(())
     }
 
-    /// Prepares the next bytes; false behind the last.
+    /// Prepares the next bytes; false after the last.
     fn advance(&mut self) -> io::Result<bool> {
         let (_, end) = std::mem::take(&mut self.whole);
         if end & 0xffff > 0 {
-            // The last block of the stretch.
+            // The last block of the chunk.
             let (bytes, _) = self.block(end >> 16)?;
             self.pack(bytes.get(..(end & 0xffff) as usize).unwrap_or(&bytes))?;
             return Ok(true);
@@ -97,7 +97,7 @@ impl<R: Read + Seek> Stretches<R> {
     }
 }
 
-impl<R: Read + Seek> Read for Stretches<R> {
+impl<R: Read + Seek> Read for ChunkReader<R> {
     fn read(&mut self, buffer: &mut [u8]) -> io::Result<usize> {
         if buffer.is_empty() {
             return Ok(0);
@@ -109,7 +109,7 @@ impl<R: Read + Seek> Read for Stretches<R> {
             }
             if self.whole.0 > 0 {
                 let read = self.file.by_ref().take(self.whole.0).read(buffer)?;
-                // A stretch to the end of the file goes on for ever.
+                // A chunk to the end of the file goes on for ever.
                 self.whole.0 = if read == 0 { 0 } else { self.whole.0 - read as u64 };
                 if read > 0 {
                     return Ok(read);
@@ -128,7 +128,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn stretches_are_a_file_of_their_own() {
+    fn chunks_are_a_file_of_their_own() {
         let bytes: Vec<u8> = (0..100_000_u32).flat_map(u32::to_le_bytes).collect();
         let mut writer = BgzfWriter::with_threads(Vec::new(), 2);
         writer.write_all(&bytes).unwrap();
@@ -143,9 +143,9 @@ mod tests {
             vec![(0, 65_280), (65_280, 130_560), (130_560, 400_000)],
             vec![(65_270, 65_290)],
         ] {
-            let stretches = parts.iter().map(|(start, end)| (at(*start), at(*end))).collect();
+            let chunks = parts.iter().map(|(start, end)| (at(*start), at(*end))).collect();
             let mut packed = Vec::new();
-            Stretches::new(Cursor::new(&file), stretches).read_to_end(&mut packed).unwrap();
+            ChunkReader::new(Cursor::new(&file), chunks).read_to_end(&mut packed).unwrap();
             let mut found = Vec::new();
             noodles_bgzf::io::Reader::new(packed.as_slice()).read_to_end(&mut found).unwrap();
             let expected: Vec<u8> =
@@ -154,13 +154,13 @@ mod tests {
         }
         // Up to the end, wherever that is.
         let mut packed = Vec::new();
-        let stretches = vec![(at(399_000), u64::MAX)];
-        Stretches::new(Cursor::new(&file), stretches).read_to_end(&mut packed).unwrap();
+        let chunks = vec![(at(399_000), u64::MAX)];
+        ChunkReader::new(Cursor::new(&file), chunks).read_to_end(&mut packed).unwrap();
         let mut found = Vec::new();
         flate2::read::MultiGzDecoder::new(packed.as_slice()).read_to_end(&mut found).unwrap();
         assert!(found == bytes[399_000..]);
         // An index of another file.
-        let wrong = Stretches::new(Cursor::new(&file), vec![(77 << 16, 99 << 16)]).read_to_end(&mut packed);
+        let wrong = ChunkReader::new(Cursor::new(&file), vec![(77 << 16, 99 << 16)]).read_to_end(&mut packed);
         assert!(
             wrong.unwrap_err().to_string().starts_with("the index does not match the file: at byte 77, it ")
         );

@@ -57,7 +57,7 @@ impl Workbook {
         let (rows, name, others) = read.map_err(|error| damaged(error.to_string()))?;
         if !others.is_empty() {
             let reason = || format!("`{name}` is read, and not the other sheets: {}", others.join(", "));
-            findings.slips.note("sheets", reason);
+            findings.warnings.note("sheets", reason);
         }
         let columns = rows.iter().map(|row| row.cells.len()).max().unwrap_or(0);
         Ok((Self { rows: rows.into_iter(), columns }, columns))

@@ -1,4 +1,4 @@
-//! A sheet in parts of whole rows: one thread cuts them, and any thread reads their cells.
+//! A tabular file in parts of whole rows: one thread cuts them, and any thread reads their cells.
 
 use super::{
     rows::{Findings, Row, RowSource, Rows},
@@ -16,7 +16,7 @@ const CELLS_MAX: usize = 2 << 20;
 pub(super) struct Parts {
     pub(super) format: Format,
     pub(super) progress: Progress,
-    /// Whether the format says that the first row has names.
+    /// Whether the format states that the first row has names.
     pub(super) has_names: bool,
     /// The part with the first row, until it is given out; then the settings of the others.
     pub(super) first: Rows,
@@ -38,7 +38,7 @@ impl Parts {
         let mut input = Input::open(source)?;
         let (compression, format) = detect_with(&mut input, read)?;
         let (mut findings, progress) =
-            (Findings::new(input.name.clone(), tolerance.strict), Progress::of(&input));
+            (Findings::new(input.name.clone(), tolerance.strict), Progress::new(&input));
         let (rest, columns, dialect) = match format {
             Format::Csv | Format::Tsv | Format::Features(_) => {
                 let (text, dialect) = text::open(input, compression, (options, read))?;
@@ -61,7 +61,7 @@ impl Parts {
             delimiter: dialect.map(|dialect| dialect.delimiter),
             has_begun: false,
             null: read.null.clone(),
-            set_aside: (tolerance.on_bad_record == OnBadRecord::Skip).then(Vec::new),
+            rejected: (tolerance.on_bad_record == OnBadRecord::Skip).then(Vec::new),
         };
         let has_names = dialect.is_some_and(|dialect| dialect.section.is_some());
         Ok(Self { format, progress, has_names, first, rest: Some(rest) })
@@ -97,9 +97,9 @@ impl Parts {
         Ok(source.map(|source| Rows {
             source: Some(source),
             held: first.held.take(),
-            findings: Findings::new(first.findings.file.clone(), first.findings.slips.is_strict()),
+            findings: Findings::new(first.findings.file.clone(), first.findings.warnings.is_strict()),
             null: first.null.clone(),
-            set_aside: first.set_aside.as_mut().map(std::mem::take),
+            rejected: first.rejected.as_mut().map(std::mem::take),
             ..*first
         }))
     }
