@@ -1,4 +1,4 @@
-//! Loads one file into a fresh or existing data folder, or into a cluster, and prints the time, the memory
+//! Loads one file into a fresh or existing data directory, or into a cluster, and prints the time, the memory
 //! and the sizes, as one line of JSON.
 //!
 //! `cargo run --release -p genomdb-loader --example load_bench -- FILE FOLDER|HOST:PORT,… [THREADS [MEMORY_MIB]]`

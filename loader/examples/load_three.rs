@@ -1,4 +1,4 @@
-//! Loads one file into an embedded folder and into three nodes of a cluster on loopback, in turn, and prints
+//! Loads one file into an embedded directory and into three nodes of a cluster on loopback, in turn, and prints
 //! the time of each load and the ratio, as lines of JSON.
 //!
 //! `cargo run --release -p genomdb-loader --example load_three -- FILE FOLDER [ROUNDS]`
@@ -23,23 +23,23 @@ fn main() -> Result<(), Box<dyn Error>> {
     if arguments.first().is_some_and(|first| first == "node") {
         return node(&arguments);
     }
-    let [file, folder, rounds @ ..] = arguments.as_slice() else {
+    let [file, directory, rounds @ ..] = arguments.as_slice() else {
         return Err("usage: load_three FILE FOLDER [ROUNDS]".into());
     };
     let rounds: usize = rounds.first().map_or(Ok(3), |rounds| rounds.parse())?;
-    let folder = Path::new(folder);
+    let directory = Path::new(directory);
     let mut ratios = Vec::new();
     for _ in 0..rounds {
-        let embedded = folder.join("embedded");
+        let embedded = directory.join("embedded");
         let storage = Storage::open(&embedded, genomdb_storage::Config::default())?;
-        let alone = time(&storage, file, folder)?;
+        let alone = time(&storage, file, directory)?;
         storage.close_blocking()?;
         fs::remove_dir_all(&embedded)?;
-        let nodes = Nodes::start(folder)?;
+        let nodes = Nodes::start(directory)?;
         let together =
-            time(&Storage::connect(&nodes.addresses, genomdb_storage::Config::default())?, file, folder)?;
+            time(&Storage::connect(&nodes.addresses, genomdb_storage::Config::default())?, file, directory)?;
         drop(nodes);
-        (1..=3).try_for_each(|number| fs::remove_dir_all(folder.join(number.to_string())))?;
+        (1..=3).try_for_each(|number| fs::remove_dir_all(directory.join(number.to_string())))?;
         let ratio = together / alone;
         println!("{{\"embedded_s\":{alone:.2},\"three_nodes_s\":{together:.2},\"ratio\":{ratio:.2}}}");
         ratios.push(ratio);
@@ -50,8 +50,8 @@ fn main() -> Result<(), Box<dyn Error>> {
 }
 
 /// Seconds that a load takes, until all of it is acknowledged and visible.
-fn time(storage: &Storage, file: &str, folder: &Path) -> Result<f64, Box<dyn Error>> {
-    let config = Config { spill_folder: folder.join("spill"), ..Config::default() };
+fn time(storage: &Storage, file: &str, directory: &Path) -> Result<f64, Box<dyn Error>> {
+    let config = Config { spill_folder: directory.join("spill"), ..Config::default() };
     let request = LoadRequest { config, ..LoadRequest::new(Source::Path(file.into()), "main", "reads") };
     let started = Instant::now();
     load(storage, request, &|_| {}, &CancelToken::new())?;
@@ -60,8 +60,8 @@ fn time(storage: &Storage, file: &str, folder: &Path) -> Result<f64, Box<dyn Err
 
 /// A node in a process of its own, until its standard input ends.
 fn node(arguments: &[String]) -> Result<(), Box<dyn Error>> {
-    let [_, folder, join @ ..] = arguments else { return Err("node FOLDER [JOIN]".into()) };
-    let mut config = NodeConfig::new(folder);
+    let [_, directory, join @ ..] = arguments else { return Err("node FOLDER [JOIN]".into()) };
+    let mut config = NodeConfig::new(directory);
     config.listen = "127.0.0.1:0".to_owned();
     config.join = join.to_vec();
     // Other files on the disk must not reduce the number of replicas.
@@ -79,11 +79,11 @@ struct Nodes {
 }
 
 impl Nodes {
-    fn start(folder: &Path) -> Result<Self, Box<dyn Error>> {
+    fn start(directory: &Path) -> Result<Self, Box<dyn Error>> {
         let mut nodes = Self { processes: Vec::new(), addresses: Vec::new() };
         for number in 1..=3 {
             let mut command = Command::new(std::env::current_exe()?);
-            command.arg("node").arg(folder.join(number.to_string())).args(nodes.addresses.first());
+            command.arg("node").arg(directory.join(number.to_string())).args(nodes.addresses.first());
             let mut process = command.stdin(Stdio::piped()).stdout(Stdio::piped()).spawn()?;
             let mut output = BufReader::new(process.stdout.take().ok_or("no output")?);
             let mut address = String::new();
@@ -112,7 +112,7 @@ impl Drop for Nodes {
     fn drop(&mut self) {
         for (process, _) in &mut self.processes {
             drop(process.stdin.take());
-            // The process must have ended before its folder is removed.
+            // The process must have ended before its directory is removed.
             let _ended = process.wait();
         }
     }

@@ -22,7 +22,7 @@ use crate::{LoadError, OpenUrl};
 /// The locations that the statements of a store have read.
 #[derive(Debug, Default)]
 struct Locations {
-    /// The way to URLs, and the folder that caches their packs.
+    /// The way to URLs, and the directory that caches their packs.
     config: OnceLock<(OpenUrl, Option<PathBuf>)>,
     open: Mutex<HashMap<AttachmentKey, Arc<Mutex<Attached>>>>,
 }
@@ -39,7 +39,7 @@ struct Attached {
     shown: Option<(Arc<Catalog>, Arc<Catalog>)>,
 }
 
-/// Lets a store attach URLs, and cache their packs in a folder.
+/// Lets a store attach URLs, and cache their packs in a directory.
 pub fn configure_attachments(storage: &Storage, open_url: OpenUrl, cache: Option<PathBuf>) {
     storage.companion::<Locations>().config.get_or_init(|| (open_url, cache));
 }

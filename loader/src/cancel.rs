@@ -27,19 +27,19 @@ impl CancelToken {
         Self::default()
     }
 
-    /// Asks for the stop. May be called from a signal handler's thread.
+    /// Requests the stop. May be called from a signal handler's thread.
     pub fn cancel(&self) {
         // This store and the load in `cancelled` are ordered: one of the two sees the other.
         self.0.is_cancelled.store(true, Ordering::SeqCst);
         self.0.notify.notify_waiters();
     }
 
-    /// Tells whether the stop was asked for.
+    /// Tells whether the stop was requested.
     pub fn is_cancelled(&self) -> bool {
         self.0.is_cancelled.load(Ordering::Relaxed)
     }
 
-    /// Completes when the stop is asked for.
+    /// Completes when the stop is requested.
     pub async fn cancelled(&self) {
         let notified = self.0.notify.notified();
         if !self.0.is_cancelled.load(Ordering::SeqCst) {
@@ -47,7 +47,7 @@ impl CancelToken {
         }
     }
 
-    /// Returns the error if the stop was asked for.
+    /// Returns the error if the stop was requested.
     ///
     /// # Errors
     ///

@@ -33,7 +33,7 @@ struct Latest(Mutex<StoredCatalog>);
 /// A rule for the catalog before and after each change, which may block.
 pub type CheckChange = fn(&Storage, &Catalog, &Catalog) -> Result<(), LoadError>;
 
-/// Sets the rule that each change of the catalog obeys beside those of its policy.
+/// Sets the rule that each change of the catalog obeys in addition to those of its policy.
 pub fn check_changes_with(storage: &Storage, check: CheckChange) {
     storage.companion::<OnceLock<CheckChange>>().get_or_init(|| check);
 }
@@ -42,7 +42,7 @@ fn check_change(storage: &Storage, before: &Catalog, after: &Catalog) -> Result<
     storage.companion::<OnceLock<CheckChange>>().get().map_or(Ok(()), |check| check(storage, before, after))
 }
 
-/// Reads the catalog; that of an empty folder is [`Catalog::default`]. Blocks.
+/// Reads the catalog; that of an empty directory is [`Catalog::default`]. Blocks.
 ///
 /// # Errors
 ///
@@ -69,7 +69,7 @@ pub fn note_catalog(storage: &Storage, stored: &StoredCatalog) {
 ///
 /// # Errors
 ///
-/// What `change` answers, and then nothing is written; if what it demands does not hold; or if the storage
+/// What `change` returns, and then nothing is written; if what it demands does not hold; or if the storage
 /// fails.
 pub fn change_catalog<T>(
     storage: &Storage,
@@ -109,7 +109,7 @@ fn change_among<T, E: From<LoadError>>(
     Err(LoadError::CatalogBusy { attempts: ATTEMPTS_MAX }.into())
 }
 
-/// Returns what a change of the catalog gave; if its answer was lost, finds out what became of it.
+/// Returns what a change of the catalog gave; if its response was lost, finds out what became of it.
 ///
 /// Such a change may still be on its way. It demands the catalog that it saw: after one more change it has
 /// taken effect, and `find` sees that, or it never will.
@@ -130,7 +130,7 @@ pub(crate) fn settled<T>(
         return Err(StorageError::Unknown { reason }.into());
     };
     match find(&catalog) {
-        Some(answer) => Ok((catalog, answer)),
+        Some(result) => Ok((catalog, result)),
         None => Err(StorageError::Unavailable { reason }.into()),
     }
 }
@@ -141,35 +141,7 @@ pub(crate) fn source_numbered(catalog: &Catalog, table: TableId, source: SourceI
     table.sources.iter().find(|known| known.id == source)
 }
 
-/// Has a transaction put `next` in the place of the catalog that was read, if that is still there: the last of its
-/// conditions. Returns the catalog as it is stored when the transaction is committed.
-#[deprecated(note = "`CatalogTransaction` also applies the rules of the catalog")]
-pub fn replace_catalog(
-    transaction: &mut Transaction,
-    stored: &StoredCatalog,
-    mut next: Catalog,
-) -> StoredCatalog {
-    history::record(&mut transaction.batch, &stored.catalog, &mut next);
-    swap(transaction, stored, next, false)
-}
-
-/// As [`replace_catalog`], in the layout of the previous release if the catalog is [held back](crate::is_held_back).
-///
-/// # Errors
-///
-/// If that layout cannot hold the change.
-#[deprecated(note = "`CatalogTransaction` also applies the rules of the catalog")]
-pub fn replace_catalog_as(
-    transaction: &mut Transaction,
-    stored: &StoredCatalog,
-    mut next: Catalog,
-    is_held_back: bool,
-) -> Result<StoredCatalog, LoadError> {
-    record(transaction, &stored.catalog, &mut next, is_held_back)?;
-    Ok(swap(transaction, stored, next, is_held_back))
-}
-
-fn record(
+pub(crate) fn record(
     transaction: &mut Transaction,
     before: &Catalog,
     next: &mut Catalog,
@@ -183,7 +155,7 @@ fn record(
     Ok(())
 }
 
-fn swap(
+pub(crate) fn swap(
     transaction: &mut Transaction,
     stored: &StoredCatalog,
     next: Catalog,
@@ -224,7 +196,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn a_change_whose_answer_was_lost() {
+    fn a_change_whose_response_was_lost() {
         let disk = Arc::new(SimulatedDisk::new());
         let storage = Storage::open("/data", Config { disk, ..Config::default() }).unwrap();
         let lost = || Err(StorageError::Unknown { reason: "no answer".into() }.into());

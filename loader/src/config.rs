@@ -15,9 +15,9 @@ pub struct Config {
     ///
     /// Default: 512 MiB. Bounds: 1..=256 GiB.
     pub memory_bytes: usize,
-    /// The folder for the spill files of a sort and for the bytes of a pipe. Created when missing.
+    /// The directory for the spill files of a sort and for the bytes of a pipe. Created when missing.
     ///
-    /// Default: the system's folder for temporary files; a server gives one in its data folder, so that a
+    /// Default: the system's directory for temporary files; a server gives one in its data directory, so that a
     /// load needs only one disk.
     pub spill_folder: PathBuf,
     /// Bytes of records that are read at once.

@@ -1,5 +1,5 @@
-//! Files that queries read where they lie. Their records go the way of a load up to its blocks, which have only the
-//! columns that the query reads and are never stored, so that a file answers as its table would.
+//! Files that queries read directly. Their records go the way of a load up to its blocks, which have only the
+//! columns that the query reads and are never stored, so that a file gives the same results as its table.
 
 mod data_file;
 mod first_bytes;
@@ -32,7 +32,7 @@ use crate::{Config, LoadError, PathCheck, load::LoadSettings};
 use data_file::DataFile;
 pub use link::{LinkRequest, Linked, link};
 pub use linked::{FindFile, LinkedTable};
-pub use location::{DistantFile, Fetch, Place};
+pub use location::{Fetch, FileLocation, RemoteFile};
 pub use parts::{FilePart, FileParts};
 
 /// Tells whether the query for which files are read was stopped.
@@ -55,9 +55,9 @@ pub struct FileOptions {
 
 impl FileOptions {
     /// Returns the settings with which a file is read. The header of a remote one may name no local file.
-    fn settings(&self, storage: &Storage, config: &Config, place: &Place) -> LoadSettings {
-        let check =
-            matches!(place, Place::Here(_)).then(|| self.check.clone().unwrap_or_else(|| Arc::new(|_| true)));
+    fn settings(&self, storage: &Storage, config: &Config, location: &FileLocation) -> LoadSettings {
+        let check = matches!(location, FileLocation::Here(_))
+            .then(|| self.check.clone().unwrap_or_else(|| Arc::new(|_| true)));
         LoadSettings::to_read(storage, config, self.read.clone(), check)
     }
 }
@@ -85,7 +85,7 @@ impl FileTable {
     /// If a file cannot be read or is damaged, or they are of several kinds or do not fit together.
     pub fn open(
         name: &str,
-        locations: Vec<Place>,
+        locations: Vec<FileLocation>,
         storage: &Storage,
         config: &Config,
         stopped: &Stopped,
@@ -100,7 +100,7 @@ impl FileTable {
     /// As [`FileTable::open`].
     pub fn open_with(
         name: &str,
-        locations: Vec<Place>,
+        locations: Vec<FileLocation>,
         storage: &Storage,
         config: &Config,
         stopped: &Stopped,
@@ -124,7 +124,7 @@ impl FileTable {
             files.push(file);
         }
         let mut entry = table.ok_or_else(|| LoadError::NoFile { name: name.to_owned() })?;
-        // A column for which no sheet has a value is one of strings.
+        // A column for which no tabular file has a value is one of strings.
         if files
             .first()
             .is_some_and(|first| !matches!(first.format, Format::Parquet | Format::Arrow | Format::Json))
@@ -161,7 +161,7 @@ impl FileTable {
         }
     }
 
-    /// Returns the table, and whether all of its columns are known: the tags of alignments stand in no header.
+    /// Returns the table, and whether all of its columns are known: the tags of alignments appear in no header.
     pub fn entry(&self) -> (&Arc<TableEntry>, bool) {
         match self.surveyed.get() {
             Some(entry) => (entry, true),
@@ -174,7 +174,7 @@ impl FileTable {
         self.files.iter().any(|file| file.has_new_index())
     }
 
-    /// Returns the headers as they stand in the files.
+    /// Returns the headers as they appear in the files.
     pub fn headers(&self) -> Vec<Vec<u8>> {
         self.files.iter().map(|file| file.header.text.clone()).collect()
     }
@@ -226,7 +226,7 @@ impl FileTable {
         Some(Arc::new(entry))
     }
 
-    /// Says how each file is read for rows in `regions`: by its index, or as a whole.
+    /// Describes how each file is read for rows in `regions`: by its index, or as a whole.
     pub fn access(&self, regions: Option<&RegionSet>) -> String {
         let mut found: Vec<String> = self.files.iter().map(|file| file.access(regions)).collect();
         found.dedup();
@@ -241,7 +241,7 @@ impl FileTable {
         self.files.iter().all(|file| file.is_indexed())
     }
 
-    /// Reads the records that may lie in `regions`, or all, in the order of the files; blocks of them have the columns
+    /// Reads the records that may be in `regions`, or all, in the order of the files; blocks of them have the columns
     /// that `fields` need.
     pub fn read(&self, fields: &BTreeSet<Field>, regions: Option<&RegionSet>) -> FileParts {
         self.read_with_warnings(fields, (regions, None), Arc::new(drop))
@@ -271,7 +271,7 @@ impl FileTable {
         let (files, fields, regions) = (Vec::from_iter(files), fields.clone(), regions.cloned());
         let (entry, column) = (Arc::clone(&self.entry), self.source.clone());
         let parts = files.into_iter().flat_map(move |(source, file)| {
-            let parts = parts::of(&file, &fields, (regions.as_ref(), keep.as_ref()), Arc::clone(&warn));
+            let parts = parts::open(&file, &fields, (regions.as_ref(), keep.as_ref()), Arc::clone(&warn));
             let parts = parts.unwrap_or_else(|error| Box::new(std::iter::once(Err(error))));
             let named = column
                 .clone()

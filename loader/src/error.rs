@@ -16,7 +16,7 @@ pub enum LoadError {
     /// The file cannot be read.
     #[error(transparent)]
     Format(#[from] FormatError),
-    /// A file of rows cannot be read; rows are not set aside.
+    /// A file of rows cannot be read; rows are not rejected.
     #[error(transparent)]
     Rows(FormatError),
     /// A record cannot be stored.
@@ -132,7 +132,7 @@ pub enum LoadError {
     /// No file has the name that a query gives.
     #[error("there is no file `{name}`")]
     NoFile {
-        /// The name, in which `*` may stand for any letters.
+        /// The name, in which `*` may stand for any characters.
         name: String,
     },
     /// Files that a query reads as one table hold records of several kinds.
@@ -223,10 +223,10 @@ pub enum LoadError {
         /// The number of attempts.
         attempts: u32,
     },
-    /// The folder for sorting and for records set aside cannot be used: it is full, or may not be written.
+    /// The directory for sorting and for rejected records cannot be used: it is full, or may not be written.
     #[error("cannot keep records in {}: {source}", folder.display())]
     Spill {
-        /// The folder of the spill files.
+        /// The directory of the spill files.
         folder: PathBuf,
         /// The system's error.
         source: std::io::Error,
@@ -247,7 +247,7 @@ pub enum LoadError {
         /// The structure to which the value belongs.
         what: String,
     },
-    /// The history, an archive or a backup cannot do what was asked.
+    /// The history, an archive or a backup cannot do what was requested.
     #[error("{reason}")]
     Refused {
         /// The reason.
@@ -287,14 +287,14 @@ impl LoadError {
         matches!(self, Self::Refused { reason } if reason.ends_with(ERASED_FILE_REMEDY))
     }
 
-    /// Tells whether the file would load if bad records were set aside.
+    /// Tells whether the file would load if bad records were rejected.
     pub fn is_of_bad_record(&self) -> bool {
         use FormatError::{Container, Record, Truncated};
         matches!(self, Self::Format(Record { .. } | Truncated { .. } | Container { .. }))
     }
 
-    /// Tells whether the error may be a slip, which only a strict load refuses.
-    pub fn may_be_slip(&self) -> bool {
+    /// Tells whether the error may be a mere warning, which only a strict load refuses.
+    pub fn may_be_warning(&self) -> bool {
         use FormatError::{Header, Record};
         matches!(self, Self::Format(Header { .. } | Record { .. }) | Self::Rows(Record { .. }))
     }

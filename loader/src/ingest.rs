@@ -118,10 +118,10 @@ pub(crate) type NextRows<'a> = dyn FnMut() -> Result<Option<RecordBatch>, LoadEr
 /// Writes batches into a table of rows: all of them at once, or nothing.
 ///
 /// The steps are those of [`load()`](crate::load()), with the same journal and the same leases. The rows keep
-/// their order. On any error, and when `cancel` says so, what was written is removed again; if even that fails,
+/// their order. On any error, and when `cancel` is set, what was written is removed again; if even that fails,
 /// as after a crash, the next load or ingest removes it.
 ///
-/// Blocks, and asks `next` from this thread.
+/// Blocks, and calls `next` from this thread.
 ///
 /// # Errors
 ///
@@ -330,7 +330,7 @@ impl<'a> Job<'a> {
     ) -> Result<Written, LoadError> {
         let config = self.request.config.clone().bounded();
         let ids = (self.reservation.table, self.reservation.source);
-        let quota = StorageQuota::of_table(self.storage, &self.request.dataset, &self.request.table);
+        let quota = StorageQuota::for_table(self.storage, &self.request.dataset, &self.request.table);
         write_source(self.storage, ids, &config, |writer| {
             self.fill(writer.archiving(self.storage, follows_rule)?.within(quota), next, cancel)
         })
@@ -346,7 +346,7 @@ impl<'a> Job<'a> {
         let mut writer = BlockWriter::new(&self.reservation, writer);
         let mut cutter =
             RowCutter::new(self.schema.clone(), self.request.config.clone().bounded().chunk_bytes);
-        let mut keys = Keys::of(&self.request.table, &self.schema)?;
+        let mut keys = Keys::new(&self.request.table, &self.schema)?;
         while let Some(batch) = next()? {
             cancel.check()?;
             let fitting = crate::ingest::columns::fit(&batch, &self.schema);

@@ -52,7 +52,7 @@ impl<'a> JournaledWriter<'a> {
         }
     }
 
-    /// Sends blocks straight into the archive of the table, if its rule asks for that and is followed.
+    /// Sends blocks straight into the archive of the table, if its rule requires that and is followed.
     pub(crate) fn archiving(self, storage: &Storage, follows_rule: bool) -> Result<Self, StorageError> {
         let upload = if follows_rule { DirectUpload::begin(storage, self.table, self.source)? } else { None };
         Ok(Self { next_part: u32::from(upload.is_some()), upload, ..self })
@@ -127,7 +127,7 @@ impl<'a> JournaledWriter<'a> {
             return;
         }
         // LOAD-2: each write carries the journal entry that names its keys. The entry comes first: if the
-        // keys lie in several ranges, the range of the first key is written first.
+        // keys are in several ranges, the range of the first key is written first.
         let key = JournalEntry::key(self.table, self.source, self.next_part);
         let mut batch = WriteBatch::new();
         batch.put(key.to_bytes(), JournalEntry { prefixes }.to_bytes());

@@ -4,7 +4,7 @@
 //! Nothing is visible before the last write, and that is one change of the catalog. The journal of a load
 //! names its data, and [`collect_leftovers`] removes data that was never published.
 //!
-//! [`ingest()`] does the same with record batches, for tables of rows. Records that a load sets aside go into
+//! [`ingest()`] does the same with record batches, for tables of rows. Records that a load rejects go into
 //! such a table, and appear with the load.
 //!
 //! Every change of the catalog is recorded, and dropped data is erased when its history expires ([`expire_history`]).
@@ -18,6 +18,8 @@ mod address;
 mod attached;
 mod cancel;
 mod catalog;
+#[deprecated(note = "only programs of earlier releases use this")]
+mod compat;
 mod config;
 mod direct;
 mod error;
@@ -42,12 +44,10 @@ pub use catalog::{
     CatalogTransaction, CheckChange, change_catalog, check_changes_with, latest_catalog, note_catalog,
     read_catalog,
 };
-#[expect(deprecated, reason = "releases had them")]
-pub use catalog::{replace_catalog, replace_catalog_as};
 pub use config::Config;
 pub use direct::{
-    DistantFile, Fetch, FileOptions, FilePart, FileParts, FileTable, FindFile, LinkRequest, Linked,
-    LinkedTable, OnWarning, Place, Stopped, link,
+    Fetch, FileLocation, FileOptions, FilePart, FileParts, FileTable, FindFile, LinkRequest, Linked,
+    LinkedTable, OnWarning, RemoteFile, Stopped, link,
 };
 pub use error::{LoadError, OtherKind};
 pub use ingest::columns::ColumnMismatch;
@@ -68,13 +68,14 @@ pub use lifecycle::backup::{
 pub use lifecycle::drop::{Garbage, drop_source, drop_table};
 pub use lifecycle::erasures::{Erasures, lineages, note_purge};
 pub use lifecycle::history::{
-    Expired, Holder, Kept, VersionPin, catalog_at_time, catalog_at_version, create_snapshot, drop_snapshot,
-    expire_history, history_since, purge_history, read_snapshot, undrop_source, undrop_table, undrop_view,
+    Expired, RetainedSource, RetentionReason, VersionPin, catalog_at_time, catalog_at_version,
+    create_snapshot, drop_snapshot, expire_history, history_since, purge_history, read_snapshot,
+    undrop_source, undrop_table, undrop_view,
 };
 pub use lifecycle::keys::{ArchiveUse, archive_uses, backup_targets, publication_targets};
 pub use lifecycle::leftovers::collect_leftovers;
 pub use lifecycle::packs::{ObjectInfo, Objects, OpenUrl, Target, is_target};
-pub use lifecycle::samples::{DropSamples, StoredHeader, drop_samples, erase_samples, rename_samples};
+pub use lifecycle::samples::{DropSamples, StoredHeader, erase_samples, rename_samples};
 #[doc(hidden)]
 pub use lifecycle::{
     backup::{learn_from_target, nested_targets, take_over_publication},
@@ -83,8 +84,8 @@ pub use lifecycle::{
 };
 pub use load::contigs::ContigMismatch;
 pub use load::progress::{Phase, Progress};
-pub use load::rejected::has_set_aside_records;
-pub use load::request::{LoadOptions, LoadReport, LoadRequest, SetAsideRows};
+pub use load::rejected::has_rejected_records;
+pub use load::request::{LoadOptions, LoadReport, LoadRequest, RejectedRecords};
 pub use load::{Adopted, QueryRecords, RecordsFile, adopt, load, load_records, load_with};
 pub use read::export::{
     Export, ExportError, Recipient, SourceForm, Written, indexed, lines_of, named_header,
@@ -98,3 +99,9 @@ pub use source_file::write_source_file;
 pub use warned::Warned;
 #[doc(hidden)]
 pub use {catalog::upgrade::expect_layout_18, ingest::columns_of};
+
+#[expect(deprecated)]
+pub use crate::compat::{
+    DistantFile, Holder, Kept, Place, SetAsideRows, drop_samples, has_set_aside_records, replace_catalog,
+    replace_catalog_as,
+};

@@ -12,10 +12,10 @@ pub(crate) mod fields;
 pub(crate) mod input;
 pub(crate) mod intake;
 pub(crate) mod kind;
-mod of_query;
 pub(crate) mod pipeline;
 pub(crate) mod progress;
 pub(crate) mod publish;
+mod query_records;
 pub(crate) mod records;
 pub(crate) mod rejected;
 pub(crate) mod replace;
@@ -58,7 +58,7 @@ use self::{
     target::Target,
 };
 use crate::{
-    CancelToken, Config, Garbage, LoadError, LoadOptions, LoadReport, LoadRequest, SetAsideRows,
+    CancelToken, Config, Garbage, LoadError, LoadOptions, LoadReport, LoadRequest, RejectedRecords,
     catalog::{policy::StorageQuota, read_catalog},
     ingest::Unpublished,
     lifecycle::leftovers,
@@ -66,14 +66,14 @@ use crate::{
 };
 
 pub use adopt::{Adopted, adopt};
-pub use of_query::{QueryRecords, RecordsFile, load_records};
+pub use query_records::{QueryRecords, RecordsFile, load_records};
 pub(crate) use replacement::{Successor, replace_sources};
 
 /// Loads a file into a table: all of it at once, or nothing.
 ///
 /// The steps: (1) open the file; (2) check its contigs against the table's; (3) read its records, sort them
 /// if they are not in order, and write them as blocks; (4) write the index; (5) change the catalog, and with
-/// that everything is visible. On any error, and when `cancel` says so, what was written is removed again;
+/// that everything is visible. On any error, and when `cancel` is set, what was written is removed again;
 /// if even that fails, as after a crash, the next load removes it.
 ///
 /// Blocks: an async caller runs it on a thread that may. `on_progress` is called at most some ten times a
@@ -81,7 +81,7 @@ pub(crate) use replacement::{Successor, replace_sources};
 ///
 /// # Errors
 ///
-/// If the file is damaged (unless bad records are to be set aside), contradicts the table, or is loaded
+/// If the file is damaged (unless bad records are to be rejected), contradicts the table, or is loaded
 /// already; if the storage fails; if cancelled.
 pub fn load(
     storage: &Storage,
@@ -288,8 +288,8 @@ impl<'a, K: Kind> Job<'a, K> {
         let names = own_names(&header.contigs, &named, &contigs.ids);
         let entry = SourceEntry { header: header.text.clone(), contigs: contigs.ids.clone(), names };
         let Reservation { table, source, .. } = reservation;
-        let layout = kind::Layout::of(storage)?;
-        let quota = StorageQuota::of_table(storage, to.dataset, to.table);
+        let layout = kind::Layout::read(storage)?;
+        let quota = StorageQuota::for_table(storage, to.dataset, to.table);
         let (storage, follows_rule, line_ends) = (storage.clone(), true, OnceLock::new());
         let target = Target {
             file,
@@ -315,25 +315,25 @@ impl<'a, K: Kind> Job<'a, K> {
     fn run(&mut self, reader: Reader<K>, started: Instant) -> Result<LoadReport, LoadError> {
         let (written, mut content, sorted_here) = self.write(reader)?;
         let catalog = crate::catalog::read_catalog(&self.target.storage)?;
-        content.slips.extend(conflicts::contig_lengths(
+        content.warnings.extend(conflicts::contig_lengths(
             &catalog,
             &self.settings.dataset,
             &self.header.contigs,
         ));
         if K::TABLE == TableKind::Variants {
-            content.slips.extend(fields::warnings(&self.header, &written.fields_seen));
+            content.warnings.extend(fields::warnings(&self.header, &written.fields_seen));
             if let Some(table) = catalog.table(&self.settings.dataset, &self.settings.table)
                 && !table.sources.is_empty()
             {
                 let found = fields::fields(&self.header, &written.fields_seen);
-                content.slips.extend(conflicts::field_types(table, &found));
+                content.warnings.extend(conflicts::field_types(table, &found));
             }
         }
         self.reporter.report(content.progress(Phase::Publishing, content.records));
         self.cancel.check()?;
         self.settings.find_replaced(&self.target.storage)?;
-        let (name, set_aside) = self.publish(&written, &mut content)?;
-        content.slips.extend(self.settings.warning_of_name(&self.input, &name));
+        let (name, rejected) = self.publish(&written, &mut content)?;
+        content.warnings.extend(self.settings.warning_of_name(&self.input, &name));
         Ok(LoadReport {
             table: self.target.table,
             table_name: self.settings.table.clone(),
@@ -344,23 +344,23 @@ impl<'a, K: Kind> Job<'a, K> {
             blocks: written.blocks,
             stored_bytes: written.bytes,
             bytes_read: content.bytes_read,
-            slips: content.slips,
-            set_aside,
+            slips: content.warnings,
+            set_aside: rejected,
             sorted_here,
             duration: started.elapsed(),
         })
     }
 
-    /// Makes the load visible, with the records that it set aside; returns the name of its source.
+    /// Makes the load visible, with the records that it rejected; returns the name of its source.
     fn publish(
         &self,
         written: &Written,
         content: &mut Content,
-    ) -> Result<(String, Option<SetAsideRows>), LoadError> {
+    ) -> Result<(String, Option<RejectedRecords>), LoadError> {
         let (storage, finished) = (&self.target.storage, self.finished(written, content));
-        if content.set_aside.records() == 0 {
+        if content.rejected.records() == 0 {
             let (name, admitted) = publish(storage, &finished, None)?;
-            content.slips.extend(admitted.finish(&self.target, &self.settings.config));
+            content.warnings.extend(admitted.finish(&self.target, &self.settings.config));
             return Ok((name, None));
         }
         let load = Incomplete {
@@ -383,8 +383,8 @@ impl<'a, K: Kind> Job<'a, K> {
         };
         let name_in =
             |catalog: &_| self.settings.replaced_name().map_or_else(|| finished.name_in(catalog), Ok);
-        let (name, rows) = load.publish(&mut content.set_aside, name_in, named)?;
-        content.slips.extend(admitted.take().finish(&self.target, &self.settings.config));
+        let (name, rows) = load.publish(&mut content.rejected, name_in, named)?;
+        content.warnings.extend(admitted.take().finish(&self.target, &self.settings.config));
         Ok((name, Some(rows)))
     }
 
@@ -427,7 +427,7 @@ impl<'a, K: Kind> Job<'a, K> {
         Ok((written, content, true))
     }
 
-    /// Writes a file that is sorted, whatever its header says; stops at the first record out of order.
+    /// Writes a file that is sorted, whatever its header states; stops at the first record out of order.
     fn write_as_it_comes(&mut self, reader: Reader<K>) -> Result<(Written, Content), Stop> {
         let pool = Pool::default();
         let config = &self.settings.config;
@@ -454,7 +454,7 @@ impl<'a, K: Kind> Job<'a, K> {
         let mut intake = Intake::new(reader, &self.contigs.ids, config);
         let sort_config = SortConfig {
             order: Order::Position,
-            folder: config.spill_folder.clone(),
+            directory: config.spill_folder.clone(),
             memory_bytes: config.memory_bytes,
             threads: config.threads,
             batch_bytes: config.batch_bytes,

@@ -1,4 +1,4 @@
-//! Reads a source back as it stood in its file.
+//! Reads a source back as it was in its file.
 
 pub(crate) mod export;
 pub(crate) mod pages;
@@ -160,7 +160,7 @@ impl<H: Sortable> InFileOrder<H> {
     fn sort_rest(&mut self, first: Batch<H>) -> Result<(), LoadError> {
         let config = SortConfig {
             order: Order::Ordinal,
-            folder: self.config.spill_folder.clone(),
+            directory: self.config.spill_folder.clone(),
             memory_bytes: self.config.memory_bytes,
             threads: self.config.threads,
             batch_bytes: self.config.batch_bytes,

@@ -100,13 +100,13 @@ impl StoredSequence {
             for entry in overlap(&page, &regions).into_iter().filter_map(|block| page.entry(block)) {
                 let start = u64::try_from(entry.start).unwrap_or_default();
                 let reader = self.stored.block(entry)?;
-                let letters: String =
+                let bases: String =
                     reader.letters(0, &RowRanges::all(reader.rows()))?.iter().flatten().collect();
-                let place = |place: u64| {
-                    let place = place.saturating_sub(start).min(letters.len() as u64);
-                    usize::try_from(place).unwrap_or(letters.len())
+                let offset = |offset: u64| {
+                    let offset = offset.saturating_sub(start).min(bases.len() as u64);
+                    usize::try_from(offset).unwrap_or(bases.len())
                 };
-                found.push_str(letters.get(place(range.start)..place(range.end)).unwrap_or_default());
+                found.push_str(bases.get(offset(range.start)..offset(range.end)).unwrap_or_default());
             }
         }
         Ok(found)

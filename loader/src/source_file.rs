@@ -25,7 +25,7 @@ use crate::{
     attached::{mounts::mount_packs, read_only, read_range},
     lifecycle::{
         backup::{contents::Packed, publish::only_objects},
-        packs::{DRAFT_PREFIX, PackFolder, Packer, Tiers, split},
+        packs::{DRAFT_PREFIX, PackDirectory, Packer, Tiers, split},
     },
     load::publish::now_ms,
     read_catalog,
@@ -55,7 +55,7 @@ pub fn write_source_file(
     else {
         return Err(LoadError::refused("a source file holds exactly one source"));
     };
-    // A file of any other kind may be an input that took the place of the output.
+    // A file of any other kind may be an input that replaced the output.
     if path.metadata().is_ok_and(|known| known.len() > 0) && matches!(manifest(path), Ok(None)) {
         return Err(LoadError::refused(format!(
             "{} exists, and is no source file; delete it to replace it",
@@ -106,9 +106,9 @@ pub(crate) fn open(storage: &Storage, path: &Path) -> Result<TableEntry, LoadErr
         let start = *starts.get(split(name).1).ok_or(io::ErrorKind::NotFound)?;
         read_range(&File::open(&own)?, start + range.start..start.saturating_add(range.end))
     });
-    let (tiers, folder) =
-        (Tiers::of_location("", None, None), PackFolder { target, path: "pack".to_owned() });
-    let table = mount_packs(storage, &address, &publication, (&tiers, &folder)).tables.pop();
+    let (tiers, directory) =
+        (Tiers::for_location("", None, None), PackDirectory { target, path: "pack".to_owned() });
+    let table = mount_packs(storage, &address, &publication, (&tiers, &directory)).tables.pop();
     let table = table.map(Arc::unwrap_or_clone).ok_or_else(|| refused("it has no table"))?;
     Ok(TableEntry { id: Attachment::table_id(0, 0), ..table })
 }

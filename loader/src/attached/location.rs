@@ -14,7 +14,7 @@ use crate::{
     LoadError, OpenUrl, Target, is_url,
     lifecycle::{
         backup::publish::{MANIFEST, PACKS},
-        packs::{PackFolder, Tiers, is_absent},
+        packs::{PackDirectory, Tiers, is_absent},
     },
     load::publish::now_ms,
     redacted,
@@ -50,7 +50,7 @@ impl Location {
         }
         let (open_url, cache) = (config.map(|(open, _)| *open), config.and_then(|(_, cache)| cache.clone()));
         let (target, tiers) =
-            (files::target(address, open_url), Tiers::of_location(address, cache, own.config().disk.keys()));
+            (files::target(address, open_url), Tiers::for_location(address, cache, own.config().disk.keys()));
         Ok(Self::Published(Published { address: address.to_owned(), open_url, target, tiers, seen: None }))
     }
 
@@ -116,8 +116,8 @@ impl Published {
                 if self.tiers.is_local() {
                     self.target = files::target(&self.address, self.open_url);
                 }
-                let folder = PackFolder { target: Arc::clone(&self.target), path: PACKS.to_owned() };
-                Arc::new(mounts::mount_packs(own, &self.address, &publication, (&self.tiers, &folder)))
+                let directory = PackDirectory { target: Arc::clone(&self.target), path: PACKS.to_owned() };
+                Arc::new(mounts::mount_packs(own, &self.address, &publication, (&self.tiers, &directory)))
             }
         };
         self.seen = Some((bytes, time_ms, Arc::clone(&catalog)));

@@ -17,14 +17,14 @@ use genomdb_layout::{
 use genomdb_storage::{Storage, StorageError, ValueStore as _};
 use parking_lot::RwLock;
 
-use crate::lifecycle::packs::{PackFolder, PackReader, Tiers, requested};
+use crate::lifecycle::packs::{PackDirectory, PackReader, Tiers, requested};
 
 /// The first number of a mounted source; those of stored sources count up from 1.
 const FIRST_SOURCE: u32 = 1 << 31;
 
 type Values = Result<Vec<Option<Bytes>>, StorageError>;
 
-/// The place of the values of a source.
+/// The location of the values of a source.
 #[derive(Debug)]
 pub(crate) enum Origin {
     /// Its packs, and those of each index of values.
@@ -77,16 +77,16 @@ pub(super) fn mount(
     Catalog { indexes: Arc::new(indexes), ..mounted }
 }
 
-/// As [`mount`], for a publication whose packs are in a folder.
+/// As [`mount`], for a publication whose packs are in a directory.
 pub(crate) fn mount_packs(
     own: &Storage,
     address: &str,
     publication: &Publication,
-    (tiers, folder): (&Arc<Tiers>, &PackFolder),
+    (tiers, directory): (&Arc<Tiers>, &PackDirectory),
 ) -> Catalog {
     let reader = |packs: &PackManifest| PackReader {
         tiers: Arc::clone(tiers),
-        folder: folder.clone(),
+        directory: directory.clone(),
         manifest: packs.clone(),
     };
     mount(own, address, &publication.catalog, |_, source| {

@@ -72,7 +72,7 @@ pub(super) fn apply(before: &Catalog, next: &mut Catalog) -> Result<(), LoadErro
         let needed = next.bytes_stored_by(holder);
         // Within the quota, the sources of the earlier catalog need not be summed.
         if needed > limit {
-            StorageQuota::of(before, holder, limit).check(needed)?;
+            StorageQuota::new(before, holder, limit).check(needed)?;
         }
     }
     Ok(())
@@ -87,17 +87,17 @@ pub(crate) struct StorageQuota {
 }
 
 impl StorageQuota {
-    fn of(catalog: &Catalog, holder: &Grantee, limit: u64) -> Self {
+    fn new(catalog: &Catalog, holder: &Grantee, limit: u64) -> Self {
         Self { holder: holder.clone(), limit, used: catalog.bytes_stored_by(holder) }
     }
 
     /// Returns the smallest quota that counts a table. A new source that exceeds it alone cannot be published,
     /// whatever it replaces.
-    pub(crate) fn of_table(storage: &Storage, dataset: &str, table: &str) -> Option<Self> {
+    pub(crate) fn for_table(storage: &Storage, dataset: &str, table: &str) -> Option<Self> {
         let catalog = &super::latest_catalog(storage).catalog;
         let policy = &catalog.lifecycle.policy;
         let counting = policy.quotas.iter().filter(|(holder, _)| policy.may_write(holder, dataset, table));
-        let quotas = counting.filter_map(|(holder, own)| Some(Self::of(catalog, holder, own.bytes_stored?)));
+        let quotas = counting.filter_map(|(holder, own)| Some(Self::new(catalog, holder, own.bytes_stored?)));
         quotas.min_by_key(|quota| quota.limit.max(quota.used))
     }
 

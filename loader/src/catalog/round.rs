@@ -79,7 +79,7 @@ impl Writers {
         match (round.wait(), made.transpose().unwrap_or_else(|panic| resume_unwind(panic))) {
             (End::Failed(error), _) => Err(LoadError::from(error).into()),
             // The error of a change may follow from another one, so it counts only if that took effect.
-            (End::Committed, made) => Ok(made.transpose()?.map(|(catalog, answer, _)| (catalog, answer))),
+            (End::Committed, made) => Ok(made.transpose()?.map(|(catalog, result, _)| (catalog, result))),
             // The conditions of a change are leases, and a lost lease does not come back.
             (End::Refused(Some(failed)), Some(Ok((.., own)))) if own.contains(&failed) => {
                 Err(LoadError::LeaseLost.into())
@@ -161,9 +161,9 @@ fn add<T, E: From<LoadError>>(
     change: &mut Change<'_, T, E>,
 ) -> Result<Made<T>, E> {
     let (mut next, mut own) = (Catalog::clone(draft.catalog()), Transaction::default());
-    let answer = change(&mut next, &mut own)?;
+    let result = change(&mut next, &mut own)?;
     let conditions = draft.add(next, own)?;
-    Ok((Arc::clone(draft.catalog()), answer, conditions))
+    Ok((Arc::clone(draft.catalog()), result, conditions))
 }
 
 /// Pauses after so many refusals in a row: writers that try again at the same moment would meet again.

@@ -1,4 +1,4 @@
-//! One file that queries read where it lies: its header, and its index if there is one.
+//! One file that queries read directly: its header, and its index if there is one.
 
 use std::{
     collections::BTreeSet,
@@ -9,8 +9,8 @@ use std::{
 
 use arrow_schema::SchemaRef;
 use genomdb_formats::{
-    AlignmentCodec, FeatureCodec, FeatureReader, Format, FormatError, Header, LongFields, Reader, Slip,
-    Source, Survey, VariantCodec, VariantReader, feature_header, format_with, variant_contigs,
+    AlignmentCodec, FeatureCodec, FeatureReader, Format, FormatError, FormatWarning, Header, LongFields,
+    Reader, Source, Survey, VariantCodec, VariantReader, feature_header, format_with, variant_contigs,
 };
 use genomdb_genome::{Arena, Contig, ContigId, Contigs, RegionSet, feature::FeatureFormat};
 use genomdb_layout::{
@@ -24,8 +24,8 @@ use parking_lot::Mutex;
 use super::{
     Stopped,
     first_bytes::remembered,
-    index::{Found, Index, Parts},
-    location::{Place, SidecarIndex},
+    index::{Index, IndexStatus, Parts},
+    location::{FileLocation, SidecarIndex},
     parts,
     tags::{Collector, KnownTags},
 };
@@ -37,14 +37,14 @@ use crate::{
 };
 
 /// The most bytes of regions that stay in memory from the search for their tags to the query itself.
-const KEPT_BYTES_MAX: u64 = 1 << 20;
+const CACHED_BYTES_MAX: u64 = 1 << 20;
 
-/// Variants of smaller files are read once before a query for what their header does not say.
+/// Variants of smaller files are read once before a query for what their header does not state.
 const SURVEYED_BYTES_MAX: u64 = 8 << 20;
 
-/// A file that is read where it lies.
+/// A file that is read directly.
 pub(super) struct DataFile {
-    location: Place,
+    location: FileLocation,
     /// Ends reading while the file is opened, which may take long.
     stopped: Option<Stopped>,
     pub(super) format: Format,
@@ -53,12 +53,12 @@ pub(super) struct DataFile {
     /// For each contig of the header, its number in the table.
     pub(super) ids: Vec<ContigId>,
     /// The differences between the fields that the header defines and those of the records.
-    pub(super) field_warnings: Vec<Slip>,
-    beside: SidecarIndex,
+    pub(super) field_warnings: Vec<FormatWarning>,
+    sidecar: SidecarIndex,
     /// The index, once a query needed it.
-    index: OnceLock<Found>,
+    index: OnceLock<IndexStatus>,
     /// Regions that were read, and their bytes as [`DataFile::source`] gives them, for the query that needs them next.
-    kept: Mutex<Option<(RegionSet, Vec<u8>)>>,
+    cached: Mutex<Option<(RegionSet, Vec<u8>)>>,
     pub(super) tags: KnownTags,
     pub(super) settings: LoadSettings,
     /// The columns of a file without coordinates.
@@ -73,18 +73,18 @@ impl fmt::Debug for DataFile {
     }
 }
 
-/// A kind of records whose files are read where they lie.
+/// A kind of records whose files are read directly.
 pub(super) trait DirectKind: Kind {
     /// Reads the header of a file, with the contigs of all records: those that it does not list are in the index, or
     /// are looked for.
     fn header(file: &DataFile) -> Result<Header, LoadError>;
     /// Opens bytes that begin with the header of a file.
     fn reader(file: &DataFile, source: Source) -> Result<Reader<Self>, FormatError>;
-    /// Tells a reader which fields are wanted.
+    /// Tells a reader which fields are needed.
     fn narrow(_: &mut Reader<Self>, _: &BTreeSet<Field>) {}
     /// Adds the tags of some records, if this kind has any.
     fn add_tags(_: &Arena<Self::Head>, _: &mut Collector) {}
-    /// Finds what the header says wrongly, or does not say, of the `fields` of records that were encoded.
+    /// Finds what the header states wrongly, or does not state, of the `fields` of records that were encoded.
     fn fault(_: &DataFile, _: &BTreeSet<Field>, _: (&Self::Encoder, &[EncodedBlock])) -> Option<String> {
         None
     }
@@ -174,7 +174,7 @@ impl DirectKind for FeatureCodec {
     }
 }
 
-pub(super) fn unreadable(location: &Place, source: io::Error) -> FormatError {
+pub(super) fn unreadable(location: &FileLocation, source: io::Error) -> FormatError {
     FormatError::Io { file: location.address().into(), source }
 }
 
@@ -204,16 +204,16 @@ fn with_names(contigs: &Contigs, names: &[String]) -> Contigs {
 impl DataFile {
     /// Opens a file; rows without coordinates get the columns of `table` if there is one.
     pub(super) fn open(
-        location: Place,
+        location: FileLocation,
         settings: LoadSettings,
         stopped: &Stopped,
         table: Option<SchemaRef>,
     ) -> Result<Self, LoadError> {
         let location = remembered(location);
         let format = format_with(location.source(), &settings.read)?;
-        let beside = location.index(format).map_err(|source| unreadable(&location, source))?;
+        let sidecar = location.index(format).map_err(|source| unreadable(&location, source))?;
         let mut file = Self {
-            beside,
+            sidecar,
             location,
             stopped: Some(Arc::clone(stopped)),
             format,
@@ -221,7 +221,7 @@ impl DataFile {
             ids: Vec::new(),
             field_warnings: Vec::new(),
             index: OnceLock::new(),
-            kept: Mutex::default(),
+            cached: Mutex::default(),
             tags: KnownTags::default(),
             settings,
             schema: None,
@@ -251,7 +251,7 @@ impl DataFile {
 
     pub(super) fn has_new_index(&self) -> bool {
         let stale = match self.index.get() {
-            Some(Found::Stale(changed, size)) => Some((*changed, *size)),
+            Some(IndexStatus::Stale(changed, size)) => Some((*changed, *size)),
             _ if self.is_indexed() => return false,
             _ => None,
         };
@@ -336,7 +336,7 @@ impl DataFile {
     }
 
     fn open_rows(&self, table: Option<SchemaRef>) -> Result<Rows, LoadError> {
-        if let (Place::There(file), Format::Parquet) = (self.location.clone(), self.format) {
+        if let (FileLocation::There(file), Format::Parquet) = (self.location.clone(), self.format) {
             let reader = genomdb_formats::BatchReader::of_remote_parquet(
                 (file.size(), Arc::new(move |range| file.fetch(range))),
                 &self.name(),
@@ -352,10 +352,10 @@ impl DataFile {
         )
     }
 
-    /// Returns the bytes of the records that may lie in `regions`, behind the header; all if there is no index.
+    /// Returns the bytes of the records that may be in `regions`, after the header; all if there is no index.
     pub(super) fn source(&self, regions: Option<&RegionSet>) -> Result<Source, LoadError> {
         let name = self.name();
-        if let Some((_, bytes)) = self.kept.lock().take_if(|(known, _)| Some(&*known) == regions) {
+        if let Some((_, bytes)) = self.cached.lock().take_if(|(known, _)| Some(&*known) == regions) {
             return Ok(Source::Reader { name, reader: Box::new(Cursor::new(bytes)) });
         }
         let Some(parts) = self.parts(regions)? else { return Ok(self.whole()) };
@@ -370,17 +370,17 @@ impl DataFile {
             (source, _) => return Ok(source),
         };
         let mut first = Vec::new();
-        let read = reader.by_ref().take(KEPT_BYTES_MAX).read_to_end(&mut first);
+        let read = reader.by_ref().take(CACHED_BYTES_MAX).read_to_end(&mut first);
         let length = read.map_err(|source| unreadable(&self.location, source))?;
-        if (length as u64) < KEPT_BYTES_MAX {
-            *self.kept.lock() = regions.cloned().map(|regions| (regions, first.clone()));
+        if (length as u64) < CACHED_BYTES_MAX {
+            *self.cached.lock() = regions.cloned().map(|regions| (regions, first.clone()));
         }
         Ok(Source::Reader { name, reader: Box::new(Cursor::new(first).chain(reader)) })
     }
 
-    /// Says how the file is read for rows in `regions`.
+    /// Describes how the file is read for rows in `regions`.
     pub(super) fn access(&self, regions: Option<&RegionSet>) -> String {
-        match &self.beside {
+        match &self.sidecar {
             _ if regions.is_none() => "whole file".to_owned(),
             SidecarIndex::Nothing => "whole file, as it has no index".to_owned(),
             SidecarIndex::Outdated(index) => format!("whole file, as it is newer than {index}"),
@@ -392,21 +392,21 @@ impl DataFile {
     }
 
     pub(super) const fn is_indexed(&self) -> bool {
-        matches!(self.beside, SidecarIndex::Index(_))
+        matches!(self.sidecar, SidecarIndex::Index(_))
     }
 
     /// Whether the index of the file is that of another version of it.
     pub(super) fn has_stale_index(&self) -> Result<bool, LoadError> {
-        Ok(matches!(self.found()?, Some(Found::Stale(..))))
+        Ok(matches!(self.index_status()?, Some(IndexStatus::Stale(..))))
     }
 
     /// Returns the index of the file; `None` if there is none that fits.
     fn index(&self) -> Result<Option<&Index>, LoadError> {
-        Ok(if let Some(Found::Fitting(index)) = self.found()? { Some(index) } else { None })
+        Ok(if let Some(IndexStatus::Fitting(index)) = self.index_status()? { Some(index) } else { None })
     }
 
-    fn found(&self) -> Result<Option<&Found>, LoadError> {
-        if let (None, SidecarIndex::Index(location)) = (self.index.get(), &self.beside) {
+    fn index_status(&self) -> Result<Option<&IndexStatus>, LoadError> {
+        if let (None, SidecarIndex::Index(location)) = (self.index.get(), &self.sidecar) {
             let found = Index::read(location, (&self.location, self.format))?;
             return Ok(Some(self.index.get_or_init(|| found)));
         }
@@ -431,7 +431,7 @@ impl DataFile {
             };
             let Some(number) = number else { continue };
             wanted.extend(intervals.iter().map(|interval| {
-                // A record that covers no base lies beside one.
+                // A record that covers no base is beside one.
                 let start = if is_short { 0 } else { interval.start().saturating_sub(1) };
                 (number, start..interval.end().saturating_add(1))
             }));

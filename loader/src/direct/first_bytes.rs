@@ -1,4 +1,4 @@
-//! The first bytes of a file of another machine, which tell its format and its header: they are asked for once.
+//! The first bytes of a file of another machine, which tell its format and its header: they are fetched once.
 
 use std::{
     io,
@@ -10,26 +10,28 @@ use std::{
 use bytes::Bytes;
 
 use super::{
-    location::{DistantFile, Fetch, Place},
+    location::{Fetch, FileLocation, RemoteFile},
     remote::FIRST_BYTES,
 };
 
 /// A file that remembers its first bytes.
 #[derive(Debug)]
-struct Remembered {
-    file: Arc<dyn DistantFile>,
+struct CachedPrefix {
+    file: Arc<dyn RemoteFile>,
     first: Arc<OnceLock<Bytes>>,
 }
 
 /// Returns the location of a file that will be read several times from its beginning.
-pub(super) fn remembered(location: Place) -> Place {
+pub(super) fn remembered(location: FileLocation) -> FileLocation {
     match location {
-        Place::Here(_) => location,
-        Place::There(file) => Place::There(Arc::new(Remembered { file, first: Arc::default() })),
+        FileLocation::Here(_) => location,
+        FileLocation::There(file) => {
+            FileLocation::There(Arc::new(CachedPrefix { file, first: Arc::default() }))
+        }
     }
 }
 
-impl DistantFile for Remembered {
+impl RemoteFile for CachedPrefix {
     fn address(&self) -> &str {
         self.file.address()
     }
@@ -57,7 +59,7 @@ impl DistantFile for Remembered {
         Box::new(move || fetch().map(|bytes| first.get_or_init(|| bytes).clone()))
     }
 
-    fn beside(&self, name: &str) -> io::Result<Option<Arc<dyn DistantFile>>> {
+    fn beside(&self, name: &str) -> io::Result<Option<Arc<dyn RemoteFile>>> {
         self.file.beside(name)
     }
 }
@@ -72,7 +74,7 @@ mod tests {
     #[derive(Debug, Default)]
     struct Counted(AtomicUsize);
 
-    impl DistantFile for Counted {
+    impl RemoteFile for Counted {
         fn address(&self) -> &str {
             "there"
         }
@@ -90,15 +92,17 @@ mod tests {
             Box::new(move || Ok(vec![0; (range.end - range.start) as usize].into()))
         }
 
-        fn beside(&self, _: &str) -> io::Result<Option<Arc<dyn DistantFile>>> {
+        fn beside(&self, _: &str) -> io::Result<Option<Arc<dyn RemoteFile>>> {
             Ok(None)
         }
     }
 
     #[test]
-    fn the_first_bytes_are_asked_for_once() {
+    fn the_first_bytes_are_fetched_once() {
         let counted = Arc::new(Counted::default());
-        let Place::There(file) = remembered(Place::There(Arc::clone(&counted) as _)) else { panic!() };
+        let FileLocation::There(file) = remembered(FileLocation::There(Arc::clone(&counted) as _)) else {
+            panic!()
+        };
         for range in [0..FIRST_BYTES, 0..FIRST_BYTES, FIRST_BYTES..FIRST_BYTES + 5, 0..FIRST_BYTES] {
             assert_eq!(file.fetch(range.clone())().unwrap().len() as u64, range.end - range.start);
         }

@@ -1,4 +1,4 @@
-//! The index beside a file, and the parts of the file that it leads to.
+//! The sidecar index of a file, and the parts of the file that it leads to.
 
 use std::{
     fs::File,
@@ -9,12 +9,12 @@ use std::{
 
 use bytes::Bytes;
 use genomdb_formats::{
-    CramIndex, CramParts, Format, IndexedFormat, RegionIndex, Stretch, Stretches, join_stretches,
+    Chunk, ChunkReader, CramIndex, CramParts, Format, IndexedFormat, RegionIndex, merge_chunks,
 };
 
 use super::{
     data_file::unreadable,
-    location::{Bytewise, Place},
+    location::{FileLocation, ReadSeek},
     remote::FIRST_BYTES,
 };
 use crate::{LoadError, attached::read_range};
@@ -33,13 +33,13 @@ pub(super) enum Index {
 
 /// The parts of a file with its header and some records.
 pub(super) enum Parts {
-    Blocks(Vec<Stretch>),
+    Blocks(Vec<Chunk>),
     Containers(Vec<Range<u64>>),
 }
 
 /// The outcome of reading an index.
 #[derive(Debug)]
-pub(super) enum Found {
+pub(super) enum IndexStatus {
     Fitting(Index),
     /// The index is not one for the format of the file, or knows no record.
     Useless,
@@ -49,10 +49,13 @@ pub(super) enum Found {
 
 impl Index {
     /// Reads the index of a file, and compares the two. Their times prove nothing: a copy gives an old index a new one.
-    pub(super) fn read(location: &Place, (file, format): (&Place, Format)) -> Result<Found, LoadError> {
-        let stale = Found::Stale(location.changed(), location.size());
+    pub(super) fn read(
+        location: &FileLocation,
+        (file, format): (&FileLocation, Format),
+    ) -> Result<IndexStatus, LoadError> {
+        let stale = IndexStatus::Stale(location.changed(), location.size());
         let format = format.indexed();
-        let bytes = |location: &Place, length: u64| {
+        let bytes = |location: &FileLocation, length: u64| {
             let mut bytes = Vec::new();
             let read = location.open().and_then(|file| file.take(length).read_to_end(&mut bytes));
             read.map(|_| bytes).map_err(|source| unreadable(location, source))
@@ -66,17 +69,17 @@ impl Index {
         };
         let Some((index, last)) = index.and_then(|index| index.last_offset().map(|last| (index, last)))
         else {
-            return Ok(Found::Useless);
+            return Ok(IndexStatus::Useless);
         };
         if last > file.size() {
-            if location.age_beside(file).is_some() {
+            if location.older_by(file).is_some() {
                 return Ok(stale);
             }
             let message = format!("it is truncated: its index {} points after its end", location.name());
             return Err(unreadable(file, io::Error::new(io::ErrorKind::UnexpectedEof, message)).into());
         }
         let fits = index.fits(file, format, last).map_err(|source| unreadable(file, source))?;
-        Ok(if fits { Found::Fitting(index) } else { stale })
+        Ok(if fits { IndexStatus::Fitting(index) } else { stale })
     }
 
     /// Returns the offset of the last block or container that the index knows; `None` if it knows no record.
@@ -87,8 +90,8 @@ impl Index {
         }
     }
 
-    /// Whether the records of a file begin and end where the index says.
-    fn fits(&self, file: &Place, format: Option<IndexedFormat>, last: u64) -> io::Result<bool> {
+    /// Whether the records of a file begin and end where the index states.
+    fn fits(&self, file: &FileLocation, format: Option<IndexedFormat>, last: u64) -> io::Result<bool> {
         // The first bytes of a remote file have been fetched for its header.
         let (head, remaining) = (part(file, 0..FIRST_BYTES)?, file.size().saturating_sub(last));
         let tail = match head.len() as u64 == file.size() {
@@ -117,12 +120,12 @@ impl Index {
             Self::Blocks(index) => {
                 let (first, last) = index.placed()?;
                 let found =
-                    regions.iter().map(|(contig, bases)| index.stretches(*contig, bases.start, bases.end));
-                let mut stretches = vec![(0, first)];
-                stretches.extend(found.flatten());
-                stretches.extend(has_unplaced.then_some((last, u64::MAX)));
-                join_stretches(&mut stretches);
-                Parts::Blocks(stretches)
+                    regions.iter().map(|(contig, bases)| index.chunks(*contig, bases.start, bases.end));
+                let mut chunks = vec![(0, first)];
+                chunks.extend(found.flatten());
+                chunks.extend(has_unplaced.then_some((last, u64::MAX)));
+                merge_chunks(&mut chunks);
+                Parts::Blocks(chunks)
             }
             Self::Containers(index) => {
                 let mut parts = vec![index.header()?];
@@ -138,20 +141,20 @@ impl Index {
 
 impl Parts {
     /// Reads the parts of a file as one of their own.
-    pub(super) fn reader(self, file: Box<dyn Bytewise>) -> Box<dyn Read + Send> {
+    pub(super) fn reader(self, file: Box<dyn ReadSeek>) -> Box<dyn Read + Send> {
         match self {
-            Self::Blocks(stretches) => Box::new(Stretches::new(file, stretches)),
+            Self::Blocks(chunks) => Box::new(ChunkReader::new(file, chunks)),
             Self::Containers(parts) => Box::new(CramParts::new(file, parts)),
         }
     }
 }
 
 /// Reads a range of a file, as far as the file goes; of a remote one in a single request.
-fn part(file: &Place, range: Range<u64>) -> io::Result<Bytes> {
+fn part(file: &FileLocation, range: Range<u64>) -> io::Result<Bytes> {
     let range = range.start..range.end.min(file.size());
     match file {
         _ if range.is_empty() => Ok(Bytes::new()),
-        Place::Here(path) => read_range(&File::open(path)?, range),
-        Place::There(file) => file.fetch(range)(),
+        FileLocation::Here(path) => read_range(&File::open(path)?, range),
+        FileLocation::There(file) => file.fetch(range)(),
     }
 }

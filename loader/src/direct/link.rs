@@ -21,8 +21,8 @@ use genomdb_layout::{
 };
 use genomdb_storage::{Storage, Transaction};
 
-use self::known::{Met, meet_all};
-use super::{Place, Stopped, data_file::unreadable, distinct_names, linked};
+use self::known::{LinkStatus, meet_all};
+use super::{FileLocation, Stopped, data_file::unreadable, distinct_names, linked};
 use crate::{
     Config, LoadError, Warned, Watch,
     address::names_version,
@@ -60,7 +60,7 @@ pub struct LinkRequest {
     pub sample: Option<String>,
     /// The FASTA of CRAM files.
     pub reference: Option<PathBuf>,
-    /// Whether a file that has changed or moved since it was linked takes the place of its source.
+    /// Whether a file that has changed or moved since it was linked replaces its source.
     pub replace: bool,
     /// Whether a copy of a linked file is linked too.
     pub force: bool,
@@ -79,7 +79,7 @@ pub struct Linked {
 }
 
 /// All that the store keeps of a file.
-struct Described {
+struct FileDescription {
     link: Link,
     /// The size of the file.
     bytes: u64,
@@ -99,17 +99,17 @@ struct Described {
 /// If a file cannot be read, has no index or does not fit the table; earlier ones may then be linked.
 pub fn link(
     storage: &Storage,
-    files: &[(String, Place)],
+    files: &[(String, FileLocation)],
     request: &LinkRequest,
     (config, watch): (&Config, Watch<'_>),
 ) -> Result<Warned<Linked>, LoadError> {
     expect_layout_16(storage, "linked files")?;
-    let names = distinct_names(&Vec::from_iter(files.iter().map(|(_, place)| place.address())));
+    let names = distinct_names(&Vec::from_iter(files.iter().map(|(_, location)| location.address())));
     let (mut linked, mut warnings, mut pending) = (Linked::default(), Vec::new(), Vec::new());
     for some in Vec::from_iter(files.iter().zip(&names)).chunks(OPENED_AT_ONCE) {
         watch.cancel.check()?;
         pending.extend(requested(some, false, |(file, name)| {
-            Described::of(storage, file, name, (request, config))
+            FileDescription::read(storage, file, name, (request, config))
         })?);
         let is_last = linked.sources + linked.skipped + pending.len() == files.len();
         if is_last || pending.iter().map(|own| own.header.len()).sum::<usize>() >= HEADER_BYTES_MAX {
@@ -122,7 +122,7 @@ pub fn link(
 /// Adds the files that the table lacks in one transaction; returns their warnings.
 fn commit(
     storage: &Storage,
-    files: Vec<Described>,
+    files: Vec<FileDescription>,
     request: &LinkRequest,
     linked: &mut Linked,
 ) -> Result<Vec<String>, LoadError> {
@@ -135,9 +135,9 @@ fn commit(
     let (met, mut new, mut warnings) = (meet_all(storage, table, &files, request)?, Vec::new(), Vec::new());
     for (mut file, met) in files.into_iter().zip(met) {
         match met {
-            Met::Again => {}
-            Met::First => new.push((file, None)),
-            Met::Successor((old, _)) => {
+            LinkStatus::Again => {}
+            LinkStatus::First => new.push((file, None)),
+            LinkStatus::Successor((old, _)) => {
                 file.summary.name.clone_from(&old.name);
                 new.push((file, Some(old.id)));
             }
@@ -156,7 +156,7 @@ fn commit(
 fn add(
     storage: &Storage,
     (request, name): (&LinkRequest, &str),
-    files: &[(Described, Option<SourceId>)],
+    files: &[(FileDescription, Option<SourceId>)],
 ) -> Result<Vec<String>, LoadError> {
     let (dataset, mut warnings) = (request.dataset.as_str(), Vec::new());
     let changed = || LoadError::TableChanged { dataset: dataset.to_owned(), table: name.to_owned() };
@@ -219,18 +219,18 @@ fn add(
     Ok(warnings)
 }
 
-impl Described {
-    fn of(
+impl FileDescription {
+    fn read(
         storage: &Storage,
-        (address, place): &(String, Place),
+        (address, location): &(String, FileLocation),
         name: &str,
         (request, config): (&LinkRequest, &Config),
     ) -> Result<Self, LoadError> {
         let refused = |reason: &str| LoadError::refused(format!("{}: {reason}", redacted(address)));
         let reference = request.reference.as_ref().map(|path| path.to_string_lossy().into_owned());
         // A change during the following reads must count as one.
-        let (version, bytes) = (linked::version(place), place.size());
-        let file = linked::open(storage, config, place.clone(), reference.as_deref())?;
+        let (version, bytes) = (linked::version(location), location.size());
+        let file = linked::open(storage, config, location.clone(), reference.as_deref())?;
         if !matches!(file.format, Format::Bam | Format::Cram | Format::Vcf | Format::Bcf) {
             return Err(refused("only BAM, CRAM, VCF and BCF files can be linked"));
         }
@@ -250,7 +250,7 @@ impl Described {
         }
         let version = version
             .ok_or_else(|| refused("its server gives no ETag or time, so a change would go unnoticed"))?;
-        let fingerprint = fingerprint(place, bytes).map_err(|error| unreadable(place, error))?;
+        let fingerprint = fingerprint(location, bytes).map_err(|error| unreadable(location, error))?;
         let reference = reference.filter(|_| file.format == Format::Cram);
         let (kind, link) = (file.kind(), Link::new(address.clone(), version, reference, fingerprint));
         let never: Stopped = std::sync::Arc::new(|| false);
@@ -311,8 +311,8 @@ impl Described {
     }
 }
 
-fn fingerprint(place: &Place, bytes: u64) -> std::io::Result<u64> {
-    let (mut file, mut end) = (place.open()?, Vec::new());
+fn fingerprint(location: &FileLocation, bytes: u64) -> std::io::Result<u64> {
+    let (mut file, mut end) = (location.open()?, Vec::new());
     file.seek(SeekFrom::Start(bytes.saturating_sub(FINGERPRINT_BYTES)))?;
     file.take(FINGERPRINT_BYTES).read_to_end(&mut end)?;
     Ok(xxhash_rust::xxh3::xxh3_64(&end))

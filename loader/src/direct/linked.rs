@@ -9,11 +9,11 @@ use genomdb_layout::{
 };
 use genomdb_storage::Storage;
 
-use super::{FileOptions, FileParts, OnWarning, Place, Stopped, data_file::DataFile, parts};
+use super::{FileLocation, FileOptions, FileParts, OnWarning, Stopped, data_file::DataFile, parts};
 use crate::{Config, LoadError, read::stored::source_link, redacted};
 
 /// Finds the file of an address.
-pub type FindFile = Arc<dyn Fn(&str) -> Result<Place, LoadError> + Send + Sync>;
+pub type FindFile = Arc<dyn Fn(&str) -> Result<FileLocation, LoadError> + Send + Sync>;
 
 /// A table of linked files.
 #[derive(Clone)]
@@ -31,22 +31,22 @@ impl fmt::Debug for LinkedTable {
 }
 
 /// Returns the text by which a change of a file is noticed; `None` if there is none.
-pub(super) fn version(place: &Place) -> Option<String> {
+pub(super) fn version(location: &FileLocation) -> Option<String> {
     let time =
-        || Some(place.changed()?.duration_since(UNIX_EPOCH).unwrap_or_default().as_nanos().to_string());
-    place.version().map(str::to_owned).or_else(time)
+        || Some(location.changed()?.duration_since(UNIX_EPOCH).unwrap_or_default().as_nanos().to_string());
+    location.version().map(str::to_owned).or_else(time)
 }
 
 /// Opens a file with the rights of whoever links it.
 pub(super) fn open(
     storage: &Storage,
     config: &Config,
-    place: Place,
+    location: FileLocation,
     reference: Option<&str>,
 ) -> Result<DataFile, LoadError> {
-    let mut settings = FileOptions::default().settings(storage, config, &place);
+    let mut settings = FileOptions::default().settings(storage, config, &location);
     settings.options.reference = reference.map(Into::into);
-    DataFile::open(place, settings, &(Arc::new(|| false) as Stopped), None)
+    DataFile::open(location, settings, &(Arc::new(|| false) as Stopped), None)
 }
 
 impl LinkedTable {
@@ -72,7 +72,7 @@ impl LinkedTable {
         let (table, fields, regions) = (self.clone(), fields.clone(), regions.cloned());
         Box::new(sources.into_iter().flat_map(move |source| {
             let read =
-                |file| parts::of(&Arc::new(file), &fields, (regions.as_ref(), None), Arc::clone(&warn));
+                |file| parts::open(&Arc::new(file), &fields, (regions.as_ref(), None), Arc::clone(&warn));
             let parts = table.file(source, has_all_tags).and_then(read);
             let parts = parts.unwrap_or_else(|error| Box::new(std::iter::once(Err(error))));
             parts.map(move |part| Ok((source, part?)))
@@ -96,16 +96,16 @@ impl LinkedTable {
                 source.name
             ))
         };
-        let place =
+        let location =
             (self.find)(&link.address).map_err(|error| refused(&format!("cannot be read: {error}")))?;
-        match version(&place) {
+        match version(&location) {
             None => return Err(refused("is missing")),
-            Some(now) if now != link.version || place.size() != source.data_bytes() => {
+            Some(now) if now != link.version || location.size() != source.data_bytes() => {
                 return Err(refused("has changed"));
             }
             Some(_) => {}
         }
-        let mut file = open(&self.storage, &self.config, place, link.reference.as_deref())?;
+        let mut file = open(&self.storage, &self.config, location, link.reference.as_deref())?;
         if file.has_stale_index()? {
             return Err(refused("has an index that does not match its records, and needs a new one"));
         }

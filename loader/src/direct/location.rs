@@ -1,4 +1,4 @@
-//! The place of a file: a path of this machine, or an address that somebody else reads.
+//! The location of a file: a path of this machine, or an address that somebody else reads.
 
 use std::{
     fmt, fs,
@@ -20,8 +20,8 @@ const UPLOAD_TIME_MAX: Duration = Duration::from_hours(24);
 /// A function that waits for the bytes of a request.
 pub type Fetch = Box<dyn FnOnce() -> io::Result<Bytes> + Send>;
 
-/// A file that lies on another machine.
-pub trait DistantFile: fmt::Debug + Send + Sync {
+/// A file of an object store or a web server.
+pub trait RemoteFile: fmt::Debug + Send + Sync {
     /// Returns its address.
     fn address(&self) -> &str;
     /// Returns its size in bytes.
@@ -34,27 +34,27 @@ pub trait DistantFile: fmt::Debug + Send + Sync {
     }
     /// Begins to read some of its bytes.
     fn fetch(&self, range: Range<u64>) -> Fetch;
-    /// Returns the file with another name in the same folder; `None` if there is none.
+    /// Returns the file with another name in the same directory; `None` if there is none.
     ///
     /// # Errors
     ///
-    /// If it cannot be asked for.
-    fn beside(&self, name: &str) -> io::Result<Option<Arc<dyn DistantFile>>>;
+    /// If it cannot be requested.
+    fn beside(&self, name: &str) -> io::Result<Option<Arc<dyn RemoteFile>>>;
 }
 
-/// The place of a file.
+/// The location of a file.
 #[derive(Clone, Debug)]
-pub enum Place {
+pub enum FileLocation {
     /// A path of this machine.
     Here(PathBuf),
     /// A file of another machine.
-    There(Arc<dyn DistantFile>),
+    There(Arc<dyn RemoteFile>),
 }
 
-/// The bytes of a file, from any place on.
-pub(super) trait Bytewise: Read + Seek + Send {}
+/// The bytes of a file, from any offset on.
+pub(super) trait ReadSeek: Read + Seek + Send {}
 
-impl<T: Read + Seek + Send> Bytewise for T {}
+impl<T: Read + Seek + Send> ReadSeek for T {}
 
 /// The index of a file.
 #[derive(Debug)]
@@ -64,10 +64,10 @@ pub(super) enum SidecarIndex {
     /// One that was written before the last change of the file.
     Outdated(String),
     /// One that may be used.
-    Index(Place),
+    Index(FileLocation),
 }
 
-impl Place {
+impl FileLocation {
     /// Returns the path or the address.
     pub fn address(&self) -> String {
         match self {
@@ -76,7 +76,7 @@ impl Place {
         }
     }
 
-    /// Returns the name of the file, without its folder.
+    /// Returns the name of the file, without its directory.
     pub(super) fn name(&self) -> String {
         let address = self.address();
         address.rsplit('/').next().unwrap_or(&address).to_owned()
@@ -117,16 +117,16 @@ impl Place {
         }
     }
 
-    /// Opens the file to read it at any place.
-    pub(super) fn open(&self) -> io::Result<Box<dyn Bytewise>> {
+    /// Opens the file to read it at any offset.
+    pub(super) fn open(&self) -> io::Result<Box<dyn ReadSeek>> {
         Ok(match self {
             Self::Here(path) => Box::new(fs::File::open(path)?),
             Self::There(file) => Box::new(RemoteReader::new(Arc::clone(file))),
         })
     }
 
-    /// Returns the file with another name in the same folder, if there is one.
-    fn beside(&self, name: &str) -> io::Result<Option<Self>> {
+    /// Returns the file with another name in the same directory, if there is one.
+    fn sibling(&self, name: &str) -> io::Result<Option<Self>> {
         Ok(match self {
             Self::Here(path) => {
                 let path = path.with_file_name(name);
@@ -137,7 +137,7 @@ impl Place {
     }
 
     /// Returns the time by which this file is older than another, if it is.
-    pub(super) fn age_beside(&self, other: &Self) -> Option<Duration> {
+    pub(super) fn older_by(&self, other: &Self) -> Option<Duration> {
         other.changed()?.duration_since(self.changed()?).ok().filter(|age| !age.is_zero())
     }
 
@@ -150,8 +150,8 @@ impl Place {
         for name in
             stems.flat_map(|stem| extensions.iter().map(move |extension| format!("{stem}.{extension}")))
         {
-            match self.beside(&name)? {
-                Some(index) if index.age_beside(self).is_some_and(|age| age > age_max) => {
+            match self.sibling(&name)? {
+                Some(index) if index.older_by(self).is_some_and(|age| age > age_max) => {
                     found = SidecarIndex::Outdated(name);
                 }
                 Some(index) => return Ok(SidecarIndex::Index(index)),

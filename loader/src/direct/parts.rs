@@ -2,7 +2,7 @@
 
 use std::{collections::BTreeSet, sync::Arc};
 
-use genomdb_formats::{AlignmentCodec, FeatureCodec, Header, Slip, VariantCodec};
+use genomdb_formats::{AlignmentCodec, FeatureCodec, FormatWarning, Header, VariantCodec};
 use genomdb_genome::{
     Arena, ContigId, RegionSet,
     variant::{self, Section, VariantField},
@@ -41,49 +41,49 @@ pub type FileParts = Box<dyn Iterator<Item = Result<(usize, FilePart), LoadError
 type Parts = Box<dyn Iterator<Item = Result<FilePart, LoadError>> + Send>;
 
 /// Begins to read a file.
-pub(super) fn of(
+pub(super) fn open(
     file: &Arc<DataFile>,
     fields: &BTreeSet<Field>,
     (regions, keep): (Option<&RegionSet>, Option<&KeepBlocks>),
     warn: OnWarning,
 ) -> Result<Parts, LoadError> {
-    let warn = Warner { file: file.name(), is_whole: regions.is_none(), warn };
+    let warn = WarningReporter { file: file.name(), is_whole: regions.is_none(), warn };
     warn.report(&file.field_warnings);
     match file.kind() {
-        TableKind::Alignments => of_records::<AlignmentCodec>(file, fields, regions, warn),
-        TableKind::Variants => of_records::<VariantCodec>(file, fields, regions, warn),
-        TableKind::Features => of_records::<FeatureCodec>(file, fields, regions, warn),
-        TableKind::Sequences | TableKind::Rows => of_rows(file, fields, keep, warn),
+        TableKind::Alignments => record_parts::<AlignmentCodec>(file, fields, regions, warn),
+        TableKind::Variants => record_parts::<VariantCodec>(file, fields, regions, warn),
+        TableKind::Features => record_parts::<FeatureCodec>(file, fields, regions, warn),
+        TableKind::Sequences | TableKind::Rows => row_parts(file, fields, keep, warn),
     }
 }
 
 /// Words the warnings of one file.
-struct Warner {
+struct WarningReporter {
     file: String,
     /// Whether the file is read from its start, so that the numbers of records and lines are right.
     is_whole: bool,
     warn: OnWarning,
 }
 
-impl Warner {
-    fn report(&self, slips: &[Slip]) {
-        for Slip { first, reason, .. } in slips {
+impl WarningReporter {
+    fn report(&self, warnings: &[FormatWarning]) {
+        for FormatWarning { first, reason, .. } in warnings {
             let location = if self.is_whole { format!("{first}: ") } else { String::new() };
             (self.warn)(format!("{}: {location}{reason}", self.file));
         }
     }
 }
 
-fn of_rows(
+fn row_parts(
     file: &DataFile,
     fields: &BTreeSet<Field>,
     keep: Option<&KeepBlocks>,
-    warn: Warner,
+    warn: WarningReporter,
 ) -> Result<Parts, LoadError> {
     let mut rows = Some(file.rows()?);
     let is_read =
         |index: usize| u16::try_from(index).is_ok_and(|index| fields.contains(&Field::Value(index)));
-    if let Some(Rows::Sheet(reader)) = &mut rows {
+    if let Some(Rows::Tabular(reader)) = &mut rows {
         reader.read_only(is_read);
     } else if let Some(Rows::Batches(reader)) = &mut rows {
         if let Some(keep) = keep {
@@ -99,7 +99,7 @@ fn of_rows(
     }
     Ok(Box::new(std::iter::from_fn(move || {
         let batch = rows.as_mut()?.next_batch().transpose();
-        warn.report(rows.as_ref()?.slips());
+        warn.report(rows.as_ref()?.warnings());
         if !matches!(batch, Some(Ok(_))) {
             rows = None;
         }
@@ -108,11 +108,11 @@ fn of_rows(
     })))
 }
 
-fn of_records<K>(
+fn record_parts<K>(
     file: &Arc<DataFile>,
     fields: &BTreeSet<Field>,
     regions: Option<&RegionSet>,
-    warn: Warner,
+    warn: WarningReporter,
 ) -> Result<Parts, LoadError>
 where
     K: DirectKind + Send + 'static,
@@ -124,7 +124,7 @@ where
     if reader.header().contigs != file.header.contigs {
         return Err(LoadError::FileChanged { file: file.name() });
     }
-    let maker = Arc::new(Maker::<K> {
+    let maker = Arc::new(BlockMaker::<K> {
         file: Arc::clone(file),
         form: form(file, Selection::of(fields.clone())),
         fields: fields.clone(),
@@ -136,7 +136,7 @@ where
     Ok(Box::new(std::iter::from_fn(move || {
         let mut records = maker.pool.take();
         let is_more = reader.as_mut()?.read_batch(&mut records, maker.file.settings.config.batch_bytes);
-        warn.report(reader.as_ref()?.slips());
+        warn.report(reader.as_ref()?.warnings());
         let checked = |tags: &mut Collector| {
             K::add_tags(&records, tags);
             let refused = |reason| LoadError::refused(format!("{}: {reason}", warn.file));
@@ -165,7 +165,7 @@ where
 }
 
 /// Makes blocks of the records of a file.
-struct Maker<K: Kind> {
+struct BlockMaker<K: Kind> {
     file: Arc<DataFile>,
     fields: BTreeSet<Field>,
     form: BlockForm,
@@ -174,7 +174,7 @@ struct Maker<K: Kind> {
     encoders: Mutex<Vec<K::Encoder>>,
 }
 
-impl<K: DirectKind> Maker<K> {
+impl<K: DirectKind> BlockMaker<K> {
     fn blocks(&self, mut batch: Batch<K::Head>) -> Result<Vec<EncodedBlock>, LoadError> {
         let (file, ids) = (self.file.name(), &self.file.ids);
         if !(0..).zip(ids).all(|(number, &ContigId(id))| number == id) {
@@ -208,7 +208,7 @@ fn encoded<E: Encoder>(
 
 /// Sorts records by their positions, if they are not in this order.
 fn in_order<H: genomdb_genome::Head>(batch: Batch<H>) -> Batch<H> {
-    let position = |index: &usize| SortKey::of(&batch.records, *index);
+    let position = |index: &usize| SortKey::from_record(&batch.records, *index);
     if (0..batch.records.len()).is_sorted_by_key(|index| position(&index)) {
         return batch;
     }
@@ -228,7 +228,7 @@ pub(super) fn check(stopped: &Stopped) -> Result<(), LoadError> {
 pub(super) fn narrow_variants(reader: &mut genomdb_formats::VariantReader, fields: &BTreeSet<Field>) {
     let has_calls =
         fields.iter().any(|field| matches!(field, Field::Named(_, None) | Field::Alleles | Field::Calls));
-    if !fields.contains(&Field::Value(variant::TEXTS as u16 - 1)) {
+    if !fields.contains(&Field::Value(variant::STRING_COLUMNS as u16 - 1)) {
         let selection = Selection::of(fields.clone());
         reader.read_only(
             |section, id| selection.has(genomdb_layout::block::Column::Named(NamedColumn::of(section, id))),
@@ -274,11 +274,11 @@ pub(super) fn fields(file: &DataFile, stopped: &Stopped) -> Result<FieldsSeen, L
     Ok(seen)
 }
 
-/// Finds a field of variants that the header defines wrongly, or that it does not define although a query asks for all
+/// Finds a field of variants that the header defines wrongly, or that it does not define although a query selects all
 /// fields.
 pub(super) fn wrong_field(
     header: &Header,
-    asked: &BTreeSet<Field>,
+    requested: &BTreeSet<Field>,
     (encoder, blocks): (&VariantBlockBuilder, &[EncodedBlock]),
 ) -> Option<String> {
     let mut seen = FieldsSeen::new();
@@ -287,14 +287,14 @@ pub(super) fn wrong_field(
         return Some(warning.reason);
     }
     let defined = |section| header.fields.iter().filter(move |field| field.section == section);
-    let is_asked = |field: &VariantField| {
+    let is_requested = |field: &VariantField| {
         let name = NamedColumn::of(field.section, &field.id).name;
-        asked.range(Field::Named(name, None)..=Field::Named(name, Some(u16::MAX))).next().is_some()
+        requested.range(Field::Named(name, None)..=Field::Named(name, Some(u16::MAX))).next().is_some()
     };
     [(Section::Info, "INFO"), (Section::Format, "FORMAT")].into_iter().find_map(|(section, name)| {
         let mut found = encoder.fields().filter(|field| field.0 == section);
         let (_, id) = found.find(|(_, id)| !defined(section).any(|field| field.id == *id))?;
-        (defined(section).next().is_some() && defined(section).all(is_asked))
+        (defined(section).next().is_some() && defined(section).all(is_requested))
             .then(|| format!("{name}/{id} is not defined in the header"))
     })
 }

@@ -8,7 +8,7 @@ use std::{
 
 use bytes::Bytes;
 
-use super::location::{DistantFile, Fetch};
+use super::location::{Fetch, RemoteFile};
 
 /// The bytes of the first request, which hold most headers.
 pub(super) const FIRST_BYTES: u64 = 128 << 10;
@@ -22,18 +22,18 @@ const AHEAD_MAX: usize = 3;
 
 /// Reads a file of another machine.
 pub(super) struct RemoteReader {
-    file: Arc<dyn DistantFile>,
+    file: Arc<dyn RemoteFile>,
     position: u64,
     /// The bytes that came last, and where they begin.
     chunk: (u64, Bytes),
     /// The bytes of the next request.
     request_bytes: u64,
-    /// The requests for the bytes behind the chunk that are on their way, with where they begin and end.
+    /// The requests for the bytes after the chunk that are on their way, with where they begin and end.
     ahead: VecDeque<(u64, u64, Fetch)>,
 }
 
 impl RemoteReader {
-    pub(super) fn new(file: Arc<dyn DistantFile>) -> Self {
+    pub(super) fn new(file: Arc<dyn RemoteFile>) -> Self {
         Self {
             file,
             position: 0,
@@ -121,11 +121,11 @@ mod tests {
 
     use super::*;
 
-    /// A file that notes what is asked of it.
+    /// A file that notes its requests.
     #[derive(Debug)]
     struct Noted(Vec<u8>, Mutex<Vec<Range<u64>>>);
 
-    impl DistantFile for Noted {
+    impl RemoteFile for Noted {
         fn address(&self) -> &str {
             "there"
         }
@@ -144,7 +144,7 @@ mod tests {
             Box::new(move || Ok(bytes.into()))
         }
 
-        fn beside(&self, _: &str) -> io::Result<Option<Arc<dyn DistantFile>>> {
+        fn beside(&self, _: &str) -> io::Result<Option<Arc<dyn RemoteFile>>> {
             Ok(None)
         }
     }
@@ -157,15 +157,15 @@ mod tests {
         let mut read = Vec::new();
         reader.read_to_end(&mut read).unwrap();
         assert!(read == file.0);
-        let asked = std::mem::take(&mut *file.1.lock());
-        assert_eq!(asked.iter().map(|range| range.end - range.start).sum::<u64>(), 20_000_000);
-        assert!(asked.len() < 7, "{asked:?}");
+        let requests = std::mem::take(&mut *file.1.lock());
+        assert_eq!(requests.iter().map(|range| range.end - range.start).sum::<u64>(), 20_000_000);
+        assert!(requests.len() < 7, "{requests:?}");
         // A jump brings little.
         reader.seek(SeekFrom::Start(7_000_000)).unwrap();
         let mut some = [0; 100];
         reader.read_exact(&mut some).unwrap();
         assert_eq!(some[..], file.0[7_000_000..7_000_100]);
-        let asked = file.1.lock();
-        assert_eq!((asked.len(), asked[0].clone()), (1, 7_000_000..7_000_000 + JUMP_BYTES));
+        let requests = file.1.lock();
+        assert_eq!((requests.len(), requests[0].clone()), (1, 7_000_000..7_000_000 + JUMP_BYTES));
     }
 }

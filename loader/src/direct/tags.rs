@@ -107,7 +107,7 @@ impl KnownTags {
 }
 
 impl DataFile {
-    /// Returns the tags of the alignments that may lie in `regions`, or of all.
+    /// Returns the tags of the alignments that may be in `regions`, or of all.
     pub(super) fn tags(&self, regions: Option<&RegionSet>, stopped: &Stopped) -> Result<Tags, LoadError> {
         self.read_tags(regions, usize::MAX, stopped)
     }

@@ -80,7 +80,8 @@ fn merge(
     let changed = || LoadError::TableChanged { dataset: table.dataset.clone(), table: table.name.clone() };
     let (mode, config) = (IngestMode::Append, config.clone());
     let request = IngestRequest { dataset, table: name, mode, schema, name: None, file: None, config };
-    let (inserts, mut blocks) = (MergedInserts::of(storage, table, run)?, blocks(storage, table, run)?);
+    let (inserts, mut blocks) =
+        (MergedInserts::for_merge(storage, table, run)?, blocks(storage, table, run)?);
     let rows = write(storage, &request, &mut || blocks.next().transpose(), cancel)?;
     let (id, source) = (rows.job.reservation.table, rows.job.reservation.source);
     let published = change_together(storage, |catalog, transaction| {
@@ -88,11 +89,11 @@ fn merge(
         let sources = &mut catalog.table_mut(&table.dataset, &table.name).ok_or_else(changed)?.sources;
         let merged = sources.pop().filter(|merged| merged.id == source).ok_or_else(changed)?;
         let start = sources.iter().position(|known| known.id == first.id).ok_or_else(changed)?;
-        let place = Some(start..start + run.len()).filter(|place| sources.get(place.clone()) == Some(run));
+        let index = Some(start..start + run.len()).filter(|index| sources.get(index.clone()) == Some(run));
         let (name, loaded_at_ms) = (compacted_name(&first.name, &last.name), last.loaded_at_ms);
         let entry_bytes = inserts.put(&mut transaction.batch, id, source);
         sources.splice(
-            place.ok_or_else(changed)?,
+            index.ok_or_else(changed)?,
             [SourceSummary { name, loaded_at_ms, entry_bytes, ..merged }],
         );
         Ok(())
@@ -174,7 +175,7 @@ fn decode(
         (RowRanges::all(reader.rows()), |error: ArrowError| LoadError::refused(error.to_string()));
     let fields = (0..).zip(table.schema.fields().iter().enumerate());
     let fields = fields.filter(|(_, (index, _))| wanted.is_none_or(|wanted| wanted.contains(index)));
-    let columns = fields.map(|(place, (_, field))| reader.value(place, field, &rows));
+    let columns = fields.map(|(position, (_, field))| reader.value(position, field, &rows));
     let schema =
         wanted.map_or(Ok(Arc::clone(&table.schema)), |wanted| table.schema.project(wanted).map(Arc::new));
     RecordBatch::try_new(schema.map_err(refused)?, columns.collect::<Result<_, _>>()?).map_err(refused)

@@ -32,7 +32,7 @@ struct Key {
 }
 
 impl Keys {
-    pub(super) fn of(table: &str, schema: &Schema) -> Result<Self, LoadError> {
+    pub(super) fn new(table: &str, schema: &Schema) -> Result<Self, LoadError> {
         let key = |indexes: Vec<usize>| {
             let columns = (0..).zip(schema.fields().iter().cloned());
             let columns: Vec<(u16, FieldRef)> =

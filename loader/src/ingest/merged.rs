@@ -43,7 +43,7 @@ impl MergedInserts {
     }
 
     /// Returns the list for the merge of sources.
-    pub(super) fn of(
+    pub(super) fn for_merge(
         storage: &Storage,
         table: &TableEntry,
         sources: &[SourceSummary],

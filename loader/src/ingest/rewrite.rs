@@ -1,4 +1,4 @@
-//! Changed copies take the place of sources of a plain table, in one transaction.
+//! Changed copies replace sources of a plain table, in one transaction.
 
 use std::sync::Arc;
 
@@ -41,7 +41,7 @@ pub struct Rewrite {
 pub enum Rewritten {
     /// Rows of the current source.
     Rows(RecordBatch),
-    /// The rows since the last end take the place of the source.
+    /// The rows since the last end replace the source.
     Changed,
     /// The source stays, whatever rows were given for it.
     Unchanged,
@@ -63,7 +63,7 @@ type Copies<'a> = Vec<(&'a SourceSummary, Unpublished<'a>, MergedInserts)>;
 impl Rewrite {
     /// Writes the copies and makes them visible, all or none; returns the data of the old sources. Blocks.
     ///
-    /// A copy keeps the place and the name of its source; one without rows removes it.
+    /// A copy keeps the index and the name of its source; one without rows removes it.
     ///
     /// # Errors
     ///
@@ -152,7 +152,7 @@ impl Rewrite {
         copies: &mut Copies<'a>,
         cancel: &CancelToken,
     ) -> Result<(), LoadError> {
-        let (mut keys, mut unread) = (Keys::of(&self.table.name, &self.schema)?, Vec::new());
+        let (mut keys, mut unread) = (Keys::new(&self.table.name, &self.schema)?, Vec::new());
         for source in &self.table.sources {
             let (mut first, mut changed) = (Some(next(Some(source))?), None);
             if matches!(first, Some(Step::Unchanged)) {
@@ -240,8 +240,8 @@ impl Rewrite {
                 let SourceSummary { format, checksum, samples, loaded_at_ms, .. } = SourceSummary::clone(old);
                 new = SourceSummary { format, checksum, samples, loaded_at_ms, ..new };
             }
-            if let Some(place) = table.sources.iter().position(|source| source.id == old.id) {
-                table.sources.splice(place..=place, (written.rows > 0).then_some(new));
+            if let Some(index) = table.sources.iter().position(|source| source.id == old.id) {
+                table.sources.splice(index..=index, (written.rows > 0).then_some(new));
             }
         }
         for (_, Unpublished { job, written }, _) in copies.iter().filter(|(_, copy, _)| copy.written.rows > 0)

@@ -1,9 +1,9 @@
 //! Leases tell other processes that share the store that a load or a drop is alive.
 //!
-//! A folder of one process needs no lease. In a cluster, a lease is a key that expires; the working process
+//! A directory of one process needs no lease. In a cluster, a lease is a key that expires; the working process
 //! renews it. A lease protects in two ways (LOAD-3):
 //! - The collection of leftovers spares sources under a lease, and removes an expired lease in a transaction
-//!   before it collects: from then on the lease cannot be renewed, whatever the clocks of nodes say.
+//!   before it collects: from then on the lease cannot be renewed, whatever the clocks of nodes show.
 //! - A load or drop takes effect only if its lease lives: a process that was asleep for longer than its
 //!   lease cannot publish data that others have collected.
 
@@ -186,9 +186,9 @@ mod tests {
 
     /// A clock that stands still until it is put forward.
     #[derive(Debug)]
-    struct Standing(AtomicU64);
+    struct ManualClock(AtomicU64);
 
-    impl Clock for Standing {
+    impl Clock for ManualClock {
         fn now(&self) -> Duration {
             Duration::from_millis(self.0.load(Ordering::Relaxed))
         }
@@ -200,7 +200,7 @@ mod tests {
 
     #[test]
     fn many_leases_are_renewed_in_few_writes() {
-        let (disk, clock) = (Arc::new(SimulatedDisk::new()), Arc::new(Standing(AtomicU64::new(1))));
+        let (disk, clock) = (Arc::new(SimulatedDisk::new()), Arc::new(ManualClock(AtomicU64::new(1))));
         let config = Config { disk, clock: Arc::clone(&clock) as Arc<dyn Clock>, ..Config::default() };
         let storage = Storage::open("/data", config).unwrap();
         let leases: Vec<_> = (0..3 * TOGETHER_MAX as u32)

@@ -1,6 +1,6 @@
 //! The loads and drops that run in this process, so that nobody collects what they have just written.
 //!
-//! A folder that is open here is open nowhere else: a source that its journal names and this list does not is
+//! A directory that is open here is open nowhere else: a source that its journal names and this list does not is
 //! a leftover. Where other processes share the store, each source on the list also has a [`Lease`], which a
 //! thread renews.
 
@@ -63,7 +63,7 @@ impl Live {
         makes: Option<(String, String)>,
         lease: Option<Lease>,
     ) -> Self {
-        let running = Running::of(storage);
+        let running = Running::shared(storage);
         running.add(storage, table, source, makes, lease.clone());
         Self { storage: storage.clone(), running, source, lease, has_left: false }
     }
@@ -108,7 +108,7 @@ impl Live {
     /// Returns the lease for a drop. Two drops of one source in this process share it, as they write the same
     /// journal.
     fn lease_of_drop(storage: &Storage, table: TableId, source: SourceId) -> Result<Lease, LoadError> {
-        if let Some(lease) = Running::of(storage).lease(source)
+        if let Some(lease) = Running::shared(storage).lease(source)
             && lease.renew(storage)?
         {
             return Ok(lease);
@@ -164,7 +164,7 @@ fn give_back(storage: &Storage, leases: &[Lease]) {
 
 impl Running {
     /// Returns the list of a store, or that of its draft.
-    pub(crate) fn of(storage: &Storage) -> Arc<Self> {
+    pub(crate) fn shared(storage: &Storage) -> Arc<Self> {
         Draft::of(storage).map_or_else(|| storage.companion(), |draft| Arc::clone(&draft.running))
     }
 

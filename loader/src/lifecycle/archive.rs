@@ -33,7 +33,7 @@ use crate::{
     lifecycle::{
         drop::{find_source, unknown_table},
         history::write_reclaiming,
-        packs::{PackFolder, PackWriter, Tiers},
+        packs::{PackDirectory, PackWriter, Tiers},
     },
     load::publish::now_ms,
     read::{pages::values_with_prefix, stored::Stored},
@@ -233,15 +233,15 @@ pub(crate) fn discard(
     Ok(failed)
 }
 
-pub(crate) fn folder_of(storage: &Storage, entry: &ArchiveEntry) -> Result<PackFolder, StorageError> {
-    Ok(PackFolder { target: marker::open(storage, &entry.target)?, path: entry.path() })
+pub(crate) fn directory_of(storage: &Storage, entry: &ArchiveEntry) -> Result<PackDirectory, StorageError> {
+    Ok(PackDirectory { target: marker::open(storage, &entry.target)?, path: entry.path() })
 }
 
 /// Returns the directory of an entry, once its target has passed the checks and knows this writer.
-fn folder_to_write(storage: &Storage, entry: &ArchiveEntry) -> Result<PackFolder, StorageError> {
+fn directory_to_write(storage: &Storage, entry: &ArchiveEntry) -> Result<PackDirectory, StorageError> {
     marker::check_writable(storage, &entry.target)?;
     owner::register(storage, &entry.target)?;
-    folder_of(storage, entry)
+    directory_of(storage, entry)
 }
 
 fn new_entry(target: &str) -> ArchiveEntry {
@@ -306,9 +306,9 @@ impl Step<'_> {
             Some(entry) if entry.state == ArchiveState::Archived => return Ok(false),
             Some(entry) if entry.target == target && entry.state != ArchiveState::Restored => {
                 // The packs of an interrupted move may be gone, and the blocks are about to be deleted.
-                let folder = folder_of(self.storage, &entry)?;
-                let checked = entry.packs.0.iter().try_for_each(|pack| folder.check(pack));
-                checked.map_err(|error| marker::explained(&folder.target, error))?;
+                let directory = directory_of(self.storage, &entry)?;
+                let checked = entry.packs.0.iter().try_for_each(|pack| directory.check(pack));
+                checked.map_err(|error| marker::explained(&directory.target, error))?;
                 entry
             }
             Some(_) => self.unarchive().map(|_| new_entry(target))?,
@@ -317,7 +317,7 @@ impl Step<'_> {
         let stored = Stored { storage: self.storage.clone(), table: self.table.id, source: self.source.id };
         if entry.state == ArchiveState::Uploading {
             // For each source: the target may be unmounted during a long statement.
-            let mut writer = PackWriter::new(folder_to_write(self.storage, &entry)?.list()?, true);
+            let mut writer = PackWriter::new(directory_to_write(self.storage, &entry)?.list()?, true);
             self.advance(&mut entry, ArchiveState::Uploading)?;
             stored.copy_blocks(self.table.kind, self.source, &mut |key, value| {
                 self.cancel.check()?;
@@ -341,14 +341,14 @@ impl Step<'_> {
 
     fn unarchive(&mut self) -> Result<bool, LoadError> {
         let Some(mut entry) = self.entry()? else { return Ok(false) };
-        let folder =
-            marker::reach(self.storage, &entry.target).and_then(|_| folder_of(self.storage, &entry))?;
+        let directory = marker::expect_marker(self.storage, &entry.target)
+            .and_then(|_| directory_of(self.storage, &entry))?;
         if entry.state.needs_packs() {
             self.advance(&mut entry, ArchiveState::Restoring)?;
             let mut batch = WriteBatch::new();
             for pack in &entry.packs.0 {
                 self.cancel.check()?;
-                for (key, value) in folder.read(pack, (self.table.id, self.source.id))? {
+                for (key, value) in directory.read(pack, (self.table.id, self.source.id))? {
                     if batch.put(key.to_bytes(), value).bytes() >= WRITE_BYTES {
                         write_reclaiming(self.storage, std::mem::take(&mut batch))?;
                     }
@@ -392,7 +392,7 @@ impl Step<'_> {
     }
 }
 
-/// Lets a store reach archives in object stores, and cache their segments in a folder.
+/// Lets a store reach archives in object stores, and cache their segments in a directory.
 pub fn configure_archives(storage: &Storage, open_url: crate::OpenUrl, cache: Option<std::path::PathBuf>) {
     let tiers: Arc<Tiers> = storage.companion();
     tiers.configure(open_url, cache, storage.config().disk.keys());

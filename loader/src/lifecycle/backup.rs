@@ -97,7 +97,7 @@ impl<'a> Meter<'a> {
 #[derive(Clone, Debug, Default)]
 #[non_exhaustive]
 pub struct BackupRequest {
-    /// The name, which sorts behind those of earlier backups. A time that does not gets a number after the newest.
+    /// The name, which sorts after those of earlier backups. A time that does not gets a number after the newest.
     pub name: String,
     /// Whether every pack is read back, and damaged ones are written again.
     pub verifies: bool,
@@ -146,7 +146,7 @@ pub fn backup_with(
         let (_pin, catalog) = VersionPin::newest(storage)?;
         let earlier = names::list(target)?;
         let name = names::after(&earlier, &request.name);
-        let standing = owner::standing(storage, target, &earlier, request.takes_over)?;
+        let standing = owner::lineage(storage, target, &earlier, request.takes_over)?;
         let mut backup = Backup::new(BackupManifest {
             time_ms,
             catalog: Catalog::clone(&catalog),
@@ -160,14 +160,14 @@ pub fn backup_with(
         backup.standing =
             match now.last().map(|newest| &newest.name) == earlier.last().map(|newest| &newest.name) {
                 true => standing,
-                false => owner::standing(storage, target, &now, request.takes_over)?,
+                false => owner::lineage(storage, target, &now, request.takes_over)?,
             };
         let mut warnings = Vec::from_iter(exposure);
         if backup.standing == Standing::Shared {
             warnings.push(owner::warning(target));
             warnings.extend(owner::carry_erasures(storage, target, &mut backup));
         }
-        (backup.name, backup.location) = (Some(name.clone()), location::of(storage));
+        (backup.name, backup.location) = (Some(name.clone()), location::current(storage));
         (backup.writer, backup.archives) =
             (archive::writer(storage)?, archive::all_archives(storage)?.into_iter().collect());
         backup
@@ -183,7 +183,7 @@ pub fn backup_with(
             ));
         }
         warnings.extend(offline_warning(target, "a restore or a check"));
-        Ok(Warned::new((BackupInfo::of(&name, &backup.manifest.catalog), written), warnings))
+        Ok(Warned::new((BackupInfo::new(&name, &backup.manifest.catalog), written), warnings))
     })
 }
 

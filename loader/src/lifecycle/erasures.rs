@@ -65,7 +65,7 @@ impl Erasures {
         Erasure::key(&digest.finalize().into()).into()
     }
 
-    fn add_parts(&mut self, parts: &[&[u8]]) {
+    pub(crate) fn add_parts(&mut self, parts: &[&[u8]]) {
         self.records.insert(self.key(parts), Erasure::new(now_ms(), None));
     }
 
@@ -76,15 +76,6 @@ impl Erasures {
     /// Begins the erasure of a name.
     pub fn add(&mut self, name: &str) {
         self.add_parts(&[name.as_bytes()]);
-    }
-
-    /// Begins the erasure of the sample that has a name in the header of a source, whatever its name is or was in a table.
-    pub fn add_in(&mut self, source: &SourceSummary, name: &str) {
-        if source.records > 0 {
-            let content = source.checksum.to_le_bytes();
-            self.add_parts(&[name.as_bytes(), &content]);
-            self.add_parts(&[name.as_bytes(), &content, source.name.as_bytes()]);
-        }
     }
 
     /// Whether a name is erased.
@@ -175,7 +166,7 @@ pub(crate) fn follow_renames(storage: &Storage, names: &HashMap<String, String>)
     Ok(())
 }
 
-/// Removes the texts of the names of people who have left all tables. Blocks.
+/// Removes the strings of the names of people who have left all tables. Blocks.
 ///
 /// # Errors
 ///

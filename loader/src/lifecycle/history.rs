@@ -17,7 +17,7 @@ use genomdb_storage::{Storage, WriteBatch};
 
 use crate::{LoadError, catalog::read_catalog, load::publish::now_ms};
 
-pub use expire::{Expired, Holder, Kept, expire_history, purge_history};
+pub use expire::{Expired, RetainedSource, RetentionReason, expire_history, purge_history};
 pub(crate) use expire::{expire_up_to, write_reclaiming};
 pub use pins::VersionPin;
 pub(crate) use snapshots::add_snapshot;

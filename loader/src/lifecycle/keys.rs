@@ -7,7 +7,7 @@ use genomdb_storage::{KeyId, Keyring, Storage, StorageError, WriteBatch};
 
 use crate::{
     LoadError, Target,
-    lifecycle::archive::{all_archives, folder_of},
+    lifecycle::archive::{all_archives, directory_of},
     load::publish::now_ms,
     read::pages::values_with_prefix,
     redacted,
@@ -38,10 +38,10 @@ pub fn archive_uses(storage: &Storage, reads_keys: bool) -> Result<BTreeMap<Stri
             continue;
         }
         let mut read = || {
-            let folder = folder_of(storage, &entry)?;
-            own.keeps_versions = folder.target.keeps_versions();
+            let directory = directory_of(storage, &entry)?;
+            own.keeps_versions = directory.target.keeps_versions();
             for pack in entry.packs.0.iter().filter(|_| reads_keys) {
-                own.keys.extend(folder.key_of(pack)?.map(|KeyId(id)| id));
+                own.keys.extend(directory.key_of(pack)?.map(|KeyId(id)| id));
             }
             Ok::<_, StorageError>(())
         };

@@ -38,7 +38,7 @@ pub fn collect_leftovers(storage: &Storage) -> Result<usize, LoadError> {
 /// Removes leftovers and expired history before a load. Neither hinders it: even a full disk may have room for it.
 pub(crate) fn tidy(storage: &Storage) {
     let storage = Draft::outside(storage);
-    if Running::of(storage).is_tidying_due()
+    if Running::shared(storage).is_tidying_due()
         && let Err(error) = collect_leftovers(storage).and_then(|_| expire_history(storage))
     {
         tracing::warn!(%error, "leftovers were not collected");
@@ -48,7 +48,7 @@ pub(crate) fn tidy(storage: &Storage) {
 /// Removes the keys that dead journals name; of a source that is in use, only the journal.
 fn collect(storage: &Storage, journals: Journals) -> Result<usize, LoadError> {
     // A load that ran when the journals were read may have ended and be visible by now: the catalog, read
-    // after them, shows it. The catalog is changed, not just read: a change whose answer was lost may still
+    // after them, shows it. The catalog is changed, not just read: a change whose response was lost may still
     // be on its way, and takes effect before this one or never.
     let (catalog, ()) = change_catalog(storage, |catalog, transaction| {
         // The journals of sources in the catalog are of drops by an earlier release that never took effect.
@@ -75,7 +75,7 @@ fn is_known(catalog: &Catalog, &(table, source): &(TableId, SourceId)) -> bool {
 
 /// Leaves out the journals of loads and drops that run.
 fn dead(storage: &Storage, mut journals: Journals) -> Result<Journals, LoadError> {
-    let running = Running::of(storage);
+    let running = Running::shared(storage);
     journals.retain(|(_, source), _| !running.has(*source));
     if storage.is_shared() {
         // LOAD-3: the loads and drops may run in other processes; if not, their leases cannot be renewed.
@@ -121,7 +121,7 @@ pub(crate) fn erase(
     const NAMES_MAX: usize = 256;
     let limit = ScanLimit { entries: 16, ..ScanLimit::default() };
     let (mut named, mut entries) = (WriteBatch::new(), WriteBatch::new());
-    // The journal entries are deleted after the keys that they name: both may lie in different ranges.
+    // The journal entries are deleted after the keys that they name: both may be in different ranges.
     let delete = |named: &mut WriteBatch, entries: &mut WriteBatch| {
         storage.write_blocking(std::mem::take(named))?;
         storage.write_blocking(std::mem::take(entries))

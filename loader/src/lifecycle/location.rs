@@ -1,4 +1,4 @@
-//! The data directory of a store, by which a copy is told from a directory that has moved.
+//! The data directory of a store, by which a copy is distinguished from a directory that has moved.
 
 use std::{
     fs, io,
@@ -21,7 +21,7 @@ pub(crate) fn set(storage: &Storage, directory: &Path) {
 }
 
 /// Returns the directory of a store; `None` for a cluster.
-pub(crate) fn of(storage: &Storage) -> Option<Location> {
+pub(crate) fn current(storage: &Storage) -> Option<Location> {
     find(storage.companion::<Directory>().0.get().filter(|directory| !storage.has_peers(directory))?).ok()
 }
 
@@ -38,7 +38,7 @@ pub(crate) fn exists(storage: &Storage, location: &Location) -> Option<bool> {
         Err(error) if error.kind() != io::ErrorKind::NotFound => return None,
         _ => {}
     }
-    let paths = [Some(location.path.clone()), of(storage).map(|own| own.path)];
+    let paths = [Some(location.path.clone()), current(storage).map(|own| own.path)];
     let parents = paths.iter().flatten().filter_map(|path| fs::read_dir(Path::new(path).parent()?).ok());
     let mut neighbours = parents.flatten().flatten().filter(|entry| entry.ino() == location.inode);
     Some(neighbours.any(|entry| is_it(&entry.path()).unwrap_or(false)))

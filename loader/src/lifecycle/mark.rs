@@ -29,7 +29,7 @@ pub(crate) fn mark(storage: &Storage, table: &TableEntry) -> Result<Vec<Live>, L
             match marks.write_indexed(table, summary) {
                 // A source with a damaged index must be erased as well.
                 Err(LoadError::MissingValue { .. } | LoadError::Layout(LayoutError::Corrupt { .. })) => {
-                    marks.write_found()?;
+                    marks.write_scanned()?;
                 }
                 written => written?,
             }
@@ -71,13 +71,13 @@ impl Marks<'_> {
     }
 
     /// Names the keys of the source that are found by a scan of the whole table.
-    fn write_found(&mut self) -> Result<(), LoadError> {
+    fn write_scanned(&mut self) -> Result<(), LoadError> {
         for prefix in table_prefixes(self.table) {
             let mut next = Some(KeyRange::prefix(prefix));
             while let Some(range) = next {
                 let page = self.storage.scan_keys_blocking(&range, ScanLimit::default())?;
                 let mut found: Vec<_> = page.entries.iter().filter_map(|key| self.name_of(key)).collect();
-                // The pieces of a block lie together and have one name.
+                // The pieces of a block are stored together and have one name.
                 found.dedup();
                 self.write(found.into_iter())?;
                 next = page.next;

@@ -27,12 +27,12 @@ pub(crate) use upload::{PackWriter, Packer};
 
 /// A directory of packs.
 #[derive(Clone, Debug)]
-pub(crate) struct PackFolder {
+pub(crate) struct PackDirectory {
     pub(crate) target: Arc<Target>,
     pub(crate) path: String,
 }
 
-impl PackFolder {
+impl PackDirectory {
     pub(crate) fn name_of(&self, pack: &PackSummary) -> String {
         format!("{}/{}", self.path, pack.name())
     }
@@ -86,7 +86,7 @@ pub(crate) struct PackFiles {
 
 impl PackFiles {
     /// Of two files with one name, the later one counts.
-    pub(crate) fn new(PackFolder { target, path }: PackFolder, files: Vec<ObjectInfo>) -> Arc<Self> {
+    pub(crate) fn new(PackDirectory { target, path }: PackDirectory, files: Vec<ObjectInfo>) -> Arc<Self> {
         let present = files.into_iter().map(|file| {
             let (parent, name) = split(&file.name);
             (name.to_owned(), (parent.to_owned(), file.bytes))
@@ -95,9 +95,9 @@ impl PackFiles {
     }
 
     /// Returns the directory that has a pack, or would get it.
-    pub(crate) fn folder_of(&self, pack: &PackSummary) -> PackFolder {
+    pub(crate) fn directory_of(&self, pack: &PackSummary) -> PackDirectory {
         let path = self.present.lock().get(&pack.name()).map_or(&self.path, |(path, _)| path).clone();
-        PackFolder { target: Arc::clone(&self.target), path }
+        PackDirectory { target: Arc::clone(&self.target), path }
     }
 
     pub(crate) fn is_empty(&self) -> bool {
@@ -114,7 +114,7 @@ impl PackFiles {
     pub(crate) fn has(&self, pack: &PackSummary, verifies: bool) -> bool {
         let bytes = self.present.lock().get(&pack.name()).map(|(_, bytes)| *bytes);
         bytes == Some(self.target.stored_bytes(pack.bytes))
-            && (!verifies || self.folder_of(pack).check(pack).is_ok())
+            && (!verifies || self.directory_of(pack).check(pack).is_ok())
     }
 
     /// Writes a pack unless it is there; returns the bytes written.
@@ -122,12 +122,12 @@ impl PackFiles {
         if self.has(pack, verifies) {
             return Ok(0);
         }
-        let folder = self.folder_of(pack);
-        self.target.put(&folder.name_of(pack), file)?;
+        let directory = self.directory_of(pack);
+        self.target.put(&directory.name_of(pack), file)?;
         if verifies {
-            folder.check(pack)?;
+            directory.check(pack)?;
         }
-        self.present.lock().insert(pack.name(), (folder.path, self.target.stored_bytes(pack.bytes)));
+        self.present.lock().insert(pack.name(), (directory.path, self.target.stored_bytes(pack.bytes)));
         Ok(pack.bytes)
     }
 }

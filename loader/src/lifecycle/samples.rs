@@ -63,10 +63,10 @@ impl StoredHeader {
     pub fn of(storage: &Storage, table: &TableEntry, source: &SourceSummary) -> Result<Self, LoadError> {
         let text =
             Stored { storage: storage.clone(), table: table.id, source: source.id }.entry(source)?.header;
-        Ok(Self::of_text(text, table.kind, source))
+        Ok(Self::from_text(text, table.kind, source))
     }
 
-    pub(crate) fn of_text(text: Vec<u8>, kind: TableKind, source: &SourceSummary) -> Self {
+    pub(crate) fn from_text(text: Vec<u8>, kind: TableKind, source: &SourceSummary) -> Self {
         let samples = if kind == TableKind::Variants {
             samples_of_vcf(&text).map(|name| String::from_utf8_lossy(name).into_owned()).collect()
         } else {
@@ -109,25 +109,13 @@ impl StoredHeader {
 }
 
 /// Drops the sources that have no other samples, and replaces each other one that has some by a copy without them: all in
-/// one transaction. Returns the number of alleles that only they had in these copies. Blocks.
+/// one transaction. Returns the number of alleles that only they had in these copies. Sources without the samples
+/// lose the lines of their headers that have one of `names`. Blocks.
 ///
 /// # Errors
 ///
 /// If reads of no known sample would become those of the last one of their file; if the table changes meanwhile; if the
 /// storage fails; if cancelled.
-pub fn drop_samples(
-    storage: &Storage,
-    request: &DropSamples,
-    cancel: &CancelToken,
-) -> Result<(u64, Garbage), LoadError> {
-    erase_samples(storage, request, &[], cancel)
-}
-
-/// As [`drop_samples`]; sources without the samples also lose the lines of their headers that have one of some `names`.
-///
-/// # Errors
-///
-/// As [`drop_samples`].
 pub fn erase_samples(
     storage: &Storage,
     request: &DropSamples,
@@ -141,7 +129,7 @@ pub fn erase_samples(
 ///
 /// # Errors
 ///
-/// As [`drop_samples`].
+/// As [`erase_samples`].
 pub fn remove_samples(
     storage: &Storage,
     (request, read): (&DropSamples, Option<&TableEntry>),

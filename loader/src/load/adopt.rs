@@ -84,7 +84,7 @@ pub fn adopt(
     (dataset, table): (&str, Option<&str>),
     (config, watch): (&Config, Watch<'_>),
 ) -> Result<Warned<Adopted>, LoadError> {
-    if Layout::of(storage)? != Layout::Current {
+    if Layout::read(storage)? != Layout::Current {
         return Err(upgrade::refusal("source files"));
     }
     let files = paths.iter().map(|path| SourceFile::open(storage, path)).collect::<Result<Vec<_>, _>>()?;
@@ -138,7 +138,7 @@ fn new_files(
     let mut new = Vec::new();
     for file in files {
         let (SourceSummary { name, checksum, samples, .. }, kind) = (&file.source, file.table.kind);
-        let header = StoredHeader::of_text(file.header.clone(), kind, &file.source);
+        let header = StoredHeader::from_text(file.header.clone(), kind, &file.source);
         let has_samples_of = |old: &SourceSummary| match has_samples(table) {
             true => StoredHeader::of(storage, table, old).map(|header| header.has_samples(old, samples)),
             false => Ok(old.samples == *samples),
@@ -266,7 +266,7 @@ impl SourceFile {
         let named = as_named(storage, (to.dataset, to.table), &self.table.contigs)?;
         let (reservation, contigs) = reserve(storage, to, &named, Some(planned))?;
         let (ids, quota) =
-            ((reservation.table, reservation.source), StorageQuota::of_table(storage, to.dataset, to.table));
+            ((reservation.table, reservation.source), StorageQuota::for_table(storage, to.dataset, to.table));
         reserved.push(ids);
         let summary = SourceSummary { id: reservation.source, loaded_at_ms: now_ms(), ..self.source.clone() };
         let mut copied = Copied {

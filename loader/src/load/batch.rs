@@ -94,8 +94,8 @@ impl SortKey {
     pub(crate) const FIRST: Self = Self { contig: 0, start: i64::MIN };
 
     /// Returns the position of the record at `index`.
-    pub(crate) fn of(records: &Arena<impl Head>, index: usize) -> Self {
-        let (contig, start) = records.place(index);
+    pub(crate) fn from_record(records: &Arena<impl Head>, index: usize) -> Self {
+        let (contig, start) = records.position(index);
         Self::new(contig, start)
     }
 
@@ -118,7 +118,7 @@ mod tests {
 
     proptest! {
         #[test]
-        fn packed_places_keep_their_order(
+        fn packed_positions_keep_their_order(
             a in any::<(Option<u32>, i64, u32)>(),
             b in any::<(Option<u32>, i64, u32)>(),
         ) {

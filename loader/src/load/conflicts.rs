@@ -1,6 +1,6 @@
 //! Warnings about a file that is valid by itself, but disagrees with what is stored already.
 
-use genomdb_formats::{Place, Slip};
+use genomdb_formats::{FormatWarning, RecordLocation};
 use genomdb_genome::{
     Contigs,
     schema::variant::{field_id, fields, merged},
@@ -10,12 +10,12 @@ use genomdb_layout::catalog::{Catalog, TableEntry};
 
 use crate::load::fields::name;
 
-fn warning(kind: &'static str, reason: String) -> Slip {
-    Slip { kind, first: Place::Header(None), reason, count: 1 }
+fn warning(kind: &'static str, reason: String) -> FormatWarning {
+    FormatWarning { kind, first: RecordLocation::Header(None), reason, count: 1 }
 }
 
 /// Warns of a contig that has another length in a table of the dataset. Within one table that is an error.
-pub(crate) fn contig_lengths(catalog: &Catalog, dataset: &str, file: &Contigs) -> Option<Slip> {
+pub(crate) fn contig_lengths(catalog: &Catalog, dataset: &str, file: &Contigs) -> Option<FormatWarning> {
     let mut tables = catalog.tables.iter().filter(|table| table.dataset == dataset);
     tables.find_map(|table| {
         file.iter().find_map(|contig| {
@@ -33,7 +33,7 @@ pub(crate) fn contig_lengths(catalog: &Catalog, dataset: &str, file: &Contigs) -
 }
 
 /// Warns of each field whose type in a VCF differs from that in its table.
-pub(crate) fn field_types(table: &TableEntry, file: &[VariantField]) -> Vec<Slip> {
+pub(crate) fn field_types(table: &TableEntry, file: &[VariantField]) -> Vec<FormatWarning> {
     let after = merged(&table.schema, file);
     let mut warnings = Vec::new();
     for (section, label) in [(Section::Info, "INFO"), (Section::Format, "FORMAT")] {

@@ -35,7 +35,7 @@ impl<H: Head> Cutter<H> {
     pub(crate) fn push(&mut self, batch: &Arc<Batch<H>>, mut full: impl FnMut(Cut<H>)) {
         let mut first = 0;
         for index in 0..batch.records.len() {
-            let (contig, _) = batch.records.place(index);
+            let (contig, _) = batch.records.position(index);
             if self.record_count > 0 && (contig != self.contig || self.is_full()) {
                 self.add(batch, first..index);
                 full(self.take());

@@ -1,8 +1,8 @@
-//! The fields of a file of variants: what its header says of them against the values that were found.
+//! The fields of a file of variants: what its header states of them against the values that were found.
 
 use std::collections::BTreeMap;
 
-use genomdb_formats::{Header, Place, Slip};
+use genomdb_formats::{FormatWarning, Header, RecordLocation};
 use genomdb_genome::variant::{Section, Shape, ValueKind, VariantField};
 
 /// The fields that have values, with their forms.
@@ -35,9 +35,9 @@ pub(crate) fn fields(header: &Header, seen: &FieldsSeen) -> Vec<VariantField> {
     fields
 }
 
-/// Returns what the header says wrongly of its fields, or does not say.
-pub(crate) fn warnings(header: &Header, seen: &FieldsSeen) -> Vec<Slip> {
-    let slips = fields(header, seen).into_iter().filter_map(|VariantField { section, id, shape }| {
+/// Returns what the header states wrongly of its fields, or does not state.
+pub(crate) fn warnings(header: &Header, seen: &FieldsSeen) -> Vec<FormatWarning> {
+    let warnings = fields(header, seen).into_iter().filter_map(|VariantField { section, id, shape }| {
         let known = header.fields.iter().find(|field| (field.section, &field.id) == (section, &id));
         let section = match section {
             Section::Info => "INFO",
@@ -50,9 +50,14 @@ pub(crate) fn warnings(header: &Header, seen: &FieldsSeen) -> Vec<Slip> {
                 format!("{section}/{id} is defined as {}, and has {}", name(known.shape), name(shape))
             }
         };
-        Some(Slip { kind: "fields of a header", first: Place::Header(None), reason, count: 1 })
+        Some(FormatWarning {
+            kind: "fields of a header",
+            first: RecordLocation::Header(None),
+            reason,
+            count: 1,
+        })
     });
-    slips.collect()
+    warnings.collect()
 }
 
 /// Names the form of values.

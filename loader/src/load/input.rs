@@ -31,11 +31,12 @@ pub(crate) enum Input {
 }
 
 impl Input {
-    /// Creates the input; `folder` is for the bytes of a pipe.
-    pub(crate) fn new(source: Source, folder: &Path) -> Self {
+    /// Creates the input; `directory` is for the bytes of a pipe.
+    pub(crate) fn new(source: Source, directory: &Path) -> Self {
         let stream = |name: &str, reader| {
-            let (folder, copy) = (folder.to_owned(), None);
-            let stream = Stream { reader, folder, copy, copied: 0, generation: 0, keeps: true, cancel: None };
+            let (directory, copy) = (directory.to_owned(), None);
+            let stream =
+                Stream { reader, directory, copy, copied: 0, generation: 0, keeps: true, cancel: None };
             Self::Stream { name: name.to_owned(), stream: Arc::new(Mutex::new(stream)) }
         };
         match source {
@@ -68,7 +69,7 @@ impl Input {
         }
     }
 
-    /// Returns the default name of the input's source: the name of the file, without its folder.
+    /// Returns the default name of the input's source: the name of the file, without its directory.
     pub(crate) fn name(&self) -> String {
         match self {
             Self::File(path) => {
@@ -80,12 +81,12 @@ impl Input {
     }
 
     /// Returns the whole input as a file, which can be read in any order.
-    pub(crate) fn file(&self, folder: &Path) -> io::Result<TempFile> {
+    pub(crate) fn file(&self, directory: &Path) -> io::Result<TempFile> {
         let Source::Reader { mut reader, .. } = self.source(true) else {
             return File::open(self.path()).map(Into::into);
         };
-        fs::create_dir_all(folder)?;
-        let mut file = TempFile::new_in(folder)?;
+        fs::create_dir_all(directory)?;
+        let mut file = TempFile::new_in(directory)?;
         io::copy(&mut reader, &mut file)?;
         Ok(file)
     }
@@ -116,7 +117,7 @@ impl Input {
 /// A pipe, and the copy of the bytes read so far.
 pub(crate) struct Stream {
     reader: Box<dyn Read + Send>,
-    folder: PathBuf,
+    directory: PathBuf,
     copy: Option<TempFile>,
     copied: u64,
     /// The number of the [`Replay`] that may read: a codec's threads may outlive the reader that they
@@ -138,8 +139,8 @@ impl Stream {
         if self.keeps {
             let bytes = buffer.get(..length).unwrap_or_default();
             self.keep(bytes).map_err(|error| {
-                let folder = self.folder.display();
-                io::Error::new(error.kind(), format!("cannot buffer the input in {folder}: {error}"))
+                let directory = self.directory.display();
+                io::Error::new(error.kind(), format!("cannot buffer the input in {directory}: {error}"))
             })?;
         }
         Ok(length)
@@ -149,8 +150,8 @@ impl Stream {
         let copy = match &mut self.copy {
             Some(copy) => copy,
             None => {
-                fs::create_dir_all(&self.folder)?;
-                self.copy.insert(TempFile::new_in(&self.folder)?)
+                fs::create_dir_all(&self.directory)?;
+                self.copy.insert(TempFile::new_in(&self.directory)?)
             }
         };
         copy.write_all(bytes)?;
@@ -189,9 +190,9 @@ mod tests {
             bytes in prop::collection::vec(any::<u8>(), 0..300),
             reads in prop::collection::vec((1..40_usize, prop::bool::weighted(0.1)), 0..60),
         ) {
-            let folder = tempfile::tempdir().unwrap();
+            let directory = tempfile::tempdir().unwrap();
             let source = Source::Reader { name: "pipe".into(), reader: Box::new(io::Cursor::new(bytes.clone())) };
-            let Input::Stream { stream, .. } = Input::new(source, &folder.path().join("new")) else {
+            let Input::Stream { stream, .. } = Input::new(source, &directory.path().join("new")) else {
                 panic!("a reader is a stream");
             };
             let start = |last: bool| {

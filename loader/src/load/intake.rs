@@ -1,6 +1,6 @@
 //! Reads a file batch by batch: numbers its contigs as the table does, adds up its checksum, watches its order.
 
-use genomdb_formats::{LineEnds, Reader, Slip};
+use genomdb_formats::{FormatWarning, LineEnds, Reader};
 use genomdb_genome::ContigId;
 
 use crate::{
@@ -23,7 +23,7 @@ pub(crate) struct Intake<'a, K> {
     records: u64,
     last: SortKey,
     batch_bytes: usize,
-    set_aside: rejected::Log,
+    rejected: rejected::Log,
 }
 
 impl<'a, K: Kind> Intake<'a, K> {
@@ -36,7 +36,7 @@ impl<'a, K: Kind> Intake<'a, K> {
             records: 0,
             last: SortKey::FIRST,
             batch_bytes: config.batch_bytes,
-            set_aside: rejected::Log::new(&config.spill_folder),
+            rejected: rejected::Log::new(&config.spill_folder),
         }
     }
 
@@ -44,7 +44,7 @@ impl<'a, K: Kind> Intake<'a, K> {
     pub(crate) fn next_batch(&mut self, pool: &Pool<K::Head>) -> Result<Option<Batch<K::Head>>, LoadError> {
         let mut records = pool.take();
         let is_more = self.reader.read_batch(&mut records, self.batch_bytes)?;
-        self.set_aside.push(&self.reader.take_set_aside())?;
+        self.rejected.push(&self.reader.take_rejected())?;
         if !is_more {
             return Ok(None);
         }
@@ -61,7 +61,7 @@ impl<'a, K: Kind> Intake<'a, K> {
     /// Tells whether the records of `batch`, which follows the last one looked at, are in order.
     pub(crate) fn is_in_order(&mut self, batch: &Batch<K::Head>) -> bool {
         (0..batch.records.len()).all(|index| {
-            let position = SortKey::of(&batch.records, index);
+            let position = SortKey::from_record(&batch.records, index);
             std::mem::replace(&mut self.last, position) <= position
         })
     }
@@ -87,8 +87,8 @@ impl<'a, K: Kind> Intake<'a, K> {
             records: self.records,
             bytes_read: self.reader.bytes_read(),
             bytes_total: self.reader.bytes_total(),
-            slips: self.reader.slips().to_vec(),
-            set_aside: self.set_aside,
+            warnings: self.reader.warnings().to_vec(),
+            rejected: self.rejected,
         }
     }
 }
@@ -100,8 +100,8 @@ pub(crate) struct Content {
     pub(crate) records: u64,
     pub(crate) bytes_read: u64,
     pub(crate) bytes_total: Option<u64>,
-    pub(crate) slips: Vec<Slip>,
-    pub(crate) set_aside: rejected::Log,
+    pub(crate) warnings: Vec<FormatWarning>,
+    pub(crate) rejected: rejected::Log,
 }
 
 impl Content {

@@ -4,13 +4,13 @@ use std::sync::Arc;
 
 use genomdb_formats::{
     AlignmentCodec, AssemblyCodec, AssemblyReader, Codec, FeatureCodec, FeatureReader, Format, FormatError,
-    Reader, Survey, VariantCodec, VariantReader, feature_texts, variant_contigs, variant_texts,
+    Reader, Survey, VariantCodec, VariantReader, feature_columns, variant_columns, variant_contigs,
 };
 use genomdb_formats::{feature_values, packed_line, variant_values};
 use genomdb_genome::{
     Head, Line, LineHead,
     alignment::{Record, RecordHead},
-    feature::{FeatureFormat, TEXTS},
+    feature::{FeatureFormat, STRING_COLUMNS},
     masked, variant,
 };
 use genomdb_layout::{
@@ -37,7 +37,7 @@ pub(crate) trait Kind: Codec<Head: Sortable> + Sized {
 #[derive(Clone, Debug)]
 pub(crate) struct BlockForm {
     pub(crate) format: Format,
-    /// The number of samples whose calls stand in the file.
+    /// The number of samples whose calls appear in the file.
     pub(crate) samples: usize,
     pub(crate) config: BlockConfig,
     pub(crate) selection: Selection,
@@ -54,7 +54,7 @@ pub(crate) enum Layout {
 
 impl Layout {
     /// Asks the nodes of a cluster. Blocks.
-    pub(crate) fn of(storage: &genomdb_storage::Storage) -> Result<Self, crate::LoadError> {
+    pub(crate) fn read(storage: &genomdb_storage::Storage) -> Result<Self, crate::LoadError> {
         Ok(if crate::catalog::upgrade::is_held_back_now(storage)? {
             Self::Version8
         } else if storage.admin().is_none_or(|admin| admin.all_read_layout_15().unwrap_or(false)) {
@@ -117,11 +117,11 @@ impl Kind for FeatureCodec {
     }
 }
 
-/// Divides lines of features into their texts, and makes blocks of these.
+/// Divides lines of features into their columns, and makes blocks of these.
 pub(crate) struct FeatureEncoder {
     format: FeatureFormat,
     is_stored: bool,
-    has_texts: [bool; TEXTS],
+    has_strings: [bool; STRING_COLUMNS],
     builder: TextBlockBuilder,
 }
 
@@ -134,22 +134,25 @@ impl Encoder for FeatureEncoder {
         Self {
             format,
             is_stored: !form.selection.is_for_one_query(),
-            has_texts: selected_texts(&form.selection),
-            builder: TextBlockBuilder::with_selection(TEXTS, form.selection.clone()),
+            has_strings: selected_strings(&form.selection),
+            builder: TextBlockBuilder::with_selection(STRING_COLUMNS, form.selection.clone()),
         }
     }
 
     fn push(&mut self, line: &Line<'_>, ordinal: u64) -> Result<(), LayoutError> {
         let locus = (line.contig, line.start, line.end);
-        if self.has_texts == [false; TEXTS] {
+        if self.has_strings == [false; STRING_COLUMNS] {
             return self.builder.push(locus, ordinal, &[]);
         }
-        let mut texts =
-            if self.is_stored { feature_texts(self.format, line) } else { feature_values(self.format, line) };
+        let mut strings = if self.is_stored {
+            feature_columns(self.format, line)
+        } else {
+            feature_values(self.format, line)
+        };
         if !self.is_stored {
-            texts.line = line.text;
+            strings.line = line.text;
         }
-        self.builder.push(locus, ordinal, &only(texts.all(), self.has_texts))
+        self.builder.push(locus, ordinal, &only(strings.all(), self.has_strings))
     }
 
     fn finish(&mut self, number: u32) -> EncodedBlock {
@@ -175,20 +178,21 @@ impl Kind for VariantCodec {
     }
 }
 
-/// Divides lines of variants into their texts and fields, and makes blocks of these.
+/// Divides lines of variants into their columns and fields, and makes blocks of these.
 pub(crate) struct VariantEncoder {
     pub(crate) builder: VariantBlockBuilder,
     samples: usize,
     is_stored: bool,
     has_info: bool,
-    has_texts: [bool; variant::TEXTS],
+    has_strings: [bool; variant::STRING_COLUMNS],
 }
 
 impl Encoder for VariantEncoder {
     type Head = LineHead;
 
     fn new(&BlockForm { samples, ref selection, layout, .. }: &BlockForm) -> Self {
-        let builder = VariantBlockBuilder::with_selection((variant::TEXTS, samples), selection.clone());
+        let builder =
+            VariantBlockBuilder::with_selection((variant::STRING_COLUMNS, samples), selection.clone());
         let builder = match layout {
             Layout::Version8 => builder.without_packing(),
             Layout::Version13 => builder.for_layout_13(),
@@ -199,31 +203,31 @@ impl Encoder for VariantEncoder {
             samples,
             is_stored: !selection.is_for_one_query(),
             has_info: selection.has_info(),
-            has_texts: selected_texts(selection),
+            has_strings: selected_strings(selection),
         }
     }
 
     fn push(&mut self, line: &Line<'_>, ordinal: u64) -> Result<(), LayoutError> {
         let packed = packed_line::split(line.text, self.samples).filter(|_| self.is_stored);
         let site = Line { text: packed.map_or(line.text, |(site, _)| site), ..*line };
-        let texts = if self.is_stored { variant_texts(&site) } else { variant_values(&site) };
+        let strings = if self.is_stored { variant_columns(&site) } else { variant_values(&site) };
         // A line that is stored as a whole needs its columns.
-        if packed.is_some() && !matches!(texts.all(), [.., b""]) {
+        if packed.is_some() && !matches!(strings.all(), [.., b""]) {
             return self.push(
                 &Line { text: packed_line::unpacked(line.text, self.samples, &mut Vec::new()), ..*line },
                 ordinal,
             );
         }
         let builder = &mut self.builder;
-        builder.push((line.contig, line.start, line.end), ordinal, &only(texts.all(), self.has_texts))?;
+        builder.push((line.contig, line.start, line.end), ordinal, &only(strings.all(), self.has_strings))?;
         if self.has_info {
-            texts.info().for_each(|(id, value)| builder.info(id, value));
+            strings.info().for_each(|(id, value)| builder.info(id, value));
         }
-        builder.format(texts.format(), texts.format_ids());
-        if let Some((_, letters)) = packed {
-            builder.packed_calls(&letters.bytes());
-        } else if !builder.all_calls(texts.calls()) {
-            texts.each_call(|sample, field, value| builder.call(sample, field, value));
+        builder.format(strings.format(), strings.format_ids());
+        if let Some((_, genotypes)) = packed {
+            builder.packed_calls(&genotypes.bytes());
+        } else if !builder.all_calls(strings.calls()) {
+            strings.each_call(|sample, field, value| builder.call(sample, field, value));
         }
         Ok(())
     }
@@ -233,14 +237,18 @@ impl Encoder for VariantEncoder {
     }
 }
 
-fn selected_texts<const N: usize>(selection: &Selection) -> [bool; N] {
+fn selected_strings<const N: usize>(selection: &Selection) -> [bool; N] {
     std::array::from_fn(|index| selection.has(genomdb_layout::block::Column::Value(index as u16)))
 }
 
-/// Empties the texts that are not `selected`.
-fn only<const N: usize>(mut texts: [&[u8]; N], selected: [bool; N]) -> [&[u8]; N] {
-    texts.iter_mut().zip(selected).filter(|(_, is_selected)| !is_selected).for_each(|(text, _)| *text = b"");
-    texts
+/// Empties the columns that are not `selected`.
+fn only<const N: usize>(mut strings: [&[u8]; N], selected: [bool; N]) -> [&[u8]; N] {
+    strings
+        .iter_mut()
+        .zip(selected)
+        .filter(|(_, is_selected)| !is_selected)
+        .for_each(|(text, _)| *text = b"");
+    strings
 }
 
 impl Kind for AssemblyCodec {

@@ -43,7 +43,7 @@ use crate::{
 /// The reason why the writing of blocks ended early.
 #[derive(Debug)]
 pub(crate) enum Stop {
-    /// A record lies before the one that precedes it in the file.
+    /// A record is before the one that precedes it in the file.
     OutOfOrder,
     Failed(LoadError),
 }

@@ -47,17 +47,17 @@ pub(crate) struct Finished<'a> {
     pub(crate) sample: Option<&'a str>,
 }
 
-/// Makes a load visible, with the rows that it set aside; returns the name of its source, and how its samples were admitted.
+/// Makes a load visible, with the rows that it rejected; returns the name of its source, and how its samples were admitted.
 ///
 /// LOAD-1: this one transaction makes the load visible, and all values that it names are written before.
 pub(crate) fn publish(
     storage: &Storage,
     load: &Finished<'_>,
-    set_aside: Option<&Unpublished<'_>>,
+    rejected: Option<&Unpublished<'_>>,
 ) -> Result<(String, Admitted), LoadError> {
     let (Reservation { table, source, .. }, mut admitted) = (load.reservation, Admitted::default());
     let changed = change_together(storage, |catalog, transaction| {
-        if let Some(rows) = set_aside {
+        if let Some(rows) = rejected {
             rows.add_to(catalog, transaction)?;
         }
         let predecessor =
@@ -111,7 +111,7 @@ pub(crate) fn samples(
         .filter(|group| !group.id.is_empty() && ids.insert(group.id.as_str()))
         .map(|group| ReadGroupEntry { id: group.id.clone(), sample: named(group.sample.as_deref()) })
         .collect();
-    // Calls are found by the index of their sample, of which no other may stand here.
+    // Calls are found by the index of their sample, of which no other may appear here.
     if kind == TableKind::Variants && (sample.is_none() || header.samples.is_empty()) {
         return (header.samples.clone(), read_groups);
     }

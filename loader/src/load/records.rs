@@ -130,7 +130,7 @@ impl Sortable for RecordHead {
 
 impl Sortable for LineHead {
     fn add_to_checksum(line: &Line<'_>, _: &[u8], sum: u128) -> u128 {
-        // The text holds the place.
+        // The text holds the position.
         let sums = [sum.to_le_bytes(), xxh3_128(line.text).to_le_bytes()];
         xxh3_128(&sums.concat())
     }

@@ -12,35 +12,35 @@ use std::{
 
 use arrow_array::{ArrayRef, RecordBatch, StringArray, UInt64Array};
 use arrow_schema::{DataType, Field, Schema, SchemaRef};
-use genomdb_formats::SetAside;
+use genomdb_formats::RejectedRecord;
 use genomdb_layout::catalog::Catalog;
 use genomdb_storage::{Storage, TempFile};
 
 use crate::{
-    CancelToken, Config, IngestMode, IngestRequest, LoadError, SetAsideRows,
+    CancelToken, Config, IngestMode, IngestRequest, LoadError, RejectedRecords,
     catalog::read_catalog,
     ingest::{self, Unpublished},
 };
 
-/// The suffix of this table's name, behind the name of the load's own table.
+/// The suffix of this table's name, after the name of the load's own table.
 const SUFFIX: &str = "_set_aside";
 
 /// About the bytes of text in a batch of rows.
 const BATCH_BYTES: usize = 4 << 20;
 
-/// Records that were set aside so far.
+/// Records that were rejected so far.
 #[derive(Debug)]
 pub(crate) struct Log {
-    folder: PathBuf,
+    directory: PathBuf,
     /// The file of the records, created for the first of them.
     file: Option<BufWriter<TempFile>>,
     records: u64,
 }
 
 impl Log {
-    /// Creates an empty log; `folder` is for its file.
-    pub(crate) fn new(folder: &Path) -> Self {
-        Self { folder: folder.to_owned(), file: None, records: 0 }
+    /// Creates an empty log; `directory` is for its file.
+    pub(crate) fn new(directory: &Path) -> Self {
+        Self { directory: directory.to_owned(), file: None, records: 0 }
     }
 
     /// Returns the number of records.
@@ -48,22 +48,22 @@ impl Log {
         self.records
     }
 
-    pub(crate) fn push(&mut self, records: &[SetAside]) -> Result<(), LoadError> {
+    pub(crate) fn push(&mut self, records: &[RejectedRecord]) -> Result<(), LoadError> {
         if records.is_empty() {
             return Ok(());
         }
-        self.write(records).map_err(|source| LoadError::Spill { folder: self.folder.clone(), source })
+        self.write(records).map_err(|source| LoadError::Spill { folder: self.directory.clone(), source })
     }
 
-    fn write(&mut self, records: &[SetAside]) -> io::Result<()> {
+    fn write(&mut self, records: &[RejectedRecord]) -> io::Result<()> {
         let file = match &mut self.file {
             Some(file) => file,
             None => {
-                fs::create_dir_all(&self.folder)?;
-                self.file.insert(BufWriter::new(TempFile::new_in(&self.folder)?))
+                fs::create_dir_all(&self.directory)?;
+                self.file.insert(BufWriter::new(TempFile::new_in(&self.directory)?))
             }
         };
-        for SetAside { record, name, reason, text } in records {
+        for RejectedRecord { record, name, reason, text } in records {
             file.write_all(&record.to_le_bytes())?;
             for field in [name.as_deref(), Some(reason), text.as_deref()] {
                 // No line has 2^32 bytes.
@@ -84,7 +84,7 @@ impl Log {
     }
 }
 
-fn read_record(file: &mut impl Read) -> io::Result<SetAside> {
+fn read_record(file: &mut impl Read) -> io::Result<RejectedRecord> {
     let mut number = [0; 8];
     file.read_exact(&mut number)?;
     let mut field = || -> io::Result<Option<String>> {
@@ -99,7 +99,7 @@ fn read_record(file: &mut impl Read) -> io::Result<SetAside> {
         Ok(Some(text))
     };
     let (name, reason, text) = (field()?, field()?.unwrap_or_default(), field()?);
-    Ok(SetAside { record: u64::from_le_bytes(number), name, reason, text })
+    Ok(RejectedRecord { record: u64::from_le_bytes(number), name, reason, text })
 }
 
 /// The load to which the rows belong.
@@ -129,9 +129,9 @@ impl Origin<'_> {
         ingest::check(&self.rows(&Config::default()), catalog)
     }
 
-    fn batch(&self, source: &str, records: &[SetAside]) -> RecordBatch {
+    fn batch(&self, source: &str, records: &[RejectedRecord]) -> RecordBatch {
         let same = |text: &str| -> ArrayRef { Arc::new(StringArray::from(vec![text; records.len()])) };
-        let texts = |text: fn(&SetAside) -> Option<&str>| -> ArrayRef {
+        let strings = |text: fn(&RejectedRecord) -> Option<&str>| -> ArrayRef {
             Arc::new(records.iter().map(text).collect::<StringArray>())
         };
         let columns = vec![
@@ -139,9 +139,9 @@ impl Origin<'_> {
             same(source),
             same(self.file),
             Arc::new(UInt64Array::from_iter_values(records.iter().map(|record| record.record))),
-            texts(|record| record.name.as_deref()),
-            texts(|record| Some(&record.reason)),
-            texts(|record| record.text.as_deref()),
+            strings(|record| record.name.as_deref()),
+            strings(|record| Some(&record.reason)),
+            strings(|record| record.text.as_deref()),
         ];
         RecordBatch::try_new(schema(), columns).expect("the columns are those of the schema")
     }
@@ -156,8 +156,8 @@ fn write<'a>(
     log: &mut Log,
     cancel: &CancelToken,
 ) -> Result<Unpublished<'a>, LoadError> {
-    let (folder, mut left) = (log.folder.clone(), log.records);
-    let spill = |source| LoadError::Spill { folder: folder.clone(), source };
+    let (directory, mut left) = (log.directory.clone(), log.records);
+    let spill = |source| LoadError::Spill { folder: directory.clone(), source };
     let mut file = log.read().map_err(spill)?;
     let mut next = || {
         let (mut records, mut bytes) = (Vec::new(), 0);
@@ -172,7 +172,7 @@ fn write<'a>(
     ingest::write(storage, request, &mut next, cancel)
 }
 
-/// A load that set records aside.
+/// A load that rejected records.
 pub(crate) struct Incomplete<'a> {
     pub(crate) storage: &'a Storage,
     pub(crate) config: &'a Config,
@@ -183,14 +183,14 @@ pub(crate) struct Incomplete<'a> {
 }
 
 impl Incomplete<'_> {
-    /// Makes the load visible together with the records that it set aside. `name_in` names the source as it would be
+    /// Makes the load visible together with the records that it rejected. `name_in` names the source as it would be
     /// called in a catalog; `publish` publishes the load under that name, with the rows of the records.
     pub(crate) fn publish<T>(
         &self,
         log: &mut Log,
         name_in: impl Fn(&Catalog) -> Result<String, LoadError>,
         publish: impl Fn(&str, &Unpublished<'_>) -> Result<T, LoadError>,
-    ) -> Result<(T, SetAsideRows), LoadError> {
+    ) -> Result<(T, RejectedRecords), LoadError> {
         /// The most attempts to name the source, as others may take each name first.
         const ATTEMPTS_MAX: u32 = 10;
         let request = self.origin.rows(self.config);
@@ -199,7 +199,9 @@ impl Incomplete<'_> {
             let name = name_in(&*read_catalog(self.storage)?)?;
             let rows = write(self.storage, &request, self.origin, &name, log, self.cancel)?;
             match publish(&name, &rows) {
-                Ok(done) => return Ok((done, SetAsideRows { records: log.records, table: request.table })),
+                Ok(done) => {
+                    return Ok((done, RejectedRecords { records: log.records, table: request.table }));
+                }
                 Err(error) => {
                     rows.undo(&error);
                     if self.is_named || !matches!(error, LoadError::NameTaken { .. }) {
@@ -212,8 +214,8 @@ impl Incomplete<'_> {
     }
 }
 
-/// Whether a table is one of records that loads have set aside.
-pub fn has_set_aside_records(table: &genomdb_layout::catalog::TableEntry) -> bool {
+/// Whether a table is one of records that loads have rejected.
+pub fn has_rejected_records(table: &genomdb_layout::catalog::TableEntry) -> bool {
     let (own, expected) = (table.schema.fields(), schema());
     expected
         .fields()
@@ -240,16 +242,16 @@ mod tests {
 
     #[test]
     fn what_is_kept_comes_back() {
-        let folder = tempfile::tempdir().unwrap();
-        let mut log = Log::new(&folder.path().join("new"));
+        let directory = tempfile::tempdir().unwrap();
+        let mut log = Log::new(&directory.path().join("new"));
         let records = [
-            SetAside {
+            RejectedRecord {
                 record: 7,
                 name: Some("é".into()),
                 reason: "POS: x".into(),
                 text: Some("é\t7".into()),
             },
-            SetAside { record: u64::MAX, name: None, reason: String::new(), text: None },
+            RejectedRecord { record: u64::MAX, name: None, reason: String::new(), text: None },
         ];
         assert!(log.read().unwrap().is_none());
         log.push(&records[..1]).unwrap();

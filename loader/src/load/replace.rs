@@ -1,6 +1,6 @@
-//! A load that takes the place of the source with its name, in the transaction that makes it visible.
+//! A load that replaces the source with its name, in the transaction that makes it visible.
 
-use genomdb_formats::{Place, Slip};
+use genomdb_formats::{FormatWarning, RecordLocation};
 use genomdb_layout::{
     catalog::Catalog,
     key::{SourceId, TableId},
@@ -88,13 +88,13 @@ impl LoadSettings {
     }
 
     /// Warns that a file got another `name` than its own: it may be a new version of a loaded one.
-    pub(crate) fn warning_of_name(&self, input: &Input, name: &str) -> Option<Slip> {
+    pub(crate) fn warning_of_name(&self, input: &Input, name: &str) -> Option<FormatWarning> {
         let own = input.name();
         // Pipes and uploads share a default name.
         let is_file = matches!(input, Input::File(_)) || input.path().contains("://");
-        (is_file && self.name.is_none() && !self.force && name != own).then(|| Slip {
+        (is_file && self.name.is_none() && !self.force && name != own).then(|| FormatWarning {
             kind: NAME_TAKEN,
-            first: Place::Header(None),
+            first: RecordLocation::Header(None),
             reason: name_taken(&own),
             count: 1,
         })

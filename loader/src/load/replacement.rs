@@ -18,7 +18,7 @@ use crate::{
     load::{input::Input, kind::Kind, progress::Reporter},
 };
 
-/// A source, and the file that takes its place if one does.
+/// A source, and the file that replaces it if one does.
 type Change<'a> = (&'a SourceSummary, Option<(TempFile, Successor)>);
 
 /// The samples of a changed copy as the table knows them; its header has the names that the file had.
@@ -29,7 +29,7 @@ pub(crate) struct Successor {
     pub(crate) read_groups: Vec<ReadGroupEntry>,
 }
 
-/// Removes sources of a table. A file that stands for one gets its place, name, format, checksum and archive. Blocks.
+/// Removes sources of a table. A file that stands for one gets its index, name, format, checksum and archive. Blocks.
 pub(crate) fn replace_sources(
     storage: &Storage,
     table: &TableEntry,
@@ -78,7 +78,7 @@ fn replace<K: Kind>(
         for (old, load) in &loads {
             let new = load.as_ref().map(|(job, written, content, _)| job.finished(written, content));
             new.as_ref().map(|new| new.add_to(catalog, transaction)).transpose()?;
-            take_place(catalog, (table, old), load.as_ref().map(|(.., successor)| successor))?;
+            substitute(catalog, (table, old), load.as_ref().map(|(.., successor)| successor))?;
         }
         Ok(())
     });
@@ -88,8 +88,8 @@ fn replace<K: Kind>(
     Ok(Garbage::new(storage, settled(storage, changed, find)?.0.version))
 }
 
-/// Removes a source, and moves the last one to its place if that is its `successor`.
-fn take_place(
+/// Removes a source, and moves the last one to its index if that is its `successor`.
+fn substitute(
     catalog: &mut Catalog,
     (table, old): (&TableEntry, &SourceSummary),
     successor: Option<&Successor>,
@@ -99,7 +99,7 @@ fn take_place(
         .table_mut(&table.dataset, &table.name)
         .filter(|entry| entry.id == table.id)
         .ok_or_else(changed)?;
-    let place = entry.sources.iter().position(|source| source == old).ok_or_else(changed)?;
+    let index = entry.sources.iter().position(|source| source == old).ok_or_else(changed)?;
     entry.remove_source(old.id);
     if let Some((mut new, successor)) = entry.sources.pop_if(|_| successor.is_some()).zip(successor) {
         let (id, name, format) = (new.id, old.name.clone(), old.format.clone());
@@ -114,7 +114,7 @@ fn take_place(
         let new = SourceSummary { name, format, checksum: old.checksum, ..new };
         let follows_from_names =
             new.samples.iter().map(|name| SampleId::in_file(&new, name)).eq(successor.ids.iter().copied());
-        entry.sources.insert(place, new);
+        entry.sources.insert(index, new);
         if !follows_from_names || catalog.people().sources.contains_key(&old.id) {
             catalog.people_mut().sources.insert(id, Listed::new(successor.ids.clone()));
         }

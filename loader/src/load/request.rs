@@ -2,7 +2,7 @@
 
 use std::{path::PathBuf, time::Duration};
 
-use genomdb_formats::{Aliases, Format, ReadOptions, Slip, Source, Tolerance};
+use genomdb_formats::{Aliases, Format, FormatWarning, ReadOptions, Source, Tolerance};
 use genomdb_layout::key::{SourceId, TableId};
 
 use crate::{Config, PathCheck, load::replace::NAME_TAKEN};
@@ -17,17 +17,17 @@ pub struct LoadRequest {
     /// The table, which is created if there is none; empty for `reads`, `variants`, `features`
     /// or the name of a file of rows, by what the file holds.
     pub table: String,
-    /// The name of the source. Default: the file's, without its folder, made unique in the table.
+    /// The name of the source. Default: the file's, without its directory, made unique in the table.
     pub name: Option<String>,
     /// Whether the file is loaded even if the table has the same content already.
     pub force: bool,
-    /// The sample of every record, whatever the read groups say.
+    /// The sample of every record, whatever the read groups state.
     pub sample: Option<String>,
     /// FASTA with the reference sequences of a CRAM.
     pub reference: Option<PathBuf>,
     /// For a FASTA that becomes a reference, whose pieces have coordinates: other names of its sequences.
     pub assembly: Option<Aliases>,
-    /// Whether the first row of a sheet has the names of its columns; by default, its rows tell.
+    /// Whether the first row of a tabular file has the names of its columns; by default, its rows tell.
     pub header: Option<bool>,
     /// The treatment of mistakes in the file.
     pub tolerance: Tolerance,
@@ -36,7 +36,7 @@ pub struct LoadRequest {
 }
 
 impl LoadRequest {
-    /// Asks for a load with every default.
+    /// Requests a load with every default.
     pub fn new(source: Source, dataset: impl Into<String>, table: impl Into<String>) -> Self {
         Self {
             source,
@@ -60,7 +60,7 @@ impl LoadRequest {
 pub struct LoadOptions {
     /// What is not to be detected of the file.
     pub read: ReadOptions,
-    /// Whether the file takes the place of the table's source with the same name, if there is one.
+    /// Whether the file replaces the table's source with the same name, if there is one.
     pub replace: bool,
     /// Decides which files the header of the file may name.
     pub check: Option<PathCheck>,
@@ -97,9 +97,9 @@ pub struct LoadReport {
     /// Bytes of the file, as it is stored, that were read.
     pub bytes_read: u64,
     /// Breaches of the specification that were read all the same, one for each kind.
-    pub slips: Vec<Slip>,
+    pub slips: Vec<FormatWarning>,
     /// The records that could not be read, if there are any.
-    pub set_aside: Option<SetAsideRows>,
+    pub set_aside: Option<RejectedRecords>,
     /// Whether the records had to be sorted.
     pub sorted_here: bool,
     /// The duration of the load.
@@ -109,12 +109,12 @@ pub struct LoadReport {
 impl LoadReport {
     /// Returns the warnings for the user who loads the file, in one line each.
     pub fn warnings(&self) -> Vec<String> {
-        let line = |warning: &Slip| match warning.kind {
+        let line = |warning: &FormatWarning| match warning.kind {
             NAME_TAKEN => format!("{}: {}", self.name, warning.reason),
             _ => format!("{}: {warning}", self.name),
         };
         let mut lines: Vec<_> = self.slips.iter().map(line).collect();
-        if let Some(SetAsideRows { records, table }) = &self.set_aside {
+        if let Some(RejectedRecords { records, table }) = &self.set_aside {
             let count = if *records == 1 { "one record".to_owned() } else { format!("{records} records") };
             lines.push(format!("{}: {count} rejected, see table `{table}`", self.name));
         }
@@ -122,9 +122,9 @@ impl LoadReport {
     }
 }
 
-/// The records that a load has set aside.
+/// The records that a load has rejected.
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub struct SetAsideRows {
+pub struct RejectedRecords {
     /// The number of records; the truncated end of a file counts as one.
     pub records: u64,
     /// The table that has these records, in the same dataset as the table of the load.

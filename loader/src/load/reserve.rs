@@ -66,7 +66,7 @@ pub(crate) fn take_numbers<T>(
     (dataset, table): (&str, &str),
     check: impl Fn(&Catalog) -> Result<(Option<TableId>, T), LoadError>,
 ) -> Result<(Reservation, T), LoadError> {
-    let (running, draft) = (Running::of(storage), Draft::of(storage));
+    let (running, draft) = (Running::shared(storage), Draft::of(storage));
     // Loads outside of a draft do not join a table that it creates.
     let public = |makes: &Option<(String, String)>| makes.clone().filter(|_| draft.is_none());
     let take = |catalog: &mut Catalog, transaction: &mut Transaction, may_make: bool| {

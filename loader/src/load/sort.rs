@@ -55,8 +55,8 @@ impl Order {
 #[derive(Clone, Debug)]
 pub(crate) struct SortConfig {
     pub(crate) order: Order,
-    /// The folder for spilled runs; created when missing.
-    pub(crate) folder: PathBuf,
+    /// The directory for spilled runs; created when missing.
+    pub(crate) directory: PathBuf,
     /// Bytes of records in memory, over all threads.
     pub(crate) memory_bytes: usize,
     /// Runs that are sorted at the same time.
@@ -180,7 +180,7 @@ fn spill_worker<H: Sortable>(
             let Ok(run) = next else { return Ok(spills) };
             let writer = match &mut writer {
                 Some(writer) => writer,
-                none => none.insert(spill::Writer::create(&config.folder)?),
+                none => none.insert(spill::Writer::create(&config.directory)?),
             };
             spills.push(run.sort(config.order).spill(writer, cancel)?);
         }
@@ -224,7 +224,7 @@ fn reduce<H: Sortable>(
     while spills.len() > fan_in {
         let group = spills.drain(..fan_in).collect();
         let mut merge = Merge::open(group, config.order)?;
-        let mut writer = spill::Writer::create(&config.folder)?;
+        let mut writer = spill::Writer::create(&config.directory)?;
         let pool = Pool::default();
         while let Some(batch) = merge.next_batch(config.batch_bytes, &pool)? {
             cancel.check()?;
@@ -238,10 +238,10 @@ fn reduce<H: Sortable>(
     Merge::open(spills.into(), config.order)
 }
 
-/// Names the folder in an error of a spill file.
-fn spill_error(folder: &Path) -> impl FnOnce(std::io::Error) -> LoadError {
-    let folder = folder.to_owned();
-    move |source| LoadError::Spill { folder, source }
+/// Names the directory in an error of a spill file.
+fn spill_error(directory: &Path) -> impl FnOnce(std::io::Error) -> LoadError {
+    let directory = directory.to_owned();
+    move |source| LoadError::Spill { folder: directory, source }
 }
 
 #[cfg(test)]

@@ -1,4 +1,4 @@
-//! Loads files of rows: sheets, sequences, Parquet, Arrow and JSON lines. Their rows are written as those of any other
+//! Loads files of rows: tabular files, sequences, Parquet, Arrow and JSON lines. Their rows are written as those of any other
 //! table of rows.
 
 use std::time::Instant;
@@ -6,14 +6,14 @@ use std::time::Instant;
 use arrow_array::RecordBatch;
 use arrow_schema::SchemaRef;
 use genomdb_formats::{
-    BatchReader, Format, FormatError, OnBadRecord, SequenceReader, SetAside, Sheet, SheetReader, Slip,
-    is_named_as_features,
+    BatchReader, Format, FormatError, FormatWarning, OnBadRecord, RejectedRecord, SequenceReader,
+    TabularLayout, TabularReader, is_named_as_features,
 };
 use genomdb_layout::catalog::{Catalog, TableEntry, TableKind, column_default};
 use genomdb_storage::Storage;
 
 use crate::{
-    CancelToken, IngestMode, IngestReport, IngestRequest, LoadError, LoadReport, RowsFile, SetAsideRows,
+    CancelToken, IngestMode, IngestReport, IngestRequest, LoadError, LoadReport, RejectedRecords, RowsFile,
     catalog::read_catalog,
     ingest::{self, Unpublished},
     load::{
@@ -47,7 +47,7 @@ fn is_of_rows(table: &TableEntry) -> bool {
 
 /// A file of rows that is being read.
 pub(crate) enum Rows {
-    Sheet(Box<SheetReader>),
+    Tabular(Box<TabularReader>),
     Sequences(Box<SequenceReader>),
     Batches(Box<BatchReader>),
 }
@@ -61,9 +61,9 @@ impl Rows {
         table: Option<SchemaRef>,
     ) -> Result<Self, LoadError> {
         if matches!(format, Format::Parquet | Format::Arrow) {
-            let folder = &settings.config.spill_folder;
-            let file = input.file(folder);
-            let file = file.map_err(|source| LoadError::Spill { folder: folder.clone(), source })?;
+            let directory = &settings.config.spill_folder;
+            let file = input.file(directory);
+            let file = file.map_err(|source| LoadError::Spill { folder: directory.clone(), source })?;
             return Ok(Self::Batches(Box::new(BatchReader::open(file, &input.path(), format, table)?)));
         }
         if format == Format::Json {
@@ -75,13 +75,14 @@ impl Rows {
             return Ok(Self::Sequences(Box::new(reader)));
         }
         let options = (&settings.options, settings.read.clone());
-        let sheet = Sheet::with_options(input.source(false), options, settings.tolerance, table.as_ref())?;
-        Ok(Self::Sheet(Box::new(SheetReader::open(input.source(true), &settings.options, sheet)?)))
+        let layout =
+            TabularLayout::with_options(input.source(false), options, settings.tolerance, table.as_ref())?;
+        Ok(Self::Tabular(Box::new(TabularReader::open(input.source(true), &settings.options, layout)?)))
     }
 
     pub(crate) fn schema(&self) -> &SchemaRef {
         match self {
-            Self::Sheet(reader) => reader.sheet().schema(),
+            Self::Tabular(reader) => reader.layout().schema(),
             Self::Sequences(reader) => reader.schema(),
             Self::Batches(reader) => reader.schema(),
         }
@@ -90,7 +91,7 @@ impl Rows {
     /// Returns the columns of the table, with wider types where its own cannot hold the values of this file.
     pub(crate) fn widened_schema(&self) -> &SchemaRef {
         match self {
-            Self::Sheet(reader) => reader.sheet().widened_schema(),
+            Self::Tabular(reader) => reader.layout().widened_schema(),
             Self::Sequences(reader) => reader.schema(),
             Self::Batches(reader) => reader.widened_schema(),
         }
@@ -99,7 +100,7 @@ impl Rows {
     /// Refuses a file that lacks a column with a default: only a query computes one.
     fn check_defaults(&self, file: &str) -> Result<(), LoadError> {
         let is_lacking = |index: usize| match self {
-            Self::Sheet(reader) => !reader.sheet().has_column(index),
+            Self::Tabular(reader) => !reader.layout().has_column(index),
             Self::Sequences(_) => false,
             Self::Batches(reader) => !reader.has_column(index),
         };
@@ -115,27 +116,27 @@ impl Rows {
     }
 
     /// Returns the breaches of the format; those of sequences are known when all have been read.
-    pub(crate) fn slips(&self) -> &[Slip] {
+    pub(crate) fn warnings(&self) -> &[FormatWarning] {
         match self {
-            Self::Sheet(reader) => reader.sheet().slips(),
-            Self::Sequences(reader) => reader.slips(),
+            Self::Tabular(reader) => reader.layout().warnings(),
+            Self::Sequences(reader) => reader.warnings(),
             Self::Batches(_) => &[],
         }
     }
 
     pub(crate) fn next_batch(&mut self) -> Result<Option<RecordBatch>, FormatError> {
         match self {
-            Self::Sheet(reader) => reader.next_batch(),
+            Self::Tabular(reader) => reader.next_batch(),
             Self::Sequences(reader) => reader.next_batch(),
             Self::Batches(reader) => reader.next_batch(),
         }
     }
 
-    /// Takes the rows that were set aside since the last call; columns have none.
-    fn take_set_aside(&mut self) -> Vec<SetAside> {
+    /// Takes the rows that were rejected since the last call; columns have none.
+    fn take_rejected(&mut self) -> Vec<RejectedRecord> {
         match self {
-            Self::Sheet(reader) => reader.take_set_aside(),
-            Self::Sequences(reader) => reader.take_set_aside(),
+            Self::Tabular(reader) => reader.take_rejected(),
+            Self::Sequences(reader) => reader.take_rejected(),
             Self::Batches(_) => Vec::new(),
         }
     }
@@ -143,7 +144,7 @@ impl Rows {
     /// Returns how many bytes of the file have been read, and its size; neither is known of columns.
     fn bytes(&self) -> (u64, Option<u64>) {
         match self {
-            Self::Sheet(reader) => (reader.bytes_read(), reader.bytes_total()),
+            Self::Tabular(reader) => (reader.bytes_read(), reader.bytes_total()),
             Self::Sequences(reader) => (reader.bytes_read(), reader.bytes_total()),
             Self::Batches(_) => (0, None),
         }
@@ -192,10 +193,10 @@ pub(crate) fn load(
         config: settings.config.clone(),
     };
     let (mut records, mut bytes_read) = (0, 0);
-    let mut set_aside = Log::new(&request.config.spill_folder);
+    let mut rejected = Log::new(&request.config.spill_folder);
     let mut next = || {
         let batch = rows.next_batch().map_err(LoadError::Rows)?;
-        set_aside.push(&rows.take_set_aside())?;
+        rejected.push(&rows.take_rejected())?;
         records += batch.as_ref().map_or(0, |batch| batch.num_rows() as u64);
         let bytes_total;
         (bytes_read, bytes_total) = rows.bytes();
@@ -207,10 +208,10 @@ pub(crate) fn load(
     let load =
         Incomplete { storage, config: &request.config, origin, is_named: request.name.is_some(), cancel };
     let published =
-        cancel.check().and_then(|()| publish(&written, (&request, &settings), load, &mut set_aside));
-    let (report, set_aside) = published.inspect_err(|error| written.undo(error))?;
+        cancel.check().and_then(|()| publish(&written, (&request, &settings), load, &mut rejected));
+    let (report, rejected) = published.inspect_err(|error| written.undo(error))?;
     let name = report.source.unwrap_or_else(|| input.name());
-    let slips = rows.slips().iter().cloned().chain(settings.warning_of_name(&input, &name)).collect();
+    let warnings = rows.warnings().iter().cloned().chain(settings.warning_of_name(&input, &name)).collect();
     Ok(LoadReport {
         table: report.table,
         table_name: request.table.clone(),
@@ -221,23 +222,23 @@ pub(crate) fn load(
         blocks: report.blocks,
         stored_bytes: report.bytes,
         bytes_read,
-        slips,
-        set_aside,
+        slips: warnings,
+        set_aside: rejected,
         sorted_here: false,
         duration: started.elapsed(),
     })
 }
 
-/// Makes the rows visible, with those that were set aside.
+/// Makes the rows visible, with those that were rejected.
 fn publish(
     written: &Unpublished<'_>,
     (request, settings): (&IngestRequest, &LoadSettings),
     load: Incomplete<'_>,
-    set_aside: &mut Log,
-) -> Result<(IngestReport, Option<SetAsideRows>), LoadError> {
+    rejected: &mut Log,
+) -> Result<(IngestReport, Option<RejectedRecords>), LoadError> {
     settings.find_replaced(load.storage)?;
     let replaced = settings.replaced.as_deref();
-    if set_aside.records() == 0 {
+    if rejected.records() == 0 {
         return Ok((written.publish(request.name.as_deref(), None, replaced)?, None));
     }
     let file = request.file.as_ref().map_or("", |file| file.name.as_str());
@@ -249,18 +250,18 @@ fn publish(
         Ok(request.name.clone().unwrap_or_else(own))
     };
     let publish = |name: &str, rows: &Unpublished<'_>| written.publish(Some(name), Some(rows), replaced);
-    let (report, rows) = load.publish(set_aside, name_in, publish)?;
+    let (report, rows) = load.publish(rejected, name_in, publish)?;
     Ok((report, Some(rows)))
 }
 
-/// Returns the name of the table for a file, in letters that need no quotes: `sample_sheet` for `Sample sheet.csv`.
+/// Returns the name of the table for a file, in characters that need no quotes: `sample_sheet` for `Sample sheet.csv`.
 fn table_of(file: &str) -> String {
-    const ENDINGS: [&str; 22] = [
+    const EXTENSIONS: [&str; 22] = [
         ".gz", ".bgz", ".zst", ".csv", ".tsv", ".txt", ".tab", ".bed", ".xlsx", ".parquet", ".arrow",
         ".feather", ".jsonl", ".ndjson", ".json", ".fa", ".fasta", ".fna", ".faa", ".ffn", ".fq", ".fastq",
     ];
     let mut name = file.to_lowercase();
-    while let Some(rest) = ENDINGS.iter().find_map(|ending| name.strip_suffix(ending)) {
+    while let Some(rest) = EXTENSIONS.iter().find_map(|ending| name.strip_suffix(ending)) {
         name = rest.to_owned();
     }
     let name: String =

@@ -20,7 +20,7 @@ pub(crate) struct Target {
     /// The name of the file in messages.
     pub(crate) file: String,
     pub(crate) format: Format,
-    /// The number of samples whose calls stand in the file.
+    /// The number of samples whose calls appear in the file.
     pub(crate) samples: usize,
     pub(crate) storage: Storage,
     pub(crate) table: TableId,
@@ -28,7 +28,7 @@ pub(crate) struct Target {
     pub(crate) entry: SourceEntry,
     pub(crate) layout: Layout,
     pub(crate) quota: Option<StorageQuota>,
-    /// Whether the blocks go straight into an archive if the rule of the table asks for that.
+    /// Whether the blocks go straight into an archive if the rule of the table requires that.
     pub(crate) follows_rule: bool,
     /// Set when the last record is read.
     pub(crate) line_ends: OnceLock<LineEnds>,

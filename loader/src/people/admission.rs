@@ -7,7 +7,7 @@ use std::{
     sync::Arc,
 };
 
-use genomdb_formats::{Place, Slip};
+use genomdb_formats::{FormatWarning, RecordLocation};
 use genomdb_layout::{
     catalog::{
         Catalog, SourceSummary, TableEntry, TableKind,
@@ -45,7 +45,7 @@ pub(crate) struct NewFile<'a> {
 /// The outcome of [`admit_file`].
 #[derive(Debug, Default)]
 pub(crate) struct Admitted {
-    pub(crate) warnings: Vec<Slip>,
+    pub(crate) warnings: Vec<FormatWarning>,
     /// Whether a sample has kept a name that the replaced source gave it.
     has_pseudonyms: bool,
 }
@@ -58,7 +58,7 @@ impl Admitted {
     }
 
     /// Gives the read groups of a visible source its pseudonym; returns all warnings.
-    pub(crate) fn finish(mut self, target: &Target, config: &Config) -> Vec<Slip> {
+    pub(crate) fn finish(mut self, target: &Target, config: &Config) -> Vec<FormatWarning> {
         if self.has_pseudonyms {
             let is_new = |source: &SourceSummary| source.id == target.source;
             let renamed = rename_read_groups(
@@ -75,8 +75,8 @@ impl Admitted {
     }
 }
 
-fn warning(kind: &'static str, reason: String) -> Slip {
-    Slip { kind, first: Place::Header(None), reason, count: 1 }
+fn warning(kind: &'static str, reason: String) -> FormatWarning {
+    FormatWarning { kind, first: RecordLocation::Header(None), reason, count: 1 }
 }
 
 /// Returns the warning for stored samples that have or had a name of an erased person, unless there are none.
@@ -112,7 +112,7 @@ pub(crate) fn admit_file(
         Some(erasures) => erasures,
         None => erasures.insert(Erasures::read(storage, catalog)?),
     };
-    let header = StoredHeader::of_text(new.header.to_vec(), table.kind, source);
+    let header = StoredHeader::from_text(new.header.to_vec(), table.kind, source);
     let has_others = table.sources.len() > 1 || new.predecessor.is_some();
     if !new.is_forced && erasures.has_file((table, has_others), source, header.samples()) {
         return Err(LoadError::erased_file(new.file, &table.name));

@@ -1,6 +1,6 @@
 //! Whom the names of `ERASE SAMPLE` mean.
 //!
-//! A name means everybody who has it or had it. But an erasure cannot be undone, so of people who are told apart, as after
+//! A name means everybody who has it or had it. But an erasure cannot be undone, so of people who are distinct, as after
 //! a swap, only the one with the best claim is erased, and the report names the others. If no claim is best, it is refused.
 
 use std::{

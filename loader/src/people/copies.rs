@@ -72,7 +72,7 @@ impl<'a> Origins<'a> {
         }
     }
 
-    fn of(&self, name: &str) -> &[Origin<'a>] {
+    fn get(&self, name: &str) -> &[Origin<'a>] {
         self.by_name.get(name).map_or(&[], Vec::as_slice)
     }
 
@@ -82,7 +82,7 @@ impl<'a> Origins<'a> {
         let has_name = |own: &SourceSummary| {
             new.name.strip_prefix(&own.name).is_some_and(|rest| rest.is_empty() || rest.starts_with('#'))
         };
-        let origins = self.of(name);
+        let origins = self.get(name);
         origins.iter().find(|own| own.source.is_some_and(has_name)).or(origins.first()).map(|own| own.id)
     }
 
@@ -91,7 +91,7 @@ impl<'a> Origins<'a> {
     fn ids_in_rows(&self, name: &str) -> impl Iterator<Item = SampleId> {
         let is_same =
             |one: &Origin<'_>, other: &Origin<'_>| one.parent == other.parent && one.source.is_some();
-        self.of(name).chunk_by(is_same).filter_map(|origins| Some(origins.first()?.id))
+        self.get(name).chunk_by(is_same).filter_map(|origins| Some(origins.first()?.id))
     }
 }
 
@@ -115,7 +115,7 @@ pub fn note_copy(storage: &Storage, copied: &Copied<'_>) -> Result<Option<String
         origins.add(index, samples, &erasures.after(parent.version.unwrap_or(u64::MAX)));
     }
     let mut listed = Vec::new();
-    for source in sources.filter(|source| source.samples.iter().any(|name| !origins.of(name).is_empty())) {
+    for source in sources.filter(|source| source.samples.iter().any(|name| !origins.get(name).is_empty())) {
         let id =
             |name: &String| origins.id_in(source, name).unwrap_or_else(|| SampleId::in_file(source, name));
         listed.push((source.id, Listed::new(Vec::from_iter(source.samples.iter().map(id)))));
@@ -135,7 +135,7 @@ pub fn note_copy(storage: &Storage, copied: &Copied<'_>) -> Result<Option<String
         })?;
     }
     let is_namesake = |name: &&str| {
-        origins.namesakes.contains(name) || origins.of(name).is_empty() && erasures.knows_name(name)
+        origins.namesakes.contains(name) || origins.get(name).is_empty() && erasures.knows_name(name)
     };
     Ok(namesake_warning(names.into_iter().filter(is_namesake)))
 }

@@ -13,7 +13,7 @@ use std::{
 };
 
 use genomdb_formats::{
-    AlignmentFile, AlignmentForm, AlignmentWriter, Beside, CramOptions, Format, UsedNames,
+    AlignmentFile, AlignmentForm, AlignmentWriter, CramOptions, Format, SidecarFile, UsedNames,
     with_sample_of_calls, with_sample_of_reads,
 };
 use genomdb_genome::{alignment::tag::TagKey, pseudonyms::Pseudonyms};
@@ -78,13 +78,13 @@ pub enum ExportError {
     Write(#[from] io::Error),
 }
 
-/// The records that were written, and their index if one was wished and their format has one.
+/// The records that were written, and their index if one was requested and their format has one.
 #[derive(Debug)]
 pub struct Written {
     /// The number of records.
     pub records: u64,
     /// The index.
-    pub index: Option<Beside>,
+    pub index: Option<SidecarFile>,
 }
 
 /// Returns the header of a source with the names that its samples were given, wherever it has those of the file.

@@ -6,7 +6,7 @@ use genomdb_layout::catalog::{TableKind, ViewEntry};
 use genomdb_loader::{CancelToken, change_catalog, load};
 use genomdb_storage::{Storage, testing::SimulatedDisk};
 
-use crate::fixture::{HEADER, Lie, check_dump, dump, keys, load_text, open, request, sam, shown};
+use crate::fixture::{HEADER, Order, check_dump, dump, keys, load_text, open, request, sam, shown};
 
 /// Checks that a load fails with this message and leaves nothing.
 fn check(storage: &Storage, text: &str, expected: &str) {
@@ -19,7 +19,7 @@ fn check(storage: &Storage, text: &str, expected: &str) {
 #[test]
 fn contigs_that_contradict_the_table() {
     let storage = open(&SimulatedDisk::new());
-    load_text(&storage, &sam(50, Lie::Sorted, 1), "a.sam").unwrap();
+    load_text(&storage, &sam(50, Order::Sorted, 1), "a.sam").unwrap();
     check(
         &storage,
         &HEADER.replace("10000", "9999"),
@@ -52,7 +52,7 @@ fn contigs_that_contradict_the_table() {
 #[test]
 fn the_same_content_twice() {
     let storage = open(&SimulatedDisk::new());
-    let text = sam(100, Lie::Shuffled, 1);
+    let text = sam(100, Order::Shuffled, 1);
     load_text(&storage, &text, "a.sam").unwrap();
     check(
         &storage,
@@ -65,7 +65,7 @@ fn the_same_content_twice() {
     load(&storage, again, &|_| {}, &CancelToken::new()).unwrap();
     check_dump(&storage, "b.sam", &text);
 
-    let mut named = request(&sam(10, Lie::Sorted, 2), "c.sam");
+    let mut named = request(&sam(10, Order::Sorted, 2), "c.sam");
     named.name = Some("a.sam".to_owned());
     let error = load(&storage, named, &|_| {}, &CancelToken::new()).unwrap_err();
     assert_eq!(error.to_string(), "table `main.reads` has a source `a.sam` already; give another name");
@@ -100,15 +100,15 @@ fn tables_that_are_not_of_alignments() {
 #[test]
 fn loads_at_the_same_time() {
     let storage = open(&SimulatedDisk::new());
-    let texts: Vec<_> =
-        (0..4).map(|seed| sam(300, [Lie::Sorted, Lie::Shuffled][seed % 2], seed as u64)).collect();
+    let strings: Vec<_> =
+        (0..4).map(|seed| sam(300, [Order::Sorted, Order::Shuffled][seed % 2], seed as u64)).collect();
     thread::scope(|scope| {
-        for (number, text) in texts.iter().enumerate() {
+        for (number, text) in strings.iter().enumerate() {
             let storage = &storage;
             scope.spawn(move || load_text(storage, text, &format!("s{number}")).unwrap());
         }
     });
-    for (number, text) in texts.iter().enumerate() {
+    for (number, text) in strings.iter().enumerate() {
         check_dump(&storage, &format!("s{number}"), text);
     }
     assert!(keys(&storage).iter().all(|key| key[0] != 3), "a journal is left");
@@ -117,7 +117,7 @@ fn loads_at_the_same_time() {
 #[test]
 fn the_same_content_at_the_same_time_is_loaded_once() {
     let storage = open(&SimulatedDisk::new());
-    let text = sam(300, Lie::Sorted, 5);
+    let text = sam(300, Order::Sorted, 5);
     let loaded = thread::scope(|scope| {
         let loads: Vec<_> = (0..3).map(|_| scope.spawn(|| load_text(&storage, &text, "s").is_ok())).collect();
         loads.into_iter().filter(|_| true).map(|load| load.join().unwrap()).filter(|&loaded| loaded).count()
@@ -141,7 +141,7 @@ fn a_table_made_anew_during_the_load() {
         }
     };
     let error =
-        load(&storage, request(&sam(9, Lie::Sorted, 1), "b"), &remake, &CancelToken::new()).unwrap_err();
+        load(&storage, request(&sam(9, Order::Sorted, 1), "b"), &remake, &CancelToken::new()).unwrap_err();
     assert_eq!(
         error.to_string(),
         "table `main.reads` was changed by another client during the load; load again"

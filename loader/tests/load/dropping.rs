@@ -3,12 +3,12 @@
 use genomdb_loader::{collect_leftovers, drop_source, drop_table};
 use genomdb_storage::{WriteBatch, testing::SimulatedDisk};
 
-use crate::fixture::{Lie, check_dump, keys, load_text, open, sam, shown};
+use crate::fixture::{Order, check_dump, keys, load_text, open, sam, shown};
 
 #[test]
 fn a_source_goes_and_leaves_the_others() {
     let storage = open(&SimulatedDisk::new());
-    let (a, b) = (sam(300, Lie::Sorted, 1), sam(300, Lie::Shuffled, 2));
+    let (a, b) = (sam(300, Order::Sorted, 1), sam(300, Order::Shuffled, 2));
     load_text(&storage, &a, "a").unwrap();
     let alone = keys(&storage);
     load_text(&storage, &b, "b").unwrap();
@@ -32,9 +32,9 @@ fn a_source_goes_and_leaves_the_others() {
 #[test]
 fn garbage_that_nobody_collects_stays_in_the_history() {
     let storage = open(&SimulatedDisk::new());
-    load_text(&storage, &sam(300, Lie::Sorted, 1), "a").unwrap();
+    load_text(&storage, &sam(300, Order::Sorted, 1), "a").unwrap();
     let alone = keys(&storage);
-    load_text(&storage, &sam(300, Lie::Sorted, 2), "b").unwrap();
+    load_text(&storage, &sam(300, Order::Sorted, 2), "b").unwrap();
     drop(drop_source(&storage, "main", "reads", "b").unwrap());
     assert_eq!(collect_leftovers(&storage).unwrap(), 0);
     assert_eq!(genomdb_loader::expire_history(&storage).unwrap().erased, 0);
@@ -45,11 +45,11 @@ fn garbage_that_nobody_collects_stays_in_the_history() {
 #[test]
 fn a_table_goes_with_all_its_sources() {
     let storage = open(&SimulatedDisk::new());
-    load_text(&storage, &sam(100, Lie::Sorted, 1), "a").unwrap();
-    load_text(&storage, &sam(100, Lie::Shuffled, 2), "b").unwrap();
+    load_text(&storage, &sam(100, Order::Sorted, 1), "a").unwrap();
+    load_text(&storage, &sam(100, Order::Shuffled, 2), "b").unwrap();
     drop_table(&storage, "main", "reads").unwrap().collect().unwrap();
     assert_eq!((keys(&storage).len(), shown(&storage).as_str()), (0, ""));
-    let text = sam(50, Lie::Sorted, 3);
+    let text = sam(50, Order::Sorted, 3);
     load_text(&storage, &text, "a").unwrap();
     check_dump(&storage, "a", &text);
 }
@@ -58,7 +58,7 @@ fn a_table_goes_with_all_its_sources() {
 #[test]
 fn a_source_goes_whose_index_is_damaged() {
     let disk = SimulatedDisk::new();
-    let (kept, damaged) = (sam(300, Lie::Sorted, 1), sam(300, Lie::Shuffled, 2));
+    let (kept, damaged) = (sam(300, Order::Sorted, 1), sam(300, Order::Shuffled, 2));
     let (alone, both) = {
         let storage = open(&disk);
         load_text(&storage, &kept, "kept").unwrap();
@@ -90,7 +90,7 @@ fn what_is_not_there_cannot_be_dropped() {
     let storage = open(&SimulatedDisk::new());
     let error = drop_table(&storage, "main", "reads").unwrap_err();
     assert_eq!(error.to_string(), "there is no table `main.reads`");
-    load_text(&storage, &sam(10, Lie::Sorted, 1), "a").unwrap();
+    load_text(&storage, &sam(10, Order::Sorted, 1), "a").unwrap();
     let error = drop_source(&storage, "main", "reads", "b").unwrap_err();
     assert_eq!(error.to_string(), "table `main.reads` has no source `b`; it has `a`");
 }
@@ -101,7 +101,7 @@ fn a_table_of_many_sources_goes_in_few_writes() {
     const SOURCES: u64 = 300;
     let storage = open(&SimulatedDisk::new());
     for number in 0..SOURCES {
-        load_text(&storage, &sam(1, Lie::Sorted, number), &number.to_string()).unwrap();
+        load_text(&storage, &sam(1, Order::Sorted, number), &number.to_string()).unwrap();
     }
     let before = storage.stats_blocking().unwrap().applied_index;
     drop_table(&storage, "main", "reads").unwrap().collect().unwrap();

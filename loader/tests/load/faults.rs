@@ -10,29 +10,29 @@ use genomdb_formats::Source;
 use genomdb_loader::{CancelToken, LoadError, collect_leftovers, drop_source, load};
 use genomdb_storage::testing::{Fault, SimulatedDisk};
 
-use crate::fixture::{Lie, check_dump, keys, load_text, open, request, sam, shown};
+use crate::fixture::{Order, check_dump, keys, load_text, open, request, sam, shown};
 
 /// Loads of every kind whose third last line is damaged.
 #[test]
 fn a_damaged_record_late_in_the_file() {
     let storage = open(&SimulatedDisk::new());
-    for lie in [Lie::Sorted, Lie::Shuffled, Lie::LastFirst] {
-        let text = sam(400, lie, 3);
+    for order in [Order::Sorted, Order::Shuffled, Order::LastFirst] {
+        let text = sam(400, order, 3);
         let damaged = text.replace("\nr397\t", "\nr397\tx");
         let error = load_text(&storage, &damaged, "a.sam").unwrap_err();
         let message = error.to_string();
         assert!(message.starts_with("a.sam: record 398 (read `r397`): FLAG"), "{message}");
         assert_eq!((keys(&storage).len(), shown(&storage).as_str()), (0, ""));
     }
-    load_text(&storage, &sam(400, Lie::Sorted, 3), "a.sam").unwrap();
+    load_text(&storage, &sam(400, Order::Sorted, 3), "a.sam").unwrap();
 }
 
 #[test]
 fn a_file_that_changes_between_two_readings() {
     let storage = open(&SimulatedDisk::new());
-    let folder = tempfile::tempdir().unwrap();
-    let path = folder.path().join("a.sam");
-    let text = sam(400, Lie::Shuffled, 3);
+    let directory = tempfile::tempdir().unwrap();
+    let path = directory.path().join("a.sam");
+    let text = sam(400, Order::Shuffled, 3);
     fs::write(&path, &text).unwrap();
     // The first batch shows that the file is not sorted, so that it is read again.
     let replace = |_| fs::write(&path, text.replace("chr2", "chr7")).unwrap();
@@ -46,10 +46,10 @@ fn a_file_that_changes_between_two_readings() {
 #[test]
 fn a_load_that_is_cancelled() {
     let storage = open(&SimulatedDisk::new());
-    let earlier = sam(100, Lie::Sorted, 1);
+    let earlier = sam(100, Order::Sorted, 1);
     load_text(&storage, &earlier, "earlier").unwrap();
     let before = keys(&storage);
-    for lie in [Lie::Sorted, Lie::Shuffled] {
+    for order in [Order::Sorted, Order::Shuffled] {
         // The load is cancelled at each change of phase, the first of which comes after the first batch.
         for stop_at in 0..4 {
             let (cancel, calls) = (CancelToken::new(), AtomicUsize::new(0));
@@ -58,14 +58,14 @@ fn a_load_that_is_cancelled() {
                     cancel.cancel();
                 }
             };
-            let text = sam(500, lie, 2);
+            let text = sam(500, order, 2);
             let result = load(&storage, request(&text, "late"), &on_progress, &cancel);
             if calls.load(Ordering::Relaxed) <= stop_at {
                 drop_source(&storage, "main", "reads", "late").unwrap().collect().unwrap();
             } else {
-                assert!(matches!(result, Err(LoadError::Cancelled)), "{lie:?} {stop_at}: {result:?}");
+                assert!(matches!(result, Err(LoadError::Cancelled)), "{order:?} {stop_at}: {result:?}");
             }
-            assert_eq!(keys(&storage), before, "{lie:?} {stop_at}");
+            assert_eq!(keys(&storage), before, "{order:?} {stop_at}");
             assert_eq!(shown(&storage), "reads: earlier");
         }
     }
@@ -84,13 +84,13 @@ fn a_crash_at_any_moment_with_encryption() {
 }
 
 fn check_crashes(disk: SimulatedDisk) {
-    let earlier = sam(60, Lie::Sorted, 1);
+    let earlier = sam(60, Order::Sorted, 1);
     let before = {
         let storage = open(&disk);
         load_text(&storage, &earlier, "earlier").unwrap();
         keys(&storage)
     };
-    let text = sam(150, Lie::Shuffled, 2);
+    let text = sam(150, Order::Shuffled, 2);
     let (mut crash_at, mut survived) = (0, 0);
     loop {
         let disk = disk.after_kill();
@@ -124,7 +124,7 @@ fn check_crashes(disk: SimulatedDisk) {
 #[test]
 fn a_crash_while_a_source_is_dropped() {
     let disk = SimulatedDisk::new();
-    let (kept, dropped) = (sam(60, Lie::Sorted, 1), sam(200, Lie::Sorted, 2));
+    let (kept, dropped) = (sam(60, Order::Sorted, 1), sam(200, Order::Sorted, 2));
     let alone = {
         let storage = open(&disk);
         load_text(&storage, &kept, "kept").unwrap();
@@ -161,10 +161,10 @@ fn a_full_disk() {
     for honest in [true, false] {
         let disk = SimulatedDisk::new();
         let storage = open(&disk);
-        let earlier = sam(60, Lie::Sorted, 1);
+        let earlier = sam(60, Order::Sorted, 1);
         load_text(&storage, &earlier, "earlier").unwrap();
         let before = keys(&storage);
-        let text = sam(16_000, Lie::Sorted, 2);
+        let text = sam(16_000, Order::Sorted, 2);
         let capacity = disk.used_bytes() + (200 << 10);
         disk.set_capacity(capacity, honest);
         let error = load_text(&storage, &text, "late").unwrap_err();
@@ -172,7 +172,7 @@ fn a_full_disk() {
         assert_eq!(shown(&storage), "reads: earlier");
         check_dump(&storage, "earlier", &earlier);
 
-        // The disk has space again; a store that failed for good works once its folder is opened again.
+        // The disk has space again; a store that failed for good works once its directory is opened again.
         disk.set_capacity(1 << 40, true);
         drop(storage);
         let storage = open(&disk);

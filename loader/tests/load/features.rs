@@ -3,7 +3,7 @@
 use std::{collections::BTreeMap, fmt::Write as _, io::Cursor};
 
 use genomdb_formats::{Source, put_feature};
-use genomdb_genome::feature::{FeatureFormat, FeatureTexts};
+use genomdb_genome::feature::{FeatureColumns, FeatureFormat};
 use genomdb_layout::{
     block::{BlockReader, RowRanges},
     catalog::TableKind,
@@ -14,9 +14,9 @@ use genomdb_loader::{CancelToken, LoadError, LoadReport, LoadRequest, drop_sourc
 use genomdb_storage::{Storage, testing::SimulatedDisk};
 use rand::{Rng, SeedableRng, rngs::StdRng};
 
-use crate::fixture::{Lie, keys, load_text, open, sam, shown, tiny};
+use crate::fixture::{Order, keys, load_text, open, sam, shown, tiny};
 
-/// Loads a file into the table that its records usually lie in.
+/// Loads a file into the table that its records usually are in.
 fn load_features(storage: &Storage, text: &str, name: &str) -> Result<LoadReport, LoadError> {
     let reader = Box::new(Cursor::new(text.as_bytes().to_vec()));
     let source = Source::Reader { name: name.to_owned(), reader };
@@ -63,11 +63,11 @@ fn lines(storage: &Storage, source: &str) -> String {
         let mut reader = BlockReader::new(block);
         pieces.into_iter().zip(values).for_each(|(piece, value)| reader.insert(piece, value));
         let rows = RowRanges::all(reader.rows());
-        let texts = [0, 1, 2, 3, 4, 5, 6, 7].map(|place| reader.text(place, &rows).unwrap());
+        let strings = [0, 1, 2, 3, 4, 5, 6, 7].map(|index| reader.text(index, &rows).unwrap());
         let (starts, ends) = (reader.start(&rows).unwrap(), reader.end(&rows).unwrap());
         for (row, ordinal) in reader.ordinal(&rows).unwrap().values().iter().enumerate() {
-            let text = |place: usize| texts[place].iter().nth(row).flatten().unwrap_or_default().as_bytes();
-            let feature = FeatureTexts {
+            let text = |index: usize| strings[index].iter().nth(row).flatten().unwrap_or_default().as_bytes();
+            let feature = FeatureColumns {
                 name: text(0),
                 score: text(1),
                 strand: text(2),
@@ -118,9 +118,9 @@ fn contigs_may_be_new_and_in_another_order_but_not_spelled_differently() {
 }
 
 #[test]
-fn features_and_alignments_lie_in_tables_of_their_own() {
+fn features_and_alignments_are_stored_in_tables_of_their_own() {
     let storage = open(&SimulatedDisk::new());
-    load_text(&storage, &sam(10, Lie::Sorted, 1), "a.sam").unwrap();
+    load_text(&storage, &sam(10, Order::Sorted, 1), "a.sam").unwrap();
     let alone = keys(&storage);
     let reader = Box::new(Cursor::new(b"chr1\t1\t2\n".to_vec()));
     let source = Source::Reader { name: "a.bed".to_owned(), reader };

@@ -1,4 +1,4 @@
-//! SAM text by seed, a store in memory or in a folder, and functions that show its content.
+//! SAM text by seed, a store in memory or in a directory, and functions that show its content.
 
 use std::{fmt::Write, io::Cursor, sync::Arc};
 
@@ -16,7 +16,7 @@ pub(crate) const HEADER: &str = "@HD\tVN:1.6\tSO:coordinate\n@SQ\tSN:chr1\tLN:10
 
 /// The order of the records in a generated file.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub(crate) enum Lie {
+pub(crate) enum Order {
     Sorted,
     Shuffled,
     /// Sorted up to the last record, which belongs in front.
@@ -24,9 +24,9 @@ pub(crate) enum Lie {
 }
 
 /// Generates a SAM file of `count` records.
-pub(crate) fn sam(count: usize, lie: Lie, seed: u64) -> String {
+pub(crate) fn sam(count: usize, order: Order, seed: u64) -> String {
     let mut random = StdRng::seed_from_u64(seed);
-    let mut places: Vec<(usize, u32)> = (0..count)
+    let mut positions: Vec<(usize, u32)> = (0..count)
         .map(|_| match random.random_range(0..10) {
             0 => (3, 0),
             1 => (2, random.random_range(1..=90)),
@@ -34,16 +34,16 @@ pub(crate) fn sam(count: usize, lie: Lie, seed: u64) -> String {
             _ => (0, random.random_range(1..=9900)),
         })
         .collect();
-    match lie {
-        Lie::Sorted => places.sort_unstable(),
-        Lie::Shuffled => {}
-        Lie::LastFirst => {
-            places.sort_unstable();
-            places.push((0, 1));
+    match order {
+        Order::Sorted => positions.sort_unstable(),
+        Order::Shuffled => {}
+        Order::LastFirst => {
+            positions.sort_unstable();
+            positions.push((0, 1));
         }
     }
     let mut text = HEADER.to_owned();
-    for (number, (contig, position)) in places.into_iter().enumerate() {
+    for (number, (contig, position)) in positions.into_iter().enumerate() {
         let contig = ["chr1", "chr2", "chr3", "*"][contig];
         let cigar =
             if contig == "*" { "*" } else { ["8M", "3M2D5M", "2S6M", "*"][random.random_range(0..4)] };

@@ -25,7 +25,7 @@ use genomdb_storage::{
     testing::{Fault, SimulatedDisk},
 };
 
-use crate::fixture::{Lie, keys, load_text, open, request as load_request, sam, shown, tiny};
+use crate::fixture::{Order, keys, load_text, open, request as load_request, sam, shown, tiny};
 
 /// Rows of a number and a text that compresses badly.
 fn rows(numbers: std::ops::Range<i64>) -> RecordBatch {
@@ -34,9 +34,9 @@ fn rows(numbers: std::ops::Range<i64>) -> RecordBatch {
             format!("{:032x}", (n as u128 + 1).wrapping_mul(0x9e37_79b9_7f4a_7c15_f39c_c060_5ced_c835))
         })
     };
-    let texts: ArrayRef = Arc::new(StringArray::from_iter(numbers.clone().map(text)));
+    let strings: ArrayRef = Arc::new(StringArray::from_iter(numbers.clone().map(text)));
     let numbers: ArrayRef = Arc::new(Int64Array::from_iter_values(numbers));
-    RecordBatch::try_from_iter_with_nullable([("n", numbers, false), ("text", texts, true)]).unwrap()
+    RecordBatch::try_from_iter_with_nullable([("n", numbers, false), ("text", strings, true)]).unwrap()
 }
 
 fn request(schema: SchemaRef, mode: IngestMode) -> IngestRequest {
@@ -83,7 +83,7 @@ fn read(storage: &Storage) -> Vec<RecordBatch> {
             let mut reader = BlockReader::new(entry);
             pieces.into_iter().zip(values).for_each(|(piece, value)| reader.insert(piece, value));
             let (fields, rows) = ((0..).zip(table.schema.fields()), RowRanges::all(reader.rows()));
-            let columns = fields.map(|(place, field)| reader.value(place, field, &rows).unwrap());
+            let columns = fields.map(|(position, field)| reader.value(position, field, &rows).unwrap());
             batches.push(RecordBatch::try_new(table.schema.clone(), columns.collect()).unwrap());
         }
     }
@@ -160,8 +160,8 @@ fn narrow_rows_fill_a_chunk_and_no_more() {
 fn dictionaries_that_cannot_be_joined_stay_apart() {
     let storage = open(&SimulatedDisk::new());
     let batch = |from: usize| {
-        let texts: Vec<String> = (from..from + 100).map(|n| format!("value {n}")).collect();
-        let keys: DictionaryArray<Int8Type> = texts.iter().map(String::as_str).collect();
+        let strings: Vec<String> = (from..from + 100).map(|n| format!("value {n}")).collect();
+        let keys: DictionaryArray<Int8Type> = strings.iter().map(String::as_str).collect();
         RecordBatch::try_from_iter([("key", Arc::new(keys) as ArrayRef)]).unwrap()
     };
     let batches = [batch(0), batch(100), batch(200)];
@@ -192,7 +192,7 @@ fn a_batch_of_other_columns_than_announced() {
 fn files_and_rows_do_not_meet() {
     let storage = open(&SimulatedDisk::new());
     ingest_all(&storage, &[rows(0..5)], IngestMode::Create).unwrap();
-    let text = sam(20, Lie::Sorted, 1);
+    let text = sam(20, Order::Sorted, 1);
     let mut into = load_request(&text, "a.sam");
     into.table = "samples".to_owned();
     let error = load(&storage, into, &|_| {}, &CancelToken::new()).unwrap_err();
@@ -210,13 +210,13 @@ fn an_ingest_that_is_cancelled() {
     let before = keys(&storage);
     for mode in [IngestMode::Append, IngestMode::Replace] {
         for stop_at in 0..4 {
-            let (cancel, asked) = (CancelToken::new(), Cell::new(0));
+            let (cancel, requests) = (CancelToken::new(), Cell::new(0));
             let mut next = || {
-                asked.set(asked.get() + 1);
-                if asked.get() > stop_at {
+                requests.set(requests.get() + 1);
+                if requests.get() > stop_at {
                     cancel.cancel();
                 }
-                Ok((asked.get() <= 3).then(|| rows(0..400)))
+                Ok((requests.get() <= 3).then(|| rows(0..400)))
             };
             let result = ingest(&storage, &request(rows(0..0).schema(), mode), &mut next, &cancel);
             assert!(matches!(result, Err(LoadError::Cancelled)), "{stop_at}: {result:?}");
@@ -356,7 +356,7 @@ fn a_full_disk_in_the_middle_of_an_ingest() {
     let disk = SimulatedDisk::new();
     let storage = open(&disk);
     ingest_all(&storage, &[rows(0..60)], IngestMode::Create).unwrap();
-    load_text(&storage, &sam(60, Lie::Sorted, 1), "earlier").unwrap();
+    load_text(&storage, &sam(60, Order::Sorted, 1), "earlier").unwrap();
     let before = keys(&storage);
     let capacity = disk.used_bytes() + (300 << 10);
     disk.set_capacity(capacity, true);

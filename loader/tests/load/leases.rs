@@ -16,7 +16,7 @@ use genomdb_layout::key::journals_prefix;
 use genomdb_loader::{CancelToken, LoadError, LoadRequest, collect_leftovers, load};
 use genomdb_storage::{Clock, ClusterNode, Config, NodeConfig, Storage, SystemClock, Timestamp};
 
-use crate::fixture::{Lie, check_dump, keys, load_text, sam, shown, tiny};
+use crate::fixture::{Order, check_dump, keys, load_text, sam, shown, tiny};
 
 /// The system's clock, whose time of day is put forward.
 #[derive(Debug, Default)]
@@ -48,18 +48,18 @@ impl Read for Waiting {
 struct Shared {
     node: ClusterNode,
     clock: Arc<Forward>,
-    _folder: tempfile::TempDir,
+    _directory: tempfile::TempDir,
 }
 
 impl Shared {
     fn start() -> Self {
-        let (folder, clock) = (tempfile::tempdir().unwrap(), Arc::new(Forward::default()));
+        let (directory, clock) = (tempfile::tempdir().unwrap(), Arc::new(Forward::default()));
         let config = NodeConfig {
             listen: "127.0.0.1:0".to_owned(),
             storage: Config { clock: Arc::clone(&clock) as Arc<dyn Clock>, ..Config::default() },
-            ..NodeConfig::new(folder.path())
+            ..NodeConfig::new(directory.path())
         };
-        Self { node: ClusterNode::start(config).unwrap(), clock, _folder: folder }
+        Self { node: ClusterNode::start(config).unwrap(), clock, _directory: directory }
     }
 
     /// Connects to the store as another process does.
@@ -96,12 +96,12 @@ fn has_journals(storage: &Storage) -> bool {
 #[test]
 fn what_another_process_loads_is_left_alone() {
     let shared = Shared::start();
-    let text = sam(3000, Lie::Sorted, 1);
+    let text = sam(3000, Order::Sorted, 1);
     let (rest, loading) = shared.begin_load(&text);
     let other = shared.storage();
     assert_eq!(collect_leftovers(&other).unwrap(), 0);
     // Another load looks for leftovers, too.
-    load_text(&other, &sam(50, Lie::Sorted, 2), "other").unwrap();
+    load_text(&other, &sam(50, Order::Sorted, 2), "other").unwrap();
     drop(rest);
     loading.join().unwrap().unwrap();
     assert_eq!(shown(&other), "reads: other slow");
@@ -113,7 +113,7 @@ fn what_another_process_loads_is_left_alone() {
 #[test]
 fn what_a_load_wrote_that_slept_for_too_long_is_collected_and_never_seen() {
     let shared = Shared::start();
-    let (rest, loading) = shared.begin_load(&sam(3000, Lie::Sorted, 1));
+    let (rest, loading) = shared.begin_load(&sam(3000, Order::Sorted, 1));
     let other = shared.storage();
     shared.clock.1.store(61_000, Ordering::Relaxed);
     assert_eq!(collect_leftovers(&other).unwrap(), 1);
@@ -124,7 +124,7 @@ fn what_a_load_wrote_that_slept_for_too_long_is_collected_and_never_seen() {
     collect_leftovers(&other).unwrap();
     assert!(!has_journals(&other));
     assert_eq!(shown(&other), "");
-    load_text(&other, &sam(50, Lie::Sorted, 2), "other").unwrap();
+    load_text(&other, &sam(50, Order::Sorted, 2), "other").unwrap();
     assert_eq!(shown(&other), "reads: other");
     shared.node.stop().unwrap();
 }
@@ -137,7 +137,7 @@ fn a_process_whose_clock_is_wrong_loads_all_the_same() {
     for (number, forward) in [0, HOUR - 50_000, HOUR + 50_000, 2 * HOUR].into_iter().enumerate() {
         let clock = Forward(SystemClock::default(), AtomicU64::new(forward));
         let name = format!("load {number}");
-        load_text(&shared.storage_with(Arc::new(clock)), &sam(50, Lie::Sorted, number as u64), &name)
+        load_text(&shared.storage_with(Arc::new(clock)), &sam(50, Order::Sorted, number as u64), &name)
             .unwrap();
     }
     shared.node.stop().unwrap();

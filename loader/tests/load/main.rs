@@ -9,6 +9,6 @@ mod features;
 mod fixture;
 mod ingesting;
 mod leases;
-mod lost_answers;
+mod lost_responses;
+mod rejected;
 mod round_trip;
-mod setting_aside;

@@ -9,13 +9,13 @@ use genomdb_layout::catalog::TableKind;
 use genomdb_loader::{CancelToken, Phase, load, read_catalog};
 use genomdb_storage::{Config, Storage, testing::SimulatedDisk};
 
-use crate::fixture::{HEADER, Lie, check_dump, keys, load_text, open, request, sam, shown};
+use crate::fixture::{HEADER, Order, check_dump, keys, load_text, open, request, sam, shown};
 
-fn check(count: usize, lie: Lie, sorted_here: bool) {
+fn check(count: usize, order: Order, sorted_here: bool) {
     let storage = open(&SimulatedDisk::new());
-    let text = sam(count, lie, 7);
+    let text = sam(count, order, 7);
     let report = load_text(&storage, &text, "a.sam").unwrap();
-    assert_eq!(report.sorted_here, sorted_here, "{count} {lie:?}");
+    assert_eq!(report.sorted_here, sorted_here, "{count} {order:?}");
     let records = text.lines().count() - HEADER.lines().count();
     assert_eq!(report.records, records as u64);
     check_dump(&storage, "a.sam", &text);
@@ -25,17 +25,17 @@ fn check(count: usize, lie: Lie, sorted_here: bool) {
 
 #[test]
 fn a_source_comes_back_as_it_was() {
-    check(0, Lie::Sorted, false);
-    check(1, Lie::Sorted, false);
-    check(1_500, Lie::Sorted, false);
-    check(1_500, Lie::Shuffled, true);
-    check(1_500, Lie::LastFirst, true);
+    check(0, Order::Sorted, false);
+    check(1, Order::Sorted, false);
+    check(1_500, Order::Sorted, false);
+    check(1_500, Order::Shuffled, true);
+    check(1_500, Order::LastFirst, true);
 }
 
 #[test]
 fn the_catalog_tells_what_was_loaded() {
     let storage = open(&SimulatedDisk::new());
-    let text = sam(300, Lie::Sorted, 1);
+    let text = sam(300, Order::Sorted, 1);
     let report = load_text(&storage, &text, "folder/a.sam").unwrap();
     let catalog = read_catalog(&storage).unwrap();
     let table = catalog.table("main", "reads").unwrap();
@@ -49,7 +49,7 @@ fn the_catalog_tells_what_was_loaded() {
     assert_eq!(source.samples, ["one", "two"]);
     assert!(source.bytes > 0 && source.bytes < report.stored_bytes);
 
-    let mut request = request(&sam(10, Lie::Sorted, 2), "b.sam");
+    let mut request = request(&sam(10, Order::Sorted, 2), "b.sam");
     request.sample = Some("three".to_owned());
     load(&storage, request, &|_| {}, &CancelToken::new()).unwrap();
     let catalog = read_catalog(&storage).unwrap();
@@ -79,13 +79,13 @@ fn a_transcriptome_fits_the_catalog() {
 
 #[test]
 fn progress_tells_each_phase() {
-    for (lie, expected) in [
-        (Lie::Sorted, &[Phase::Loading, Phase::Publishing][..]),
-        (Lie::Shuffled, &[Phase::Loading, Phase::Sorting, Phase::Merging, Phase::Publishing]),
+    for (order, expected) in [
+        (Order::Sorted, &[Phase::Loading, Phase::Publishing][..]),
+        (Order::Shuffled, &[Phase::Loading, Phase::Sorting, Phase::Merging, Phase::Publishing]),
     ] {
         let storage = open(&SimulatedDisk::new());
         let seen = Mutex::new(Vec::new());
-        let request = request(&sam(500, lie, 3), "a.sam");
+        let request = request(&sam(500, order, 3), "a.sam");
         load(&storage, request, &|progress| seen.lock().unwrap().push(progress), &CancelToken::new())
             .unwrap();
         let seen = seen.into_inner().unwrap();
@@ -99,15 +99,15 @@ fn progress_tells_each_phase() {
 }
 
 #[test]
-fn one_source_beside_another() {
+fn two_sources_in_one_table() {
     let storage = open(&SimulatedDisk::new());
-    let texts: Vec<_> =
-        (0..4).map(|seed| sam(200, [Lie::Sorted, Lie::Shuffled][seed % 2], seed as u64)).collect();
-    for text in &texts {
+    let strings: Vec<_> =
+        (0..4).map(|seed| sam(200, [Order::Sorted, Order::Shuffled][seed % 2], seed as u64)).collect();
+    for text in &strings {
         load_text(&storage, text, "a.sam").unwrap();
     }
     assert_eq!(shown(&storage), "reads: a.sam a.sam#2 a.sam#3 a.sam#4");
-    for (text, name) in texts.iter().zip(["a.sam", "a.sam#2", "a.sam#3", "a.sam#4"]) {
+    for (text, name) in strings.iter().zip(["a.sam", "a.sam#2", "a.sam#3", "a.sam#4"]) {
         check_dump(&storage, name, text);
     }
 }

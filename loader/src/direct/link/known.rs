@@ -5,11 +5,11 @@ use std::collections::{HashMap, HashSet};
 use genomdb_layout::catalog::{Link, SourceSummary, TableEntry};
 use genomdb_storage::Storage;
 
-use super::{Described, LinkRequest};
+use super::{FileDescription, LinkRequest};
 use crate::{LoadError, StoredHeader, read::stored::source_link, redacted};
 
 /// The relation of a file to the linked ones.
-pub(super) enum Met<'c> {
+pub(super) enum LinkStatus<'c> {
     First,
     Again,
     /// A changed or moved file, with the source that it replaces.
@@ -48,10 +48,10 @@ struct Known<'c> {
 pub(super) fn meet_all<'c>(
     storage: &Storage,
     table: Option<&'c TableEntry>,
-    files: &[Described],
+    files: &[FileDescription],
     request: &LinkRequest,
-) -> Result<Vec<Met<'c>>, LoadError> {
-    let mut known = Known::of(storage, table, files)?;
+) -> Result<Vec<LinkStatus<'c>>, LoadError> {
+    let mut known = Known::read(storage, table, files)?;
     let mut order = Vec::from_iter(files.iter().enumerate());
     // Of two files that resemble one source, the closer one succeeds it.
     order.sort_by_cached_key(|(index, file)| match known.predecessor(file, request) {
@@ -65,13 +65,17 @@ pub(super) fn meet_all<'c>(
     Ok(met.into_iter().map(|(_, met)| met).collect())
 }
 
-fn has_same_samples((old, header): &OldSource<'_>, file: &Described) -> bool {
-    StoredHeader::of_text(header.clone(), file.kind, old).has_samples(old, &file.summary.samples)
+fn has_same_samples((old, header): &OldSource<'_>, file: &FileDescription) -> bool {
+    StoredHeader::from_text(header.clone(), file.kind, old).has_samples(old, &file.summary.samples)
 }
 
 impl<'c> Known<'c> {
     /// Reads the links of those sources that some files may equal or replace.
-    fn of(storage: &Storage, table: Option<&'c TableEntry>, files: &[Described]) -> Result<Self, LoadError> {
+    fn read(
+        storage: &Storage,
+        table: Option<&'c TableEntry>,
+        files: &[FileDescription],
+    ) -> Result<Self, LoadError> {
         let numbers = files.iter().flat_map(|file| [file.summary.address_hash(), file.bytes]);
         let (numbers, mut known) = (HashSet::<_>::from_iter(numbers), Self::default());
         let names = HashSet::<_>::from_iter(files.iter().map(|file| &file.summary.name));
@@ -104,7 +108,11 @@ impl<'c> Known<'c> {
     }
 
     /// Returns the file that resembles another most, and what they have in common.
-    fn predecessor(&self, file: &Described, request: &LinkRequest) -> Option<(Mark, (usize, &File<'c>))> {
+    fn predecessor(
+        &self,
+        file: &FileDescription,
+        request: &LinkRequest,
+    ) -> Option<(Mark, (usize, &File<'c>))> {
         let marks = [
             Mark::Address(file.link.address.clone()),
             Mark::Content(file.bytes, file.link.fingerprint),
@@ -114,10 +122,10 @@ impl<'c> Known<'c> {
         marks.find_map(|mark| self.find(&mark).map(|found| (mark, found)))
     }
 
-    fn meet(&mut self, file: &Described, request: &LinkRequest) -> Result<Met<'c>, LoadError> {
+    fn meet(&mut self, file: &FileDescription, request: &LinkRequest) -> Result<LinkStatus<'c>, LoadError> {
         let replaced = match self.predecessor(file, request) {
             Some((_, (_, old))) if (&old.link, old.bytes) == (&file.link, file.bytes) => {
-                return Ok(Met::Again);
+                return Ok(LinkStatus::Again);
             }
             Some((mark, (index, old))) => self
                 .replaces(file, (&mark, old), request)
@@ -127,13 +135,13 @@ impl<'c> Known<'c> {
         };
         let old = replaced.and_then(|index| self.files.get_mut(index)?.take()?.source);
         self.insert(File { link: file.link.clone(), bytes: file.bytes, source: None });
-        Ok(old.map_or(Met::First, Met::Successor))
+        Ok(old.map_or(LinkStatus::First, LinkStatus::Successor))
     }
 
-    /// Returns whether a file takes the place of its predecessor or stands beside it, or why it may do neither.
+    /// Returns whether a file replaces its predecessor or stands beside it, or why it may do neither.
     fn replaces(
         &self,
-        file: &Described,
+        file: &FileDescription,
         (mark, old): (&Mark, &File<'_>),
         request: &LinkRequest,
     ) -> Result<bool, String> {

@@ -8,7 +8,7 @@ use genomdb_layout::{
 };
 use genomdb_storage::{Storage, StorageError, WriteBatch};
 
-use super::{folder_to_write, new_entry};
+use super::{directory_to_write, new_entry};
 use crate::{latest_catalog, lifecycle::packs::PackWriter};
 
 /// The packs of a source that is being loaded.
@@ -20,7 +20,7 @@ pub(crate) struct DirectUpload {
 }
 
 impl DirectUpload {
-    /// Begins the upload if the table's rule asks for it. The first part of the journal names the archive.
+    /// Begins the upload if the table's rule requires it. The first part of the journal names the archive.
     pub(crate) fn begin(
         storage: &Storage,
         table: TableId,
@@ -32,7 +32,7 @@ impl DirectUpload {
             return Ok(None);
         };
         let (entry, key) = (new_entry(&rule.target), archive_key(table, source));
-        let writer = PackWriter::new(folder_to_write(storage, &entry)?.list()?, true);
+        let writer = PackWriter::new(directory_to_write(storage, &entry)?.list()?, true);
         let mut batch = WriteBatch::new();
         batch.put(
             JournalEntry::key(table, source, 0).to_bytes(),

@@ -13,7 +13,7 @@ use genomdb_storage::{Condition, Outcome, Storage, StorageError, Transaction, Wr
 use crate::read::pages::values_with_prefix;
 
 /// An entry, with its key and its stored bytes.
-pub(super) struct Found {
+pub(super) struct StoredEntry {
     pub(super) key: Bytes,
     pub(super) stored: Bytes,
     pub(super) entry: ArchiveEntry,
@@ -45,9 +45,9 @@ pub(super) fn write_if_unchanged(
     Ok(storage.transact_blocking(Transaction { conditions: vec![condition], batch })? == Outcome::Committed)
 }
 
-pub(super) fn scan(storage: &Storage, prefix: Vec<u8>) -> Result<Vec<Found>, StorageError> {
+pub(super) fn scan(storage: &Storage, prefix: Vec<u8>) -> Result<Vec<StoredEntry>, StorageError> {
     let read = |(key, stored): (Bytes, Bytes)| {
-        Ok(Found { entry: ArchiveEntry::from_bytes(&stored).map_err(unreadable)?, key, stored })
+        Ok(StoredEntry { entry: ArchiveEntry::from_bytes(&stored).map_err(unreadable)?, key, stored })
     };
     values_with_prefix(storage, prefix).map(|found| read(found?)).collect()
 }

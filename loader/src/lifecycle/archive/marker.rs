@@ -13,7 +13,7 @@ use genomdb_layout::key::all_archives_prefix;
 use genomdb_storage::{KeyError, KeyId, Storage, StorageError};
 use parking_lot::Mutex;
 
-use super::{entries, folder_of, owner};
+use super::{directory_of, entries, owner};
 use crate::{
     Target,
     lifecycle::{
@@ -84,7 +84,7 @@ pub(crate) fn is_archive(target: &Target) -> Result<bool, StorageError> {
 }
 
 /// Returns the marker of a target that must be there: in an absent one, writes and deletes would seem to succeed.
-pub(super) fn reach(storage: &Storage, address: &str) -> Result<Bytes, StorageError> {
+pub(super) fn expect_marker(storage: &Storage, address: &str) -> Result<Bytes, StorageError> {
     let target = open(storage, address)?;
     let marker = read(&target)?.ok_or_else(|| not_mounted(&target))?;
     // A process without a key must not add plain packs to an encrypted archive.
@@ -125,7 +125,7 @@ pub fn create_archive(storage: &Storage, target: &str) -> Result<(), StorageErro
     if read(&target)?.is_none() {
         let mut entries = entries::scan(storage, all_archives_prefix())?.into_iter().map(|found| found.entry);
         if let Some(entry) = entries.find(|entry| entry.target == address && entry.state.needs_packs())
-            && !folder_of(storage, &entry)?.list()?.lists(&entry.packs)
+            && !directory_of(storage, &entry)?.list()?.lists(&entry.packs)
         {
             return Err(not_mounted(&target));
         }
@@ -139,7 +139,7 @@ pub fn create_archive(storage: &Storage, target: &str) -> Result<(), StorageErro
 
 /// Returns the marker of a target that this process and all nodes can read.
 pub(crate) fn check_readable(storage: &Storage, address: &str) -> Result<Bytes, StorageError> {
-    let (marker, nodes) = (reach(storage, address)?, storage.companion::<Nodes>());
+    let (marker, nodes) = (expect_marker(storage, address)?, storage.companion::<Nodes>());
     let is_accepted = nodes.accepted.lock().get(address).is_some_and(|since| since.elapsed() < CHECK_EVERY);
     if let Some(check) = nodes.check.get().filter(|_| !is_accepted) {
         check(storage, address)?;

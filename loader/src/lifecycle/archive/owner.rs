@@ -16,7 +16,7 @@ use genomdb_layout::{
 };
 use genomdb_storage::{KeyRange, ScanLimit, Storage, StorageError, WriteBatch};
 
-use super::{entries, folder_of, marker};
+use super::{directory_of, entries, marker};
 use crate::{
     LoadError, Warned,
     journal::lease::random,
@@ -49,7 +49,7 @@ pub fn note_directory(storage: &Storage, directory: &Path) -> Result<(), LoadErr
         // An earlier release noted no location. A directory that is younger than its last change was copied.
         let changed_ms = read_catalog(storage)?.lifecycle.changed_ms;
         let is_copy = changed_ms > 0
-            && location::of(storage).is_some_and(|here| here.created_ns / 1_000_000 > changed_ms);
+            && location::current(storage).is_some_and(|here| here.created_ns / 1_000_000 > changed_ms);
         inherit(storage, None, &Vec::from_iter(entries::targets(storage)?.into_iter().filter(|_| is_copy)))?;
     }
     Ok(())
@@ -74,7 +74,7 @@ fn update(storage: &Storage, change: impl Fn(&mut Writer)) -> Result<Writer, Sto
         let (key, stored) = (Bytes::from(writer_key()), stored(storage)?);
         let old = stored.as_deref().map(Writer::from_bytes).transpose().map_err(entries::unreadable)?;
         let mut new = old.clone().unwrap_or_default();
-        if let Some(here) = location::of(storage)
+        if let Some(here) = location::current(storage)
             && let Some(before) = new.location.replace(here.clone())
             && !before.is_same_directory(&here)
         {
@@ -180,12 +180,12 @@ pub(super) fn release(
 ) -> Result<(), StorageError> {
     batch.for_deleting();
     let is_inherited = current(storage)?.inherited.iter().any(|known| known == address);
-    if is_inherited || marker::reach(storage, address).and_then(|_| register(storage, address))? {
+    if is_inherited || marker::expect_marker(storage, address).and_then(|_| register(storage, address))? {
         entries.iter().for_each(|entry| _ = batch.put(leftover_key(entry), entry.to_bytes()));
         return Ok(());
     }
     for entry in entries {
-        folder_of(storage, entry)?.clear()?;
+        directory_of(storage, entry)?.clear()?;
         batch.delete(leftover_key(entry));
     }
     if marker::open(storage, address)?.keeps_versions() {

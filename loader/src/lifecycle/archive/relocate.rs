@@ -12,8 +12,9 @@ use genomdb_storage::{Storage, WriteBatch};
 use xxhash_rust::xxh3::xxh3_64_with_seed;
 
 use super::{
-    entries::{self, Found},
-    folder_of, folder_to_write, marker, owner,
+    directory_of, directory_to_write,
+    entries::{self, StoredEntry},
+    marker, owner,
 };
 use crate::{CancelToken, LoadError, change_catalog, journal::lease::random, read_catalog};
 
@@ -73,10 +74,12 @@ pub(super) fn relocate(
 
 /// Changes an entry to a target that has its packs already; returns false if it lacks one. The old location is left
 /// alone: it may be the same directory under another name, or be mirrored to the new one.
-fn adopt(storage: &Storage, found: &Found, target: &str) -> Result<bool, LoadError> {
+fn adopt(storage: &Storage, found: &StoredEntry, target: &str) -> Result<bool, LoadError> {
     let entry = ArchiveEntry { target: target.to_owned(), token: random(), ..found.entry.clone() };
-    let folder = folder_of(storage, &entry)?;
-    if !folder.list()?.lists(&entry.packs) || entry.packs.0.iter().any(|pack| folder.check(pack).is_err()) {
+    let directory = directory_of(storage, &entry)?;
+    if !directory.list()?.lists(&entry.packs)
+        || entry.packs.0.iter().any(|pack| directory.check(pack).is_err())
+    {
         return Ok(false);
     }
     owner::follow(storage, &found.entry.target, target)?;
@@ -90,11 +93,11 @@ fn adopt(storage: &Storage, found: &Found, target: &str) -> Result<bool, LoadErr
 }
 
 /// Copies the packs of an entry, and makes the old ones leftovers.
-fn copy(storage: &Storage, found: &Found, target: &str, cancel: &CancelToken) -> Result<(), LoadError> {
+fn copy(storage: &Storage, found: &StoredEntry, target: &str, cancel: &CancelToken) -> Result<(), LoadError> {
     // The same statement continues in the same directory.
     let directory = xxh3_64_with_seed(target.as_bytes(), found.entry.directory);
     let entry = ArchiveEntry { target: target.to_owned(), directory, token: random(), ..found.entry.clone() };
-    let (old, new) = (folder_of(storage, &found.entry)?, folder_to_write(storage, &entry)?.list()?);
+    let (old, new) = (directory_of(storage, &found.entry)?, directory_to_write(storage, &entry)?.list()?);
     for pack in entry.packs.0.iter().filter(|pack| !new.has(pack, true)) {
         cancel.check()?;
         let file =
@@ -108,7 +111,7 @@ fn copy(storage: &Storage, found: &Found, target: &str, cancel: &CancelToken) ->
     replace(storage, found, batch)
 }
 
-fn replace(storage: &Storage, found: &Found, batch: WriteBatch) -> Result<(), LoadError> {
+fn replace(storage: &Storage, found: &StoredEntry, batch: WriteBatch) -> Result<(), LoadError> {
     match entries::write_if_unchanged(storage, (found.key.clone(), Some(found.stored.clone())), batch)? {
         true => Ok(()),
         false => Err(LoadError::refused(

@@ -9,7 +9,7 @@ use genomdb_layout::{
 };
 use genomdb_storage::{Storage, StorageError, ValueStore};
 
-use super::{entries::unreadable, folder_of, marker};
+use super::{directory_of, entries::unreadable, marker};
 use crate::{attached::mounts, lifecycle::packs::PackReader};
 
 /// The most times that a source is looked for, while it moves between the store and an archive.
@@ -42,12 +42,12 @@ impl TieredStore {
             }
         }
         for (source, (keys, slots)) in missing {
-            slots.into_iter().zip(self.of_source(source, &keys)?).for_each(|(slot, value)| *slot = value);
+            slots.into_iter().zip(self.read_source(source, &keys)?).for_each(|(slot, value)| *slot = value);
         }
         Ok(values)
     }
 
-    fn of_source(
+    fn read_source(
         &self,
         (table, source): (TableId, SourceId),
         keys: &[Bytes],
@@ -62,9 +62,10 @@ impl TieredStore {
             let entry = stored.as_deref().map(ArchiveEntry::from_bytes).transpose().map_err(unreadable)?;
             found = match entry.filter(|entry| entry.state.needs_packs()) {
                 Some(entry) => {
-                    let (tiers, folder): (Arc<_>, _) = (self.0.companion(), folder_of(&self.0, &entry)?);
-                    let reader = PackReader { tiers, folder, manifest: entry.packs };
-                    reader.values(keys).map_err(|error| marker::explained(&reader.folder.target, error))
+                    let (tiers, directory): (Arc<_>, _) =
+                        (self.0.companion(), directory_of(&self.0, &entry)?);
+                    let reader = PackReader { tiers, directory, manifest: entry.packs };
+                    reader.values(keys).map_err(|error| marker::explained(&reader.directory.target, error))
                 }
                 None => self.0.values(keys),
             };

@@ -17,7 +17,7 @@ use xxhash_rust::xxh3::xxh3_128;
 
 use crate::{
     LoadError, Target,
-    lifecycle::packs::{PackFiles, PackFolder, Packer, hexadecimal, split},
+    lifecycle::packs::{PackDirectory, PackFiles, Packer, hexadecimal, split},
     read::stored::Stored,
 };
 
@@ -38,7 +38,7 @@ pub(super) fn pack_files(target: &Arc<Target>) -> Result<Arc<PackFiles>, Storage
     files.sort_by(|one, other| one.name.cmp(&other.name));
     files.extend(target.list(PACKS)?);
     files.retain(|file| is_pack(&file.name));
-    Ok(PackFiles::new(PackFolder { target: Arc::clone(target), path: PACKS.to_owned() }, files))
+    Ok(PackFiles::new(PackDirectory { target: Arc::clone(target), path: PACKS.to_owned() }, files))
 }
 
 pub(super) fn is_pack(name: &str) -> bool {
@@ -75,7 +75,7 @@ pub(super) fn saved(
 pub(crate) struct Packed<'a> {
     pub(crate) table: &'a TableEntry,
     pub(crate) source: &'a SourceSummary,
-    /// The entry that takes the place of the stored one.
+    /// The entry that replaces the stored one.
     pub(crate) entry: Option<&'a Bytes>,
 }
 

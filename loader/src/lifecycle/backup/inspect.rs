@@ -27,7 +27,7 @@ pub struct BackupInfo {
 }
 
 impl BackupInfo {
-    pub(super) fn of(name: &str, catalog: &Catalog) -> Self {
+    pub(super) fn new(name: &str, catalog: &Catalog) -> Self {
         let sources = || catalog.tables.iter().flat_map(|table| &table.sources);
         Self {
             name: name.to_owned(),
@@ -45,7 +45,7 @@ impl BackupInfo {
 ///
 /// If the target fails, or has no backup.
 pub fn list_backups(target: &Target) -> Result<Vec<Result<BackupInfo, StorageError>>, LoadError> {
-    let info = |name: &str| Ok(BackupInfo::of(name, &names::read(target, name)?.manifest.catalog));
+    let info = |name: &str| Ok(BackupInfo::new(name, &names::read(target, name)?.manifest.catalog));
     Ok(names::some(target)?.iter().map(|listed| info(&listed.name)).collect())
 }
 
@@ -87,7 +87,7 @@ pub fn check_backups(
     let (files, packs) = (contents::pack_files(target)?, Vec::from_iter(packs.into_values()));
     let meter = Meter::new(watch, packs.iter().map(|(pack, _)| pack.bytes).sum());
     let of_packs = each(&packs, |(pack, label)| {
-        let fault = files.folder_of(pack).check(pack).err();
+        let fault = files.directory_of(pack).check(pack).err();
         meter.add(pack.bytes).map(|()| fault.map(|error| format!("{label}: {error}")))
     })?;
     faults.extend(of_packs.into_iter().flatten());

@@ -115,7 +115,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn a_new_name_sorts_last_whatever_the_clock_says() {
+    fn a_new_name_sorts_last_whatever_the_clock_shows() {
         let mut listed = Vec::new();
         for time in [
             "2026-03-01T10-00-00.000Z",

@@ -21,8 +21,8 @@ use crate::{LoadError, Target, latest_catalog, lifecycle::location};
 
 const ERASURES_PER_FILE: usize = 4096;
 
-/// Returns the standing of a new backup. Refuses a target of another database, or one whose owner cannot be read.
-pub(super) fn standing(
+/// Returns the lineage of a new backup. Refuses a target of another database, or one whose owner cannot be read.
+pub(super) fn lineage(
     storage: &Storage,
     target: &Target,
     earlier: &[Listed],
@@ -32,7 +32,7 @@ pub(super) fn standing(
     let known = storage.batch_get_blocking(&[known_backup_key(name).into()])?.pop().flatten();
     let newest = names::read(target, name);
     let written_in = newest.as_ref().ok().and_then(|newest| newest.location.as_ref());
-    let is_here = written_in.is_some_and(|then| match location::of(storage) {
+    let is_here = written_in.is_some_and(|then| match location::current(storage) {
         Some(now) => then.is_same_directory(&now),
         None => storage.runs_in(then.path.as_ref()) && location::is_at_its_path(then),
     });
@@ -103,8 +103,8 @@ pub(super) fn carry_erasures(storage: &Storage, target: &Arc<Target>, backup: &m
 }
 
 /// Tells from the standings of a target's backups, newest first, whether two directories may need them.
-pub(super) fn is_shared(standings: &[Standing]) -> bool {
-    standings.iter().find(|standing| **standing != Standing::Sole) == Some(&Standing::Shared)
+pub(super) fn is_shared(lineages: &[Standing]) -> bool {
+    lineages.iter().find(|standing| **standing != Standing::Sole) == Some(&Standing::Shared)
 }
 
 pub(super) fn unreadable(target: &Target, error: &StorageError) -> LoadError {

@@ -47,7 +47,7 @@ pub fn prune_backups_with(target: &Arc<Target>, keep: usize) -> Result<Warned<Pr
     names::some(target)?;
     lock::holding(target, lock::PRUNE, || {
         let plan = Plan::read(target, keep)?;
-        if owner::is_shared(&plan.standings) {
+        if owner::is_shared(&plan.lineages) {
             return Ok(Warned::new(Pruned::default(), vec![owner::warning(target)]));
         }
         let mut pruned = Pruned::default();
@@ -79,7 +79,7 @@ pub fn prune_backups_with(target: &Arc<Target>, keep: usize) -> Result<Warned<Pr
 /// The backups of a target, newest first, and what they name.
 #[derive(Default)]
 struct Plan {
-    standings: Vec<Standing>,
+    lineages: Vec<Standing>,
     old: Vec<Listed>,
     /// The number of backups of other databases.
     foreign: usize,
@@ -102,7 +102,7 @@ impl Plan {
                 plan.needed.extend(named_by(&backup));
                 continue;
             }
-            plan.standings.push(backup.standing);
+            plan.lineages.push(backup.standing);
             if kept < keep {
                 kept += 1;
                 plan.needed.extend(named_by(&backup));

@@ -29,7 +29,7 @@ use crate::{
     LoadError, Target, Warned,
     lifecycle::{
         keys::{address_of, note_target},
-        packs::{PackFiles, PackFolder, PackWriter, is_absent, is_draft, split, versions_warning},
+        packs::{PackDirectory, PackFiles, PackWriter, is_absent, is_draft, split, versions_warning},
     },
     load::publish::now_ms,
     values_with_prefix,
@@ -73,8 +73,8 @@ pub fn publish(
         let mut warnings = nested_targets(storage, |address| address == address_of(target))?;
         warnings.extend(is_shared.then(|| owner::warning(target)));
         let entries = pseudonyms::apply(storage, (chosen, &mut publication.catalog), &mut warnings)?;
-        let folder = PackFolder { target: Arc::clone(target), path: PACKS.to_owned() };
-        let (files, entries) = (folder.list()?, &entries);
+        let directory = PackDirectory { target: Arc::clone(target), path: PACKS.to_owned() };
+        let (files, entries) = (directory.list()?, &entries);
         let sources = publication.catalog.tables.iter().flat_map(|table| {
             table.sources.iter().map(move |source| Packed { table, source, entry: entries.get(&source.id) })
         });

@@ -24,7 +24,7 @@ use crate::{
     lifecycle::leftovers,
     read::stored::summarize_indexes,
 };
-use later::Later;
+use later::LaterChanges;
 pub(super) use later::erasures_of_target;
 pub use later::learn_from_target;
 use table::{Job, Staged};
@@ -94,26 +94,27 @@ pub fn restore_for_erasures(
     let listed = names::some(target)?;
     let name = names::choose(target, &listed, request.backup.as_deref())?;
     let backup = &names::read(target, &name)?;
-    let job = |tables: &[Staged], kept| {
+    let job = |tables: &[Staged], archived| {
         leftovers::collect_leftovers(storage)?;
         let meter = Meter::new(watch, tables.iter().map(Staged::bytes).sum());
         let files = contents::pack_files(target)?;
-        Ok::<_, LoadError>(Job { storage, target, config, backup, files, kept, meter })
+        Ok::<_, LoadError>(Job { storage, target, config, backup, files, archived, meter })
     };
     let (mut part, mut notes) = (backup.manifest.catalog.clone(), Vec::new());
-    let later = Later::of((storage, target), (&listed, &name, backup), &mut notes)?;
+    let later = LaterChanges::find((storage, target), (&listed, &name, backup), &mut notes)?;
     if let Some((dataset, table)) = &request.table {
         let saved = backup.manifest.catalog.table(dataset, table).ok_or_else(|| {
             LoadError::refused(format!(
                 "backup `{name}` has no table `{dataset}.{table}`; views come only with the whole backup"
             ))
         })?;
-        let table = Staged::of(saved, request.rename.as_ref());
-        let is_changed = job(std::slice::from_ref(&table), archives::Kept::new())?.restore(&table, None)?;
+        let table = Staged::new(saved, request.rename.as_ref());
+        let is_changed =
+            job(std::slice::from_ref(&table), archives::ArchivedSources::new())?.restore(&table, None)?;
         summarize_indexes(storage)?;
         part.tables.retain(|known| known.id == saved.id);
         notes.extend(cautions(&name, backup, &part));
-        return Ok((Warned::new((BackupInfo::of(&name, &part), is_changed), notes), later.erasures));
+        return Ok((Warned::new((BackupInfo::new(&name, &part), is_changed), notes), later.erasures));
     }
     let mut warnings = [notes, cautions(&name, backup, &part)].concat();
     if backup.name.is_none() {
@@ -122,17 +123,17 @@ pub fn restore_for_erasures(
             .extend(lacking.map(|snapshot| format!("backup `{name}` does not have snapshot `{snapshot}`")));
     }
     check_empty(storage, &name, backup)?;
-    let kept = archives::keep(storage, backup, request.keeps_archives, &mut warnings)?;
+    let archived = archives::keep(storage, backup, request.keeps_archives, &mut warnings)?;
     let mut batch = WriteBatch::new();
     batch.put(restore_key(), Bytes::from(name.clone()));
     storage.write_blocking(batch)?;
-    archives::inherit(storage, backup, &kept)?;
+    archives::inherit(storage, backup, &archived)?;
     let mut tables =
-        Vec::from_iter(part.tables.iter().map(|table| Staged::of(table, request.rename.as_ref())));
+        Vec::from_iter(part.tables.iter().map(|table| Staged::new(table, request.rename.as_ref())));
     snapshots::add_sources(&mut tables, &backup.snapshots);
     let newest = listed.last().map_or(&name, |newest| &newest.name);
-    warnings.extend(restore_all(&job(&tables, kept)?, &tables, (&name, newest), &later)?);
-    Ok((Warned::new((BackupInfo::of(&name, &part), true), warnings), later.erasures))
+    warnings.extend(restore_all(&job(&tables, archived)?, &tables, (&name, newest), &later)?);
+    Ok((Warned::new((BackupInfo::new(&name, &part), true), warnings), later.erasures))
 }
 
 /// Restores the tables and everything else of the backup `name`, in a target whose newest backup is `newest`.
@@ -141,7 +142,7 @@ fn restore_all(
     job: &Job<'_>,
     tables: &[Staged],
     (name, newest): (&str, &str),
-    later: &Later,
+    later: &LaterChanges,
 ) -> Result<Vec<String>, LoadError> {
     let Job { storage, target, backup, .. } = *job;
     let mut filled = snapshots::restore(job, tables)?.into_iter();
@@ -149,7 +150,7 @@ fn restore_all(
         job.restore(table, filled.next())?;
     }
     summarize_indexes(storage)?;
-    let standing = if newest == name { Some(backup.standing) } else { standing_of(target, newest, backup) };
+    let standing = if newest == name { Some(backup.standing) } else { lineage_of(target, newest, backup) };
     if let Some(standing) = standing {
         owner::note(storage, newest, standing == Standing::Shared)?;
     }
@@ -157,8 +158,8 @@ fn restore_all(
     finish_all(storage, target, (backup, later), job.meter.watch)
 }
 
-/// Returns the standing of another backup, if it can be read and is of the same database.
-fn standing_of(target: &Target, name: &str, restored: &Backup) -> Option<Standing> {
+/// Returns the lineage of another backup, if it can be read and is of the same database.
+fn lineage_of(target: &Target, name: &str, restored: &Backup) -> Option<Standing> {
     let database = |backup: &Backup| backup.manifest.catalog.lifecycle.database;
     names::read(target, name)
         .ok()
@@ -210,7 +211,7 @@ fn check_empty(storage: &Storage, name: &str, backup: &Backup) -> Result<(), Loa
 fn finish_all(
     storage: &Storage,
     target: &Target,
-    (backup, later): (&Backup, &Later),
+    (backup, later): (&Backup, &LaterChanges),
     watch: Watch<'_>,
 ) -> Result<Vec<String>, LoadError> {
     let saved = &backup.manifest.catalog;

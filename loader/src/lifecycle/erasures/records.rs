@@ -212,7 +212,7 @@ impl Erasures {
         change_people(storage, |catalog| catalog.people_mut().erasures += 1)
     }
 
-    /// Removes the erased people from the catalog, and the texts of their names from those of others. A table keeps them
+    /// Removes the erased people from the catalog, and the strings of their names from those of others. A table keeps them
     /// in its roster until it `is_finished`. Blocks.
     ///
     /// # Errors

@@ -33,23 +33,23 @@ pub struct Expired {
     /// The number of sources that were erased.
     pub erased: usize,
     /// The dropped sources that stay, although their history has expired.
-    pub kept: Vec<Kept>,
+    pub kept: Vec<RetainedSource>,
 }
 
 /// A dropped source that is not erased.
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub struct Kept {
+pub struct RetainedSource {
     /// The name of its table.
     pub table: String,
     /// The name of the source.
     pub source: String,
     /// The reason.
-    pub holder: Holder,
+    pub holder: RetentionReason,
 }
 
 /// The reason for which a dropped source is not erased.
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub enum Holder {
+pub enum RetentionReason {
     /// The snapshot with this name has it.
     Snapshot(String),
     /// A query or a backup that began before the drop is still running.
@@ -168,16 +168,21 @@ impl Sweep<'_> {
     fn erase(&mut self, (version, stored): (u64, Vec<u8>)) -> Result<(), LoadError> {
         let storage = self.storage;
         let mut retired = Retired::from_bytes(&stored)?;
-        let mut holders = self.holders(version, &retired)?;
+        let mut reasons = self.retention_reasons(version, &retired)?;
         for table in &retired.0 {
-            let free = table.sources.iter().map(|source| source.id).filter(|id| !holders.contains_key(id));
+            let free = table.sources.iter().map(|source| source.id).filter(|id| !reasons.contains_key(id));
             let failed = archive::discard(storage, table.id, &free.collect::<Vec<_>>())?;
-            holders.extend(failed.into_iter().map(|(id, error)| (id, Holder::Archive(error.to_string()))));
+            reasons.extend(
+                failed.into_iter().map(|(id, error)| (id, RetentionReason::Archive(error.to_string()))),
+            );
         }
         let free = retired.split_off(|table, source| {
-            let holder = holders.get(&source.id).cloned();
-            let kept =
-                holder.map(|holder| Kept { table: table.name.clone(), source: source.name.clone(), holder });
+            let holder = reasons.get(&source.id).cloned();
+            let kept = holder.map(|holder| RetainedSource {
+                table: table.name.clone(),
+                source: source.name.clone(),
+                holder,
+            });
             kept.map(|kept| self.done.kept.push(kept)).is_some()
         });
         if free.0.is_empty() {
@@ -201,13 +206,17 @@ impl Sweep<'_> {
     }
 
     /// Returns the snapshots and readers that need sources which a version removed.
-    fn holders(&mut self, version: u64, retired: &Retired) -> Result<HashMap<SourceId, Holder>, LoadError> {
+    fn retention_reasons(
+        &mut self,
+        version: u64,
+        retired: &Retired,
+    ) -> Result<HashMap<SourceId, RetentionReason>, LoadError> {
         let ids = |tables: &[Arc<TableEntry>]| -> HashSet<SourceId> {
             tables.iter().flat_map(|table| &table.sources).map(|source| source.id).collect()
         };
-        let (removed, mut holders) = (ids(&retired.0), HashMap::new());
+        let (removed, mut reasons) = (ids(&retired.0), HashMap::new());
         if oldest_read(self.storage)?.is_some_and(|oldest| oldest < version) {
-            holders.extend(removed.iter().map(|id| (*id, Holder::Reader)));
+            reasons.extend(removed.iter().map(|id| (*id, RetentionReason::Reader)));
         }
         for snapshot in self.catalog.lifecycle.snapshots.iter().filter(|snapshot| snapshot.version < version)
         {
@@ -220,8 +229,8 @@ impl Sweep<'_> {
                 .get(&snapshot.version)
                 .into_iter()
                 .flat_map(|held| held.intersection(&removed));
-            holders.extend(held.map(|id| (*id, Holder::Snapshot(snapshot.name.clone()))));
+            reasons.extend(held.map(|id| (*id, RetentionReason::Snapshot(snapshot.name.clone()))));
         }
-        Ok(holders)
+        Ok(reasons)
     }
 }

@@ -29,7 +29,7 @@ pub fn undrop_table(storage: &Storage, dataset: &str, name: &str) -> Result<(), 
         };
         let found = last_change(storage, catalog, is_drop)?
             .and_then(|(version, before, _)| Some((version, before.table(dataset, name)?.clone())));
-        let (version, table) = found.ok_or_else(|| not_kept(&format!("table `{name}`")))?;
+        let (version, table) = found.ok_or_else(|| not_retained(&format!("table `{name}`")))?;
         unretire(storage, transaction, version, &table.sources.iter().map(|source| source.id).collect())?;
         catalog.tables.push(Arc::new(table));
         Ok(())
@@ -48,7 +48,7 @@ pub fn undrop_view(storage: &Storage, dataset: &str, name: &str) -> Result<(), L
         let is_drop = |change: &Change, _: &Catalog, _: &_| change.is(Action::DropView, dataset, name);
         let view = last_change(storage, catalog, is_drop)?
             .and_then(|(_, before, _)| before.view(dataset, name).cloned());
-        catalog.views.push(view.ok_or_else(|| not_kept(&format!("view `{name}`")))?);
+        catalog.views.push(view.ok_or_else(|| not_retained(&format!("view `{name}`")))?);
         Ok(())
     });
     undropped.map(drop)
@@ -60,24 +60,25 @@ pub fn undrop_view(storage: &Storage, dataset: &str, name: &str) -> Result<(), L
 ///
 /// If the history has none, the name is taken, or the table has changed so that the source does not fit.
 pub fn undrop_source(storage: &Storage, dataset: &str, table: &str, name: &str) -> Result<(), LoadError> {
-    let place_in = |table: &TableEntry| table.sources.iter().position(|source| source.name == name);
+    let position_in = |table: &TableEntry| table.sources.iter().position(|source| source.name == name);
     change_catalog(storage, |catalog, transaction| {
         let unknown = || LoadError::UnknownTable { dataset: dataset.to_owned(), table: table.to_owned() };
         let current = catalog.table(dataset, table).ok_or_else(unknown)?;
-        if place_in(current).is_some() {
+        if position_in(current).is_some() {
             return Err(LoadError::refused(format!(
                 "table `{table}` has a source '{name}'; drop that one first"
             )));
         }
         // The table may have had another name when it lost the source.
         let earlier = |before: &Catalog| before.tables.iter().find(|old| old.id == current.id).cloned();
-        let had_it =
-            |_: &Change, before: &Catalog, _: &_| earlier(before).is_some_and(|old| place_in(&old).is_some());
+        let had_it = |_: &Change, before: &Catalog, _: &_| {
+            earlier(before).is_some_and(|old| position_in(&old).is_some())
+        };
         // The table still has the rows that a compaction removed, and may have those that a restore left to snapshots.
         let found = last_change(storage, catalog, had_it)?.filter(|(_, before, action)| {
             *action != Action::Compact && earlier(before).is_some_and(|old| !is_staging(&old))
         });
-        let (version, before, _) = found.ok_or_else(|| not_kept(&format!("source '{name}'")))?;
+        let (version, before, _) = found.ok_or_else(|| not_retained(&format!("source '{name}'")))?;
         let old = &*earlier(&before).ok_or_else(unknown)?;
         if !unique_keys(&current.schema).is_empty() {
             return Err(LoadError::refused(format!(
@@ -85,7 +86,7 @@ pub fn undrop_source(storage: &Storage, dataset: &str, table: &str, name: &str) 
                 before.version
             )));
         }
-        let restored = place_in(old).and_then(|position| with_source(current, old, position)).ok_or_else(|| {
+        let restored = position_in(old).and_then(|position| with_source(current, old, position)).ok_or_else(|| {
             LoadError::refused(format!(
                 "the columns or contigs of `{table}` have changed since; its rows are in `{table} AS OF VERSION {}`",
                 before.version
@@ -177,7 +178,7 @@ fn unretire(
     Ok(())
 }
 
-fn not_kept(what: &str) -> LoadError {
+fn not_retained(what: &str) -> LoadError {
     LoadError::refused(format!(
         "the history has no dropped {what}; SHOW HISTORY lists the changes that are kept"
     ))

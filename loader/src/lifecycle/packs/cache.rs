@@ -20,19 +20,19 @@ const TRIM_EVERY: u64 = 64 << 20;
 /// A directory of segments.
 #[derive(Debug)]
 pub(super) struct SegmentCache {
-    folder: PathBuf,
+    directory: PathBuf,
     keys: Option<Keyring>,
     added: AtomicU64,
 }
 
 impl SegmentCache {
-    pub(super) fn new(folder: PathBuf, keys: Option<Keyring>) -> Self {
+    pub(super) fn new(directory: PathBuf, keys: Option<Keyring>) -> Self {
         // The first segment of a process starts a check.
-        Self { folder, keys, added: AtomicU64::new(TRIM_EVERY) }
+        Self { directory, keys, added: AtomicU64::new(TRIM_EVERY) }
     }
 
     pub(super) fn get(&self, name: &str) -> Option<Bytes> {
-        let stored = fs::read(self.folder.join(name)).ok()?;
+        let stored = fs::read(self.directory.join(name)).ok()?;
         let Some(keys) = &self.keys else { return Some(stored.into()) };
         keys.decrypt(name.as_bytes(), stored).map(Bytes::from)
     }
@@ -44,8 +44,8 @@ impl SegmentCache {
     }
 
     fn try_put(&self, name: &str, bytes: &[u8]) -> io::Result<()> {
-        fs::create_dir_all(&self.folder)?;
-        let free = LocalDisk.free_bytes(&self.folder)?;
+        fs::create_dir_all(&self.directory)?;
+        let free = LocalDisk.free_bytes(&self.directory)?;
         if self.added.fetch_add(bytes.len() as u64, Ordering::Relaxed) >= TRIM_EVERY {
             self.added.store(0, Ordering::Relaxed);
             self.trim(free)?;
@@ -53,7 +53,7 @@ impl SegmentCache {
         if free < TRIM_EVERY * DISK_PART {
             return Err(io::ErrorKind::StorageFull.into());
         }
-        let mut draft = tempfile::NamedTempFile::new_in(&self.folder)?;
+        let mut draft = tempfile::NamedTempFile::new_in(&self.directory)?;
         match &self.keys {
             Some(keys) => {
                 let mut stored = Vec::new();
@@ -62,12 +62,12 @@ impl SegmentCache {
             }
             None => draft.write_all(bytes)?,
         }
-        Ok(draft.persist(self.folder.join(name)).map(drop)?)
+        Ok(draft.persist(self.directory.join(name)).map(drop)?)
     }
 
     /// Deletes the oldest segments until the rest fit.
     fn trim(&self, free: u64) -> io::Result<()> {
-        let files = fs::read_dir(&self.folder)?.flatten();
+        let files = fs::read_dir(&self.directory)?.flatten();
         let files =
             files.filter(|entry| is_cache_file(&entry.file_name().to_string_lossy())).filter_map(|entry| {
                 let file = entry.metadata().ok()?;

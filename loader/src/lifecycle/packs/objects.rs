@@ -243,7 +243,7 @@ pub(crate) fn versions_warning(address: &str) -> String {
     )
 }
 
-/// Tells whether an error says that a file is absent.
+/// Tells whether an error states that a file is absent.
 pub(crate) fn is_absent(error: &StorageError) -> bool {
     matches!(error, StorageError::Io { source, .. } if source.kind() == io::ErrorKind::NotFound)
 }

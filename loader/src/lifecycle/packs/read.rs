@@ -17,7 +17,7 @@ use genomdb_storage::{Keyring, Storage, StorageError, ValueStore};
 use parking_lot::Mutex;
 use sha2::{Digest as _, Sha256};
 
-use super::{OpenUrl, PackFolder, Target, cache::SegmentCache};
+use super::{OpenUrl, PackDirectory, Target, cache::SegmentCache};
 use crate::is_url;
 
 /// The unit in which packs are fetched and cached.
@@ -41,11 +41,11 @@ pub(crate) struct Tiers {
 }
 
 impl Tiers {
-    /// Returns the caches of an attached location. Only a URL has one of segments, in a folder.
-    pub(crate) fn of_location(address: &str, cache: Option<PathBuf>, keys: Option<&Keyring>) -> Arc<Self> {
+    /// Returns the caches of an attached location. Only a URL has one of segments, in a directory.
+    pub(crate) fn for_location(address: &str, cache: Option<PathBuf>, keys: Option<&Keyring>) -> Arc<Self> {
         let own = Self { attached: Some(address.to_owned()), ..Self::default() };
-        if let Some(folder) = cache.filter(|_| is_url(address)) {
-            own.cache.get_or_init(|| SegmentCache::new(folder, keys.cloned()));
+        if let Some(directory) = cache.filter(|_| is_url(address)) {
+            own.cache.get_or_init(|| SegmentCache::new(directory, keys.cloned()));
         }
         Arc::new(own)
     }
@@ -73,11 +73,11 @@ impl Tiers {
         self.cache.get().inspect(|cache| cache.put(&self.cache_file(0, u64::MAX), bytes));
     }
 
-    /// Sets the way to object stores and the folder and the keys of the cache; the first call counts.
+    /// Sets the way to object stores and the directory and the keys of the cache; the first call counts.
     pub(crate) fn configure(&self, open_url: OpenUrl, cache: Option<PathBuf>, keys: Option<&Keyring>) {
         self.open_url.get_or_init(|| open_url);
-        if let Some(folder) = cache {
-            self.cache.get_or_init(|| SegmentCache::new(folder, keys.cloned()));
+        if let Some(directory) = cache {
+            self.cache.get_or_init(|| SegmentCache::new(directory, keys.cloned()));
         }
     }
 
@@ -96,7 +96,7 @@ impl Tiers {
 #[derive(Debug)]
 pub(crate) struct PackReader {
     pub(crate) tiers: Arc<Tiers>,
-    pub(crate) folder: PackFolder,
+    pub(crate) directory: PackDirectory,
     pub(crate) manifest: PackManifest,
 }
 
@@ -112,10 +112,10 @@ impl ValueStore for PackReader {
         }
         // A cached segment may be damaged.
         let read = |(pack, keys): &(&PackSummary, Vec<_>)| {
-            self.of_pack(pack, keys, true).or_else(|error| match error {
+            self.read_pack(pack, keys, true).or_else(|error| match error {
                 StorageError::Corrupt { .. } => {
-                    self.folder.target.check_key(&self.folder.name_of(pack))?;
-                    self.of_pack(pack, keys, false)
+                    self.directory.target.check_key(&self.directory.name_of(pack))?;
+                    self.read_pack(pack, keys, false)
                 }
                 error => Err(error),
             })
@@ -127,13 +127,13 @@ impl ValueStore for PackReader {
 }
 
 impl PackReader {
-    fn of_pack(
+    fn read_pack(
         &self,
         pack: &PackSummary,
         keys: &[(usize, Key)],
         is_cached: bool,
     ) -> Result<Vec<(usize, Bytes)>, StorageError> {
-        let damaged = |error| self.folder.target.damaged(&self.folder.name_of(pack), &error);
+        let damaged = |error| self.directory.target.damaged(&self.directory.name_of(pack), &error);
         let known = self.tiers.footers.lock().get(&pack.checksum).cloned();
         let footer = match known {
             Some(footer) => footer,
@@ -167,8 +167,11 @@ impl PackReader {
         is_cached: bool,
     ) -> Result<Vec<Bytes>, StorageError> {
         if self.tiers.is_local() {
-            let name = self.folder.name_of(pack);
-            return ranges.iter().map(|&range| self.folder.target.get_part(&name, range.clone())).collect();
+            let name = self.directory.name_of(pack);
+            return ranges
+                .iter()
+                .map(|&range| self.directory.target.get_part(&name, range.clone()))
+                .collect();
         }
         let segments = self.segments(pack, ranges.iter().copied(), is_cached)?;
         Ok(ranges.iter().map(|range| cut(&segments, range)).collect())
@@ -181,7 +184,7 @@ impl PackReader {
         ranges: impl IntoIterator<Item = &'r Range<u64>>,
         is_cached: bool,
     ) -> Result<HashMap<u64, Bytes>, StorageError> {
-        let (cache, name) = (self.tiers.cache.get(), self.folder.name_of(pack));
+        let (cache, name) = (self.tiers.cache.get(), self.directory.name_of(pack));
         let file = |number: u64| self.tiers.cache_file(pack.checksum, number);
         let (mut segments, mut runs) = (HashMap::new(), Vec::<Range<u64>>::new());
         for number in ranges.into_iter().flat_map(numbers).collect::<BTreeSet<_>>() {
@@ -192,7 +195,7 @@ impl PackReader {
             }
         }
         let fetch = |run: &Range<u64>| {
-            self.folder
+            self.directory
                 .target
                 .get_part(&name, run.start * SEGMENT_BYTES..pack.bytes.min(run.end * SEGMENT_BYTES))
         };

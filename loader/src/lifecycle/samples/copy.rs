@@ -51,10 +51,10 @@ pub(super) fn changes_header(
 impl Request<'_> {
     /// Returns the file, and the number of removed alleles.
     pub(super) fn write(&self, cancel: &CancelToken) -> Result<(TempFile, u64), LoadError> {
-        let folder = &self.config.spill_folder;
+        let directory = &self.config.spill_folder;
         let written = (|| {
             let mut file =
-                BufWriter::new(fs::create_dir_all(folder).and_then(|()| TempFile::new_in(folder))?);
+                BufWriter::new(fs::create_dir_all(directory).and_then(|()| TempFile::new_in(directory))?);
             let removed = match self.table.kind {
                 TableKind::Alignments => self.write_reads(&mut file, cancel).map(|()| 0)?,
                 _ => self.write_variants(&mut file, cancel)?,
@@ -63,7 +63,7 @@ impl Request<'_> {
         })();
         written.map_err(|error| match error {
             ExportError::Read(error) => error,
-            ExportError::Write(source) => LoadError::Spill { folder: folder.clone(), source },
+            ExportError::Write(source) => LoadError::Spill { folder: directory.clone(), source },
         })
     }
 

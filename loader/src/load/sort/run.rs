@@ -93,7 +93,7 @@ impl<H: Sortable> Run<H> {
             let first = u32::try_from(number << row_bits);
             let first = first.expect("a run is limited to far fewer than 2^32 records");
             order.extend((first..).zip(0..batch.records.len()).map(|(number, index)| {
-                let (contig, start) = batch.records.place(index);
+                let (contig, start) = batch.records.position(index);
                 // The number follows the key, so that ties stay in file order.
                 by.key(contig, start, batch.ordinals.get(index)).pack(number)
             }));
@@ -139,7 +139,7 @@ impl<H: Sortable> Sorted<H> {
         (batch.records.get(row), batch.ordinals.get(row))
     }
 
-    /// Reads a byte of each of the next records. They lie anywhere in memory, and the processor fetches them at the same
+    /// Reads a byte of each of the next records. They are anywhere in memory, and the processor fetches them at the same
     /// time; copied one by one, each would be waited for.
     fn fetch(&self, records: Range<usize>) {
         let byte = |index| {

@@ -28,16 +28,16 @@ const COMPRESSION_LEVEL: i32 = -3;
 /// A spilled run, ready to be read from its start.
 #[derive(Debug)]
 pub(super) struct Spill<H> {
-    folder: PathBuf,
+    directory: PathBuf,
     file: TempFile,
     /// The bytes of the file that have the rest of the run.
     rest: Range<u64>,
     kind: PhantomData<fn() -> H>,
 }
 
-/// Writes runs, one behind the other.
+/// Writes runs, one after the other.
 pub(super) struct Writer {
-    folder: PathBuf,
+    directory: PathBuf,
     file: TempFile,
     /// The bytes of the file that have the present run.
     run: Range<u64>,
@@ -47,16 +47,16 @@ pub(super) struct Writer {
 }
 
 impl Writer {
-    pub(super) fn create(folder: &Path) -> Result<Self, LoadError> {
+    pub(super) fn create(directory: &Path) -> Result<Self, LoadError> {
         let open = || {
-            fs::create_dir_all(folder)?;
+            fs::create_dir_all(directory)?;
             let mut compressor = Compressor::new(COMPRESSION_LEVEL)?;
             compressor.include_checksum(true)?;
-            Ok((TempFile::new_in(folder)?, compressor))
+            Ok((TempFile::new_in(directory)?, compressor))
         };
-        let (file, compressor) = open().map_err(spill_error(folder))?;
-        let (folder, frame, compressed) = (folder.to_owned(), Vec::new(), Vec::new());
-        Ok(Self { folder, file, run: 0..0, compressor, frame, compressed })
+        let (file, compressor) = open().map_err(spill_error(directory))?;
+        let (directory, frame, compressed) = (directory.to_owned(), Vec::new(), Vec::new());
+        Ok(Self { directory, file, run: 0..0, compressor, frame, compressed })
     }
 
     pub(super) fn push<H: Sortable>(
@@ -72,7 +72,7 @@ impl Writer {
     fn write_frame(&mut self) -> Result<(), LoadError> {
         let result = self.try_write_frame();
         self.frame.clear();
-        result.map_err(spill_error(&self.folder))
+        result.map_err(spill_error(&self.directory))
     }
 
     fn try_write_frame(&mut self) -> io::Result<()> {
@@ -94,7 +94,7 @@ impl Writer {
         }
         let end = self.run.end;
         let rest = std::mem::replace(&mut self.run, end..end);
-        Ok(Spill { folder: self.folder.clone(), file: self.file.clone(), rest, kind: PhantomData })
+        Ok(Spill { directory: self.directory.clone(), file: self.file.clone(), rest, kind: PhantomData })
     }
 }
 
@@ -116,16 +116,16 @@ impl<H> std::fmt::Debug for Reader<H> {
 
 impl<H: Sortable> Reader<H> {
     pub(super) fn open(spill: Spill<H>) -> Result<Self, LoadError> {
-        let decompressor = Decompressor::new().map_err(spill_error(&spill.folder))?;
+        let decompressor = Decompressor::new().map_err(spill_error(&spill.directory))?;
         Ok(Self { spill, decompressor, frame: Vec::new(), compressed: Vec::new(), offset: 0 })
     }
 
-    /// Makes sure that a record lies at the offset; false at the end.
+    /// Makes sure that a record is at the offset; false at the end.
     pub(super) fn advance(&mut self) -> Result<bool, LoadError> {
         if self.offset < self.frame.len() {
             return Ok(true);
         }
-        self.read_frame().map_err(spill_error(&self.spill.folder))
+        self.read_frame().map_err(spill_error(&self.spill.directory))
     }
 
     fn read_frame(&mut self) -> io::Result<bool> {
@@ -154,7 +154,7 @@ impl<H: Sortable> Reader<H> {
             let (record, length) = H::take(rest)?;
             Some((record, u64::from_le_bytes(*ordinal), ordinal.len() + length))
         });
-        parsed.ok_or_else(|| spill_error(&self.spill.folder)(io::ErrorKind::InvalidData.into()))
+        parsed.ok_or_else(|| spill_error(&self.spill.directory)(io::ErrorKind::InvalidData.into()))
     }
 
     /// Steps over a record of `length` bytes, as [`Reader::peek`] told.

@@ -49,10 +49,10 @@ fn batches_of(positions: &[(Option<u32>, i64)], records_per_batch: usize) -> Vec
 
 /// Sorts externally and compares with a stable sort in memory, record by record.
 fn check(positions: &[(Option<u32>, i64)], records_per_batch: usize, memory_bytes: usize, threads: usize) {
-    let folder = tempfile::tempdir().unwrap();
+    let directory = tempfile::tempdir().unwrap();
     let config = SortConfig {
         order: Order::Position,
-        folder: folder.path().join("spill"),
+        directory: directory.path().join("spill"),
         memory_bytes,
         threads,
         batch_bytes: 1 << 12,
@@ -66,7 +66,7 @@ fn check(positions: &[(Option<u32>, i64)], records_per_batch: usize, memory_byte
         .next()
         .map_or_else(Records::default, |batch| batch.records);
     let mut expected: Vec<usize> = (0..whole.len()).collect();
-    expected.sort_by_key(|&index| SortKey::of(&whole, index));
+    expected.sort_by_key(|&index| SortKey::from_record(&whole, index));
     let mut expected = expected.into_iter();
     while let Some(batch) = sorted.next_batch(config.batch_bytes, &Pool::default()).unwrap() {
         for index in 0..batch.records.len() {
@@ -76,7 +76,7 @@ fn check(positions: &[(Option<u32>, i64)], records_per_batch: usize, memory_byte
         }
     }
     assert_eq!(expected.next(), None, "records are missing");
-    let left = std::fs::read_dir(folder.path().join("spill")).map_or(0, Iterator::count);
+    let left = std::fs::read_dir(directory.path().join("spill")).map_or(0, Iterator::count);
     assert_eq!(left, 0, "a spill file has a name");
 }
 
@@ -95,11 +95,11 @@ proptest! {
 
 #[test]
 fn sorts_by_ordinal() {
-    let folder = tempfile::tempdir().unwrap();
+    let directory = tempfile::tempdir().unwrap();
     for memory_bytes in [1, 1 << 20] {
         let config = SortConfig {
             order: Order::Ordinal,
-            folder: folder.path().to_owned(),
+            directory: directory.path().to_owned(),
             memory_bytes,
             threads: 2,
             batch_bytes: 1 << 12,
@@ -112,7 +112,7 @@ fn sorts_by_ordinal() {
         while let Some(batch) = sorted.next_batch(64, &Pool::default()).unwrap() {
             for index in 0..batch.records.len() {
                 assert_eq!(batch.ordinals.get(index), next);
-                assert_eq!(batch.records.place(index), (Some(ContigId(0)), positions[next as usize].1));
+                assert_eq!(batch.records.position(index), (Some(ContigId(0)), positions[next as usize].1));
                 next += 1;
             }
         }
@@ -129,10 +129,10 @@ fn merges_in_several_rounds_when_runs_are_many() {
 
 #[test]
 fn stops_when_cancelled_and_when_the_input_fails() {
-    let folder = tempfile::tempdir().unwrap();
+    let directory = tempfile::tempdir().unwrap();
     let config = SortConfig {
         order: Order::Position,
-        folder: folder.path().to_owned(),
+        directory: directory.path().to_owned(),
         memory_bytes: 1,
         threads: 2,
         batch_bytes: 1 << 12,
@@ -151,10 +151,10 @@ fn stops_when_cancelled_and_when_the_input_fails() {
 }
 
 #[test]
-fn a_spill_that_cannot_be_written_names_the_folder() {
+fn a_spill_that_cannot_be_written_names_the_directory() {
     let config = SortConfig {
         order: Order::Position,
-        folder: "/proc/genomdb-cannot-be".into(),
+        directory: "/proc/genomdb-cannot-be".into(),
         memory_bytes: 1,
         threads: 2,
         batch_bytes: 1 << 12,
@@ -167,10 +167,10 @@ fn a_spill_that_cannot_be_written_names_the_folder() {
 /// Most systems let a process open 1,024 files.
 #[test]
 fn many_runs_take_few_open_files() {
-    let folder = tempfile::tempdir().unwrap();
+    let directory = tempfile::tempdir().unwrap();
     let config = SortConfig {
         order: Order::Position,
-        folder: folder.path().to_owned(),
+        directory: directory.path().to_owned(),
         memory_bytes: 1 << 20,
         threads: 2,
         batch_bytes: 1 << 12,
@@ -186,7 +186,7 @@ fn many_runs_take_few_open_files() {
             .unwrap();
     let open = std::fs::read_dir("/proc/self/fd").into_iter().flatten().filter(|link| {
         let link = std::fs::read_link(link.as_ref().unwrap().path());
-        link.is_ok_and(|path| path.starts_with(folder.path()))
+        link.is_ok_and(|path| path.starts_with(directory.path()))
     });
     assert!(spills.len() >= 10 && open.count() <= config.threads, "{} runs", spills.len());
 }

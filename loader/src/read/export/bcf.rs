@@ -22,7 +22,7 @@ enum Values {
     /// Of all variants of the block, with the number of samples.
     Integers(Vec<(IntegerLists, usize)>),
     /// Of the chosen ones.
-    Texts(Vec<StringArray>),
+    Strings(Vec<StringArray>),
 }
 
 /// Appends an item for each variant of a source with so many `samples`, which [`record`] reads.
@@ -35,8 +35,8 @@ pub(super) fn put_records(
     let sites = Sites::read((block, rows), contigs, samples)?;
     let fields = Fields::read(sites.formats(), Section::Format, |id| {
         let integers = if encoder.takes_integers(id) { integers(block, id, samples)? } else { None };
-        let texts = || sites.texts(Section::Format, id, samples).map(Values::Texts);
-        Ok(vec![integers.map_or_else(texts, |parts| Ok(Values::Integers(parts)))?])
+        let strings = || sites.strings(Section::Format, id, samples).map(Values::Strings);
+        Ok(vec![integers.map_or_else(strings, |parts| Ok(Values::Integers(parts)))?])
     })?;
     let (mut line, mut record) = (Vec::new(), Vec::new());
     sites.each((items, rows.len() * samples * (2 + 3 * fields.pages.len())), |site, items| {
@@ -48,7 +48,7 @@ pub(super) fn put_records(
             true => encoder.put(&line, length, &mut record),
             false => encoder.put_with(&line, length, &mut record, |index, field| {
                 let values =
-                    fields.of(site.format).get(index).and_then(|(_, page)| fields.pages.get((*page)?));
+                    fields.get(site.format).get(index).and_then(|(_, page)| fields.pages.get((*page)?));
                 put_field(values, (&site, rows.len()), field)
             }),
         };
@@ -101,13 +101,13 @@ fn put_field(
             }));
             Ok(())
         }
-        Some(Values::Texts(parts)) => {
-            let texts = parts.iter().flat_map(|texts| {
-                let width = texts.len() / rows;
+        Some(Values::Strings(parts)) => {
+            let strings = parts.iter().flat_map(|strings| {
+                let width = strings.len() / rows;
                 (site.row * width..(site.row + 1) * width)
-                    .map(|call| texts.is_valid(call).then(|| texts.value(call).as_bytes()))
+                    .map(|call| strings.is_valid(call).then(|| strings.value(call).as_bytes()))
             });
-            field.put_texts(&Vec::from_iter(texts))
+            field.put_strings(&Vec::from_iter(strings))
         }
     }
 }

@@ -4,11 +4,11 @@ use std::{collections::BTreeSet, io::Write, sync::Arc};
 
 use arrow_array::{Array as _, StringArray};
 use genomdb_formats::{
-    Beside, Format, IndexedFormat, LineEnds, LineFile, LineWriter, UsedNames, put_feature,
+    Format, IndexedFormat, LineEnds, LineFile, LineWriter, SidecarFile, UsedNames, put_feature,
 };
 use genomdb_genome::{
     Contigs, Line, LineHead, Lines,
-    feature::{FeatureFormat, FeatureTexts},
+    feature::{FeatureColumns, FeatureFormat},
     notes::without_notes,
     pseudonyms::Pseudonyms,
 };
@@ -26,17 +26,17 @@ use crate::{
     read::{Decode, InFileOrder, stored::Stored},
 };
 
-/// Writes a source of variants or features, with the lines before and behind them; returns their index.
+/// Writes a source of variants or features, with the lines before and after them; returns their index.
 pub(super) fn write(
     stored: Stored,
     (table, summary, pseudonyms): (&TableEntry, &SourceSummary, &Pseudonyms<'_>),
     (Export { form, has_index, samples, has_program, .. }, recipient): (&Export, Recipient),
     (config, cancel): (&Config, &CancelToken),
     output: &mut dyn Write,
-) -> Result<Option<Beside>, ExportError> {
+) -> Result<Option<SidecarFile>, ExportError> {
     let (entry, line_ends) = stored.entry_of_text(summary)?;
     let contigs = entry.contigs_as_named(&table.contigs);
-    // A NUL stands between the lines before the first and those behind the last feature.
+    // A NUL appears between the lines before the first and those after the last feature.
     let mut around =
         entry.header.splitn(if table.kind == TableKind::Variants { 1 } else { 2 }, |&byte| byte == 0);
     let format = indexed(summary, matches!(form, SourceForm::Bcf));
@@ -76,10 +76,10 @@ pub(super) fn write(
         cancel.check()?;
         for line in batch.iter() {
             let contig = line.contig.and_then(|id| Some((id, &*contigs.get(id)?.name)));
-            let place = contig.map(|(id, name)| (id, name, line.start, line.end));
+            let locus = contig.map(|(id, name)| (id, name, line.start, line.end));
             match is_encoded {
-                true => writer.write_encoded(bcf::record(line.text)?, place)?,
-                false => writer.write(line.text, place)?,
+                true => writer.write_encoded(bcf::record(line.text)?, locus)?,
+                false => writer.write(line.text, locus)?,
             }
         }
     }
@@ -153,7 +153,7 @@ fn put(
 
 /// Reads the names that the variants of a source use.
 pub(super) fn used_names(stored: &Stored, summary: &SourceSummary) -> Result<UsedNames, LoadError> {
-    /// The indexes of FILTER, of the keys of INFO, and of FORMAT among the texts of a variant.
+    /// The indexes of FILTER, of the keys of INFO, and of FORMAT among the columns of a variant.
     const INDEXES: [u16; 3] = [4, 5, 6];
     let mut used = UsedNames::default();
     for line in stored.root(summary)?.lines {
@@ -161,8 +161,8 @@ pub(super) fn used_names(stored: &Stored, summary: &SourceSummary) -> Result<Use
             let block = stored.fields(entry, INDEXES.map(Field::Value))?;
             let names = [(&mut used.filters, ';'), (&mut used.info, ';'), (&mut used.format, ':')];
             for (position, (names, separator)) in INDEXES.into_iter().zip(names) {
-                let texts = block.text(position, &RowRanges::all(block.rows()))?;
-                let distinct: BTreeSet<&str> = texts.iter().flatten().collect();
+                let strings = block.text(position, &RowRanges::all(block.rows()))?;
+                let distinct: BTreeSet<&str> = strings.iter().flatten().collect();
                 let found = distinct.into_iter().flat_map(|text| text.split(separator));
                 let found = found.map(|name| name.trim_end_matches('='));
                 names.extend(found.filter(|name| !matches!(*name, "" | ".")).map(str::to_owned));
@@ -173,8 +173,8 @@ pub(super) fn used_names(stored: &Stored, summary: &SourceSummary) -> Result<Use
 }
 
 #[inline]
-pub(super) fn text_of(texts: &StringArray, row: usize) -> &[u8] {
-    if texts.is_valid(row) { texts.value(row).as_bytes() } else { b"" }
+pub(super) fn text_of(strings: &StringArray, row: usize) -> &[u8] {
+    if strings.is_valid(row) { strings.value(row).as_bytes() } else { b"" }
 }
 
 /// Appends features of a block as lines.
@@ -184,17 +184,26 @@ fn features(
     contigs: &Contigs,
     lines: &mut Lines,
 ) -> Result<(), LoadError> {
-    let texts = |position| block.text(position, rows);
-    let texts = [texts(0)?, texts(1)?, texts(2)?, texts(3)?, texts(4)?, texts(5)?, texts(6)?, texts(7)?];
+    let strings = |position| block.text(position, rows);
+    let strings = [
+        strings(0)?,
+        strings(1)?,
+        strings(2)?,
+        strings(3)?,
+        strings(4)?,
+        strings(5)?,
+        strings(6)?,
+        strings(7)?,
+    ];
     let (starts, ends) = (block.start(rows)?, block.end(rows)?);
     let contig = block.entry().contig;
     let name = contig.and_then(|id| contigs.get(id)).map_or("", |contig| &*contig.name);
     let mut text = Vec::new();
     for row in 0..rows.len() {
         let [name_of, score, strand, kind, source, phase, attributes, line] =
-            texts.each_ref().map(|texts| text_of(texts, row));
+            strings.each_ref().map(|strings| text_of(strings, row));
         let attributes = attributes.into();
-        let parts = FeatureTexts { name: name_of, score, strand, kind, source, phase, attributes, line };
+        let parts = FeatureColumns { name: name_of, score, strand, kind, source, phase, attributes, line };
         let (start, end) = (starts.value(row), ends.value(row));
         text.clear();
         put_feature(format, name.as_bytes(), (start, end), &parts, &mut text);

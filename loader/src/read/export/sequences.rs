@@ -24,7 +24,7 @@ pub(super) fn write_reference(
     // Two lines describe each sequence.
     while let (Some(name), Some(fields)) = (lines.next(), lines.next()) {
         let failure = Cell::new(None);
-        let letters = |name: &str| {
+        let bases = |name: &str| {
             let sequence = StoredSequence::named(stored, table, summary, name);
             sequence.map_or(Ok(String::new()), |sequence| sequence.all()).unwrap_or_else(|error| {
                 failure.set(Some(error));
@@ -32,7 +32,7 @@ pub(super) fn write_reference(
             })
         };
         let mut text = Vec::new();
-        put_assembly(&[name, fields].concat(), letters, &mut text);
+        put_assembly(&[name, fields].concat(), bases, &mut text);
         if let Some(error) = failure.into_inner() {
             return Err(error.into());
         }

@@ -7,7 +7,7 @@ use foldhash::HashMap;
 use genomdb_formats::{PlinkEncoder, packed_line, put_site};
 use genomdb_genome::{
     Contigs, Line, Lines,
-    variant::{Calls, Section, TEXTS},
+    variant::{Calls, STRING_COLUMNS, Section},
 };
 use genomdb_kernels::{append, append_range};
 use genomdb_layout::block::{BlockReader, Column, NamedColumn, RowRanges, SampleParts};
@@ -20,7 +20,7 @@ pub(super) struct Sites<'a> {
     block: &'a BlockReader,
     rows: &'a RowRanges,
     name: &'a str,
-    fixed: [StringArray; TEXTS],
+    fixed: [StringArray; STRING_COLUMNS],
     bounds: [Int64Array; 2],
     /// The packed genotypes of all variants of the block, if a FORMAT begins with GT.
     genotypes: Option<&'a LargeBinaryArray>,
@@ -31,7 +31,7 @@ pub(super) struct Site<'a> {
     /// Its index among the chosen rows, and that in the block.
     pub(super) row: usize,
     pub(super) index: usize,
-    /// Its place, without a text.
+    /// Its position, without a text.
     pub(super) line: Line<'static>,
     pub(super) format: &'a [u8],
     /// Whether its line is stored as a whole.
@@ -47,8 +47,17 @@ impl<'a> Sites<'a> {
         contigs: &'a Contigs,
         samples: usize,
     ) -> Result<Self, LoadError> {
-        let texts = |position| block.text(position, rows);
-        let fixed = [texts(0)?, texts(1)?, texts(2)?, texts(3)?, texts(4)?, texts(5)?, texts(6)?, texts(7)?];
+        let strings = |position| block.text(position, rows);
+        let fixed = [
+            strings(0)?,
+            strings(1)?,
+            strings(2)?,
+            strings(3)?,
+            strings(4)?,
+            strings(5)?,
+            strings(6)?,
+            strings(7)?,
+        ];
         let name = block.entry().contig.and_then(|id| contigs.get(id)).map_or("", |contig| &*contig.name);
         let [.., formats, _] = &fixed;
         let has_genotypes = formats.iter().flatten().any(|format| format.split(':').next() == Some("GT"));
@@ -69,21 +78,22 @@ impl<'a> Sites<'a> {
         mut take: impl FnMut(Site<'_>, &mut Lines),
     ) -> Result<(), LoadError> {
         let ([.., keys, _, _], [starts, ends]) = (&self.fixed, &self.bounds);
-        let info = Fields::read(keys, Section::Info, |id| self.texts(Section::Info, id, 1))?;
-        let texts = self.fixed.iter().chain(&info.pages).map(|page| page.value_data().len() + page.len());
-        lines.reserve(texts.sum::<usize>() + 64 * self.rows.len() + call_bytes);
-        let pages = Vec::from_iter(info.pages.iter().map(Page::of));
+        let info = Fields::read(keys, Section::Info, |id| self.strings(Section::Info, id, 1))?;
+        let strings = self.fixed.iter().chain(&info.pages).map(|page| page.value_data().len() + page.len());
+        lines.reserve(strings.sum::<usize>() + 64 * self.rows.len() + call_bytes);
+        let pages = Vec::from_iter(info.pages.iter().map(Page::new));
         for (row, index) in self.rows.iter().enumerate() {
             // A position before the first base is NULL.
             let (start, end) =
                 if starts.is_valid(row) { (starts.value(row), ends.value(row)) } else { (-1, 0) };
-            let texts @ [.., keys, format, whole] = self.fixed.each_ref().map(|texts| text_of(texts, row));
+            let strings @ [.., keys, format, whole] =
+                self.fixed.each_ref().map(|strings| text_of(strings, row));
             let put = |out: &mut Vec<u8>| {
                 put_site(
                     self.name.as_bytes(),
                     start,
-                    &texts,
-                    |out| put_info(info.of(keys), &pages, row, out),
+                    &strings,
+                    |out| put_info(info.get(keys), &pages, row, out),
                     out,
                 );
             };
@@ -95,18 +105,18 @@ impl<'a> Sites<'a> {
         Ok(())
     }
 
-    /// Returns the texts of a field in each part of so many `samples`.
-    pub(super) fn texts(
+    /// Returns the strings of a field in each part of so many `samples`.
+    pub(super) fn strings(
         &self,
         section: Section,
         id: &str,
         samples: usize,
     ) -> Result<Vec<StringArray>, LoadError> {
-        let texts = pages_of(self.block, (section, id), samples).map(|(column, width)| {
+        let strings = pages_of(self.block, (section, id), samples).map(|(column, width)| {
             let ranges = self.rows.ranges().iter().map(|rows| rows.start * width..rows.end * width);
             Ok(self.block.texts(column, &RowRanges::from_ranges(self.rows.total() * width, ranges))?)
         });
-        texts.collect()
+        strings.collect()
     }
 }
 
@@ -140,16 +150,16 @@ pub(super) fn put_variants(
 ) -> Result<(), LoadError> {
     let (sites, parts) = (Sites::read((block, rows), contigs, samples)?, block.parts(samples));
     let calls =
-        Fields::read(sites.formats(), Section::Format, |id| sites.texts(Section::Format, id, samples))?;
+        Fields::read(sites.formats(), Section::Format, |id| sites.strings(Section::Format, id, samples))?;
     let is_packed = shortcut != Shortcut::None && samples >= packed_line::SAMPLES_MIN;
     let of_genotypes = sites
         .genotypes
         .filter(|_| is_packed && calls.pages.is_empty())
         .map_or(4 * samples, |all| 3 * all.value_data().len() / all.len().max(1) / 2);
-    let texts: usize = calls.pages.iter().map(|page| page.value_data().len() + page.len()).sum();
-    let pages = Vec::from_iter(calls.pages.iter().map(Page::of));
+    let strings: usize = calls.pages.iter().map(|page| page.value_data().len() + page.len()).sum();
+    let pages = Vec::from_iter(calls.pages.iter().map(Page::new));
     let (mut plink, mut line) = (PlinkEncoder::default(), Vec::new());
-    sites.each((lines, texts + rows.len() * of_genotypes), |site, lines| {
+    sites.each((lines, strings + rows.len() * of_genotypes), |site, lines| {
         lines.push(&site.line);
         lines.extend_last(|out| {
             if shortcut == Shortcut::Plink && site.format == b"GT" && !site.is_whole {
@@ -166,7 +176,7 @@ pub(super) fn put_variants(
                 b"GT" if is_packed => packed_line::put(site.genotypes, out),
                 b"GT" => Calls::of(site.genotypes).put_columns(out),
                 format => {
-                    put_calls((calls.of(format), &pages), (Calls::of(site.genotypes), parts), site.row, out)
+                    put_calls((calls.get(format), &pages), (Calls::of(site.genotypes), parts), site.row, out)
                 }
             }
         });
@@ -214,7 +224,7 @@ impl<'a, P> Fields<'a, P> {
         Ok(fields)
     }
 
-    pub(super) fn of(&self, list: &[u8]) -> &[Key<'a>] {
+    pub(super) fn get(&self, list: &[u8]) -> &[Key<'a>] {
         self.lists.get(list).map_or(&[], Vec::as_slice)
     }
 }
@@ -223,8 +233,8 @@ impl<'a, P> Fields<'a, P> {
 struct Page<'a>(&'a [i32], &'a [u8]);
 
 impl<'a> Page<'a> {
-    fn of(texts: &'a StringArray) -> Self {
-        Self(texts.value_offsets(), texts.value_data())
+    fn new(strings: &'a StringArray) -> Self {
+        Self(strings.value_offsets(), strings.value_data())
     }
 
     #[inline(always)]
@@ -253,8 +263,8 @@ fn put_calls(
     row: usize,
     out: &mut Vec<u8>,
 ) {
-    let texts = Vec::from_iter(Calls::texts_of(genotypes.palette()));
-    let text = |code: usize| texts.get(code).copied().unwrap_or_default();
+    let strings = Vec::from_iter(Calls::palette_genotypes(genotypes.palette()));
+    let text = |code: usize| strings.get(code).copied().unwrap_or_default();
     let (mut of_samples, mut fields) = (vec![text(0); parts.samples(parts.count()).end], Vec::new());
     genotypes.each(|sample, code| of_samples.get_mut(sample).into_iter().for_each(|own| *own = text(code)));
     for (part, of_samples) in of_samples.chunks(parts.samples(0).len().max(1)).enumerate() {

@@ -11,14 +11,14 @@ use crate::{LoadError, Target, read::pages::values_with_prefix};
 pub(crate) fn restore(storage: &Storage, target: &Target, files: &[u128]) -> Result<(), LoadError> {
     // The restore has already warned of a later backup that cannot be read.
     let newest = names::list(target)?.into_iter().rev().find_map(|listed| {
-        of_files(target, &names::read(target, &listed.name).ok()?.manifest.item_files).ok()
+        read_files(target, &names::read(target, &listed.name).ok()?.manifest.item_files).ok()
     });
-    store(storage, of_files(target, files)?.into_iter().chain(newest.unwrap_or_default()))
+    store(storage, read_files(target, files)?.into_iter().chain(newest.unwrap_or_default()))
 }
 
 /// Stores the revocations among the files of one backup, and deletes the tokens they name.
 pub(crate) fn learn(storage: &Storage, target: &Target, files: &[u128]) -> Result<(), LoadError> {
-    store(storage, of_files(target, files)?)
+    store(storage, read_files(target, files)?)
 }
 
 fn store(storage: &Storage, batches: impl IntoIterator<Item = WriteBatch>) -> Result<(), LoadError> {
@@ -46,7 +46,7 @@ pub(super) fn has(storage: &Storage, token: &Bytes) -> Result<bool, StorageError
 }
 
 /// Returns the writes of each file of revocations; these are the first files of a backup.
-fn of_files(target: &Target, files: &[u128]) -> Result<Vec<WriteBatch>, StorageError> {
+fn read_files(target: &Target, files: &[u128]) -> Result<Vec<WriteBatch>, StorageError> {
     let (prefix, mut batches) = (Revocation::prefix(), Vec::new());
     for file in files {
         let mut batch = WriteBatch::new();

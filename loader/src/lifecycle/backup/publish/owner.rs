@@ -42,7 +42,7 @@ pub fn nested_targets(storage: &Storage, is_wanted: impl Fn(&str) -> bool) -> Re
     }
     let backups = backup_targets(storage)?.into_iter().map(|target| (target.address, "the backups"));
     let archives = archive_uses(storage, false)?.into_keys().map(|address| (address, "the archive"));
-    let directory = location::of(storage).map(|own| (own.path, "the data directory"));
+    let directory = location::current(storage).map(|own| (own.path, "the data directory"));
     for (inner, content) in backups.chain(archives).chain(directory) {
         let outer = publications.iter().map(|own| &own.address);
         let outer = outer
@@ -88,7 +88,7 @@ pub(super) fn is_shared(
         return Ok(false);
     };
     let noted = Publisher::from_bytes(&noted)?;
-    let is_here = |then| location::of(storage).is_some_and(|now| now.is_same_directory(then));
+    let is_here = |then| location::current(storage).is_some_and(|now| now.is_same_directory(then));
     let has_rival = noted
         .location
         .as_ref()
@@ -104,7 +104,7 @@ pub(super) fn note(
     is_shared: bool,
 ) -> Result<(), StorageError> {
     let (note, mut batch) =
-        (Publisher { times_ms, location: location::of(storage), is_shared }, WriteBatch::new());
+        (Publisher { times_ms, location: location::current(storage), is_shared }, WriteBatch::new());
     batch.put(Publisher::key(&address_of(target)), note.to_bytes()).for_deleting();
     storage.write_blocking(batch)
 }

@@ -11,7 +11,7 @@ use genomdb_storage::Storage;
 
 use crate::{LoadError, named_header_within, people::has_samples, read::stored::Stored};
 
-/// Gives the sources in a copy of the `chosen` tables the names of their samples; returns the entries that take the place of stored ones.
+/// Gives the sources in a copy of the `chosen` tables the names of their samples; returns the entries that replace stored ones.
 pub(super) fn apply(
     storage: &Storage,
     (chosen, Catalog { tables, views, .. }): (&Catalog, &mut Catalog),

@@ -11,7 +11,7 @@ use genomdb_storage::{Storage, StorageError};
 use crate::{LoadError, lifecycle::archive, redacted};
 
 /// The entries of the sources that stay archived, by their numbers in the backup.
-pub(super) type Kept = BTreeMap<SourceId, ArchiveEntry>;
+pub(super) type ArchivedSources = BTreeMap<SourceId, ArchiveEntry>;
 
 /// Returns the sources that stay archived: with `keeps`, those whose packs are still there.
 pub(super) fn keep(
@@ -19,14 +19,14 @@ pub(super) fn keep(
     backup: &Backup,
     keeps: bool,
     warnings: &mut Vec<String>,
-) -> Result<Kept, LoadError> {
-    let (mut kept, mut reached, mut unused) = (Kept::new(), BTreeSet::new(), BTreeSet::new());
+) -> Result<ArchivedSources, LoadError> {
+    let (mut archived, mut reached, mut unused) = (ArchivedSources::new(), BTreeSet::new(), BTreeSet::new());
     for (source, entry) in &backup.archives {
         if keeps && reached.insert(&entry.target) {
             archive::check_readable(storage, &entry.target)?;
         }
         if keeps && has_packs(storage, entry)? {
-            kept.insert(*source, ArchiveEntry { state: ArchiveState::Archived, ..entry.clone() });
+            archived.insert(*source, ArchiveEntry { state: ArchiveState::Archived, ..entry.clone() });
         } else {
             unused.insert(redacted(&entry.target));
         }
@@ -38,23 +38,27 @@ pub(super) fn keep(
              their packs there; --keep-archives leaves them archived"
         ),
     }));
-    Ok(kept)
+    Ok(archived)
 }
 
 fn has_packs(storage: &Storage, entry: &ArchiveEntry) -> Result<bool, StorageError> {
-    let folder = archive::folder_of(storage, entry)?;
-    if !folder.list()?.lists(&entry.packs) {
+    let directory = archive::directory_of(storage, entry)?;
+    if !directory.list()?.lists(&entry.packs) {
         return Ok(false);
     }
-    entry.packs.0.iter().take(1).try_for_each(|pack| folder.target.check_key(&folder.name_of(pack)))?;
+    entry.packs.0.iter().take(1).try_for_each(|pack| directory.target.check_key(&directory.name_of(pack)))?;
     Ok(true)
 }
 
-/// Gives the restored database its standing in the archives of the original.
-pub(super) fn inherit(storage: &Storage, backup: &Backup, kept: &Kept) -> Result<(), StorageError> {
-    if backup.writer.is_none() && kept.is_empty() {
+/// Gives the restored database its lineage in the archives of the original.
+pub(super) fn inherit(
+    storage: &Storage,
+    backup: &Backup,
+    archived: &ArchivedSources,
+) -> Result<(), StorageError> {
+    if backup.writer.is_none() && archived.is_empty() {
         return Ok(());
     }
-    let targets: Vec<_> = kept.values().map(|entry| entry.target.clone()).collect();
+    let targets: Vec<_> = archived.values().map(|entry| entry.target.clone()).collect();
     archive::inherit(storage, backup.writer.as_ref(), &targets)
 }

@@ -15,7 +15,7 @@ use genomdb_storage::Storage;
 use super::super::{items, names};
 use crate::{Erasures, LoadError, Target, catalog::read_catalog, read::pages::values_with_prefix};
 
-pub(super) struct Later {
+pub(super) struct LaterChanges {
     /// The newest backup of the same database that can be read.
     pub(super) name: String,
     /// Its catalog and its tokens, unless it is the restored one.
@@ -24,8 +24,8 @@ pub(super) struct Later {
     pub(super) erasures: Erasures,
 }
 
-impl Later {
-    pub(super) fn of(
+impl LaterChanges {
+    pub(super) fn find(
         (storage, target): (&Storage, &Arc<Target>),
         (listed, name, backup): (&[names::Listed], &str, &Backup),
         warnings: &mut Vec<String>,

@@ -1,6 +1,6 @@
 //! Restores snapshots under their original versions.
 //!
-//! The sources that only snapshots have are restored into the temporary tables, behind the others. When a table gets its
+//! The sources that only snapshots have are restored into the temporary tables, after the others. When a table gets its
 //! name and loses them, they are dropped sources that a snapshot keeps, as they were in the original.
 
 use std::{collections::HashMap, sync::Arc};
@@ -18,7 +18,7 @@ pub(super) fn add_sources(tables: &mut Vec<Staged>, snapshots: &[Catalog]) {
     for old in snapshots.iter().flat_map(|snapshot| &snapshot.tables) {
         match tables.iter_mut().find(|table| table.is_for(old)) {
             Some(table) => table.add_sources(old),
-            None => tables.push(Staged::of_snapshots(old, tables.len())),
+            None => tables.push(Staged::for_snapshots(old, tables.len())),
         }
     }
 }

@@ -10,7 +10,7 @@ use genomdb_layout::{
 };
 use genomdb_storage::Storage;
 
-use super::archives::Kept;
+use super::archives::ArchivedSources;
 use crate::{
     Config, LoadError, Target,
     catalog::{change_catalog, read_catalog, settled, source_numbered},
@@ -34,7 +34,7 @@ pub(crate) fn is_staging(table: &TableEntry) -> bool {
 
 /// A table of a backup, and its names in the database.
 pub(super) struct Staged {
-    /// The table as it is saved; behind its sources come those that only snapshots have.
+    /// The table as it is saved; after its sources come those that only snapshots have.
     pub(super) entry: TableEntry,
     /// The number of its own sources; `None` if only snapshots have the table.
     own_sources: Option<usize>,
@@ -44,14 +44,14 @@ pub(super) struct Staged {
 }
 
 impl Staged {
-    pub(super) fn of(table: &TableEntry, rename: Option<&(String, String)>) -> Self {
+    pub(super) fn new(table: &TableEntry, rename: Option<&(String, String)>) -> Self {
         let (dataset, name) = rename.cloned().unwrap_or_else(|| (table.dataset.clone(), table.name.clone()));
         let staging = format!("{name}{STAGING_SUFFIX}");
         Self { entry: table.clone(), own_sources: Some(table.sources.len()), dataset, name, staging }
     }
 
     /// Several such tables may have had one name, and their datasets may be gone.
-    pub(super) fn of_snapshots(table: &TableEntry, number: usize) -> Self {
+    pub(super) fn for_snapshots(table: &TableEntry, number: usize) -> Self {
         let (dataset, name) = ("main".to_owned(), table.name.clone());
         let staging = format!("{name} of snapshots, {number}{STAGING_SUFFIX}");
         Self { entry: table.clone(), own_sources: None, dataset, name, staging }
@@ -123,7 +123,7 @@ pub(super) struct Job<'a> {
     pub(super) config: &'a Config,
     pub(super) backup: &'a Backup,
     pub(super) files: Arc<PackFiles>,
-    pub(super) kept: Kept,
+    pub(super) archived: ArchivedSources,
     pub(super) meter: Meter<'a>,
 }
 
@@ -225,7 +225,7 @@ impl Job<'_> {
     fn write(&self, table: &Staged, source: &SourceSummary, position: usize) -> Result<SourceId, LoadError> {
         let (storage, Staged { dataset, staging, .. }) = (self.storage, table);
         let (packs, archived) =
-            (contents::saved(self.target, self.backup, &table.entry, source)?, self.kept.get(&source.id));
+            (contents::saved(self.target, self.backup, &table.entry, source)?, self.archived.get(&source.id));
         let unknown = || unknown_table(dataset, staging);
         let (reserved, ()) = take_numbers(storage, (dataset, staging), |catalog| {
             Ok((Some(catalog.table(dataset, staging).ok_or_else(unknown)?.id), ()))
@@ -235,7 +235,7 @@ impl Job<'_> {
             for pack in &packs.0 {
                 // An archived source needs only its index, which is in the last pack.
                 if archived.is_none() || packs.0.last() == Some(pack) {
-                    let mut values = self.files.folder_of(pack).read(pack, ids)?;
+                    let mut values = self.files.directory_of(pack).read(pack, ids)?;
                     values.retain(|(key, _)| {
                         archived.is_none() || !matches!(key, Key::Block(_) | Key::Chunk(_))
                     });

@@ -2,10 +2,10 @@
 
 use genomdb_formats::{OnBadRecord, Tolerance};
 use genomdb_layout::catalog::TableKind;
-use genomdb_loader::{CancelToken, LoadError, LoadReport, LoadRequest, SetAsideRows, load, read_catalog};
+use genomdb_loader::{CancelToken, LoadError, LoadReport, LoadRequest, RejectedRecords, load, read_catalog};
 use genomdb_storage::{Storage, testing::SimulatedDisk};
 
-use crate::fixture::{HEADER, Lie, check_dump, keys, load_text, open, request, sam, shown};
+use crate::fixture::{HEADER, Order, check_dump, keys, load_text, open, request, sam, shown};
 
 const BAD: &str = "bad\t0\tchr9\t1\t0\t4M\t*\t0\t0\tACGT\t!!!!\n";
 
@@ -18,7 +18,7 @@ fn skip(storage: &Storage, text: &str, name: &str) -> Result<LoadReport, LoadErr
     load(storage, skipping(text, name), &|_| {}, &CancelToken::new())
 }
 
-/// Puts a bad record behind each `every`th good one.
+/// Puts a bad record after each `every`th good one.
 fn with_bad_records(good: &str, every: usize) -> (String, u64) {
     let (mut text, mut bad) = (HEADER.to_owned(), 0);
     for (number, line) in good.lines().skip(HEADER.lines().count()).enumerate() {
@@ -33,15 +33,15 @@ fn with_bad_records(good: &str, every: usize) -> (String, u64) {
 
 #[test]
 fn bad_records_become_rows_and_the_others_are_loaded() {
-    for lie in [Lie::Sorted, Lie::Shuffled] {
+    for order in [Order::Sorted, Order::Shuffled] {
         let storage = open(&SimulatedDisk::new());
-        let good = sam(500, lie, 3);
+        let good = sam(500, order, 3);
         let (text, bad) = with_bad_records(&good, 7);
         assert!(matches!(load_text(&storage, &text, "a.sam"), Err(LoadError::Format(_))));
         assert_eq!((shown(&storage).as_str(), keys(&storage).len()), ("", 0), "it left something");
 
         let report = skip(&storage, &text, "a.sam").unwrap();
-        let rows = SetAsideRows { records: bad, table: "reads_set_aside".to_owned() };
+        let rows = RejectedRecords { records: bad, table: "reads_set_aside".to_owned() };
         assert_eq!((report.records, report.set_aside), (500, Some(rows)));
         check_dump(&storage, "a.sam", &good);
         let catalog = read_catalog(&storage).unwrap();
@@ -54,9 +54,9 @@ fn bad_records_become_rows_and_the_others_are_loaded() {
 }
 
 #[test]
-fn a_load_that_fails_sets_nothing_aside() {
+fn a_load_that_fails_stores_no_rejected_records() {
     let storage = open(&SimulatedDisk::new());
-    let (text, _) = with_bad_records(&sam(50, Lie::Sorted, 3), 7);
+    let (text, _) = with_bad_records(&sam(50, Order::Sorted, 3), 7);
     skip(&storage, &text, "a.sam").unwrap();
     let before = (shown(&storage), keys(&storage));
     assert!(matches!(skip(&storage, &text, "b.sam"), Err(LoadError::Duplicate { .. })));
@@ -68,12 +68,12 @@ fn a_load_that_fails_sets_nothing_aside() {
 }
 
 #[test]
-fn a_table_of_that_name_with_other_columns_is_said_at_once() {
+fn a_table_of_that_name_with_other_columns_is_reported_at_once() {
     let storage = open(&SimulatedDisk::new());
-    load_text(&storage, &sam(5, Lie::Sorted, 3), "a.sam").unwrap();
-    let mut request = skipping(&sam(9, Lie::Sorted, 4), "b.sam");
+    load_text(&storage, &sam(5, Order::Sorted, 3), "a.sam").unwrap();
+    let mut request = skipping(&sam(9, Order::Sorted, 4), "b.sam");
     request.table = "more".to_owned();
-    let mut other = crate::fixture::request(&sam(9, Lie::Sorted, 5), "c.sam");
+    let mut other = crate::fixture::request(&sam(9, Order::Sorted, 5), "c.sam");
     other.table = "more_set_aside".to_owned();
     load(&storage, other, &|_| {}, &CancelToken::new()).unwrap();
     let error = load(&storage, request, &|_| {}, &CancelToken::new());
@@ -81,9 +81,9 @@ fn a_table_of_that_name_with_other_columns_is_said_at_once() {
 }
 
 #[test]
-fn slips_are_in_the_report() {
+fn warnings_are_in_the_report() {
     let storage = open(&SimulatedDisk::new());
-    let text = sam(5, Lie::Sorted, 3).replace("VN:1.6", "VN:3.0.0").replace("\nr1\t", "\nr 1\t");
+    let text = sam(5, Order::Sorted, 3).replace("VN:1.6", "VN:3.0.0").replace("\nr1\t", "\nr 1\t");
     let report = load_text(&storage, &text, "a.sam").unwrap();
     let expected = [
         "a.sam: header line 1: VN: `3.0.0` is not a version",
@@ -94,5 +94,5 @@ fn slips_are_in_the_report() {
     let tolerance = Tolerance { strict: true, ..Tolerance::default() };
     let strict = LoadRequest { tolerance, force: true, ..request(&text, "a.sam") };
     let error = load(&storage, strict, &|_| {}, &CancelToken::new()).unwrap_err();
-    assert!(error.may_be_slip(), "{error}");
+    assert!(error.may_be_warning(), "{error}");
 }

@@ -10,7 +10,7 @@ use std::{
 use genomdb_loader::{CancelToken, LoadError, Phase, Progress, collect_leftovers, load};
 use genomdb_storage::{ClusterNode, Config, Disk, DiskFile, LocalDisk, NodeConfig, Storage, StorageError};
 
-use crate::fixture::{Lie, check_dump, keys, load_text, request, sam, shown};
+use crate::fixture::{Order, check_dump, keys, load_text, request, sam, shown};
 
 /// The system's disk, on which fsync waits as long as it is told to.
 #[derive(Clone, Debug, Default)]
@@ -102,20 +102,20 @@ impl DiskFile for StallingFile {
 
 #[test]
 fn a_load_that_becomes_visible_after_it_was_given_up() {
-    let (folder, disk) = (tempfile::tempdir().unwrap(), StallingDisk::default());
+    let (directory, disk) = (tempfile::tempdir().unwrap(), StallingDisk::default());
     let config = NodeConfig {
         listen: "127.0.0.1:0".to_owned(),
         storage: Config { disk: Arc::new(disk.clone()), ..Config::default() },
-        ..NodeConfig::new(folder.path())
+        ..NodeConfig::new(directory.path())
     };
     let node = ClusterNode::start(config).unwrap();
     let patient = Storage::connect(&[node.address().to_string()], Config::default()).unwrap();
     // The first write waits until the node leads.
-    load_text(&patient, &sam(50, Lie::Sorted, 1), "earlier").unwrap();
+    load_text(&patient, &sam(50, Order::Sorted, 1), "earlier").unwrap();
 
     let config = Config { request_timeout: Duration::from_secs(3), ..Config::default() };
     let hasty = Storage::connect(&[node.address().to_string()], config).unwrap();
-    let text = sam(300, Lie::Sorted, 2);
+    let text = sam(300, Order::Sorted, 2);
     let stall = |progress: Progress| {
         if progress.phase == Phase::Publishing {
             disk.stall(true);
@@ -126,7 +126,7 @@ fn a_load_that_becomes_visible_after_it_was_given_up() {
     disk.stall(false);
 
     // A later entry of the log takes effect later, so the lost change is decided when this load is done.
-    load_text(&patient, &sam(50, Lie::Sorted, 3), "later").unwrap();
+    load_text(&patient, &sam(50, Order::Sorted, 3), "later").unwrap();
     assert_eq!(shown(&patient), "reads: earlier late later");
     check_dump(&patient, "late", &text);
     collect_leftovers(&patient).unwrap();

@@ -41,7 +41,7 @@ pub struct QueryRecords {
 pub struct RecordsFile {
     /// The name of the source; by default `ingest-` and its number.
     pub name: Option<String>,
-    /// The sample of every record, whatever the header says.
+    /// The sample of every record, whatever the header states.
     pub sample: Option<String>,
     /// The format of the file.
     pub format: Format,
