@@ -19,7 +19,6 @@ use crate::{
     detect::detect,
     error::printable,
     reader::{Codec, Progress, Reader},
-    reference::hexadecimal,
     rejected::Findings,
     sequences::{LineLengths, add, is_sequence_character, split_header},
     source::Input,
@@ -92,7 +91,7 @@ impl Counted {
     fn finish(self, aliases: &Aliases, header: &mut Vec<u8>) -> Contig {
         let description = String::from_utf8_lossy(self.line.get(self.name.len()..).unwrap_or_default());
         let others = aliases_of(&self.name, &description, aliases).join(",");
-        let md5 = hexadecimal(&self.md5.finalize());
+        let md5 = hex::encode(self.md5.finalize());
         let digest = self.sha512.finalize();
         let refget = URL_SAFE_NO_PAD.encode(digest.get(..REFGET_BYTES).unwrap_or_default());
         header.push(b'>');

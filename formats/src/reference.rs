@@ -181,7 +181,7 @@ impl References {
         proof: &Proof,
         missed: &mut Vec<String>,
     ) -> Option<Arc<Sequence>> {
-        let known = self.known.as_ref()?.find(&hexadecimal(reference.md5.as_ref()?))?;
+        let known = self.known.as_ref()?.find(&hex::encode(reference.md5.as_ref()?))?;
         let sequence = Arc::new(Sequence::known(&reference.contig.name, known, Arc::clone(&self.cache)));
         match reference.difference(&sequence, proof) {
             Ok(None) => return Some(sequence),
@@ -198,7 +198,7 @@ impl References {
         proof: &Proof,
         missed: &mut Vec<String>,
     ) -> Option<Arc<Sequence>> {
-        for path in self.search.files(&hexadecimal(reference.md5.as_ref()?)) {
+        for path in self.search.files(&hex::encode(reference.md5.as_ref()?)) {
             let looked = open_bare(&path, &self.cache).and_then(|sequence| {
                 let Some(sequence) = sequence else { return Ok(None) };
                 match reference.difference(&sequence, proof)? {
@@ -266,7 +266,7 @@ impl ContigReference {
             Proof::Part { bases, .. } => format!("{}:{}-{}", self.contig.name, bases.start + 1, bases.end),
             Proof::Whole => "its bases".to_owned(),
         };
-        Ok(Some(format!("the MD5 of {part} is {}, not {}", hexadecimal(&found), hexadecimal(expected))))
+        Ok(Some(format!("the MD5 of {part} is {}, not {}", hex::encode(found), hex::encode(expected))))
     }
 
     fn absent(&self, missed: &[String]) -> String {
@@ -285,23 +285,9 @@ pub(crate) fn md5_of(bases: &[u8]) -> [u8; 16] {
     Md5::digest(bases).into()
 }
 
-/// Writes bytes as lower-case hexadecimal digits.
-pub(crate) fn hexadecimal(bytes: &[u8]) -> String {
-    bytes.iter().map(|byte| format!("{byte:02x}")).collect()
-}
-
 /// Reads 32 hexadecimal digits of either case.
 fn parse_md5(text: &str) -> Option<[u8; 16]> {
-    let (pairs, rest) = text.as_bytes().as_chunks::<2>();
-    let mut md5 = [0; 16];
-    if pairs.len() != md5.len() || !rest.is_empty() {
-        return None;
-    }
-    let digit = |digit: u8| char::from(digit).to_digit(16).and_then(|digit| u8::try_from(digit).ok());
-    for (byte, &[high, low]) in md5.iter_mut().zip(pairs) {
-        *byte = digit(high)? << 4 | digit(low)?;
-    }
-    Some(md5)
+    hex::FromHex::from_hex(text).ok()
 }
 
 #[cfg(test)]

@@ -9,7 +9,7 @@ use super::{
     cursor::Cursor,
     reference_bases::ReferenceBases,
 };
-use crate::reference::{Proof, hexadecimal, md5_of};
+use crate::reference::{Proof, md5_of};
 
 /// The header of a slice.
 #[derive(Debug)]
@@ -147,7 +147,7 @@ impl Slice {
         }
         let (name, start, end) =
             (shared.contig_name(header.contig), header.start, header.start + header.span - 1);
-        let (expected, found) = (hexadecimal(&header.md5), hexadecimal(&found));
+        let (expected, found) = (hex::encode(header.md5), hex::encode(found));
         Err(DecodeError::Reference(format!(
             "the reference embedded in the file is damaged: the MD5 of {name}:{start}-{end} is {found}, not {expected}"
         )))

@@ -42,7 +42,7 @@ impl Fixture {
 }
 
 fn md5(bases: &str) -> String {
-    hexadecimal(&md5_of(bases.as_bytes()))
+    hex::encode(md5_of(bases.as_bytes()))
 }
 
 fn m5(bases: &str) -> String {

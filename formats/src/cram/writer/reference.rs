@@ -10,7 +10,7 @@ use std::{
 use super::{CramOptions, consensus::Consensus, other};
 use crate::{
     Header,
-    reference::{CHUNK_BASES, Proof, References, SearchPath, Sequence, hexadecimal},
+    reference::{CHUNK_BASES, Proof, References, SearchPath, Sequence},
 };
 
 /// The sequences of the contigs, each looked for once.
@@ -45,7 +45,7 @@ impl ContigReferences {
             let id = id.filter(|id| header.contigs.get(*id).is_some_and(|contig| contig.md5.is_none()));
             text.extend_from_slice(content);
             if let Some(sequence) = id.and_then(|id| self.find(i32::try_from(id.0).ok()?)) {
-                text.extend(format!("\tM5:{}", hexadecimal(&sequence.md5()?)).bytes());
+                text.extend(format!("\tM5:{}", hex::encode(sequence.md5()?)).bytes());
             }
             text.extend_from_slice(end);
         }
