@@ -2,7 +2,7 @@
 
 use super::{
     adaptive::{Model, RangeDecoder},
-    packing::{CAT, ORDER, PACK, Packed, RUNS, STRIPE, alphabet_size, read_size, unstripe},
+    packing::{CAT, ORDER, RUNS, alphabet_size, decode_stream},
     read_limited,
 };
 use crate::cram::{budget::Budget, corrupt::Corrupt, cursor::Cursor};
@@ -12,31 +12,10 @@ const EXTERNAL: u8 = 0x04;
 
 /// Decodes a stream; `known` is its size where the block or the stripes tell it.
 pub(super) fn decode(bytes: &[u8], known: Option<usize>, budget: &mut Budget) -> Result<Vec<u8>, Corrupt> {
-    nested(bytes, known, budget, true)
+    decode_stream(bytes, known, budget, true, body)
 }
 
-fn nested(
-    bytes: &[u8],
-    known: Option<usize>,
-    budget: &mut Budget,
-    may_stripe: bool,
-) -> Result<Vec<u8>, Corrupt> {
-    let mut cursor = Cursor(bytes);
-    let flags = cursor.byte()?;
-    let mut length = read_size(&mut cursor, flags, known, budget)?;
-    if flags & STRIPE != 0 {
-        if !may_stripe {
-            return Err("stripes within stripes".into());
-        }
-        let decode = |bytes: &[u8], length, budget: &mut Budget| nested(bytes, Some(length), budget, false);
-        return unstripe(&mut cursor, length, budget, decode);
-    }
-    let mut packed = None;
-    if flags & PACK != 0 {
-        let (symbols, packed_length) = Packed::read(&mut cursor, length)?;
-        packed = Some(symbols);
-        length = packed_length;
-    }
+fn body(mut cursor: Cursor<'_>, flags: u8, length: usize, _: &mut Budget) -> Result<Vec<u8>, Corrupt> {
     let decoded = if length == 0 {
         Vec::new()
     } else if flags & CAT != 0 {
@@ -52,10 +31,7 @@ fn nested(
     } else {
         literals(cursor, length, flags & ORDER)?
     };
-    match packed {
-        Some(packed) => packed.unpack(&decoded),
-        None => Ok(decoded),
-    }
+    Ok(decoded)
 }
 
 /// One model for all bytes (order 0), or one for each byte before (order 1).

@@ -9,8 +9,39 @@ pub(super) const CAT: u8 = 0x20;
 pub(super) const RUNS: u8 = 0x40;
 pub(super) const PACK: u8 = 0x80;
 
+/// Decodes what follows the size and the packed symbols of a stream, given its flags and that length.
+pub(super) type DecodeBody = fn(Cursor<'_>, u8, usize, &mut Budget) -> Result<Vec<u8>, Corrupt>;
+
+/// Decodes a stream that may be striped or packed; `known` is its size where the block or the stripes tell it.
+pub(super) fn decode_stream(
+    bytes: &[u8],
+    known: Option<usize>,
+    budget: &mut Budget,
+    may_stripe: bool,
+    body: DecodeBody,
+) -> Result<Vec<u8>, Corrupt> {
+    let mut cursor = Cursor(bytes);
+    let flags = cursor.byte()?;
+    let length = read_size(&mut cursor, flags, known, budget)?;
+    if flags & STRIPE != 0 {
+        // No writer nests stripes, and the depth must be bounded.
+        if !may_stripe {
+            return Err("stripes within stripes".into());
+        }
+        let decode = |bytes: &[u8], length, budget: &mut Budget| {
+            decode_stream(bytes, Some(length), budget, false, body)
+        };
+        return unstripe(&mut cursor, length, budget, decode);
+    }
+    if flags & PACK == 0 {
+        return body(cursor, flags, length, budget);
+    }
+    let (packed, length) = Packed::read(&mut cursor, length)?;
+    packed.unpack(&body(cursor, flags, length, budget)?)
+}
+
 /// Reads the size of a stream, or takes the one that its container knows.
-pub(super) fn read_size(
+fn read_size(
     cursor: &mut Cursor<'_>,
     flags: u8,
     known: Option<usize>,
@@ -29,14 +60,14 @@ pub(super) fn read_size(
 }
 
 /// Symbols of at most four bits, several in a byte.
-pub(super) struct Packed {
+struct Packed {
     symbols: Vec<u8>,
     length: usize,
 }
 
 impl Packed {
     /// Reads the symbols; returns also how many packed bytes there are.
-    pub(super) fn read(cursor: &mut Cursor<'_>, length: usize) -> Result<(Self, usize), Corrupt> {
+    fn read(cursor: &mut Cursor<'_>, length: usize) -> Result<(Self, usize), Corrupt> {
         let count = usize::from(cursor.byte()?);
         if count == 0 || count > 16 {
             return Err(format!("{count} symbols cannot be packed").into());
@@ -50,7 +81,7 @@ impl Packed {
         Ok((packed, packed_length))
     }
 
-    pub(super) fn unpack(&self, bytes: &[u8]) -> Result<Vec<u8>, Corrupt> {
+    fn unpack(&self, bytes: &[u8]) -> Result<Vec<u8>, Corrupt> {
         let bits = match self.symbols.len() {
             1 => return Ok(vec![self.symbols.first().copied().unwrap_or_default(); self.length]),
             2 => 1,
@@ -76,7 +107,7 @@ impl Packed {
 }
 
 /// Decodes a stream whose n-th byte comes from the stripe `n % stripes`.
-pub(super) fn unstripe(
+fn unstripe(
     cursor: &mut Cursor<'_>,
     length: usize,
     budget: &mut Budget,

@@ -1,6 +1,6 @@
 //! rANS Nx16: 4 or 32 interleaved states, renormalised by 16 bits (CRAM codecs § 3).
 
-use super::packing::{CAT, ORDER, PACK, Packed, RUNS, STRIPE, alphabet_size, read_size, unstripe};
+use super::packing::{CAT, ORDER, RUNS, alphabet_size, decode_stream};
 use crate::cram::{budget::Budget, corrupt::Corrupt, cursor::Cursor};
 
 pub(super) const X32: u8 = 0x04;
@@ -10,33 +10,16 @@ pub(super) const ORDER_0_BITS: u32 = 12;
 
 /// Decodes a stream; `known` is its size where the block or the stripes tell it.
 pub(super) fn decode(bytes: &[u8], known: Option<usize>, budget: &mut Budget) -> Result<Vec<u8>, Corrupt> {
-    nested(bytes, known, budget, true)
+    decode_stream(bytes, known, budget, true, body)
 }
 
-fn nested(
-    bytes: &[u8],
-    known: Option<usize>,
+fn body(
+    mut cursor: Cursor<'_>,
+    flags: u8,
+    mut length: usize,
     budget: &mut Budget,
-    may_stripe: bool,
 ) -> Result<Vec<u8>, Corrupt> {
-    let mut cursor = Cursor(bytes);
-    let flags = cursor.byte()?;
-    let mut length = read_size(&mut cursor, flags, known, budget)?;
-    if flags & STRIPE != 0 {
-        // No writer nests stripes, and the depth must be bounded.
-        if !may_stripe {
-            return Err("stripes within stripes".into());
-        }
-        let decode = |bytes: &[u8], length, budget: &mut Budget| nested(bytes, Some(length), budget, false);
-        return unstripe(&mut cursor, length, budget, decode);
-    }
     let lanes = if flags & X32 == 0 { 4 } else { LANES_MAX };
-    let mut packed = None;
-    if flags & PACK != 0 {
-        let (symbols, packed_length) = Packed::read(&mut cursor, length)?;
-        packed = Some(symbols);
-        length = packed_length;
-    }
     let mut runs = None;
     if flags & RUNS != 0 {
         let (read, literals) = Runs::read(&mut cursor, length, lanes, budget)?;
@@ -53,9 +36,6 @@ fn nested(
     };
     if let Some(runs) = runs {
         decoded = runs.expand(&decoded)?;
-    }
-    if let Some(packed) = packed {
-        decoded = packed.unpack(&decoded)?;
     }
     Ok(decoded)
 }
