@@ -3,7 +3,6 @@
 mod directory;
 mod files;
 mod location;
-pub(crate) mod mounts;
 
 use std::{
     collections::HashMap,
@@ -15,7 +14,6 @@ use genomdb_layout::catalog::{Attachment, Catalog, ViewEntry};
 use genomdb_storage::Storage;
 use parking_lot::Mutex;
 
-pub(crate) use self::files::{read_only, read_range};
 use self::location::Location;
 use crate::{LoadError, OpenUrl};
 

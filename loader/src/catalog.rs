@@ -1,8 +1,16 @@
 //! Reads the catalog, and changes it by compare-and-set.
 
+mod admission;
 pub(crate) mod draft;
+mod garbage;
+pub(crate) mod history;
+pub(crate) mod live;
+pub(crate) mod names;
+pub(crate) mod pins;
 pub(crate) mod policy;
+pub(crate) mod records;
 mod round;
+mod summaries;
 mod transaction;
 pub(crate) mod upgrade;
 
@@ -16,9 +24,10 @@ use genomdb_layout::{
 use genomdb_storage::{Condition, Storage, StorageError, Transaction};
 use parking_lot::Mutex;
 
-pub use self::transaction::CatalogTransaction;
 use self::{draft::Draft, round::Writers};
-use crate::{LoadError, lifecycle::history};
+use crate::LoadError;
+
+pub use self::{garbage::Garbage, summaries::summarize_indexes, transaction::CatalogTransaction};
 
 /// A change is tried again so often when somebody else was faster.
 const ATTEMPTS_MAX: u32 = 100;
@@ -54,6 +63,11 @@ pub fn read_catalog(storage: &Storage) -> Result<Arc<Catalog>, LoadError> {
 /// Returns the catalog that this process read or wrote last, from which a reader can begin.
 pub fn latest_catalog(storage: &Storage) -> StoredCatalog {
     Draft::of(storage).map_or_else(|| storage.companion::<Latest>().0.lock().clone(), Draft::read)
+}
+
+/// Returns the id of the database in the [latest catalog](latest_catalog), under which it registers in archives.
+pub(crate) fn database_id(storage: &Storage) -> u64 {
+    latest_catalog(storage).catalog.lifecycle.database
 }
 
 /// Notes a catalog that was read or written.

@@ -5,10 +5,10 @@ use genomdb_storage::{Storage, Transaction};
 
 use crate::{
     CancelToken, DropSamples, Erasures, Garbage, LoadError, RejectedRecords, RetainedSource,
-    catalog::{record, swap},
+    catalog::{history, record, swap},
     erase_samples, has_rejected_records,
-    lifecycle::history,
 };
+
 pub use crate::{FileLocation as Place, RemoteFile as DistantFile, RetentionReason as Holder};
 
 /// See [`RetainedSource`].

@@ -1,12 +1,14 @@
 //! The errors of a load, a drop or a read of a source.
 
+mod mismatch;
+
 use std::path::PathBuf;
 
 use genomdb_formats::FormatError;
 use genomdb_layout::{LayoutError, catalog::TableKind};
 use genomdb_storage::StorageError;
 
-use crate::{ColumnMismatch, ContigMismatch};
+pub use mismatch::{ColumnMismatch, ContigMismatch};
 
 const ERASED_FILE_REMEDY: &str = "only a load with --force stores it again";
 

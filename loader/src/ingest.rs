@@ -24,22 +24,19 @@ use genomdb_layout::{
 use genomdb_storage::{Storage, Transaction, WriteBatch};
 use xxhash_rust::xxh3::xxh3_128;
 
-use self::columns::check_columns;
+use self::{columns::check_columns, cut::RowCutter, keys::Keys};
 use crate::{
     CancelToken, Config, Garbage, LoadError, OtherKind,
     catalog::policy::StorageQuota,
-    journal::JournaledWriter,
-    lifecycle::leftovers,
-    load::{
-        pipeline::write_source,
-        replace::Replaced,
-        reserve::{Reservation, take_numbers},
+    leftovers,
+    write::{
+        journaled::JournaledWriter,
+        replaced::Replaced,
+        reservation::{Reservation, take_numbers},
+        write_source,
     },
 };
-use cut::RowCutter;
-use keys::Keys;
 
-pub(crate) use compact::is_unnamed;
 pub use compact::{columns_of, compact, rows_of, small_sources};
 pub use conversion::Conversion;
 pub use edit::EditedRows;

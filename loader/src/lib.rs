@@ -15,88 +15,108 @@
 //! Everything here blocks: an async caller runs it on a thread that may.
 
 mod address;
+mod archives;
+mod archiving;
 mod attached;
+mod backup;
 mod cancel;
 mod catalog;
+mod clock;
 #[deprecated(note = "only programs of earlier releases use this")]
 mod compat;
 mod config;
 mod direct;
+mod drop;
+mod erasures;
 mod error;
+mod history;
 mod ingest;
 mod journal;
-mod lifecycle;
+mod lease;
+mod leftovers;
 mod load;
+mod location;
+mod mounts;
+mod packs;
+mod pages;
 #[doc(hidden)]
 pub mod people;
+mod random;
 mod read;
 mod references;
+mod samples;
+mod sort;
 mod source_file;
+mod stored;
 mod warned;
+mod write;
 
 pub use address::{is_url, redacted};
+pub use archives::{
+    CheckNodes, archives, check_archives_with, configure_archives, create_archive, expect_archive,
+};
+pub use archiving::{
+    Sources, apply_archive_rules, archive, clean_archives, finish_archiving, note_directory,
+    shared_archive_warning, take_over_archive, unarchive,
+};
 pub use attached::{attached, configure_attachments};
+pub use backup::targets::{ArchiveUse, archive_uses, backup_targets, publication_targets};
+pub use backup::{
+    BackupInfo, BackupRequest, Pruned, Published, RestoreRequest, Watch, backup, backup_with, check_backups,
+    forget_packs, has_backups, list_backups, prune_backups, prune_backups_with, publish, restore,
+    restore_for_erasures, restore_with,
+};
 pub use cancel::CancelToken;
 pub use catalog::draft::{CommitError, Draft, DraftReader};
+pub use catalog::history::history_since;
+pub use catalog::pins::VersionPin;
 pub use catalog::policy::{expect_own_dataset, expect_stored};
 pub use catalog::upgrade::{all_read_layout_16, expect_layout_16, is_held_back};
 pub use catalog::{
-    CatalogTransaction, CheckChange, change_catalog, check_changes_with, latest_catalog, note_catalog,
-    read_catalog,
+    CatalogTransaction, CheckChange, Garbage, change_catalog, check_changes_with, latest_catalog,
+    note_catalog, read_catalog, summarize_indexes,
 };
 pub use config::Config;
 pub use direct::{
     Fetch, FileLocation, FileOptions, FilePart, FileParts, FileTable, FindFile, LinkRequest, Linked,
     LinkedTable, OnWarning, RemoteFile, Stopped, link,
 };
-pub use error::{LoadError, OtherKind};
-pub use ingest::columns::ColumnMismatch;
+pub use drop::{drop_source, drop_table};
+pub use erasures::{Erasures, lineages};
+pub use error::{ColumnMismatch, ContigMismatch, LoadError, OtherKind};
+pub use history::{
+    Expired, RetainedSource, RetentionReason, catalog_at_time, catalog_at_version, create_snapshot,
+    drop_snapshot, expire_history, note_purge, purge_history, read_snapshot, undrop_source, undrop_table,
+    undrop_view,
+};
 pub use ingest::{
     Conversion, EditedRows, IngestMode, IngestReport, IngestRequest, Rewrite, Rewritten, RowsFile, compact,
     ingest, rows_of, small_sources,
 };
-pub use lifecycle::archive::{
-    CheckNodes, Sources, TieredStore, apply_archive_rules, archive, archives, check_archives_with,
-    clean_archives, configure_archives, create_archive, expect_archive, finish_archiving, note_directory,
-    shared_archive_warning, take_over_archive, unarchive,
-};
-pub use lifecycle::backup::{
-    BackupInfo, BackupRequest, Pruned, Published, RestoreRequest, Watch, backup, backup_with, check_backups,
-    forget_packs, has_backups, list_backups, prune_backups, prune_backups_with, publish, restore,
-    restore_for_erasures, restore_with,
-};
-pub use lifecycle::drop::{Garbage, drop_source, drop_table};
-pub use lifecycle::erasures::{Erasures, lineages, note_purge};
-pub use lifecycle::history::{
-    Expired, RetainedSource, RetentionReason, VersionPin, catalog_at_time, catalog_at_version,
-    create_snapshot, drop_snapshot, expire_history, history_since, purge_history, read_snapshot,
-    undrop_source, undrop_table, undrop_view,
-};
-pub use lifecycle::keys::{ArchiveUse, archive_uses, backup_targets, publication_targets};
-pub use lifecycle::leftovers::collect_leftovers;
-pub use lifecycle::packs::{ObjectInfo, Objects, OpenUrl, Target, is_target};
-pub use lifecycle::samples::{DropSamples, StoredHeader, erase_samples, rename_samples};
-#[doc(hidden)]
-pub use lifecycle::{
-    backup::{learn_from_target, nested_targets, take_over_publication},
-    erasures::forget_departed,
-    samples::{remove_samples, rename_read_groups},
-};
-pub use load::contigs::ContigMismatch;
+pub use leftovers::collect_leftovers;
 pub use load::progress::{Phase, Progress};
 pub use load::rejected::has_rejected_records;
 pub use load::request::{LoadOptions, LoadReport, LoadRequest, RejectedRecords};
-pub use load::{Adopted, QueryRecords, RecordsFile, adopt, load, load_records, load_with};
+pub use load::{QueryRecords, RecordsFile, load, load_records, load_with};
+pub use packs::{ObjectInfo, Objects, OpenUrl, Target, is_target};
+pub use pages::values_with_prefix;
 pub use read::export::{
     Export, ExportError, Recipient, SourceForm, Written, indexed, lines_of, named_header,
     named_header_within, packed_lines_of, used_names, write_source, write_with_notes,
 };
-pub use read::pages::values_with_prefix;
-pub use read::stored::{check_source, count_blocks, source_entry, summarize_indexes};
 pub use read::{SourceReader, read_source};
 pub use references::{PathCheck, known_references};
-pub use source_file::write_source_file;
+pub use samples::{DropSamples, erase_samples, rename_samples};
+pub use source_file::{Adopted, adopt, write_source_file};
+pub use stored::{StoredHeader, TieredStore, check_source, count_blocks, source_entry};
 pub use warned::Warned;
+#[doc(hidden)]
+pub use {
+    backup::{learn_from_target, nested_targets, take_over_publication},
+    load::rename_read_groups,
+    people::forget::forget_departed,
+    samples::remove_samples,
+};
 #[doc(hidden)]
 pub use {catalog::upgrade::expect_layout_18, ingest::columns_of};
 

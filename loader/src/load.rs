@@ -1,7 +1,6 @@
 //! A load, from the first byte of a file to the moment at which its records are visible.
 
-mod adopt;
-pub(crate) mod batch;
+pub(crate) mod changed_copy;
 pub(crate) mod checksum;
 pub(crate) mod collect;
 pub(crate) mod conflicts;
@@ -16,13 +15,12 @@ pub(crate) mod pipeline;
 pub(crate) mod progress;
 pub(crate) mod publish;
 mod query_records;
-pub(crate) mod records;
+mod read_groups;
 pub(crate) mod rejected;
 pub(crate) mod replace;
 mod replacement;
 pub(crate) mod request;
 pub(crate) mod reserve;
-pub(crate) mod sort;
 pub(crate) mod tabular;
 pub(crate) mod target;
 
@@ -42,31 +40,30 @@ use genomdb_layout::catalog::{MergedContigs, SourceEntry, TableEntry, TableKind}
 use genomdb_storage::Storage;
 
 use self::{
-    batch::Pool,
     collect::Written,
     contigs::{as_named, own_names},
     input::Input,
     intake::{Content, Intake},
     kind::Kind,
-    pipeline::{Stop, write_blocks},
+    pipeline::write_blocks,
     progress::{Phase, Progress, Reporter},
     publish::{Finished, publish},
     rejected::{Incomplete, Origin},
-    replace::Replaced,
-    reserve::{Destination, Reservation, reserve},
-    sort::{Order, SortConfig},
+    reserve::{Destination, reserve},
     target::Target,
 };
 use crate::{
     CancelToken, Config, Garbage, LoadError, LoadOptions, LoadReport, LoadRequest, RejectedRecords,
-    catalog::{policy::StorageQuota, read_catalog},
+    catalog::{database_id, policy::StorageQuota, read_catalog},
     ingest::Unpublished,
-    lifecycle::leftovers,
+    journal, leftovers,
     references::{PathCheck, StoredReferences},
+    sort::{self, Order, SortConfig, batch::Pool},
+    write::{Stop, replaced::Replaced, reservation::Reservation},
 };
 
-pub use adopt::{Adopted, adopt};
 pub use query_records::{QueryRecords, RecordsFile, load_records};
+pub use read_groups::rename_read_groups;
 pub(crate) use replacement::{Successor, replace_sources};
 
 /// Loads a file into a table: all of it at once, or nothing.
@@ -418,7 +415,11 @@ impl<'a, K: Kind> Job<'a, K> {
             Err(Stop::Failed(error)) => return Err(error),
             Err(Stop::OutOfOrder) => {}
         }
-        leftovers::erase(&self.target.storage, [(self.target.table, self.target.source)])?;
+        journal::erase(
+            &self.target.storage,
+            database_id(&self.target.storage),
+            [(self.target.table, self.target.source)],
+        )?;
         let reader = K::open(&self.input, &self.settings, true)?;
         if *reader.header() != self.header {
             return Err(LoadError::FileChanged { file: self.target.file.clone() });

@@ -3,22 +3,26 @@
 pub(crate) mod admission;
 mod choice;
 mod copies;
+mod erased;
+pub(crate) mod forget;
 pub(crate) mod names;
 
 use std::{collections::HashSet, sync::Arc};
 
 use genomdb_layout::catalog::{
-    Catalog, SourceSummary, TableEntry, TableKind,
+    Catalog, SourceSummary, TableEntry,
     people::{NameHash, People, Roster, SampleId},
 };
 use genomdb_storage::Storage;
+
+use crate::{LoadError, StoredHeader};
 
 pub use self::{
     admission::namesake_warning,
     choice::Choice,
     copies::{Copied, Parent, note_copy},
 };
-use crate::{LoadError, StoredHeader};
+pub use crate::stored::has_samples;
 
 /// A sample in one source, or in the rows of a plain copy.
 #[derive(Clone, Copy, Debug)]
@@ -51,11 +55,6 @@ pub(crate) struct SourceSamples {
     names_in_file: Option<Vec<String>>,
     /// Whether the header has one of the names that were looked for, but not as that of a sample.
     has_mention: bool,
-}
-
-/// Whether the sources of a table have samples with ids.
-pub const fn has_samples(table: &TableEntry) -> bool {
-    matches!(table.kind, TableKind::Variants | TableKind::Alignments)
 }
 
 /// Returns names for a message, or the first of many.

@@ -1,8 +1,6 @@
 //! Reads a source back as it was in its file.
 
 pub(crate) mod export;
-pub(crate) mod pages;
-pub(crate) mod stored;
 
 use std::{fmt, sync::Arc, vec};
 
@@ -18,15 +16,15 @@ use genomdb_layout::{
 };
 use genomdb_storage::Storage;
 
-use self::stored::Stored;
 use crate::{
     CancelToken, Config, LoadError, OtherKind,
-    lifecycle::drop::find_source,
-    load::{
+    catalog::names::find_source,
+    sort::{
+        self, Order, SortConfig, Sorted,
         batch::{Batch, Ordinals, Pool},
         records::Sortable,
-        sort::{self, Order, SortConfig, Sorted},
     },
+    stored::Stored,
 };
 
 /// The header and the records of a source, in the order of its file.

@@ -16,7 +16,7 @@ use genomdb_layout::{
 };
 use genomdb_storage::Storage;
 
-use crate::{LoadError, catalog::read_catalog, read::stored::Stored};
+use crate::{LoadError, catalog::read_catalog, stored::Stored};
 
 /// Returns the references of a store.
 pub fn known_references(storage: &Storage) -> Arc<dyn KnownSequences> {

@@ -4,6 +4,8 @@
 //! its packs, in their order · a publication of its table · the bytes of that, u64 little-endian · MAGIC
 //! ```
 
+mod adopt;
+
 use std::{
     collections::HashMap,
     fs::File,
@@ -22,14 +24,18 @@ use genomdb_storage::{Disk as _, LocalDisk, Storage, StorageError};
 
 use crate::{
     CancelToken, LoadError,
-    attached::{mounts::mount_packs, read_only, read_range},
-    lifecycle::{
-        backup::{contents::Packed, publish::only_objects},
-        packs::{DRAFT_PREFIX, PackDirectory, Packer, Tiers, split},
+    backup::{contents::Packed, publish::only_objects},
+    clock::now_ms,
+    mounts::mount_packs,
+    packs::{
+        DRAFT_PREFIX, PackDirectory, Packer, Tiers,
+        read_only::{read_only, read_range},
+        split,
     },
-    load::publish::now_ms,
     read_catalog,
 };
+
+pub use adopt::{Adopted, adopt};
 
 const MAGIC: &[u8; 8] = b"GDBSRC\0\x01";
 const TRAILER_BYTES: u64 = 16;
@@ -87,7 +93,7 @@ pub fn write_source_file(
 }
 
 /// Returns the table of a source file, whose one source the store then reads as an attached one.
-pub(crate) fn open(storage: &Storage, path: &Path) -> Result<TableEntry, LoadError> {
+fn open(storage: &Storage, path: &Path) -> Result<TableEntry, LoadError> {
     let refused = |reason: &str| LoadError::refused(format!("{}: {reason}", path.display()));
     let (start, manifest) = manifest(path)
         .map_err(|error| failed("read", path, error))?

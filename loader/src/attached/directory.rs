@@ -18,11 +18,12 @@ use genomdb_layout::{
 use genomdb_storage::{Config, Storage, StorageError};
 use parking_lot::RwLock;
 
-use super::{
-    files,
+use super::files;
+use crate::{
+    LoadError,
     mounts::{self, Mounts, Origin},
+    read_catalog,
 };
-use crate::{LoadError, read_catalog};
 
 /// The memory for pages of another data directory.
 const CACHE_BYTES: u64 = 16 << 20;

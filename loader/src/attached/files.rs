@@ -2,58 +2,21 @@
 
 use std::{
     collections::HashMap,
-    fmt,
     fs::File,
     io,
-    ops::Range,
-    os::unix::fs::FileExt as _,
     path::{Path, PathBuf},
     sync::{Arc, OnceLock},
 };
 
-use bytes::Bytes;
 use parking_lot::Mutex;
 
-use crate::{ObjectInfo, Objects, OpenUrl, Target, is_url};
+use crate::{
+    Objects, OpenUrl, Target, is_url,
+    packs::read_only::{read_only, read_range},
+};
 
 /// The most packs of a directory that stay open.
 const OPEN_MAX: usize = 16;
-
-type Get = dyn Fn(&str, Range<u64>) -> io::Result<Bytes> + Send + Sync;
-
-struct ReadOnly(Box<Get>);
-
-impl fmt::Debug for ReadOnly {
-    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        f.write_str("ReadOnly")
-    }
-}
-
-impl Objects for ReadOnly {
-    fn get(&self, name: &str, range: Option<Range<u64>>) -> io::Result<Bytes> {
-        (self.0)(name, range.unwrap_or(0..u64::MAX))
-    }
-
-    fn put(&self, _: &str, _: Bytes) -> io::Result<()> {
-        Err(io::ErrorKind::ReadOnlyFilesystem.into())
-    }
-
-    fn list(&self, _: &str) -> io::Result<Vec<ObjectInfo>> {
-        Err(io::ErrorKind::Unsupported.into())
-    }
-
-    fn delete(&self, _: &str) -> io::Result<()> {
-        Err(io::ErrorKind::ReadOnlyFilesystem.into())
-    }
-}
-
-/// Returns a target whose files a function reads.
-pub(crate) fn read_only(
-    address: &str,
-    get: impl Fn(&str, Range<u64>) -> io::Result<Bytes> + Send + Sync + 'static,
-) -> Arc<Target> {
-    Arc::new(Target::new(address, Box::new(ReadOnly(Box::new(get)))))
-}
 
 /// Returns the files at a path or a URL. A client is made only for the first request, which a warm cache spares.
 pub(super) fn target(address: &str, open_url: Option<OpenUrl>) -> Arc<Target> {
@@ -101,12 +64,4 @@ pub(super) fn open_within(root: &Path, name: &str) -> io::Result<File> {
     let path = within(root, name)?;
     // Opening a pipe would wait for ever.
     if path.is_file() { File::open(path) } else { Err(io::Error::other("it is not a regular file")) }
-}
-
-/// Reads a range of a file, as far as the file goes.
-pub(crate) fn read_range(file: &File, range: Range<u64>) -> io::Result<Bytes> {
-    let length = range.end.min(file.metadata()?.len()).saturating_sub(range.start);
-    let mut bytes = vec![0; usize::try_from(length).map_err(io::Error::other)?];
-    file.read_exact_at(&mut bytes, range.start)?;
-    Ok(bytes.into())
 }

@@ -9,14 +9,15 @@ use bytes::Bytes;
 use genomdb_layout::{catalog::Catalog, pack::Publication};
 use genomdb_storage::{Storage, StorageError};
 
-use super::{directory::Directory, files, mounts};
+use super::{directory::Directory, files};
 use crate::{
-    LoadError, OpenUrl, Target, is_url,
-    lifecycle::{
-        backup::publish::{MANIFEST, PACKS},
-        packs::{PackDirectory, Tiers, is_absent},
+    LoadError, OpenUrl, Target,
+    clock::now_ms,
+    is_url, mounts,
+    packs::{
+        PackDirectory, Tiers, is_absent,
+        markers::{MANIFEST, PACKS},
     },
-    load::publish::now_ms,
     redacted,
 };
 

@@ -17,10 +17,11 @@ use genomdb_layout::{
 use genomdb_storage::{Outcome, Storage, StorageError, Transaction};
 use parking_lot::Mutex;
 
-pub use self::commit::CommitError;
 use self::sources::Sources;
 use super::{change_together, read};
-use crate::{LoadError, VersionPin, journal::live::Running};
+use crate::{LoadError, VersionPin, catalog::live::Running};
+
+pub use self::commit::CommitError;
 
 /// The most source numbers that are reserved before they are needed.
 const SPARE_NUMBERS_MAX: u32 = 64;

@@ -16,7 +16,7 @@ use genomdb_storage::{Outcome, Storage, StorageError, Transaction};
 use parking_lot::{Condvar, Mutex};
 
 use super::{CatalogTransaction, Change, read};
-use crate::{LoadError, journal::lease::random};
+use crate::{LoadError, random::random};
 
 /// The most changes of one transaction.
 const MEMBERS_MAX: usize = 64;

@@ -8,8 +8,8 @@ use genomdb_layout::{
 };
 use genomdb_storage::{Outcome, Storage, StorageError, Transaction};
 
-use super::{Draft, check_change, note_catalog, policy, record, swap, upgrade};
-use crate::{LoadError, expect_layout_16, is_held_back, people::admission};
+use super::{Draft, admission, check_change, note_catalog, policy, record, swap, upgrade};
+use crate::{LoadError, expect_layout_16, is_held_back};
 
 /// Changes of the catalog that take effect together, unless another transaction came first. All methods block.
 #[derive(Debug)]

@@ -11,7 +11,8 @@ use genomdb_layout::{
 };
 use genomdb_storage::{Storage, WriteBatch};
 
-use crate::{LoadError, catalog::read, lifecycle::history};
+use super::history;
+use crate::{LoadError, catalog::read};
 
 /// Returns whether a catalog must be replaced by one in the layout of the previous release. Blocks.
 pub fn is_held_back(storage: &Storage, stored: &StoredCatalog) -> bool {

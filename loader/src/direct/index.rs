@@ -17,7 +17,7 @@ use super::{
     location::{FileLocation, ReadSeek},
     remote::FIRST_BYTES,
 };
-use crate::{LoadError, attached::read_range};
+use crate::{LoadError, packs::read_only::read_range};
 
 /// The bytes that hold the last indexed block of a file, and the one after it.
 const TAIL_BYTES: u64 = 128 << 10;

@@ -27,13 +27,12 @@ use crate::{
     Config, LoadError, Warned, Watch,
     address::names_version,
     catalog::{
-        change_together, policy::expect_own_dataset, settled, source_numbered, upgrade::expect_layout_16,
+        change_together, names::free_name, policy::expect_own_dataset, settled, source_numbered,
+        upgrade::expect_layout_16,
     },
-    lifecycle::packs::requested,
-    load::{
-        publish::{free_name, now_ms, samples},
-        reserve::Destination,
-    },
+    clock::now_ms,
+    load::{publish::samples, reserve::Destination},
+    packs::requested,
     people::{
         admission::{NewFile, admit_file},
         names::Predecessor,

@@ -10,7 +10,7 @@ use genomdb_layout::{
 use genomdb_storage::Storage;
 
 use super::{FileLocation, FileOptions, FileParts, OnWarning, Stopped, data_file::DataFile, parts};
-use crate::{Config, LoadError, read::stored::source_link, redacted};
+use crate::{Config, LoadError, redacted, stored::source_link};
 
 /// Finds the file of an address.
 pub type FindFile = Arc<dyn Fn(&str) -> Result<FileLocation, LoadError> + Send + Sync>;

@@ -22,13 +22,13 @@ use super::{
 use crate::{
     LoadError,
     load::{
-        batch::{Batch, Ordinals, Pool, SortKey},
         cut::Cutter,
         encode::encode,
         fields::{self, FieldsSeen},
         kind::{BlockForm, Encoder, Kind},
         tabular::Rows,
     },
+    sort::batch::{Batch, Ordinals, Pool, SortKey},
 };
 
 /// A function that makes the rows of a part of a file, on any thread.

@@ -4,52 +4,7 @@ use arrow_array::{Array, RecordBatch, RecordBatchOptions};
 use arrow_cast::{CastOptions, cast_with_options};
 use arrow_schema::{DataType, Field, Schema, SchemaRef};
 
-/// The columns of rows contradict their table's.
-#[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
-pub enum ColumnMismatch {
-    /// A column has another type.
-    #[error("column `{column}` is of type {found}, in the table of type {known}")]
-    Type {
-        /// The column.
-        column: String,
-        /// The type in the rows.
-        found: String,
-        /// The type in the table.
-        known: String,
-    },
-    /// At one position there are columns of different names.
-    #[error("column {position} is named `{found}`, in the table `{known}`")]
-    Name {
-        /// The position, from 1.
-        position: usize,
-        /// The name in the rows.
-        found: String,
-        /// The name in the table.
-        known: String,
-    },
-    /// The table has more columns.
-    #[error("column `{column}` of type {known} is missing")]
-    Missing {
-        /// The first column that is missing.
-        column: String,
-        /// Its type.
-        known: String,
-    },
-    /// The rows have more columns.
-    #[error("the table has no column `{column}`, which is of type {found}")]
-    Unknown {
-        /// The first column that the table does not have.
-        column: String,
-        /// Its type.
-        found: String,
-    },
-    /// A column has a NULL that the table does not allow.
-    #[error("column `{column}` has a NULL, which the table does not allow there")]
-    Null {
-        /// The column.
-        column: String,
-    },
-}
+use crate::ColumnMismatch;
 
 /// Checks that rows of the columns `found` can be rows of a table: the same names and types in the same order.
 ///

@@ -16,9 +16,12 @@ use genomdb_storage::Storage;
 use super::{IngestMode, IngestRequest, merged::MergedInserts, write};
 use crate::{
     CancelToken, Config, LoadError,
-    catalog::{change_together, read_catalog, settled, source_numbered},
-    lifecycle::backup::is_staging,
-    read::stored::{Stored, values_of_sources},
+    catalog::{
+        change_together,
+        names::{is_staging, is_unnamed},
+        read_catalog, settled, source_numbered,
+    },
+    stored::{Stored, values_of_sources},
 };
 
 /// The fewest and the most adjacent small sources that are merged.
@@ -28,12 +31,6 @@ const SOURCES_MAX: usize = 1024;
 const BLOCKS_PER_READ: usize = 64;
 /// The size from which a source is not small.
 const SMALL_BYTES: u64 = 256 << 10;
-
-/// Whether nobody chose the name of a source.
-pub(crate) fn is_unnamed(source: &SourceSummary) -> bool {
-    let are_numbers = |numbers: &str| numbers.split("..").all(|number| number.parse::<u32>().is_ok());
-    source.format == "Arrow" && source.name.strip_prefix("ingest-").is_some_and(are_numbers)
-}
 
 fn is_mergeable(source: &SourceSummary) -> bool {
     source.bytes < SMALL_BYTES && is_unnamed(source)

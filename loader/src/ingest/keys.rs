@@ -14,7 +14,7 @@ use genomdb_layout::{
 use genomdb_storage::Storage;
 use xxhash_rust::xxh3::xxh3_128;
 
-use crate::{LoadError, read::stored::Stored};
+use crate::{LoadError, stored::Stored};
 
 /// The most rows that one statement writes to a table with a key; each takes about 32 bytes of memory.
 const ROWS_MAX: usize = 25_000_000;

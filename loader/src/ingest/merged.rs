@@ -8,7 +8,7 @@ use genomdb_layout::{
 };
 use genomdb_storage::{Storage, WriteBatch};
 
-use crate::{LoadError, read::stored::Stored};
+use crate::{LoadError, stored::Stored};
 
 /// The former sources in a merged one, in the order of their rows; none if they are not known.
 #[derive(Debug, Default)]

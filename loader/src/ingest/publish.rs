@@ -12,13 +12,10 @@ use genomdb_storage::{StorageError, Transaction};
 use super::{IngestMode, Job, Unpublished, Written, compact::is_merged};
 use crate::{
     Draft, Garbage, LoadError, VersionPin,
-    catalog::{read_catalog, settled, source_numbered, try_change_together},
-    journal::lease::Lease,
-    load::{
-        publish::{free_name, now_ms},
-        replace::Replaced,
-        reserve::Reservation,
-    },
+    catalog::{names::free_name, read_catalog, settled, source_numbered, try_change_together},
+    clock::now_ms,
+    lease::Lease,
+    write::{replaced::Replaced, reservation::Reservation},
 };
 
 /// The reasons for which rows do not become visible.

@@ -11,16 +11,13 @@ use genomdb_layout::{
 use genomdb_storage::{Storage, Transaction};
 
 use super::{
-    EditedRows, IngestMode, IngestRequest, Keys, Unpublished,
-    compact::{self, is_unnamed},
-    edit::Steps,
-    merged::MergedInserts,
+    EditedRows, IngestMode, IngestRequest, Keys, Unpublished, compact, edit::Steps, merged::MergedInserts,
     write_by_rule,
 };
 use crate::{
     CancelToken, Config, Garbage, LoadError, VersionPin,
-    catalog::{change_catalog, settled, source_numbered},
-    lifecycle::archive::carry_over,
+    catalog::{change_catalog, names::is_unnamed, settled, source_numbered},
+    write::carry_over,
 };
 
 /// A change of the rows or the columns of a plain table.

@@ -14,9 +14,8 @@ use genomdb_storage::{Storage, StorageError, WriteBatch};
 use super::{IngestMode, IngestReport, IngestRequest, Job, NextRows, Unpublished, Written};
 use crate::{
     CancelToken, Draft, LoadError,
-    catalog::{change_together, latest_catalog},
-    journal::{JournaledWriter, live::Live},
-    load::{pipeline::Failure, reserve::Reservation},
+    catalog::{change_together, latest_catalog, live::Live},
+    write::{Failure, journaled::JournaledWriter, reservation::Reservation},
 };
 
 /// The most bytes of rows that go with a change of the catalog.

@@ -3,7 +3,7 @@
 use genomdb_genome::Arena;
 use xxhash_rust::xxh3::xxh3_128;
 
-use crate::load::records::Sortable;
+use crate::sort::records::Sortable;
 
 /// A checksum that grows over the records of a file, in file order, whatever the batches.
 #[derive(Debug)]

@@ -13,8 +13,8 @@ use genomdb_layout::{
 
 use super::kind::Layout;
 use crate::{
-    journal::JournaledWriter,
     load::fields::{self, FieldsSeen},
+    write::journaled::JournaledWriter,
 };
 
 /// The counts and the index of the blocks that a load has written.

@@ -3,36 +3,10 @@
 use std::{collections::HashMap, sync::Arc};
 
 use genomdb_genome::{Contig, ContigId, Contigs, other_names};
-use genomdb_layout::catalog::{ContigConflict, MergedContigs, merge_contigs};
+use genomdb_layout::catalog::{MergedContigs, merge_contigs};
 use genomdb_storage::Storage;
 
-use crate::{LoadError, catalog::read_catalog, read::stored::Stored};
-
-/// A file's contigs contradict its table's.
-#[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
-pub enum ContigMismatch {
-    /// A contig has another length, sequence or position in the file than in the table.
-    #[error(transparent)]
-    Conflict(#[from] ContigConflict),
-    /// The same contig under two names, as `chr1` and `1`.
-    #[error("the file calls `{file}` what the table calls `{table}`")]
-    Spelling {
-        /// The name in the file.
-        file: String,
-        /// The name in the table.
-        table: String,
-    },
-    /// No contig in common.
-    #[error(
-        "the file and the table have no contig in common; the file's first is `{file}`, the table's `{table}`"
-    )]
-    Disjoint {
-        /// The first contig of the file.
-        file: String,
-        /// The first contig of the table.
-        table: String,
-    },
-}
+use crate::{ContigMismatch, LoadError, catalog::read_catalog, stored::Stored};
 
 /// Returns the contigs of a file under the names that its table has for them. Only a table that names a reference
 /// knows other names: those of the reference.

@@ -5,7 +5,7 @@ use std::{ops::Range, sync::Arc};
 use genomdb_genome::{ContigId, Head};
 use genomdb_layout::block::BlockConfig;
 
-use crate::load::{batch::Batch, records::block_bytes};
+use crate::sort::{batch::Batch, records::block_bytes};
 
 /// The records of one block, still in the batches in which they came.
 #[derive(Debug)]

@@ -6,12 +6,12 @@ use genomdb_genome::ContigId;
 use crate::{
     Config, LoadError,
     load::{
-        batch::{Batch, Ordinals, Pool, SortKey},
         checksum::ContentChecksum,
         kind::Kind,
         progress::{Phase, Progress, Reporter},
         rejected,
     },
+    sort::batch::{Batch, Ordinals, Pool, SortKey},
 };
 
 /// A file that is being read.

@@ -4,9 +4,9 @@ use std::sync::Arc;
 
 use genomdb_formats::{
     AlignmentCodec, AssemblyCodec, AssemblyReader, Codec, FeatureCodec, FeatureReader, Format, FormatError,
-    Reader, Survey, VariantCodec, VariantReader, feature_columns, variant_columns, variant_contigs,
+    Reader, Survey, VariantCodec, VariantReader, feature_columns, feature_values, packed_line,
+    variant_columns, variant_contigs, variant_values,
 };
-use genomdb_formats::{feature_values, packed_line, variant_values};
 use genomdb_genome::{
     Head, Line, LineHead,
     alignment::{Record, RecordHead},
@@ -21,7 +21,10 @@ use genomdb_layout::{
     catalog::TableKind,
 };
 
-use crate::load::{LoadSettings, input::Input, records::Sortable};
+use crate::{
+    load::{LoadSettings, input::Input},
+    sort::records::Sortable,
+};
 
 /// A kind of records, by the codec that reads them.
 pub(crate) trait Kind: Codec<Head: Sortable> + Sized {

@@ -12,47 +12,30 @@ use std::{
     collections::BTreeMap,
     sync::{
         Arc,
-        atomic::{AtomicBool, Ordering},
         mpsc::{self, Receiver, Sender, SyncSender},
     },
     thread,
 };
 
-use genomdb_layout::{
-    block::{BlockConfig, EncodedBlock},
-    key::{SourceId, TableId},
-};
-use genomdb_storage::{Storage, WriteBatch};
+use genomdb_layout::block::{BlockConfig, EncodedBlock};
+use genomdb_storage::WriteBatch;
 use parking_lot::Mutex;
 
 use crate::{
-    CancelToken, Config, LoadError,
-    journal::JournaledWriter,
-    lifecycle::history::write_reclaiming,
+    CancelToken, Config,
     load::{
-        batch::{Batch, Pool},
         collect::{Collector, Written},
         cut::{Cut, Cutter},
         encode::encode,
         kind::Encoder,
-        records::Sortable,
         target::Target,
     },
+    sort::{
+        batch::{Batch, Pool},
+        records::Sortable,
+    },
+    write::{Failure, Stop, journaled::JournaledWriter, receive, sending, write_batches},
 };
-
-/// The reason why the writing of blocks ended early.
-#[derive(Debug)]
-pub(crate) enum Stop {
-    /// A record is before the one that precedes it in the file.
-    OutOfOrder,
-    Failed(LoadError),
-}
-
-impl<E: Into<LoadError>> From<E> for Stop {
-    fn from(error: E) -> Self {
-        Self::Failed(error.into())
-    }
-}
 
 /// Batches in order of position, until `None`.
 pub(crate) type NextBatch<'a, H> = dyn FnMut() -> Result<Option<Batch<H>>, Stop> + 'a;
@@ -189,73 +172,4 @@ fn collect(
     }
     // After a failure the index would have a part of the blocks: it is not written.
     if failure.is_set() { Written::default() } else { collector.finish(target.stored_entry()) }
-}
-
-/// Runs a function with a writer for the values of a source; every write is durable on return.
-pub(crate) fn write_source<T>(
-    storage: &Storage,
-    ids: (TableId, SourceId),
-    config: &Config,
-    fill: impl FnOnce(JournaledWriter<'_>) -> Result<T, LoadError>,
-) -> Result<T, LoadError> {
-    let failure = &Failure::default();
-    let (write, writes) = mpsc::sync_channel(1);
-    let filled = thread::scope(move |scope| {
-        let writes = Arc::new(Mutex::new(writes));
-        for _ in 0..config.writes_in_flight.max(1) {
-            let writes = Arc::clone(&writes);
-            scope.spawn(move || write_batches(&writes, storage, failure));
-        }
-        // From here on only the threads hold the receiver: when they leave, the channel closes.
-        drop(writes);
-        fill(JournaledWriter::new(ids, config.write_bytes, &sending(&write), failure))
-    });
-    match failure.take() {
-        Some(Stop::Failed(error)) => Err(error),
-        Some(Stop::OutOfOrder) => unreachable!("values have no order to be out of"),
-        None => filled,
-    }
-}
-
-fn sending(writes: &SyncSender<WriteBatch>) -> impl Fn(WriteBatch) {
-    // A closed channel means that a write has failed, and said so.
-    |batch| drop(writes.send(batch))
-}
-
-/// Writes the batches of a channel until it closes or anything fails.
-fn write_batches(writes: &Mutex<Receiver<WriteBatch>>, storage: &Storage, failure: &Failure) {
-    while let Some(batch) = receive(writes, failure) {
-        if let Err(error) = write_reclaiming(storage, batch) {
-            return failure.set(error.into());
-        }
-    }
-}
-
-/// Returns the next item; `None` at the end, and after a failure of another stage.
-fn receive<T>(queue: &Mutex<Receiver<T>>, failure: &Failure) -> Option<T> {
-    let item = queue.lock().recv().ok()?;
-    (!failure.is_set()).then_some(item)
-}
-
-/// The first failure of any stage.
-#[derive(Debug, Default)]
-pub(crate) struct Failure {
-    is_set: AtomicBool,
-    first: Mutex<Option<Stop>>,
-}
-
-impl Failure {
-    pub(crate) fn set(&self, stop: Stop) {
-        let mut first = self.first.lock();
-        first.get_or_insert(stop);
-        self.is_set.store(true, Ordering::Release);
-    }
-
-    pub(crate) fn is_set(&self) -> bool {
-        self.is_set.load(Ordering::Acquire)
-    }
-
-    pub(crate) fn take(&self) -> Option<Stop> {
-        self.first.lock().take()
-    }
 }

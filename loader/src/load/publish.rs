@@ -1,9 +1,6 @@
 //! Makes a load visible: one transaction on the catalog, which also ends its journal.
 
-use std::{
-    collections::HashSet,
-    time::{SystemTime, UNIX_EPOCH},
-};
+use std::collections::HashSet;
 
 use genomdb_formats::{Format, Header};
 use genomdb_genome::{
@@ -15,15 +12,16 @@ use genomdb_storage::{Storage, Transaction};
 
 use crate::{
     LoadError,
-    catalog::{change_together, settled, source_numbered},
-    ingest::Unpublished,
-    load::{
-        collect::Written,
-        fields,
-        replace::Replaced,
-        reserve::{Destination, Reservation},
+    catalog::{
+        change_together,
+        names::{free_name, is_free},
+        settled, source_numbered,
     },
+    clock::now_ms,
+    ingest::Unpublished,
+    load::{collect::Written, fields, reserve::Destination},
     people::admission::{Admitted, NewFile, admit_file},
+    write::{replaced::Replaced, reservation::Reservation},
 };
 
 /// A load that is written, but not visible.
@@ -78,23 +76,6 @@ pub(crate) fn publish(
     let find = |catalog: &Catalog| Some(source_numbered(catalog, *table, *source)?.name.clone());
     let (_, name) = settled(storage, changed, find)?;
     Ok((name, admitted))
-}
-
-/// The time of the machine's clock, in milliseconds since 1970.
-pub(crate) fn now_ms() -> u64 {
-    let now = SystemTime::now().duration_since(UNIX_EPOCH).unwrap_or_default();
-    u64::try_from(now.as_millis()).unwrap_or(u64::MAX)
-}
-
-fn is_free(table: &TableEntry, name: &str) -> bool {
-    !table.sources.iter().any(|known| known.name == name)
-}
-
-/// Returns the name of a file, with a number if a source of the table has that name.
-pub(crate) fn free_name(table: &TableEntry, file: &str) -> String {
-    let numbered = (2_u64..).map(|number| format!("{file}#{number}"));
-    let mut names = std::iter::once(file.to_owned()).chain(numbered);
-    names.find(|name| is_free(table, name)).unwrap_or_default()
 }
 
 /// Returns the samples and the read groups of a file; `sample` is the name that the user gave to its only sample.

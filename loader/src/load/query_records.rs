@@ -13,7 +13,7 @@ use super::{Job, LoadSettings};
 use crate::{
     CancelToken, Config, Garbage, IngestMode, LoadError,
     catalog::{change_together, settled, source_numbered},
-    lifecycle::leftovers,
+    leftovers,
     load::{
         collect::Written, input::Input, intake::Content, kind::Kind, progress::Reporter, publish::Finished,
         reserve::Destination,

@@ -1,70 +1,16 @@
 //! A load that replaces the source with its name, in the transaction that makes it visible.
 
 use genomdb_formats::{FormatWarning, RecordLocation};
-use genomdb_layout::{
-    catalog::Catalog,
-    key::{SourceId, TableId},
-};
 use genomdb_storage::Storage;
-use parking_lot::Mutex;
 
 use crate::{
-    Garbage, LoadError,
-    catalog::{read_catalog, source_numbered},
+    LoadError,
+    catalog::{names::name_taken, read_catalog},
     load::{LoadSettings, input::Input},
-    people::{has_samples, names::Predecessor},
 };
 
 /// The kind of the warning for a file whose name another source has.
 pub(crate) const NAME_TAKEN: &str = "name of the source";
-
-/// Returns the warning for a file that is stored beside a source of its name, however it came.
-pub(crate) fn name_taken(name: &str) -> String {
-    format!(
-        "the table keeps its other source '{name}'; if this is a new version of it, DROP SOURCE removes the old one, as a \
-         load with --replace does"
-    )
-}
-
-/// The source that a load replaces, once it is found.
-#[derive(Debug)]
-pub(crate) struct Replaced {
-    old: Mutex<Option<(TableId, SourceId)>>,
-    /// Whether the user has named the source.
-    is_named: bool,
-}
-
-impl Replaced {
-    pub(crate) fn new(is_named: bool) -> Self {
-        Self { old: Mutex::default(), is_named }
-    }
-
-    /// Returns the source with its samples, if it can have any.
-    pub(crate) fn predecessor(
-        &self,
-        storage: &Storage,
-        catalog: &Catalog,
-    ) -> Result<Option<Predecessor>, LoadError> {
-        let Some((table, source)) = *self.old.lock() else { return Ok(None) };
-        let entry = catalog.tables.iter().find(|known| known.id == table && has_samples(known));
-        let old = entry.zip(source_numbered(catalog, table, source));
-        old.map(|(table, source)| Predecessor::read(storage, catalog, (table, source))).transpose()
-    }
-
-    /// Removes the source in the transaction that publishes its successor.
-    pub(crate) fn remove(&self, catalog: &mut Catalog) {
-        if let Some((table, source)) = *self.old.lock()
-            && let Some(table) = catalog.tables.iter_mut().find(|known| known.id == table)
-        {
-            std::sync::Arc::make_mut(table).remove_source(source);
-        }
-    }
-
-    /// Returns the data of the source after the load has become visible.
-    pub(crate) fn garbage(&self, storage: &Storage) -> Option<Garbage> {
-        self.old.lock().map(|_| Garbage::new(storage, crate::latest_catalog(storage).catalog.version))
-    }
-}
 
 impl LoadSettings {
     /// Finds the source that the load replaces, if the table has one of its name.

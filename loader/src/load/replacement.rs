@@ -14,8 +14,9 @@ use super::{Job, LoadSettings};
 use crate::{
     CancelToken, Config, Garbage, LoadError,
     catalog::{change_together, settled, source_numbered},
-    lifecycle::{archive::carry_over, leftovers},
+    leftovers,
     load::{input::Input, kind::Kind, progress::Reporter},
+    write::carry_over,
 };
 
 /// A source, and the file that replaces it if one does.

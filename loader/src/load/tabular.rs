@@ -14,13 +14,12 @@ use genomdb_storage::Storage;
 
 use crate::{
     CancelToken, IngestMode, IngestReport, IngestRequest, LoadError, LoadReport, RejectedRecords, RowsFile,
-    catalog::read_catalog,
+    catalog::{names::free_name, read_catalog},
     ingest::{self, Unpublished},
     load::{
         LoadSettings,
         input::Input,
         progress::{Phase, Progress, Reporter},
-        publish::free_name,
         rejected::{Incomplete, Log, Origin},
     },
 };

@@ -1,6 +1,6 @@
-//! Looks for erased people among the samples that a change of the catalog brings (ERASE-2).
+//! Gives the samples of a new file their ids, and looks for erased people among them (ERASE-2).
 //!
-//! A file is new data, which [`admit_file`] gives its ids. All other rows bring theirs, and [`check`] sees every commit.
+//! All other rows bring their ids, which each commit of the catalog checks.
 
 use std::{
     collections::{BTreeSet, HashMap, HashSet},
@@ -10,24 +10,22 @@ use std::{
 use genomdb_formats::{FormatWarning, RecordLocation};
 use genomdb_layout::{
     catalog::{
-        Catalog, SourceSummary, TableEntry, TableKind,
+        Catalog, SourceSummary, TableKind,
         people::{Listed, SampleId},
     },
     key::{SourceId, TableId},
 };
-use genomdb_storage::{Storage, WriteBatch};
+use genomdb_storage::Storage;
 
 use super::{
-    has_samples, listed,
+    listed,
     names::{Predecessor, rename_in, swapped},
 };
 use crate::{
-    CancelToken, Config, Erasures, LoadError, StoredHeader,
-    catalog::source_numbered,
-    journal::lease::random,
-    lifecycle::backup::is_staging,
-    load::{replace::name_taken, target::Target},
-    rename_read_groups,
+    Erasures, LoadError, StoredHeader,
+    catalog::{names::name_taken, source_numbered},
+    random::random,
+    stored::has_samples,
 };
 
 /// A file that has just become a source of a catalog.
@@ -47,7 +45,7 @@ pub(crate) struct NewFile<'a> {
 pub(crate) struct Admitted {
     pub(crate) warnings: Vec<FormatWarning>,
     /// Whether a sample has kept a name that the replaced source gave it.
-    has_pseudonyms: bool,
+    pub(crate) has_pseudonyms: bool,
 }
 
 impl Admitted {
@@ -56,26 +54,9 @@ impl Admitted {
         let reasons = self.warnings.into_iter().map(|warning| warning.reason).chain(taken.map(name_taken));
         reasons.map(move |reason| format!("{file}: {reason}"))
     }
-
-    /// Gives the read groups of a visible source its pseudonym; returns all warnings.
-    pub(crate) fn finish(mut self, target: &Target, config: &Config) -> Vec<FormatWarning> {
-        if self.has_pseudonyms {
-            let is_new = |source: &SourceSummary| source.id == target.source;
-            let renamed = rename_read_groups(
-                &target.storage,
-                (target.table, &is_new),
-                &HashMap::new(),
-                (config, &CancelToken::new()),
-            );
-            let reasons = renamed
-                .unwrap_or_else(|error| vec![format!("its read groups keep the name in the file: {error}")]);
-            self.warnings.extend(reasons.into_iter().map(|reason| warning("read groups", reason)));
-        }
-        self.warnings
-    }
 }
 
-fn warning(kind: &'static str, reason: String) -> FormatWarning {
+pub(crate) fn warning(kind: &'static str, reason: String) -> FormatWarning {
     FormatWarning { kind, first: RecordLocation::Header(None), reason, count: 1 }
 }
 
@@ -180,63 +161,4 @@ fn succeed(
     }
     admitted.has_pseudonyms = !names.is_empty();
     Ok(())
-}
-
-/// Returns the ids of a table, but for the sources that an earlier form of it has too.
-fn ids_of(catalog: &Catalog, table: &TableEntry, earlier: Option<&TableEntry>) -> Vec<SampleId> {
-    let (people, earlier) = (catalog.people(), earlier.filter(|_| has_samples(table)));
-    let known =
-        HashSet::<_>::from_iter(earlier.iter().flat_map(|table| &table.sources).map(|source| source.id));
-    let sources = table.sources.iter().filter(|source| has_samples(table) && !known.contains(&source.id));
-    let mut ids = Vec::from_iter(sources.flat_map(|source| people.ids(source, &source.samples).to_vec()));
-    ids.extend(people.rosters.get(&table.id).iter().flat_map(|roster| roster.ids.iter()).map(|(_, id)| *id));
-    ids
-}
-
-/// The ids that a change brings into a table.
-struct Arrival<'c> {
-    table: &'c Arc<TableEntry>,
-    /// The table before the change.
-    old: Option<&'c TableEntry>,
-    ids: Vec<SampleId>,
-}
-
-fn arrivals<'c>(before: &'c Catalog, next: &'c Catalog) -> Vec<Arrival<'c>> {
-    let earlier = HashMap::<_, _>::from_iter(before.tables.iter().map(|table| (table.id, table)));
-    let mut arrivals = Vec::new();
-    for table in next.tables.iter().filter(|table| !is_staging(table)) {
-        let [had_roster, roster] = [before, next].map(|catalog| catalog.people().rosters.get(&table.id));
-        let old = earlier.get(&table.id).copied();
-        let is_same =
-            old.is_some_and(|old| Arc::ptr_eq(old, table) || !has_samples(table) && !is_staging(old));
-        if !is_same || roster != had_roster {
-            let old = old.map(Arc::as_ref);
-            let ids = ids_of(next, table, old.filter(|old| !is_staging(old)));
-            arrivals.extend((!ids.is_empty()).then_some(Arrival { table, old, ids }));
-        }
-    }
-    arrivals
-}
-
-/// Returns the tables that would get rows with erased ids; a transaction removes them before it commits. A restore copies
-/// whole sources, so its commit makes their erasures unfinished again, and the restore or VACUUM completes them.
-pub(crate) fn check(
-    storage: &Storage,
-    (before, next): (&Catalog, &Catalog),
-    writes: &mut WriteBatch,
-) -> Result<Vec<Arc<TableEntry>>, LoadError> {
-    let (arrivals, mut refused) = (arrivals(before, next), Vec::new());
-    let has_records = !arrivals.is_empty() && next.people().erasures > 0;
-    let erasures = if has_records { Erasures::read(storage, next)? } else { Erasures::new(next) };
-    for Arrival { table, old, mut ids } in arrivals {
-        ids.retain(|id| erasures.has_id(*id));
-        if old.is_some_and(is_staging) {
-            erasures.reopen(&ids, writes);
-        } else if !ids.is_empty() {
-            // A table that an unfinished erasure has yet to reach may keep the ids that it has.
-            let had = HashSet::<_>::from_iter(old.iter().flat_map(|old| ids_of(before, old, None)));
-            refused.extend(ids.iter().any(|id| !had.contains(id)).then(|| Arc::clone(table)));
-        }
-    }
-    Ok(refused)
 }

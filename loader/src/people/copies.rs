@@ -11,8 +11,8 @@ use genomdb_layout::catalog::{
 };
 use genomdb_storage::Storage;
 
-use super::{Sample, TableSamples, has_samples, namesake_warning};
-use crate::{Erasures, LoadError, change_catalog};
+use super::{Sample, TableSamples, namesake_warning};
+use crate::{Erasures, LoadError, change_catalog, stored::has_samples};
 
 /// The rows that a statement has written.
 #[derive(Debug)]

@@ -12,7 +12,7 @@ use genomdb_layout::catalog::{
 use genomdb_storage::Storage;
 
 use super::{Sample, SourceSamples};
-use crate::{LoadError, load::publish::now_ms};
+use crate::{LoadError, clock::now_ms};
 
 /// The time of a name that a load or an earlier release has given.
 const UNKNOWN_TIME_MS: u64 = 1;

@@ -21,9 +21,8 @@ use genomdb_layout::catalog::{Catalog, SourceSummary, TableKind};
 use genomdb_storage::Storage;
 
 use crate::{
-    CancelToken, Config, LoadError, OtherKind,
-    lifecycle::drop::find_source,
-    read::{SourceReader, stored::Stored},
+    CancelToken, Config, LoadError, OtherKind, catalog::names::find_source, read::SourceReader,
+    stored::Stored,
 };
 
 /// The form in which a source is written.

@@ -155,7 +155,7 @@ fn table(sides: [&Arc<TableEntry>; 3], replaced: &HashSet<TableId>) -> Option<Ar
 /// Whether two sources have one name, or come from the same file.
 fn is_repeated(old: &SourceSummary, new: &SourceSummary) -> bool {
     old.name == new.name
-        || old.checksum == new.checksum && new.checksum != 0 && !crate::ingest::is_unnamed(new)
+        || old.checksum == new.checksum && new.checksum != 0 && !crate::catalog::names::is_unnamed(new)
 }
 
 /// Returns the new value, unless each side has another.

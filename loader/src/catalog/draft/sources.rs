@@ -13,8 +13,9 @@ use genomdb_storage::{Operation, Outcome, Storage, StorageError, Transaction, Wr
 use super::{Draft, State};
 use crate::{
     LoadError,
-    journal::{lease::Lease, live::Live},
-    lifecycle::leftovers,
+    catalog::{database_id, live::Live},
+    journal,
+    lease::Lease,
 };
 
 /// The most sources of one transaction; its commit has a condition for each.
@@ -133,8 +134,11 @@ impl Sources {
     pub(super) fn erase(&mut self, storage: &Storage, is_unused: impl Fn(SourceId) -> bool) {
         let unused = Vec::from_iter(self.0.extract_if(.., |id, _| is_unused(*id)));
         if !unused.is_empty()
-            && let Err(error) =
-                leftovers::erase(storage, unused.iter().map(|(id, source)| (source.table, *id)))
+            && let Err(error) = journal::erase(
+                storage,
+                database_id(storage),
+                unused.iter().map(|(id, source)| (source.table, *id)),
+            )
         {
             tracing::warn!(%error, "uncommitted data was not removed; the next load removes it");
         }

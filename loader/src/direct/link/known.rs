@@ -6,7 +6,7 @@ use genomdb_layout::catalog::{Link, SourceSummary, TableEntry};
 use genomdb_storage::Storage;
 
 use super::{FileDescription, LinkRequest};
-use crate::{LoadError, StoredHeader, read::stored::source_link, redacted};
+use crate::{LoadError, StoredHeader, redacted, stored::source_link};
 
 /// The relation of a file to the linked ones.
 pub(super) enum LinkStatus<'c> {

@@ -23,7 +23,8 @@ use super::{
 };
 use crate::{
     CancelToken, Config, LoadError,
-    read::{Decode, InFileOrder, stored::Stored},
+    read::{Decode, InFileOrder},
+    stored::Stored,
 };
 
 /// Writes a source of variants or features, with the lines before and after them; returns their index.

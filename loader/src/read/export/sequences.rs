@@ -10,7 +10,7 @@ use genomdb_layout::{
 };
 
 use super::ExportError;
-use crate::{CancelToken, LoadError, read::stored::Stored, references::StoredSequence};
+use crate::{CancelToken, LoadError, references::StoredSequence, stored::Stored};
 
 /// Writes the sequences of a reference, one at a time.
 pub(super) fn write_reference(

@@ -1,0 +1,127 @@
+//! A location has one publisher, and no backups or archives, which its readers must not get.
+
+use std::path::Path;
+
+use genomdb_layout::{
+    catalog::Catalog,
+    pack::{Publication, Publisher},
+};
+use genomdb_storage::{Storage, StorageError, WriteBatch};
+
+use super::earlier;
+use crate::{
+    LoadError, Target, archive_uses,
+    archives::marker::is_archive,
+    backup::targets::address_of,
+    backup_targets, has_backups, latest_catalog, location,
+    packs::markers::{MANIFEST, has_publication},
+    publication_targets,
+};
+
+/// Warns of each publication of the database that has a target of backups or archives in a directory below it. Blocks.
+///
+/// # Errors
+///
+/// If the storage fails.
+pub fn nested_targets(storage: &Storage, is_wanted: impl Fn(&str) -> bool) -> Result<Vec<String>, LoadError> {
+    let (publications, mut warnings) = (publication_targets(storage)?, Vec::new());
+    if publications.is_empty() {
+        return Ok(warnings);
+    }
+    let backups = backup_targets(storage)?.into_iter().map(|target| (target.address, "the backups"));
+    let archives = archive_uses(storage, false)?.into_keys().map(|address| (address, "the archive"));
+    let directory = location::current(storage).map(|own| (own.path, "the data directory"));
+    for (inner, content) in backups.chain(archives).chain(directory) {
+        let outer = publications.iter().map(|own| &own.address);
+        let outer = outer
+            .filter(|outer| Path::new(&inner).starts_with(outer) && (is_wanted(outer) || is_wanted(&inner)));
+        warnings
+            .extend(outer.map(|outer| {
+                format!("readers of the publication {outer} may also get {content} in {inner}")
+            }));
+    }
+    Ok(warnings)
+}
+
+/// Refuses a target with another kind of content.
+pub(super) fn check_content(target: &Target) -> Result<(), LoadError> {
+    let content = match () {
+        () if has_backups(target)? => "backups",
+        // An earlier release has published beside archives, and that must go on.
+        () if is_archive(target)? && !has_publication(target)? => "an archive",
+        () => return Ok(()),
+    };
+    let address = target.address();
+    Err(LoadError::refused(format!(
+        "{address} has {content}, which its readers must not get; use another directory"
+    )))
+}
+
+/// Tells whether another copy of the database publishes to a target too. Refuses the publication of another database.
+pub(super) fn is_shared(
+    storage: &Storage,
+    target: &Target,
+    (earlier, own): (Option<&Publication>, &Catalog),
+) -> Result<bool, LoadError> {
+    let Some(earlier) = earlier else { return Ok(false) };
+    if ![0, own.lifecycle.database].contains(&earlier.catalog.lifecycle.database) {
+        let address = target.address();
+        return Err(LoadError::refused(format!(
+            "{address} has the publication of another database; use another target, or replace it after `genomdb take-over \
+             {address}`"
+        )));
+    }
+    // Earlier releases noted nothing, and a read-only directory cannot.
+    let Some(noted) = storage.block_on(storage.get(Publisher::key(&address_of(target))))? else {
+        return Ok(false);
+    };
+    let noted = Publisher::from_bytes(&noted)?;
+    let is_here = |then| location::current(storage).is_some_and(|now| now.is_same_directory(then));
+    let has_rival = noted
+        .location
+        .as_ref()
+        .is_some_and(|then| !is_here(then) && location::exists(storage, then) == Some(true));
+    Ok(noted.is_shared || has_rival || !noted.times_ms.contains(&earlier.time_ms))
+}
+
+/// Notes that the database is about to replace a publication by another.
+pub(super) fn note(
+    storage: &Storage,
+    target: &Target,
+    times_ms: [u64; 2],
+    is_shared: bool,
+) -> Result<(), StorageError> {
+    let (note, mut batch) =
+        (Publisher { times_ms, location: location::current(storage), is_shared }, WriteBatch::new());
+    batch.put(Publisher::key(&address_of(target)), note.to_bytes()).for_deleting();
+    storage.write_blocking(batch)
+}
+
+pub(super) fn warning(target: &Target) -> String {
+    let address = target.address();
+    format!(
+        "two copies of this database have published to {address}, so replaced packs stay there; give one of them another \
+         target, and run `genomdb take-over {address}` on the other"
+    )
+}
+
+/// Makes the database the only publisher of a target; returns false if that has no publication. Blocks.
+///
+/// # Errors
+///
+/// If the storage or the target fails.
+pub fn take_over_publication(storage: &Storage, target: &Target) -> Result<bool, LoadError> {
+    if !has_publication(target)? {
+        return Ok(false);
+    }
+    let target = &target.with_keys(None);
+    super::lock::holding(target, super::lock::PUBLISH, || {
+        let Some(mut publication) = earlier(target)? else { return Ok(false) };
+        note(storage, target, [publication.time_ms; 2], false)?;
+        let own = latest_catalog(storage).catalog.lifecycle.database;
+        if std::mem::replace(&mut publication.catalog.lifecycle.database, own) != own {
+            target.put(MANIFEST, publication.to_bytes())?;
+        }
+        Ok(true)
+    })
+}
