@@ -34,7 +34,7 @@ use genomdb_layout::{
     catalog::Catalog,
     erasure::BackupTarget,
     key::SourceId,
-    pack::{Backup, BackupManifest, PackManifest, Standing},
+    pack::{Backup, BackupManifest, PackManifest, BackupLineage},
 };
 use genomdb_storage::Storage;
 use parking_lot::Mutex;
@@ -163,7 +163,7 @@ pub fn backup_with(
                 false => owner::lineage(storage, target, &now, request.takes_over)?,
             };
         let mut warnings = Vec::from_iter(exposure);
-        if backup.standing == Standing::Shared {
+        if backup.standing == BackupLineage::Shared {
             warnings.push(owner::warning(target));
             warnings.extend(owner::carry_erasures(storage, target, &mut backup));
         }
@@ -172,7 +172,7 @@ pub fn backup_with(
         backup
             .archives
             .retain(|source, entry| entry.state.needs_packs() && backup.packs.contains_key(source));
-        owner::note(storage, &name, backup.standing == Standing::Shared)?;
+        owner::note(storage, &name, backup.standing == BackupLineage::Shared)?;
         target.put(&names::file(&name), backup.to_bytes())?;
         warnings.extend(nested_targets(storage, |address| address == address_of(target))?);
         if let Some(table) = catalog.tables.iter().find(|table| is_staging(table)) {

@@ -67,7 +67,7 @@ pub fn listed<S: AsRef<str>>(names: impl IntoIterator<Item = S>) -> String {
 
 /// Returns the ids that a roster has for a name.
 fn ids_in(roster: &Roster, name: &str) -> impl Iterator<Item = SampleId> {
-    let name = NameHash::of(name);
+    let name = NameHash::new(name);
     roster.range((name, SampleId(0))..=(name, SampleId(u64::MAX))).map(|(_, id)| *id)
 }
 

@@ -8,7 +8,7 @@ use std::sync::Arc;
 
 use genomdb_layout::{
     key::{known_backup_key, restore_key},
-    pack::{Backup, ClientItem, Standing},
+    pack::{Backup, ClientItem, BackupLineage},
 };
 use genomdb_storage::{Storage, StorageError, WriteBatch};
 use xxhash_rust::xxh3::xxh3_128;
@@ -27,8 +27,8 @@ pub(super) fn lineage(
     target: &Target,
     earlier: &[Listed],
     takes_over: bool,
-) -> Result<Standing, LoadError> {
-    let Some(Listed { name, .. }) = earlier.last() else { return Ok(Standing::Sole) };
+) -> Result<BackupLineage, LoadError> {
+    let Some(Listed { name, .. }) = earlier.last() else { return Ok(BackupLineage::Sole) };
     let known = storage.batch_get_blocking(&[known_backup_key(name).into()])?.pop().flatten();
     let newest = names::read(target, name);
     let written_in = newest.as_ref().ok().and_then(|newest| newest.location.as_ref());
@@ -44,13 +44,13 @@ pub(super) fn lineage(
             let newest = newest.map_err(|error| unreadable(target, &error))?;
             check_database(storage, target, &newest)?;
             // Earlier releases noted nothing, and a read-only directory cannot.
-            newest.standing == Standing::Shared || newest.name.is_some() && !is_here
+            newest.standing == BackupLineage::Shared || newest.name.is_some() && !is_here
         }
     };
     Ok(match (takes_over, is_shared) {
-        (true, _) => Standing::TakenOver,
-        (false, true) => Standing::Shared,
-        (false, false) => Standing::Sole,
+        (true, _) => BackupLineage::TakenOver,
+        (false, true) => BackupLineage::Shared,
+        (false, false) => BackupLineage::Sole,
     })
 }
 
@@ -103,8 +103,8 @@ pub(super) fn carry_erasures(storage: &Storage, target: &Arc<Target>, backup: &m
 }
 
 /// Tells from the standings of a target's backups, newest first, whether two directories may need them.
-pub(super) fn is_shared(lineages: &[Standing]) -> bool {
-    lineages.iter().find(|standing| **standing != Standing::Sole) == Some(&Standing::Shared)
+pub(super) fn is_shared(lineages: &[BackupLineage]) -> bool {
+    lineages.iter().find(|standing| **standing != BackupLineage::Sole) == Some(&BackupLineage::Shared)
 }
 
 pub(super) fn unreadable(target: &Target, error: &StorageError) -> LoadError {

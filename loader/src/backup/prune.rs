@@ -5,7 +5,7 @@
 
 use std::{collections::HashSet, sync::Arc};
 
-use genomdb_layout::pack::{Backup, Standing};
+use genomdb_layout::pack::{Backup, BackupLineage};
 
 use super::{
     contents::{self, OLD_PACKS, PACKS},
@@ -79,7 +79,7 @@ pub fn prune_backups_with(target: &Arc<Target>, keep: usize) -> Result<Warned<Pr
 /// The backups of a target, newest first, and what they name.
 #[derive(Default)]
 struct Plan {
-    lineages: Vec<Standing>,
+    lineages: Vec<BackupLineage>,
     old: Vec<Listed>,
     /// The number of backups of other databases.
     foreign: usize,

@@ -13,7 +13,7 @@ use genomdb_layout::{
     catalog::{ArchiveRule, Catalog, TableKind},
     erasure::Lineage,
     key::{restore_key, tokens_prefix},
-    pack::{Backup, Standing},
+    pack::{Backup, BackupLineage},
 };
 use genomdb_storage::{Storage, WriteBatch};
 
@@ -152,14 +152,14 @@ fn restore_all(
     summarize_indexes(storage)?;
     let standing = if newest == name { Some(backup.standing) } else { lineage_of(target, newest, backup) };
     if let Some(standing) = standing {
-        owner::note(storage, newest, standing == Standing::Shared)?;
+        owner::note(storage, newest, standing == BackupLineage::Shared)?;
     }
     crate::backup::targets::note_target(storage, target, genomdb_layout::erasure::BackupTarget::stored_key)?;
     finish_all(storage, target, (backup, later), job.meter.watch)
 }
 
 /// Returns the lineage of another backup, if it can be read and is of the same database.
-fn lineage_of(target: &Target, name: &str, restored: &Backup) -> Option<Standing> {
+fn lineage_of(target: &Target, name: &str, restored: &Backup) -> Option<BackupLineage> {
     let database = |backup: &Backup| backup.manifest.catalog.lifecycle.database;
     names::read(target, name)
         .ok()
@@ -170,7 +170,7 @@ fn lineage_of(target: &Target, name: &str, restored: &Backup) -> Option<Standing
 /// Returns the reasons for which a backup may not have what its user expects.
 fn cautions(name: &str, backup: &Backup, part: &Catalog) -> Vec<String> {
     let mut warnings = Vec::new();
-    if backup.standing == Standing::Shared {
+    if backup.standing == BackupLineage::Shared {
         let location =
             backup.location.as_ref().map(|location| format!("{} on {}", location.path, location.host));
         let location = location.unwrap_or_else(|| "a cluster".to_owned());

@@ -47,7 +47,7 @@ impl Erasures {
     }
 
     pub(crate) fn add_former(&mut self, name: &str) {
-        self.add_parts(&[FORMER, &NameHash::of(name).0.to_le_bytes()]);
+        self.add_parts(&[FORMER, &NameHash::new(name).0.to_le_bytes()]);
     }
 
     /// Erases everybody with a name, unless the statement only repeats one that has found its person.
@@ -86,7 +86,7 @@ impl Erasures {
     /// Whether an erased person had a name.
     #[doc(hidden)]
     pub fn knows_name(&self, name: &str) -> bool {
-        self.has(name) || self.knows_hash(NameHash::of(name))
+        self.has(name) || self.knows_hash(NameHash::new(name))
     }
 
     pub(crate) fn knows_hash(&self, name: NameHash) -> bool {

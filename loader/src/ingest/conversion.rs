@@ -84,7 +84,7 @@ impl<'a> Conversion<'a> {
 fn keep_sample_ids(catalog: &mut Catalog, table: &TableEntry) {
     let mut roster = Roster::new();
     for source in &table.sources {
-        let names = source.samples.iter().map(|name| NameHash::of(name));
+        let names = source.samples.iter().map(|name| NameHash::new(name));
         roster.extend(names.zip(catalog.people().ids(source, &source.samples).iter().copied()));
     }
     if !roster.is_empty() {

@@ -59,7 +59,7 @@ impl Candidate<'_> {
     }
 
     fn is_shown_as(&self, name: NameHash) -> bool {
-        self.shown.iter().any(|(_, shown)| NameHash::of(shown) == name)
+        self.shown.iter().any(|(_, shown)| NameHash::new(shown) == name)
     }
 
     /// Returns the names up to the last time that it got one, and the later ones.
@@ -86,7 +86,7 @@ impl Candidate<'_> {
         };
         let has_swapped = latest != name && rival.split_after(name).0.iter().any(|own| own.hash == latest);
         let has_moved_to_neighbour = rival.shown.iter().any(|(table, own)| {
-            NameHash::of(own) != latest && shown.get(*table).is_some_and(|names| names.contains(&latest))
+            NameHash::new(own) != latest && shown.get(*table).is_some_and(|names| names.contains(&latest))
         });
         let arrived_ms = rival.given_ms(name).max(rival.loaded_ms.unwrap_or(0));
         // Two files that both had the name, and both got pseudonyms, are most likely of one person.
@@ -109,7 +109,7 @@ impl<'a> Census<'a> {
                     .or_insert_with(|| Arc::new(Person { ids: vec![id], names: sample.unrecorded_names() }));
             }
         }
-        let shown = tables.iter().map(|table| table.iter().map(|sample| NameHash::of(sample.name)).collect());
+        let shown = tables.iter().map(|table| table.iter().map(|sample| NameHash::new(sample.name)).collect());
         Self { catalog, tables, renamed, shown: shown.collect() }
     }
 
@@ -122,7 +122,7 @@ impl<'a> Census<'a> {
 
     fn has_had(&self, sample: &Sample<'_>, is_wanted: impl Fn(NameHash) -> bool) -> bool {
         let person = sample.id.and_then(|id| self.renamed.get(&id));
-        is_wanted(NameHash::of(sample.name))
+        is_wanted(NameHash::new(sample.name))
             || person.is_some_and(|own| own.names.iter().any(|name| is_wanted(name.hash)))
     }
 
@@ -188,7 +188,7 @@ impl<'a> Census<'a> {
         text: &str,
         earlier: &Erasures,
     ) -> Result<[Vec<&'c Candidate<'a>>; 2], LoadError> {
-        let (name, mut meant, mut spared) = (NameHash::of(text), Vec::<&Candidate<'a>>::new(), Vec::new());
+        let (name, mut meant, mut spared) = (NameHash::new(text), Vec::<&Candidate<'a>>::new(), Vec::new());
         let mut all = Vec::from_iter(
             candidates.iter().filter(|own| own.is_shown_as(name) || !own.split_after(name).0.is_empty()),
         );
@@ -238,7 +238,7 @@ impl Choice {
         earlier: &Erasures,
     ) -> Result<Self, LoadError> {
         let (census, mut erasures) = (Census::new(catalog, tables), Erasures::new(catalog));
-        let candidates = census.candidates(&given.iter().map(|name| NameHash::of(name)).collect());
+        let candidates = census.candidates(&given.iter().map(|name| NameHash::new(name)).collect());
         let (mut ids, mut names, mut unknown) = (HashSet::new(), BTreeSet::new(), Vec::new());
         for name in given {
             let [meant, spared] = census.divide(&candidates, name, earlier)?;
@@ -269,7 +269,7 @@ impl Choice {
             Vec::from_iter(BTreeSet::from_iter(all))
         };
         let (all_names, mut namesakes) = (with_given(&names), Vec::new());
-        let hashes = HashSet::<_>::from_iter(all_names.iter().map(|name| NameHash::of(name)));
+        let hashes = HashSet::<_>::from_iter(all_names.iter().map(|name| NameHash::new(name)));
         for table in tables {
             let mut others = BTreeSet::new();
             for own in table

@@ -123,7 +123,7 @@ pub fn note_copy(storage: &Storage, copied: &Copied<'_>) -> Result<Option<String
     let old = read.people().rosters.get(&table.id);
     let mut roster = old.filter(|_| !is_whole).map(|old| Roster::clone(&old.ids)).unwrap_or_default();
     for name in names_in_rows {
-        roster.extend(origins.ids_in_rows(name).map(|id| (NameHash::of(name), id)));
+        roster.extend(origins.ids_in_rows(name).map(|id| (NameHash::new(name), id)));
     }
     if !listed.is_empty() || old.map_or(!roster.is_empty(), |old| *old.ids != roster) {
         change_catalog(storage, |catalog, _| {

@@ -80,7 +80,7 @@ pub(super) fn swapped<'a>(people: &People, samples: &[Sample<'a>]) -> Option<&'a
     samples.iter().find_map(|sample| {
         let person = sample.id.and_then(|id| renamed.get(&id));
         let recorded = person.into_iter().flat_map(|person| &person.names).map(|name| name.hash);
-        let mut names = recorded.chain([sample.name, sample.name_in_file].map(NameHash::of));
+        let mut names = recorded.chain([sample.name, sample.name_in_file].map(NameHash::new));
         names.any(|name| *bearers.entry(name).or_insert(sample.name) != sample.name).then_some(sample.name)
     })
 }
@@ -113,13 +113,13 @@ impl Predecessor {
             person.into_iter().flat_map(|person| &person.names).map(move |name| (name.hash, sample))
         });
         let by = |name: for<'s> fn(&Sample<'s>) -> &'s str| {
-            HashMap::<_, _>::from_iter(old.iter().map(|sample| (NameHash::of(name(sample)), sample)))
+            HashMap::<_, _>::from_iter(old.iter().map(|sample| (NameHash::new(name(sample)), sample)))
         };
         let (mut continued, mut taken) = (vec![None; names.len()], HashSet::new());
         for by_name in [by(|sample| sample.name_in_file), by(|sample| sample.name), earlier.collect()] {
             for (slot, name) in continued.iter_mut().zip(names).filter(|(slot, _)| slot.is_none()) {
                 *slot =
-                    by_name.get(&NameHash::of(name)).filter(|old| taken.insert(old.name)).map(|old| **old);
+                    by_name.get(&NameHash::new(name)).filter(|old| taken.insert(old.name)).map(|old| **old);
             }
         }
         continued
