@@ -2,6 +2,7 @@
 
 #![allow(deprecated, reason = "they take the released types of other crates")]
 
+pub(crate) mod load;
 pub(crate) mod output;
 
 use std::path::{Path, PathBuf};

@@ -12,12 +12,12 @@ use genomdb_grammar::{
     statement::{Create, CreateKind, StatementKind},
 };
 use genomdb_layout::catalog::Catalog;
-use genomdb_loader::{CancelToken, LoadError, LoadOptions, LoadReport, QueryRecords};
+use genomdb_loader::{CancelToken, LoadError, LoadReport, QueryRecords};
 use genomdb_planner::{Parameters, TableName, Warning};
 use genomdb_storage::Storage;
 
 use crate::{
-    Identity, IngestRequest, LoadRequest, Node, Observer, QueryError, Registration, Role, Session, Silent,
+    FileLoad, Identity, IngestRequest, Node, Observer, QueryError, Registration, Role, Session, Silent,
     Statement,
     catalog::{Pin, baselines, retain, value_indexes},
     queries::{Started, admission::Lane, quota},
@@ -290,18 +290,14 @@ impl<'a> Context<'a> {
     }
 
     /// Loads a file, unless the statement is stopped.
-    pub(crate) async fn load(
-        &self,
-        request: &LoadRequest,
-        mut options: LoadOptions,
-    ) -> Result<LoadReport, QueryError> {
+    pub(crate) async fn load(&self, mut request: FileLoad) -> Result<LoadReport, QueryError> {
         let (cancel, files, path) =
             (CancelToken::new(), self.session.files().clone(), request.path.clone().unwrap_or_default());
-        options.check = Some(files.path_check());
+        request.check = Some(files.path_check());
         let source =
             self.registration.unless_stopped(off_reactor(move || files.allowed_source(path))).await?;
         let node = (self.node, Some(self.identity()));
-        let load = crate::load::run_with(node, (request, options), Some(source), &self.observer, &cancel);
+        let load = crate::load::run_as(node, &request, Some(source), &self.observer, &cancel);
         self.registration.write(&cancel, load).await
     }
 }

@@ -36,7 +36,7 @@ pub use accounts::{Account, AccountError, Accounts, REVOKED_WITHIN, login::Login
 pub use arrow;
 pub use command::{is_record_format, replayed_command_tag};
 #[expect(deprecated)]
-pub use compat::{Answer, NoChance, NoQueryId, NoToken, is_of, is_of_records, told};
+pub use compat::{Answer, NoChance, NoQueryId, NoToken, is_of, is_of_records, load::LoadOptions, told};
 pub use context::Context;
 pub use distributed::{DistributionCounts, ENCRYPTED_SUFFIX, QuerySummary, VERSION};
 pub use error::{Busy, ErrorClass, Existence, Interruption, OpenError, QueryError, QueryErrorKind};
@@ -44,7 +44,7 @@ pub use files::file_within;
 pub use genomdb_executor::{ByteCount, Config as ExecutorConfig, HostFunction};
 /// Words, spans and carets, for programs that show a text to its writer.
 pub use genomdb_grammar as grammar;
-pub use genomdb_loader::{CancelToken, LoadError, LoadOptions, LoadReport, Phase as LoadPhase, Progress};
+pub use genomdb_loader::{CancelToken, FileLoad, LoadError, LoadReport, Phase as LoadPhase, Progress};
 pub use genomdb_planner::{Parameters, Warning, WarningCode, WarningLevels};
 pub use genomdb_storage::{KeyError, Keyring, encrypt};
 pub use identity::Identity;

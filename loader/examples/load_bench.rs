@@ -3,6 +3,11 @@
 //!
 //! `cargo run --release -p genomdb-loader --example load_bench -- FILE FOLDER|HOST:PORT,… [THREADS [MEMORY_MIB]]`
 
+#![allow(
+    deprecated,
+    reason = "the released request carries the bytes and the limits of a load, as tests need them"
+)]
+
 use std::{
     error::Error,
     fs,

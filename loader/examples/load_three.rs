@@ -3,6 +3,10 @@
 //!
 //! `cargo run --release -p genomdb-loader --example load_three -- FILE FOLDER [ROUNDS]`
 
+#![allow(
+    deprecated,
+    reason = "the released request carries the bytes and the limits of a load, as tests need them"
+)]
 #![allow(clippy::print_stdout, reason = "a tool for measuring")]
 
 use std::{

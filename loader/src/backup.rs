@@ -34,7 +34,7 @@ use genomdb_layout::{
     catalog::Catalog,
     erasure::BackupTarget,
     key::SourceId,
-    pack::{Backup, BackupManifest, PackManifest, BackupLineage},
+    pack::{Backup, BackupLineage, BackupManifest, PackManifest},
 };
 use genomdb_storage::Storage;
 use parking_lot::Mutex;

@@ -1,5 +1,7 @@
 //! Released names and entry points that the product no longer uses.
 
+pub(crate) mod load;
+
 use genomdb_layout::catalog::{Catalog, SourceSummary, StoredCatalog, TableEntry};
 use genomdb_storage::{Storage, Transaction};
 

@@ -76,6 +76,8 @@ pub use catalog::{
     CatalogTransaction, CheckChange, Garbage, change_catalog, check_changes_with, latest_catalog,
     note_catalog, read_catalog, summarize_indexes,
 };
+#[expect(deprecated)]
+pub use compat::load::{LoadOptions, LoadRequest, load, load_with};
 pub use config::Config;
 pub use direct::{
     Fetch, FileLocation, FileOptions, FilePart, FileParts, FileTable, FindFile, LinkRequest, Linked,
@@ -96,8 +98,8 @@ pub use ingest::{
 pub use leftovers::collect_leftovers;
 pub use load::progress::{Phase, Progress};
 pub use load::rejected::has_rejected_records;
-pub use load::request::{LoadOptions, LoadReport, LoadRequest, RejectedRecords};
-pub use load::{QueryRecords, RecordsFile, load, load_records, load_with};
+pub use load::request::{FileLoad, LoadReport, RejectedRecords};
+pub use load::{QueryRecords, RecordsFile, load_file, load_records};
 pub use packs::{ObjectInfo, Objects, OpenUrl, Target, is_target};
 pub use pages::values_with_prefix;
 pub use read::export::{

@@ -33,7 +33,7 @@ use std::{
 
 use genomdb_formats::{
     Aliases, AlignmentCodec, AssemblyCodec, FeatureCodec, Format, FormatError, Header, KnownSequences,
-    OnBadRecord, OpenOptions, ReadOptions, Reader, Tolerance, VariantCodec, format_with,
+    OnBadRecord, OpenOptions, ReadOptions, Reader, Source, Tolerance, VariantCodec, format_with,
 };
 use genomdb_genome::Contigs;
 use genomdb_layout::catalog::{MergedContigs, SourceEntry, TableEntry, TableKind};
@@ -53,7 +53,7 @@ use self::{
     target::Target,
 };
 use crate::{
-    CancelToken, Config, Garbage, LoadError, LoadOptions, LoadReport, LoadRequest, RejectedRecords,
+    CancelToken, Config, FileLoad, Garbage, LoadError, LoadReport, RejectedRecords,
     catalog::{database_id, policy::StorageQuota, read_catalog},
     ingest::Unpublished,
     journal, leftovers,
@@ -66,7 +66,7 @@ pub use query_records::{QueryRecords, RecordsFile, load_records};
 pub use read_groups::rename_read_groups;
 pub(crate) use replacement::{Successor, replace_sources};
 
-/// Loads a file into a table: all of it at once, or nothing.
+/// Loads the bytes of a file into a table, all at once or not at all. Also returns the data of a replaced source.
 ///
 /// The steps: (1) open the file; (2) check its contigs against the table's; (3) read its records, sort them
 /// if they are not in order, and write them as blocks; (4) write the index; (5) change the catalog, and with
@@ -80,32 +80,34 @@ pub(crate) use replacement::{Successor, replace_sources};
 ///
 /// If the file is damaged (unless bad records are to be rejected), contradicts the table, or is loaded
 /// already; if the storage fails; if cancelled.
-pub fn load(
+#[doc(hidden)]
+pub fn load_file(
     storage: &Storage,
-    request: LoadRequest,
-    on_progress: &(dyn Fn(Progress) + Sync),
-    cancel: &CancelToken,
-) -> Result<LoadReport, LoadError> {
-    load_with(storage, request, LoadOptions::default(), on_progress, cancel).map(|(report, _)| report)
-}
-
-/// Loads a file as [`load`] does, with further options; also returns the data of a source that it has replaced.
-///
-/// # Errors
-///
-/// As [`load`].
-pub fn load_with(
-    storage: &Storage,
-    request: LoadRequest,
-    LoadOptions { read, replace, check }: LoadOptions,
+    source: Source,
+    request: FileLoad,
+    config: Config,
     on_progress: &(dyn Fn(Progress) + Sync),
     cancel: &CancelToken,
 ) -> Result<(LoadReport, Option<Garbage>), LoadError> {
     let started = Instant::now();
     leftovers::tidy(storage);
-    let LoadRequest { source, dataset, table, name, force, sample, reference, assembly, .. } = request;
-    let (mut read, tolerance, mut config) = (read, request.tolerance, request.config.bounded());
-    read.header = read.header.or(request.header);
+    let FileLoad {
+        path: _,
+        dataset,
+        table,
+        name,
+        sample,
+        reference,
+        assembly,
+        read,
+        replace,
+        force,
+        strict,
+        on_bad_record,
+        threads,
+        check,
+    } = request;
+    let mut config = Config { threads: threads.unwrap_or(config.threads), ..config }.bounded();
     if assembly.is_some() {
         // A query of a few bases reads one piece.
         config.block.records_max = 1;
@@ -125,7 +127,7 @@ pub fn load_with(
         replaced: replaced.clone(),
         finds_contigs,
         options,
-        tolerance,
+        tolerance: Tolerance { strict, on_bad_record },
         config,
     };
     let report = load_any(storage, (input, settings), Reporter::new(on_progress), cancel, started);

@@ -4,7 +4,7 @@ use std::{path::PathBuf, sync::Arc};
 
 use genomdb_cli::connection::Connection;
 use genomdb_client::{Client, Load};
-use genomdb_engine::{CancelToken, ErrorClass, LoadOptions, LoadRequest, Node, Observer, Progress, Session};
+use genomdb_engine::{CancelToken, ErrorClass, FileLoad, Node, Observer, Progress, Session};
 use genomdb_formats::{Aliases, OnBadRecord};
 use parking_lot::Mutex;
 use pyo3::prelude::*;
@@ -74,8 +74,7 @@ async fn here(
     observer: Arc<dyn Observer>,
     cancel: &CancelToken,
 ) -> Result<Report, Error> {
-    let (mut request, mut options) =
-        (LoadRequest { path: Some(file), ..LoadRequest::default() }, LoadOptions::default());
+    let mut request = FileLoad { path: Some(file), ..FileLoad::default() };
     let invalid = |reason: String| Error::new(ErrorClass::Invalid.code(), reason);
     for (name, value) in given {
         let is_on = value == "true";
@@ -86,19 +85,19 @@ async fn here(
             "sample" => request.sample = Some(value),
             "reference" => request.reference = Some(value.into()),
             "as_reference" => request.assembly = is_on.then(Aliases::default),
-            "header" => request.header = Some(is_on),
+            "header" => request.read.header = Some(is_on),
             "force" => request.force = is_on,
             "strict" => request.strict = is_on,
-            "replace" => options.replace = is_on,
+            "replace" => request.replace = is_on,
             "on_bad_record" => {
                 let action = OnBadRecord::of_name(&value);
                 request.on_bad_record =
                     action.ok_or_else(|| invalid(format!("`{name}` must be fail or skip")))?;
             }
-            _ => options.read.set(&name, &value).map_err(invalid)?,
+            _ => request.read.set(&name, &value).map_err(invalid)?,
         }
     }
-    let report = node.load_in(session, (&request, options), None, &observer, cancel).await?;
+    let report = node.load_file_in(session, &request, None, &observer, cancel).await?;
     let warnings = report.warnings();
     Ok((report.table_name, report.name, report.records, warnings))
 }

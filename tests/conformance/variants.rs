@@ -1,6 +1,11 @@
 //! VCF and BCF: a file that htslib accepts is loaded, counted, and comes back: a VCF as it was, a BCF as
 //! `bcftools view` prints it.
 
+#![allow(
+    deprecated,
+    reason = "the released request carries the bytes and the limits of a load, as tests need them"
+)]
+
 use std::{collections::HashMap, path::Path, process::Command};
 
 use genomdb_formats::{Source, Tolerance};

@@ -3,7 +3,7 @@
 
 use std::{fs, path::PathBuf, sync::Arc};
 
-use genomdb_engine::{CancelToken, LoadRequest, Observer, Principal, Silent};
+use genomdb_engine::{CancelToken, FileLoad, Observer, Principal, Silent};
 
 use super::{
     Lab,
@@ -69,10 +69,9 @@ async fn a_reference_must_be_in_the_list() {
     }
     let observer: Arc<dyn Observer> = Arc::new(Silent);
     for (name, is_loaded) in [("outside.cram", false), ("inside.cram", true)] {
-        let request = LoadRequest { path: Some(open.join(name)), ..LoadRequest::default() };
-        let mut options = genomdb_engine::LoadOptions::default();
-        options.check = Some(lab.node.client_path_check());
-        let loaded = lab.node.load_with((&request, options), None, &observer, &CancelToken::new()).await;
+        let check = Some(lab.node.client_path_check());
+        let request = FileLoad { path: Some(open.join(name)), check, ..FileLoad::default() };
+        let loaded = lab.node.load_file(&request, None, &observer, &CancelToken::new()).await;
         assert_eq!(loaded.is_ok(), is_loaded, "{name}: {loaded:?}");
     }
     let send =

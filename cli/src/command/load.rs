@@ -11,7 +11,7 @@ mod server;
 
 use std::{path::Path, process::ExitCode, sync::Arc, time::Duration};
 
-use genomdb_engine::{CancelToken, LoadError, LoadOptions, LoadReport, LoadRequest, Node, Observer};
+use genomdb_engine::{CancelToken, FileLoad, LoadError, LoadReport, Node, Observer};
 use genomdb_formats::{OnBadRecord, Source};
 use indicatif::{HumanBytes, HumanCount};
 
@@ -36,8 +36,8 @@ fn run_at(arguments: &LoadArgs, server: Option<ConnectionTarget>) -> ExitCode {
         eprintln!("error: --follow takes one directory or pipe");
         return ExitCode::from(exit::USAGE);
     }
-    let options = match options(arguments) {
-        Ok(options) => options,
+    let template = match template(arguments) {
+        Ok(template) => template,
         Err(reason) => {
             eprintln!("error: {reason}");
             return ExitCode::from(exit::USAGE);
@@ -52,7 +52,7 @@ fn run_at(arguments: &LoadArgs, server: Option<ConnectionTarget>) -> ExitCode {
     };
     let cancel = CancelToken::new();
     let watcher = runtime.spawn(watch(cancel.clone()));
-    let loader = Loader { node: &node, arguments, options, cancel };
+    let loader = Loader { node: &node, arguments, template, cancel };
     let code = arguments.files.iter().try_for_each(|file| runtime.block_on(loader.run(file)));
     watcher.abort();
     let closed = runtime.block_on(node.close());
@@ -63,16 +63,29 @@ fn run_at(arguments: &LoadArgs, server: Option<ConnectionTarget>) -> ExitCode {
     }
 }
 
-fn options(arguments: &LoadArgs) -> Result<LoadOptions, String> {
-    let mut options = LoadOptions::default();
-    options.replace = arguments.replace;
+/// Returns the request for each file of the command, without its path.
+fn template(arguments: &LoadArgs) -> Result<FileLoad, String> {
+    let mut request = FileLoad {
+        dataset: arguments.dataset.clone().unwrap_or_else(|| "main".to_owned()),
+        table: arguments.into.clone().unwrap_or_default(),
+        name: arguments.name.clone(),
+        sample: arguments.sample.clone(),
+        reference: arguments.reference.clone(),
+        replace: arguments.replace,
+        force: arguments.force,
+        threads: arguments.threads,
+        strict: arguments.strict,
+        on_bad_record: arguments.on_bad_record,
+        ..FileLoad::default()
+    };
+    request.read.header = arguments.header;
     for (name, value) in
         [("format", &arguments.format), ("delimiter", &arguments.delimiter), ("sheet", &arguments.sheet)]
     {
-        value.iter().try_for_each(|value| options.read.set(name, value))?;
+        value.iter().try_for_each(|value| request.read.set(name, value))?;
     }
-    genomdb_engine::load::check_names(arguments.files.iter().map(AsRef::as_ref), &options)?;
-    Ok(options)
+    genomdb_engine::load::check_file_names(arguments.files.iter().map(AsRef::as_ref), &request)?;
+    Ok(request)
 }
 
 /// Cancels the load at Ctrl-C; what it wrote is then taken back before the process ends.
@@ -87,7 +100,7 @@ pub(super) async fn watch(cancel: CancelToken) {
 struct Loader<'a> {
     node: &'a Node,
     arguments: &'a LoadArgs,
-    options: LoadOptions,
+    template: FileLoad,
     cancel: CancelToken,
 }
 
@@ -97,35 +110,20 @@ impl Loader<'_> {
         match self.arguments.follow {
             true if file.is_dir() => directory::follow(self, file).await,
             true => pipe::follow(self, path).await,
-            false => self
-                .load(LoadRequest { path, ..self.request() }, None)
-                .await
-                .map_err(|error| self.fail(&error)),
+            false => {
+                self.load(FileLoad { path, ..self.request() }, None).await.map_err(|error| self.fail(&error))
+            }
         }
     }
 
-    fn request(&self) -> LoadRequest {
-        let arguments = self.arguments;
-        LoadRequest {
-            dataset: arguments.dataset.clone().unwrap_or_else(|| "main".to_owned()),
-            table: arguments.into.clone().unwrap_or_default(),
-            name: arguments.name.clone(),
-            sample: arguments.sample.clone(),
-            reference: arguments.reference.clone(),
-            header: arguments.header,
-            force: arguments.force,
-            threads: arguments.threads,
-            strict: arguments.strict,
-            on_bad_record: arguments.on_bad_record,
-            ..LoadRequest::default()
-        }
+    fn request(&self) -> FileLoad {
+        self.template.clone()
     }
 
     /// Loads one source, and prints its report.
-    async fn load(&self, request: LoadRequest, source: Option<Source>) -> Result<(), LoadError> {
+    async fn load(&self, request: FileLoad, source: Option<Source>) -> Result<(), LoadError> {
         let bar: Arc<dyn Observer> = Arc::new(LoadBar::new(self.arguments.quiet));
-        let report =
-            self.node.load_with((&request, self.options.clone()), source, &bar, &self.cancel).await?;
+        let report = self.node.load_file(&request, source, &bar, &self.cancel).await?;
         drop(bar);
         if !self.arguments.quiet {
             report.warnings().iter().for_each(|warning| eprintln!("warning: {warning}"));

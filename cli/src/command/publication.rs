@@ -2,7 +2,7 @@
 
 use std::{fs::Permissions, os::unix::fs::PermissionsExt as _, process::ExitCode, sync::Arc};
 
-use genomdb_engine::{CancelToken, Config, LoadError, LoadRequest, Node, Observer, backup::Warned};
+use genomdb_engine::{CancelToken, Config, FileLoad, LoadError, Node, Observer, backup::Warned};
 use indicatif::{HumanBytes, HumanCount};
 use tokio::runtime::Handle;
 
@@ -58,10 +58,10 @@ fn packed(arguments: &Pack, cancel: &CancelToken) -> Result<(), Box<dyn std::err
     drop(runtime.spawn(super::load::watch(cancel.clone())));
     let node = Node::open(directory.path(), &Config::default())?;
     let path = (file.as_os_str() != "-").then_some(file);
-    let request = LoadRequest { path, name, sample, reference, threads, strict, ..LoadRequest::default() };
+    let request = FileLoad { path, name, sample, reference, threads, strict, ..FileLoad::default() };
     let written = (|| {
         let bar: Arc<dyn Observer> = Arc::new(LoadBar::new(quiet));
-        let report = runtime.block_on(node.load(&request, &bar, cancel))?;
+        let report = runtime.block_on(node.load_file(&request, None, &bar, cancel))?;
         Ok::<_, LoadError>((node.write_source_file(&report, &output, cancel)?, report))
     })();
     runtime.block_on(node.close())?;

@@ -9,7 +9,7 @@ use super::{
     names::{full_name, qualified},
     options::is_on,
 };
-use crate::{Context, LoadOptions, LoadRequest, QueryError, StatementResult};
+use crate::{Context, FileLoad, QueryError, StatementResult};
 
 /// The options that `COPY … FROM` takes.
 const OPTIONS: [&str; 13] = [
@@ -42,10 +42,9 @@ pub(crate) async fn run(context: &mut Context<'_>, copy: &Copy) -> Result<Statem
     };
     context.session.temporary().expect_free(&full_name(table)?, table)?;
     let (dataset, table) = qualified(table)?;
-    let mut template = LoadRequest { dataset, table, ..LoadRequest::default() };
-    let mut options = LoadOptions::default();
+    let mut template = FileLoad { dataset, table, ..FileLoad::default() };
     for option in &copy.options {
-        set_option((&mut template, &mut options), option)?;
+        set_option(&mut template, option)?;
     }
     let reference = template.reference.map(|path| context.session.files().check(&path.to_string_lossy()));
     template.reference = reference.transpose()?;
@@ -59,21 +58,18 @@ pub(crate) async fn run(context: &mut Context<'_>, copy: &Copy) -> Result<Statem
         ));
     }
     let paths = files.iter().map(|file| Path::new(&file.value));
-    crate::load::check_names(paths, &options).map_err(|reason| QueryError::at(copy.at.0, reason))?;
+    crate::load::check_file_names(paths, &template).map_err(|reason| QueryError::at(copy.at.0, reason))?;
     let (mut records, mut warnings) = (0, Vec::new());
     for file in files {
-        let request = LoadRequest { path: Some(PathBuf::from(&file.value)), ..template.clone() };
-        let report = context.load(&request, options.clone()).await?;
+        let request = FileLoad { path: Some(PathBuf::from(&file.value)), ..template.clone() };
+        let report = context.load(request).await?;
         records += report.records;
         warnings.extend(report.warnings());
     }
     Ok(StatementResult::wrote("COPY", records).with_warnings(warnings))
 }
 
-fn set_option(
-    (request, options): (&mut LoadRequest, &mut LoadOptions),
-    option: &OptionEntry,
-) -> Result<(), QueryError> {
+fn set_option(request: &mut FileLoad, option: &OptionEntry) -> Result<(), QueryError> {
     let name = option.name.folded().join(".");
     let text = || {
         let text = option.value.as_ref().and_then(OptionValue::as_text);
@@ -81,19 +77,19 @@ fn set_option(
     };
     match name.as_str() {
         "format" | "delimiter" | "delim" | "sep" | "sheet" | "nullstr" | "null" => {
-            options.read.set(&name, &text()?).map_err(|reason| QueryError::at(option.at.0, reason))?;
+            request.read.set(&name, &text()?).map_err(|reason| QueryError::at(option.at.0, reason))?;
         }
-        "replace" => options.replace = is_on(option)?,
+        "replace" => request.replace = is_on(option)?,
         "reference" => request.reference = Some(PathBuf::from(text()?)),
         "name" => request.name = Some(text()?),
         "sample" => request.sample = Some(text()?),
-        "header" => request.header = Some(is_on(option)?),
+        "header" => request.read.header = Some(is_on(option)?),
         "force" => request.force = is_on(option)?,
         "strict" => request.strict = is_on(option)?,
         "on_bad_record" => {
-            let wish = OnBadRecord::of_name(&text()?);
-            request.on_bad_record =
-                wish.ok_or_else(|| QueryError::at(option.at.0, "`on_bad_record` must be 'fail' or 'skip'"))?;
+            let action = OnBadRecord::of_name(&text()?);
+            request.on_bad_record = action
+                .ok_or_else(|| QueryError::at(option.at.0, "`on_bad_record` must be 'fail' or 'skip'"))?;
         }
         "threads" => {
             let threads = text()?.parse().ok().filter(|&threads| threads > 0);

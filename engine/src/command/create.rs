@@ -28,7 +28,7 @@ use super::{
     names::{full_name, qualified, table},
 };
 use crate::{
-    Context, ErrorClass, Existence, IngestMode, IngestRequest, LoadRequest, QueryError, StatementResult,
+    Context, ErrorClass, Existence, FileLoad, IngestMode, IngestRequest, QueryError, StatementResult,
     catalog::Pin, load::ingest::plain::nullable,
 };
 
@@ -268,8 +268,8 @@ async fn create_reference(
         aliases = Aliases::read(Path::new(&path)).map_err(|reason| QueryError::at(option.at.0, reason))?;
     }
     let path = Some(PathBuf::from(&file.value));
-    let request = LoadRequest { dataset, table, path, assembly: Some(aliases), ..LoadRequest::default() };
-    let report = context.load(&request, crate::LoadOptions::default()).await?;
+    let request = FileLoad { dataset, table, path, assembly: Some(aliases), ..FileLoad::default() };
+    let report = context.load(request).await?;
     Ok(StatementResult::done(context.tag()).with_warnings(report.warnings()))
 }
 

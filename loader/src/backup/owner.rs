@@ -8,7 +8,7 @@ use std::sync::Arc;
 
 use genomdb_layout::{
     key::{known_backup_key, restore_key},
-    pack::{Backup, ClientItem, BackupLineage},
+    pack::{Backup, BackupLineage, ClientItem},
 };
 use genomdb_storage::{Storage, StorageError, WriteBatch};
 use xxhash_rust::xxh3::xxh3_128;

@@ -2,77 +2,43 @@
 
 use std::{path::PathBuf, time::Duration};
 
-use genomdb_formats::{Aliases, Format, FormatWarning, ReadOptions, Source, Tolerance};
+use genomdb_formats::{Aliases, Format, FormatWarning, OnBadRecord, ReadOptions};
 use genomdb_layout::key::{SourceId, TableId};
 
-use crate::{Config, PathCheck, load::replace::NAME_TAKEN};
+use crate::{PathCheck, load::replace::NAME_TAKEN};
 
-/// The file to load, its table, and the options.
-#[derive(Debug)]
-pub struct LoadRequest {
-    /// The file; its content tells its format.
-    pub source: Source,
-    /// The dataset of the table.
+/// The request for the load of one file, from the command line or a statement down to the loader.
+#[doc(hidden)]
+#[derive(Clone, Default)]
+pub struct FileLoad {
+    /// The file; `None` is standard input, or bytes that the caller provides.
+    pub path: Option<PathBuf>,
+    /// The dataset of the table; the engine takes an empty name for the default one.
     pub dataset: String,
-    /// The table, which is created if there is none; empty for `reads`, `variants`, `features`
-    /// or the name of a file of rows, by what the file holds.
+    /// The table, which is created if there is none. An empty name means `reads`, `variants`, `features` or the name
+    /// of a tabular file, by the content.
     pub table: String,
-    /// The name of the source. Default: the file's, without its directory, made unique in the table.
+    /// The name of the source. Default: that of the file, made unique in the table.
     pub name: Option<String>,
-    /// Whether the file is loaded even if the table has the same content already.
-    pub force: bool,
-    /// The sample of every record, whatever the read groups state.
+    /// The sample of every record, whatever the read groups say.
     pub sample: Option<String>,
     /// FASTA with the reference sequences of a CRAM.
     pub reference: Option<PathBuf>,
-    /// For a FASTA that becomes a reference, whose pieces have coordinates: other names of its sequences.
+    /// For a FASTA that becomes a reference: other names of its sequences.
     pub assembly: Option<Aliases>,
-    /// Whether the first row of a tabular file has the names of its columns; by default, its rows tell.
-    pub header: Option<bool>,
-    /// The treatment of mistakes in the file.
-    pub tolerance: Tolerance,
-    /// The limits.
-    pub config: Config,
-}
-
-impl LoadRequest {
-    /// Requests a load with every default.
-    pub fn new(source: Source, dataset: impl Into<String>, table: impl Into<String>) -> Self {
-        Self {
-            source,
-            dataset: dataset.into(),
-            table: table.into(),
-            name: None,
-            force: false,
-            sample: None,
-            reference: None,
-            assembly: None,
-            header: None,
-            tolerance: Tolerance::default(),
-            config: Config::default(),
-        }
-    }
-}
-
-/// Further options of a load.
-#[derive(Clone, Default)]
-#[non_exhaustive]
-pub struct LoadOptions {
-    /// What is not to be detected of the file.
+    /// The properties of the file that are given, and not detected.
     pub read: ReadOptions,
-    /// Whether the file replaces the table's source with the same name, if there is one.
+    /// Whether the file replaces the table's source of the same name, if there is one.
     pub replace: bool,
+    /// Whether the file is loaded even if the table has the same content already.
+    pub force: bool,
+    /// Whether all that the specification forbids is refused, and not only what would be lost or changed.
+    pub strict: bool,
+    pub on_bad_record: OnBadRecord,
+    /// The number of threads that read and encode, instead of that of the configuration.
+    pub threads: Option<usize>,
     /// Decides which files the header of the file may name.
     pub check: Option<PathCheck>,
-}
-
-impl std::fmt::Debug for LoadOptions {
-    fn fmt(&self, f: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
-        f.debug_struct("LoadOptions")
-            .field("read", &self.read)
-            .field("replace", &self.replace)
-            .finish_non_exhaustive()
-    }
 }
 
 /// The result of a load.

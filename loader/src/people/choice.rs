@@ -109,7 +109,8 @@ impl<'a> Census<'a> {
                     .or_insert_with(|| Arc::new(Person { ids: vec![id], names: sample.unrecorded_names() }));
             }
         }
-        let shown = tables.iter().map(|table| table.iter().map(|sample| NameHash::new(sample.name)).collect());
+        let shown =
+            tables.iter().map(|table| table.iter().map(|sample| NameHash::new(sample.name)).collect());
         Self { catalog, tables, renamed, shown: shown.collect() }
     }
 

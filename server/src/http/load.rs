@@ -18,11 +18,11 @@ use axum::{
     response::{IntoResponse as _, Response},
 };
 use genomdb_engine::{
-    Identity, LoadError, LoadRequest, Observer, Outcome, QueryErrorKind, QueryId, Role, Session, milliseconds,
+    FileLoad, Identity, LoadError, Observer, Outcome, QueryErrorKind, QueryId, Role, Session, milliseconds,
 };
 use genomdb_formats::{Aliases, OnBadRecord, Place, Slip, Source};
 use genomdb_layout::catalog::SourceSummary;
-use genomdb_loader::{CancelToken, LoadOptions, LoadReport};
+use genomdb_loader::{CancelToken, LoadReport};
 use serde::{Deserialize, Serialize};
 use tokio::task::JoinHandle;
 use utoipa::ToSchema;
@@ -168,19 +168,19 @@ async fn load_in(
     let as_lines = as_lines(&headers)?;
     let mut parameters = Parameters::of(&uri)?;
     let table = parameters.text("table")?;
-    let mut request = LoadRequest {
+    let mut request = FileLoad {
         table: table.clone().unwrap_or_default(),
         dataset: parameters.text("dataset")?.unwrap_or_default(),
         name: parameters.text("name")?,
         sample: parameters.text("sample")?,
-        header: parameters.flag_if_given("header")?,
         assembly: parameters.flag("as_reference")?.then(Aliases::default),
+        replace: parameters.flag("replace")?,
         force: parameters.flag("force")?,
         strict: parameters.flag("strict")?,
         on_bad_record: on_bad_record(&mut parameters)?,
-        ..LoadRequest::default()
+        ..FileLoad::default()
     };
-    let mut options = options(&mut parameters)?;
+    set_read_options(&mut request, &mut parameters)?;
     parameters.finish()?;
     check_names(&request, table.as_deref())?;
     if request.assembly.is_some() {
@@ -202,11 +202,11 @@ async fn load_in(
             if let Some(reference) = &file.reference {
                 request.reference = Some(local_file::find(&app, reference).await?);
             }
-            options.check = Some(app.node.client_path_check());
-            Running::begin(&app, session, (request, options), None, may_come_again)
+            request.check = Some(app.node.client_path_check());
+            Running::begin(&app, session, request, None, may_come_again)
         }
         // The media type that a client gives is no more than a guess: the content tells the format.
-        _ => Running::begin(&app, session, (request, options), Some(body), may_come_again),
+        _ => Running::begin(&app, session, request, Some(body), may_come_again),
     };
     let id = running.id;
     let mut response = match as_lines {
@@ -222,15 +222,14 @@ async fn load_in(
     Ok(response)
 }
 
-fn options(parameters: &mut Parameters) -> Result<LoadOptions, Problem> {
-    let mut options = LoadOptions::default();
-    options.replace = parameters.flag("replace")?;
+fn set_read_options(request: &mut FileLoad, parameters: &mut Parameters) -> Result<(), Problem> {
+    request.read.header = parameters.flag_if_given("header")?;
     for name in ["format", "delimiter", "sheet", "nullstr"] {
         if let Some(value) = parameters.text(name)? {
-            options.read.set(name, &value).map_err(Problem::bad_request)?;
+            request.read.set(name, &value).map_err(Problem::bad_request)?;
         }
     }
-    Ok(options)
+    Ok(())
 }
 
 /// Returns the treatment of records that cannot be read.
@@ -245,8 +244,8 @@ fn as_lines(headers: &HeaderMap) -> Result<bool, Problem> {
     if media_ranges.is_empty() {
         return Ok(false);
     }
-    for wish in media_ranges {
-        match wish.as_str() {
+    for range in media_ranges {
+        match range.as_str() {
             LINES => return Ok(true),
             "application/json" | "application/*" | "*/*" => return Ok(false),
             _ => {}
@@ -256,7 +255,7 @@ fn as_lines(headers: &HeaderMap) -> Result<bool, Problem> {
 }
 
 /// Refuses names that are empty or too long, or have control characters.
-fn check_names(request: &LoadRequest, table: Option<&str>) -> Result<(), Problem> {
+fn check_names(request: &FileLoad, table: Option<&str>) -> Result<(), Problem> {
     /// The longest name, in bytes.
     const NAME_BYTES_MAX: usize = 255;
     let names = [
@@ -278,7 +277,7 @@ fn check_names(request: &LoadRequest, table: Option<&str>) -> Result<(), Problem
 }
 
 /// Refuses a reference without a name, or with that of a table: a reference is one file.
-async fn check_new_reference(app: &App, session: &Session, request: &LoadRequest) -> Result<(), Problem> {
+async fn check_new_reference(app: &App, session: &Session, request: &FileLoad) -> Result<(), Problem> {
     if request.table.is_empty() {
         return Err(Problem::bad_request("a reference needs a name: `table`"));
     }
@@ -289,7 +288,7 @@ async fn check_new_reference(app: &App, session: &Session, request: &LoadRequest
     }
 }
 
-fn dataset_of(request: &LoadRequest) -> &str {
+fn dataset_of(request: &FileLoad) -> &str {
     if request.dataset.is_empty() { genomdb_planner::DEFAULT_DATASET } else { &request.dataset }
 }
 
@@ -320,7 +319,7 @@ impl Running {
     fn begin(
         app: &App,
         session: Arc<Session>,
-        (request, options): (LoadRequest, LoadOptions),
+        request: FileLoad,
         body: Option<Body>,
         may_come_again: bool,
     ) -> Self {
@@ -330,13 +329,13 @@ impl Running {
         let text = format!("LOAD{space}{} FROM {what}", request.table);
         let registration = app.node.queries().begin_for(text.into(), &session.identity());
         let latest = Arc::new(Latest::default());
-        let (id, node, told) = (registration.id(), Arc::clone(&app.node), Arc::clone(&latest));
+        let (id, node, updated) = (registration.id(), Arc::clone(&app.node), Arc::clone(&latest));
         let dataset = dataset_of(&request).to_owned();
         let work = async move {
             let cancel = CancelToken::new();
-            let observer: Arc<dyn Observer> = told;
+            let observer: Arc<dyn Observer> = updated;
             let done = async {
-                node.authorize_load(registration.query(), &request)
+                node.authorize_file_load(registration.query(), &request)
                     .await
                     .inspect_err(|_| session.abort_transaction())?;
                 let loaded = match body {
@@ -352,14 +351,14 @@ impl Running {
                             }
                         };
                         tokio::join!(
-                            node.load_in(&session, (&request, options), Some(source), &observer, &cancel),
+                            node.load_file_in(&session, &request, Some(source), &observer, &cancel),
                             feed
                         )
                         .0
                     }
                     None => {
                         let source = Source::Path(request.path.clone().unwrap_or_default());
-                        node.load_in(&session, (&request, options), Some(source), &observer, &cancel).await
+                        node.load_file_in(&session, &request, Some(source), &observer, &cancel).await
                     }
                 };
                 let report = loaded?;

@@ -10,7 +10,7 @@ use std::{
     time::Duration,
 };
 
-use genomdb_engine::{LoadError, LoadRequest};
+use genomdb_engine::{FileLoad, LoadError};
 use xxhash_rust::xxh3::xxh3_64;
 
 use super::{
@@ -26,8 +26,8 @@ use crate::exit;
 const LIST_EVERY: Duration = Duration::from_secs(1);
 
 pub(super) async fn follow(loader: &Loader<'_>, directory: &Path) -> Result<(), ExitCode> {
-    let mut loader = Loader { options: loader.options.clone(), cancel: loader.cancel.clone(), ..*loader };
-    loader.options.replace = true;
+    let mut loader = Loader { template: loader.template.clone(), cancel: loader.cancel.clone(), ..*loader };
+    loader.template.replace = true;
     let directory = directory.canonicalize().map_err(failed)?;
     let mut follower = Follower { notes: Notes::read(&loader).await?, loader: &loader };
     let noted = follower.notes.by_source.values();
@@ -248,7 +248,7 @@ impl Follower<'_> {
     async fn try_load(&self, path: &Path, source: &str) -> Result<bool, ExitCode> {
         let (loader, shown) = (self.loader, path.display());
         let request =
-            LoadRequest { path: Some(path.to_owned()), name: Some(source.to_owned()), ..loader.request() };
+            FileLoad { path: Some(path.to_owned()), name: Some(source.to_owned()), ..loader.request() };
         match loader.load(request, None).await {
             Ok(()) => return Ok(true),
             Err(LoadError::Duplicate { existing, .. }) => {

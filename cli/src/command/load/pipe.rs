@@ -8,7 +8,7 @@ use std::{
     time::Duration,
 };
 
-use genomdb_engine::{CancelToken, LoadRequest};
+use genomdb_engine::{CancelToken, FileLoad};
 use genomdb_formats::Source;
 use tokio::{sync::mpsc, time::Instant};
 
@@ -23,7 +23,7 @@ const UNFINISHED_BYTES_MAX: usize = 1 << 30;
 pub(super) async fn follow(loader: &Loader<'_>, path: Option<PathBuf>) -> Result<(), ExitCode> {
     // A pipe cannot be read again, so Ctrl-C does not take back what has arrived.
     let (stop, loader) =
-        (&loader.cancel, Loader { options: loader.options.clone(), cancel: CancelToken::new(), ..*loader });
+        (&loader.cancel, Loader { template: loader.template.clone(), cancel: CancelToken::new(), ..*loader });
     let (mut chunks, mut text, mut has_ended) = (read(path), Batches::default(), false);
     let (stream, mut number) = (genomdb_engine::random::number() as u32, 0);
     while !has_ended {
@@ -40,7 +40,7 @@ pub(super) async fn follow(loader: &Loader<'_>, path: Option<PathBuf>) -> Result
         for batch in complete.into_iter().chain(has_ended.then(|| text.take(text.rest.len())).flatten()) {
             number += 1;
             let name = format!("stream-{stream:08x}-{number}");
-            let request = LoadRequest { name: Some(name.clone()), force: true, ..loader.request() };
+            let request = FileLoad { name: Some(name.clone()), force: true, ..loader.request() };
             let source = Source::Reader { name, reader: Box::new(Cursor::new(batch)) };
             loader.load(request, Some(source)).await.map_err(|error| loader.fail(&error))?;
         }

@@ -8,7 +8,7 @@ use genomdb_layout::{
     catalog::Catalog,
     erasure::Erasure,
     key::tokens_prefix,
-    pack::{Backup, ClientItem, BackupLineage},
+    pack::{Backup, BackupLineage, ClientItem},
 };
 use genomdb_storage::Storage;
 
@@ -54,7 +54,10 @@ impl LaterChanges {
                 .try_for_each(|found| later.erasures.add_stored(found?))?;
         }
         // The backup itself may have unfinished ones; it then has a table that they have yet to reach, or has carried them.
-        if !later.erasures.is_empty() || saved.people().erasures > 0 || backup.standing == BackupLineage::Shared {
+        if !later.erasures.is_empty()
+            || saved.people().erasures > 0
+            || backup.standing == BackupLineage::Shared
+        {
             let own = read_items(target, backup)?.0;
             later.erasures = later.erasures.unfinished_in(&own).and(own.unfinished_in(&own));
         }
