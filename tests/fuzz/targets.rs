@@ -15,7 +15,7 @@ use arrow_array::{Array, RecordBatch};
 use bytes::Bytes;
 use genomdb_formats::{
     Aliases, AssemblyReader, BatchReader, BgzfWriter, CramIndex, FastaFile, FeatureReader, IndexedFormat,
-    OpenOptions, RegionIndex, SequenceReader, Sheet, SheetOptions, SheetReader, Source, Survey, Tolerance,
+    OpenOptions, RegionIndex, SequenceReader, ReadOptions, TabularLayout, TabularReader, Source, Survey, Tolerance,
     VariantReader, feature_texts, open, put_feature, put_sequences, put_variant, sam, variant_contigs,
     variant_texts,
 };
@@ -376,10 +376,11 @@ pub(crate) fn read_tabular(bytes: &[u8]) {
     let source = || Source::Reader { name: "fuzz".to_owned(), reader: Box::new(Cursor::new(bytes.to_vec())) };
     let options = OpenOptions { reference: None, threads: 1 };
     for header in [None, Some(true), Some(false)] {
-        let wish = SheetOptions { header, table: None };
-        let Ok(sheet) = Sheet::of(source(), &options, Tolerance::default(), &wish) else { continue };
+        let mut read = ReadOptions::default();
+        read.header = header;
+        let Ok(sheet) = TabularLayout::with_options(source(), (&options, read), Tolerance::default(), None) else { continue };
         let schema = Arc::clone(sheet.schema());
-        let mut reader = SheetReader::open(source(), &options, sheet).expect("it was read before");
+        let mut reader = TabularReader::open(source(), &options, sheet).expect("it was read before");
         // The types fit all values, so that no row is an error.
         while let Some(batch) = reader.next_batch().expect("it was read before") {
             assert!(batch.num_rows() > 0 && batch.schema() == schema);
