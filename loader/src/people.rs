@@ -20,7 +20,7 @@ use crate::{LoadError, StoredHeader};
 pub use self::{
     admission::namesake_warning,
     choice::Choice,
-    copies::{Copied, Parent, note_copy},
+    copies::{Copied, Parent, derivation_warning, note_copy},
 };
 pub use crate::stored::has_samples;
 

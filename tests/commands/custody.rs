@@ -96,8 +96,54 @@ fn a_copy_has_the_identities_of_its_records_and_not_those_of_a_subquery() {
              ERASE SAMPLE 'BERT2'"
         ),
     );
-    assert_eq!(["swapped", "copied"].map(|table| lab.people("data", table)), ["ANNA1,4,200"; 2]);
-    assert!(!lab.people("data", "sorted").contains("100"));
+    assert_eq!(["swapped", "copied", "sorted"].map(|table| lab.people("data", table)), ["ANNA1,4,200"; 3]);
+}
+
+#[test]
+fn the_report_names_the_rows_of_a_copy_that_derive_from_two_people() {
+    let lab = Lab::with_calls(&["ANNA1", "BERT2"]);
+    let report = lab.query(
+        "data",
+        "CREATE TABLE swapped AS FROM calls; \
+         ALTER TABLE swapped RENAME SAMPLE 'ANNA1' TO 'BERT2', 'BERT2' TO 'ANNA1'; \
+         CREATE TABLE both AS FROM calls(calls) UNION ALL FROM calls(swapped); \
+         ERASE SAMPLE 'BERT2'",
+    );
+    assert!(report.contains("erased,shared rows,both") && !report.contains("namesakes,both"), "{report}");
+}
+
+#[test]
+fn a_former_name_of_an_erased_person_does_not_pass_to_the_other_half_of_a_swap() {
+    let lab = Lab::with_calls(&["ANNA1", "BERT2"]);
+    lab.query(
+        "data",
+        "ALTER TABLE calls RENAME SAMPLE 'ANNA1' TO 'BERT2', 'BERT2' TO 'ANNA1'; \
+         ALTER TABLE calls RENAME SAMPLE 'ANNA1' TO 'P2', 'BERT2' TO 'P1'; \
+         ERASE SAMPLE 'P1'; ERASE SAMPLE 'BERT2'",
+    );
+    assert_eq!(lab.people("data", "calls"), "P2,4,200");
+}
+
+#[test]
+fn a_name_that_two_people_have_now_is_refused() {
+    let erase = ["query", "ERASE SAMPLE 'ANNA1'"];
+    let lab = Lab::with_calls(&["ANNA1", "BERT2"]);
+    lab.query(
+        "data",
+        "ALTER TABLE calls RENAME SAMPLE 'ANNA1' TO 'BERT2', 'BERT2' TO 'ANNA1'; ERASE SAMPLE 'BERT2'",
+    );
+    lab.warns("data", &["load", "@joint.vcf", "--into=other"], "sample 'ANNA1' was erased");
+    lab.refuses("data", &erase, "unclear whom 'ANNA1' means");
+    lab.query("data", "ALTER TABLE other RENAME SAMPLE 'ANNA1' TO 'P1'; ERASE SAMPLE 'P1'");
+    assert_eq!(["calls", "other"].map(|table| lab.people("data", table)), ["ANNA1,4,200", "BERT2,4,200"]);
+
+    let lab = Lab::with_calls(&["BERT2", "CARL4"]);
+    lab.query(
+        "data",
+        "CREATE TABLE copied AS FROM calls; \
+         ALTER TABLE calls RENAME SAMPLE 'BERT2' TO 'ANNA1'; ALTER TABLE copied RENAME SAMPLE 'CARL4' TO 'ANNA1'",
+    );
+    lab.refuses("data", &erase, "unclear whom 'ANNA1' means");
 }
 
 #[test]
@@ -114,6 +160,10 @@ fn a_copy_of_a_snapshot_is_checked_against_the_later_erasures() {
         assert!(code == 0 && err.contains("again: 2") && err.contains("'SAME5' was erased"), "{err}");
         assert_eq!(lab.people("data", table), "ANNA1,4,100 SAME5,4,500");
     }
+
+    let derived =
+        "CREATE TABLE depths AS SELECT max(format.DP) FROM calls((FROM calls AS OF SNAPSHOT before))";
+    lab.warns("data", &["query", derived], "may derive from a sample that was erased");
 
     lab.write_vcf("new.vcf", &["LEFT4"], 2);
     lab.warns("data", &["load", "@new.vcf", "--into=new"], "'LEFT4' was erased");
@@ -206,7 +256,8 @@ fn a_standby_learns_the_erasures_and_revocations_of_its_target() {
     lab.run("data", &["backup", "@backups"]);
     fs::remove_dir_all(lab.path("data")).unwrap();
 
-    lab.warns("standby", &["take-over", "@backups"], "erased again from calls");
+    let (code, _, err) = lab.attempt("standby", &["take-over", "@backups"]);
+    assert!(code == 0 && err.contains("erased again from calls") && !err.contains("stored again"), "{err}");
     lab.run("standby", &["backup", "prune", "@backups", "--keep=1"]);
     lab.run("new", &["restore", "@backups"]);
     for data in ["standby", "new"] {

@@ -40,6 +40,7 @@ pub(crate) async fn run(context: &mut Context<'_>, change: &Change) -> Result<St
             .table(&name.dataset, &name.name)
             .is_some_and(|table| table.kind == TableKind::Variants && is_copy(table));
     let work = if becomes_plain { Work::ChangeOfCopy(change) } else { Work::Change(change) };
+    context.copied.extend(matches!(change.kind, ChangeKind::Delete).then(|| name.clone()));
     let count = runs::run(context, work).await?;
     let result = match change.kind {
         ChangeKind::Update(_) | ChangeKind::Delete => StatementResult::wrote(context.tag(), count),

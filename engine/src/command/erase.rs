@@ -61,7 +61,7 @@ fn erase(
     let (storage, state) = (&eraser.storage, if is_dry { "to erase" } else { "erased" });
     let ((pin, catalog), mut report) = (VersionPin::newest(storage)?, Report::default());
     let (tables, earlier) = (eraser.census(&catalog, |_| true, cancel)?, Erasures::read(storage, &catalog)?);
-    let Choice { erasures, own_names, all_names, unknown, namesakes } =
+    let Choice { erasures, own_names, all_names, unknown, namesakes, shared } =
         Choice::of(&catalog, &tables, given, &earlier)?;
     // An interrupted erasure may have forgotten the names by which the statement found its people.
     let mut request = ErasureRequest::new(erasures.and(earlier.unfinished_in(&earlier)), &tables, &own_names);
@@ -91,6 +91,11 @@ fn erase(
     }
     report.append(rejected);
     report.add(state, "history", "all tables", "dropped data, and the stored results of earlier versions");
+    for (table, samples) in &shared {
+        let detail =
+            format!("these rows also derive from another person; make the copy again: {}", listed(samples));
+        report.add(state, "shared rows", &name_of(table), detail);
+    }
     namesakes.iter().for_each(|(table, samples)| report.add_namesakes(table, samples));
     if is_dry {
         Search { eraser, request: &request, cancel }.remains(&catalog, &planned, &mut report)?;

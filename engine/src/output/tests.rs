@@ -182,7 +182,7 @@ fn binary_formats_read_back() {
 
 #[test]
 fn a_sheet_keeps_digits_and_texts() {
-    use genomdb_formats::{OpenOptions, ReadOptions, TabularLayout, TabularReader, Source, Tolerance};
+    use genomdb_formats::{OpenOptions, ReadOptions, Source, TabularLayout, TabularReader, Tolerance};
     let numbers: ArrayRef = Arc::new(Int64Array::from(vec![Some(-7), Some((1 << 53) + 1), None]));
     let texts: ArrayRef = Arc::new(StringArray::from(vec!["=1+1", "007", "NULL"]));
     let batch = RecordBatch::try_from_iter([("n", numbers), ("text", texts)]).unwrap();
@@ -194,7 +194,9 @@ fn a_sheet_keeps_digits_and_texts() {
     let source =
         || Source::Reader { name: "x".into(), reader: Box::new(std::io::Cursor::new(bytes.clone())) };
     let options = OpenOptions::default();
-    let sheet = TabularLayout::with_options(source(), (&options, ReadOptions::default()), Tolerance::default(), None).unwrap();
+    let sheet =
+        TabularLayout::with_options(source(), (&options, ReadOptions::default()), Tolerance::default(), None)
+            .unwrap();
     let read = TabularReader::open(source(), &options, sheet).unwrap().next_batch().unwrap().unwrap();
     let twice = arrow::compute::concat_batches(&batch.schema(), [&batch, &batch]).unwrap();
     assert_eq!(read.columns(), twice.columns());

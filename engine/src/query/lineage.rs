@@ -11,7 +11,7 @@ use genomdb_layout::{
 };
 use genomdb_loader::{
     Draft, latest_catalog,
-    people::{Copied, Parent, has_samples, note_copy},
+    people::{Copied, Parent, derivation_warning, has_samples, note_copy},
     redacted,
 };
 use genomdb_planner::{Relation, TableName, alleles::CopiedRecords};
@@ -48,7 +48,11 @@ fn parents(context: &Context<'_>, pin: &Pin, target: &TableName) -> Vec<Parent> 
     let mut names = Vec::from_iter(BTreeSet::from_iter(read.iter().map(Relation::name)));
     names.sort_by_key(|name| (!context.copied.contains(name), *name != target));
     let parent = |name| {
-        Some(Parent { table: Arc::clone(table_of(pin.catalog(), name)?), version: pin.version_of(name) })
+        Some(Parent {
+            table: Arc::clone(table_of(pin.catalog(), name)?),
+            version: pin.version_of(name),
+            is_copied: context.copied.contains(name),
+        })
     };
     names.into_iter().filter_map(parent).collect()
 }
@@ -120,7 +124,7 @@ pub(crate) async fn record(
 }
 
 /// Gives the samples that a statement has written into a table the ids that they have in the version which it read.
-/// Returns a warning if one from elsewhere has the name of an erased person.
+/// Returns a warning if one from elsewhere has the name of an erased person, or if other values may derive from one.
 pub(crate) async fn note_samples(
     context: &Context<'_>,
     pin: Pin,
@@ -134,10 +138,16 @@ pub(crate) async fn note_samples(
     });
     let whole = pin.catalog().unrestricted.as_ref().unwrap_or(pin.catalog());
     let old = whole.table(&name.dataset, &name.name);
-    let Some(mut table) = table.filter(|table| old != Some(*table)).cloned() else { return Ok(None) };
+    let parents = parents(context, &pin, name);
+    let Some(mut table) = table.filter(|table| old != Some(*table)).cloned() else {
+        if parents.iter().all(|parent| parent.version.is_none()) {
+            return Ok(None);
+        }
+        return context.write(move |storage, _| derivation_warning(storage, pin.catalog(), &parents)).await;
+    };
     let known = HashSet::<_>::from_iter(old.iter().flat_map(|old| &old.sources).map(|source| source.id));
     table.sources.retain(|source| !known.contains(&source.id));
-    let (parents, eraser) = (parents(context, &pin, name), Eraser::of(context.node));
+    let eraser = Eraser::of(context.node);
     let is_whole = matches!(context.bound.action, Action::CreateTable);
     let noted = context.write(move |storage, cancel| {
         let names_in_rows = eraser.names_in_rows(&table, cancel)?;

@@ -72,6 +72,11 @@ impl Erasures {
         self.spare(id, "");
     }
 
+    /// Whether a report has listed a sample as a namesake.
+    pub(crate) fn has_reported(&self, id: SampleId) -> bool {
+        self.spared_ms(id, "").is_some()
+    }
+
     /// Returns the time at which an erasure of a name has left a sample alone.
     pub(crate) fn spared_ms(&self, id: SampleId, name: &str) -> Option<u64> {
         self.records.get(&self.key(&[SPARED, &id.0.to_le_bytes(), name.as_bytes()])).map(|own| own.time_ms)

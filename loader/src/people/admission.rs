@@ -101,7 +101,8 @@ pub(crate) fn admit_file(
     let (mut source, mut admitted) = (source.clone(), Admitted::default());
     let mut ids = catalog.people().ids(&source, header.samples()).to_vec();
     let erased = source.samples.iter().zip(header.samples()).zip(&ids).filter(|((name, in_file), id)| {
-        erasures.has_id(**id) || erasures.knows_name(name) || erasures.knows_in(&source, in_file)
+        let has_name = || erasures.knows_name(name) || erasures.knows_in(&source, in_file);
+        erasures.has_id(**id) || has_name() && !erasures.has_reported(**id)
     });
     let reason = namesake_warning(erased.map(|((name, _), _)| name));
     admitted.warnings.extend(reason.map(|reason| warning("erased samples", reason)));

@@ -30,6 +30,8 @@ pub struct Choice {
     pub unknown: Vec<String>,
     /// The samples that stay although they have or had one of the names, by table.
     pub namesakes: Vec<(Arc<TableEntry>, BTreeSet<String>)>,
+    /// The samples of plain copies whose rows are erased although they also derive from another person, by table.
+    pub shared: Vec<(Arc<TableEntry>, BTreeSet<String>)>,
 }
 
 /// Somebody who has or had a name.
@@ -60,6 +62,14 @@ impl Candidate<'_> {
 
     fn is_shown_as(&self, name: NameHash) -> bool {
         self.shown.iter().any(|(_, shown)| NameHash::new(shown) == name)
+    }
+
+    fn has_now(&self, name: NameHash) -> bool {
+        self.latest() == Some(name) && self.is_shown_as(name)
+    }
+
+    fn has_had(&self, name: NameHash) -> bool {
+        self.is_shown_as(name) || self.names.iter().any(|own| own.hash == name)
     }
 
     /// Returns the names up to the last time that it got one, and the later ones.
@@ -190,9 +200,7 @@ impl<'a> Census<'a> {
         earlier: &Erasures,
     ) -> Result<[Vec<&'c Candidate<'a>>; 2], LoadError> {
         let (name, mut meant, mut spared) = (NameHash::new(text), Vec::<&Candidate<'a>>::new(), Vec::new());
-        let mut all = Vec::from_iter(
-            candidates.iter().filter(|own| own.is_shown_as(name) || !own.split_after(name).0.is_empty()),
-        );
+        let mut all = Vec::from_iter(candidates.iter().filter(|own| own.has_had(name)));
         all.sort_by_key(|own| Reverse((own.claim(name), !own.shown.is_empty())));
         for &own in &all {
             let rival = meant.iter().find(|rival| {
@@ -206,7 +214,8 @@ impl<'a> Census<'a> {
                 Some(rival) => rival.claim(name) == own.claim(name),
                 None => meant.is_empty() && self.has_swapped_since(own, name),
             };
-            if is_unclear && own.names.len() > 1 && !was_spared && !own.shown.is_empty() {
+            let is_contested = own.has_now(name) && rival.is_some_and(|rival| rival.has_now(name));
+            if (is_contested || is_unclear && own.names.len() > 1 && !own.shown.is_empty()) && !was_spared {
                 return Err(self.ambiguity(text, &all));
             }
             if is_spared { &mut spared } else { &mut meant }.push(own);
@@ -214,13 +223,37 @@ impl<'a> Census<'a> {
         Ok([meant, spared])
     }
 
+    /// Returns the other bearers of the names that may mean erased people. Once these are forgotten, a later erasure of
+    /// such a name would find only the others.
+    fn rivals<'n>(
+        &self,
+        names: &BTreeSet<&'n str>,
+        erased: &HashSet<SampleId>,
+        earlier: &Erasures,
+    ) -> Vec<(SampleId, &'n str)> {
+        let candidates = self.candidates(&names.iter().map(|name| NameHash::new(name)).collect());
+        let is_erased = |own: &&Candidate<'a>| own.ids.iter().any(|id| erased.contains(id));
+        let mut rivals = Vec::new();
+        for &text in names {
+            let name = NameHash::new(text);
+            let others = match self.divide(&candidates, text, earlier) {
+                Ok([meant, spared]) if meant.iter().any(is_erased) => spared,
+                Ok(_) => continue,
+                Err(_) => candidates.iter().filter(|own| own.has_had(name) && !own.has_now(name)).collect(),
+            };
+            let ids = others.into_iter().filter(|own| !is_erased(own)).flat_map(|own| &own.ids);
+            rivals.extend(ids.map(|id| (*id, text)));
+        }
+        rivals
+    }
+
     fn ambiguity(&self, name: &str, candidates: &[&Candidate<'a>]) -> LoadError {
         let shown = candidates.iter().flat_map(|own| &own.shown);
         let shown = shown
             .filter_map(|(table, own)| Some(format!("'{own}' in `{}`", self.tables.get(*table)?.table.name)));
         LoadError::refused(format!(
-            "nothing was erased: renames have left it unclear whom '{name}' means. It was a name of {}; give the present name \
-             of the person",
+            "nothing was erased: renames have left it unclear whom '{name}' means. It is or was a name of {}; give a present \
+             name that only this person has, if necessary after RENAME SAMPLE",
             listed(shown)
         ))
     }
@@ -265,24 +298,28 @@ impl Choice {
         }
         ids.iter().for_each(|id| erasures.add_id(*id));
         names.iter().for_each(|name| erasures.add_former(name));
+        census.rivals(&names, &ids, earlier).into_iter().for_each(|(id, name)| erasures.spare(id, name));
         let with_given = |names: &BTreeSet<&str>| {
             let all = names.iter().map(|name| (*name).to_owned()).chain(given.iter().cloned());
             Vec::from_iter(BTreeSet::from_iter(all))
         };
-        let (all_names, mut namesakes) = (with_given(&names), Vec::new());
+        let (all_names, mut namesakes, mut shared) = (with_given(&names), Vec::new(), Vec::new());
         let hashes = HashSet::<_>::from_iter(all_names.iter().map(|name| NameHash::new(name)));
         for table in tables {
-            let mut others = BTreeSet::new();
+            let in_rows = table.iter().filter(|own| own.source.is_none() && is_erased(own));
+            let in_rows = HashSet::<_>::from_iter(in_rows.map(|own| own.name));
+            let (mut staying, mut lost) = (BTreeSet::new(), BTreeSet::new());
             for own in table
                 .iter()
                 .filter(|own| !is_erased(own) && census.has_had(own, |name| hashes.contains(&name)))
             {
                 names.retain(|name| ![own.name, own.name_in_file].contains(name));
                 own.id.inspect(|id| erasures.add_reported(*id));
-                others.insert(own.name.to_owned());
+                if in_rows.contains(own.name) { &mut lost } else { &mut staying }.insert(own.name.to_owned());
             }
-            namesakes.extend((!others.is_empty()).then(|| (Arc::clone(&table.table), others)));
+            namesakes.extend((!staying.is_empty()).then(|| (Arc::clone(&table.table), staying)));
+            shared.extend((!lost.is_empty()).then(|| (Arc::clone(&table.table), lost)));
         }
-        Ok(Self { erasures, own_names: with_given(&names), all_names, unknown, namesakes })
+        Ok(Self { erasures, own_names: with_given(&names), all_names, unknown, namesakes, shared })
     }
 }

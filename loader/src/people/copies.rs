@@ -36,12 +36,15 @@ pub struct Parent {
     pub table: Arc<TableEntry>,
     /// The version of the catalog, if it is an earlier one.
     pub version: Option<u64>,
+    /// Whether the written rows are known to come from it, and not only to be chosen by it.
+    pub is_copied: bool,
 }
 
 /// A sample of a parent.
 struct Origin<'a> {
     /// The index of the parent.
     parent: usize,
+    is_copied: bool,
     source: Option<&'a SourceSummary>,
     id: SampleId,
 }
@@ -56,18 +59,17 @@ struct Origins<'a> {
 
 impl<'a> Origins<'a> {
     /// Adds the samples of a parent, which the `later` erasures have not reached.
-    fn add(&mut self, parent: usize, samples: &'a TableSamples, later: &Erasures) {
+    fn add(&mut self, (parent, is_copied): (usize, bool), samples: &'a TableSamples, later: &Erasures) {
         let key = |sample: &Sample<'a>| (sample.source.map(|source| source.id), sample.name);
         let mut erased = HashSet::new();
         if !later.is_empty() {
             let given = later.given_names(std::slice::from_ref(samples));
             erased.extend(later.erased_in(samples, &given).iter().map(key));
-            self.namesakes.extend(later.unreported_namesakes(samples));
-            erased.iter().for_each(|(_, name)| _ = self.namesakes.remove(name));
+            self.namesakes.extend(later.unreported_namesakes(samples, &given));
         }
         for sample in samples.iter() {
             let id = if erased.contains(&key(&sample)) { Some(SampleId::ERASED) } else { sample.id };
-            let origin = id.map(|id| Origin { parent, source: sample.source, id });
+            let origin = id.map(|id| Origin { parent, is_copied, source: sample.source, id });
             self.by_name.entry(sample.name).or_default().extend(origin);
         }
     }
@@ -86,13 +88,42 @@ impl<'a> Origins<'a> {
         origins.iter().find(|own| own.source.is_some_and(has_name)).or(origins.first()).map(|own| own.id)
     }
 
-    /// Returns the ids of a name in plain rows, which may have the values of each parent. One id stands for all files of
-    /// a parent, since an erasure finds these together.
+    /// Returns the ids of a name in plain rows, which have the values of the copied parents, or else of any. One id stands
+    /// for all files of a parent, since an erasure finds these together.
     fn ids_in_rows(&self, name: &str) -> impl Iterator<Item = SampleId> {
         let is_same =
             |one: &Origin<'_>, other: &Origin<'_>| one.parent == other.parent && one.source.is_some();
-        self.get(name).chunk_by(is_same).filter_map(|origins| Some(origins.first()?.id))
+        let is_copied = self.get(name).iter().any(|own| own.is_copied);
+        let firsts = self.get(name).chunk_by(is_same).filter_map(<[_]>::first);
+        firsts.filter(move |own| own.is_copied == is_copied).map(|own| own.id)
     }
+}
+
+/// Returns a warning if a statement has read an earlier version of a table with somebody who was erased since. Blocks.
+///
+/// # Errors
+///
+/// If the storage fails.
+pub fn derivation_warning(
+    storage: &Storage,
+    read: &Catalog,
+    parents: &[Parent],
+) -> Result<Option<String>, LoadError> {
+    let erasures = Erasures::read(storage, read)?;
+    let has_erased = |parent: &&Parent| {
+        let later = erasures.after(parent.version.unwrap_or(u64::MAX));
+        let mut names = parent.table.sources.iter().flat_map(|source| &source.samples);
+        let roster = read.people().rosters.get(&parent.table.id);
+        names.any(|name| later.knows_name(name))
+            || roster.is_some_and(|roster| roster.ids.iter().any(|(_, id)| later.has_id(*id)))
+    };
+    let names = Vec::from_iter(parents.iter().filter(has_erased).map(|own| format!("`{}`", own.table.name)));
+    Ok((!names.is_empty()).then(|| {
+        format!(
+            "the new values may derive from a sample that was erased after this version of {}",
+            super::listed(names)
+        )
+    }))
 }
 
 /// Records the ids of copied samples. Returns a warning if one from elsewhere has a name of an erased person. Blocks.
@@ -112,7 +143,7 @@ pub fn note_copy(storage: &Storage, copied: &Copied<'_>) -> Result<Option<String
     let samples = samples.collect::<Result<Vec<_>, _>>()?;
     let (erasures, mut origins) = (Erasures::read(storage, read)?, Origins::default());
     for (index, (parent, samples)) in parents.zip(&samples).enumerate() {
-        origins.add(index, samples, &erasures.after(parent.version.unwrap_or(u64::MAX)));
+        origins.add((index, parent.is_copied), samples, &erasures.after(parent.version.unwrap_or(u64::MAX)));
     }
     let mut listed = Vec::new();
     for source in sources.filter(|source| source.samples.iter().any(|name| !origins.get(name).is_empty())) {

@@ -2,7 +2,7 @@
 
 use std::{cell::LazyCell, collections::HashSet};
 
-use genomdb_layout::catalog::SourceSummary;
+use genomdb_layout::catalog::{SourceSummary, people::NameHash};
 
 use super::{Sample, TableSamples};
 use crate::erasures::{
@@ -11,16 +11,22 @@ use crate::erasures::{
 };
 
 impl Erasures {
-    /// Returns the samples of a table that have or had a name of an erased person, and that no report has listed.
+    /// Returns the samples of a table that have or had a name of an erased person, and that no report has listed. The
+    /// erasures have not reached the table: a name that an erased sample of the same file has had is no reason.
     #[doc(hidden)]
-    pub fn unreported_namesakes<'t>(&self, table: &'t TableSamples) -> Vec<&'t str> {
-        let renamed = LazyCell::new(|| table.people.by_id());
-        let had_name = |id| {
-            renamed.get(&id).is_some_and(|person| person.names.iter().any(|name| self.knows_hash(name.hash)))
+    pub fn unreported_namesakes<'t>(&self, table: &'t TableSamples, given: &HashSet<String>) -> Vec<&'t str> {
+        let renamed = table.people.by_id();
+        let known_names = |own: &Sample<'_>| {
+            let present = [own.name, own.name_in_file].into_iter().filter(|name| self.knows_name(name));
+            let person = own.id.and_then(|id| renamed.get(&id));
+            let former = person.iter().flat_map(|own| &own.names).map(|name| name.hash);
+            let names = present.map(NameHash::new).chain(former.filter(|name| self.knows_hash(*name)));
+            Vec::from_iter(names.map(|name| (own.source.map(|source| source.id), name)))
         };
+        let explained = HashSet::<_>::from_iter(self.erased_in(table, given).iter().flat_map(known_names));
         let is_namesake = |own: &Sample<'_>| {
-            (self.knows_name(own.name) || self.knows_name(own.name_in_file) || own.id.is_some_and(had_name))
-                && own.id.is_none_or(|id| self.spared_ms(id, "").is_none())
+            known_names(own).iter().any(|name| !explained.contains(name))
+                && !own.id.is_some_and(|id| self.has_reported(id))
         };
         table.iter().filter(is_namesake).map(|own| own.name).collect()
     }

@@ -119,6 +119,7 @@ pub(in crate::command) async fn create(
 ) -> Result<Option<u64>, QueryError> {
     let text = Arc::clone(&context.statement.text);
     let plan = executor(context, kind)?.plan_records(pin.catalog(), (query, &text), kind, Ok)?;
+    context.copied.clone_from(&plan.tables);
     // A request that can be repeated is recognized by the name of its one source.
     if !(plan.is_selection() || plan.is_selection_of_calls()) || context.session.source_name().is_some() {
         return Ok(None);
