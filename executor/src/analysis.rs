@@ -2,16 +2,16 @@
 //!
 //! [`IntervalExec`]: crate::interval_operator::IntervalExec
 
-mod by_sample;
-mod by_variant;
+pub(crate) mod by_sample;
+pub(crate) mod by_variant;
 pub(crate) mod cohort;
 pub(crate) mod kinship;
-mod linkage;
+pub(crate) mod linkage;
 mod rosters;
 mod sample_counts;
-mod sample_qc;
+pub(crate) mod sample_qc;
 pub(crate) mod score;
-mod trios;
+pub(crate) mod trios;
 
 use std::sync::Arc;
 
@@ -21,54 +21,9 @@ use arrow::{
     datatypes::SchemaRef,
 };
 pub(crate) use by_variant::SampleClasses;
-use datafusion::{
-    common::{Result, internal_datafusion_err, internal_err},
-    execution::memory_pool::MemoryReservation,
-};
-use genomdb_genome::{Karyotype, variant::Genotype};
-use genomdb_planner::{Warnings, alleles::strings as alternatives, table_functions::Analysis};
-
-use crate::interval_operator::Begun;
-
-/// Begins an analysis other than a cohort or a score.
-pub(crate) fn begin(
-    (analysis, karyotype): (&Analysis, &Arc<Karyotype>),
-    classes: Option<Arc<SampleClasses>>,
-    schema: SchemaRef,
-    (memory, warnings): (MemoryReservation, Warnings),
-) -> Result<Begun> {
-    Ok(match analysis {
-        Analysis::CountBySample { condition, is_by_genotype } => Begun::Sweep(Box::new(
-            by_sample::BySample::new(schema, condition.clone(), *is_by_genotype, memory),
-        )),
-        Analysis::CountByVariant { .. } => {
-            Begun::Sweep(Box::new(by_variant::ByVariant::new(schema, classes)))
-        }
-        Analysis::SampleQc => Begun::Sweep(Box::new(sample_qc::SampleQc::new(schema, memory))),
-
-        Analysis::Trios(test, trios) => Begun::Sweep(Box::new(trios::Trios::new(
-            schema,
-            (*test, Arc::clone(trios)),
-            Arc::clone(karyotype),
-            warnings,
-        ))),
-        Analysis::Kinship { samples, min } => Begun::Staged(Box::new(kinship::Kinship::new(
-            schema,
-            samples,
-            min.map(f64::from_bits),
-            (memory, warnings),
-        ))),
-        Analysis::Linkage { window, min } => Begun::Staged(Box::new(linkage::Linkage::new(
-            schema,
-            *window,
-            f64::from_bits(*min),
-            (memory, warnings),
-        ))),
-        Analysis::Cohort(_) | Analysis::Score => {
-            return internal_err!("{} has an operator of its own", analysis.name());
-        }
-    })
-}
+use datafusion::common::{Result, internal_datafusion_err};
+use genomdb_genome::variant::Genotype;
+use genomdb_planner::alleles::strings as alternatives;
 
 /// Returns the first columns of a batch, and the others.
 fn columns<const N: usize>(batch: &RecordBatch) -> Result<(&[ArrayRef; N], &[ArrayRef])> {

@@ -52,7 +52,7 @@ pub struct Executor {
     /// Whether it plans a shared view, which must not run what restricted users wrote.
     pub(crate) is_of_shared_view: bool,
     memory: Arc<NodeMemory>,
-    system: Arc<Vec<SystemTable>>,
+    pub(crate) system: Arc<Vec<SystemTable>>,
     temporary: Arc<TemporaryTables>,
     files: Arc<dyn Files>,
     /// The warnings of the statement for which [`Executor::plan`] plans, if anybody reads them.
@@ -254,11 +254,6 @@ impl Executor {
     /// If they cannot be read, or the user may not read them.
     pub fn open_files(&self, address: &str) -> Result<Arc<dyn FileTable>> {
         self.files.open(address)
-    }
-
-    /// The tables of the dataset `system`.
-    pub fn system_tables(&self) -> &[SystemTable] {
-        &self.system
     }
 
     /// Whether a function or a table function has this name.

@@ -18,6 +18,7 @@ mod disjoin;
 mod divided;
 mod flags;
 mod flagstat;
+mod kernel;
 mod mates;
 mod merge;
 mod nearest;
@@ -47,10 +48,7 @@ use std::{
 use arrow::{compute::SortOptions, datatypes::SchemaRef, record_batch::RecordBatch};
 use datafusion::{
     common::{DataFusionError, Result, internal_err, tree_node::TreeNodeRecursion},
-    execution::{
-        SendableRecordBatchStream, TaskContext,
-        memory_pool::{MemoryConsumer, MemoryReservation},
-    },
+    execution::{SendableRecordBatchStream, TaskContext, memory_pool::MemoryConsumer},
     physical_expr::{
         EquivalenceProperties, LexOrdering, OrderingRequirements, PhysicalExpr, PhysicalSortExpr,
         expressions::Column,
@@ -66,15 +64,12 @@ use datafusion::{
 };
 use futures::{
     FutureExt as _, StreamExt, TryStreamExt,
-    future::{BoxFuture, Shared},
+    future::{BoxFuture, OptionFuture, Shared},
 };
-use genomdb_planner::{
-    Warnings,
-    table_functions::{Analysis, Descriptor, Division, Kernel, Operation, PLACE_COLUMNS},
-};
+use genomdb_planner::table_functions::{Computation, Division, OperatorSpec, PLACE_COLUMNS};
 
 use crate::{
-    analysis::{self, SampleClasses, cohort::Cohort, score::Score},
+    analysis::{SampleClasses, cohort::Cohort},
     distributed::Pieces,
     resources::usage::Usage,
     scan::DynamicRegions,
@@ -88,7 +83,7 @@ pub(crate) use targets::positions;
 /// Runs the operation of a table function.
 #[derive(Debug)]
 pub(crate) struct IntervalExec {
-    descriptor: Descriptor,
+    spec: OperatorSpec,
     inputs: Vec<Arc<dyn ExecutionPlan>>,
     /// Whether the rows of the first table have to be sorted by their places.
     needs_sort: bool,
@@ -106,88 +101,9 @@ pub(crate) struct IntervalExec {
 
 type SharedExons = Shared<BoxFuture<'static, Result<Arc<read_counts::Exons>, Arc<DataFusionError>>>>;
 
-/// Starts a kernel, with the rows of its second table.
-fn start(
-    kernel: &Kernel,
-    schema: SchemaRef,
-    other: &[RecordBatch],
-    (memory, warnings): (MemoryReservation, &Warnings),
-) -> Result<Begun> {
-    fn swept(sweep: impl Sweep + 'static) -> Begun {
-        Begun::Sweep(Box::new(sweep))
-    }
-    Ok(match kernel {
-        Kernel::Flagstat => swept(flagstat::Flagstat::new(schema)),
-        Kernel::ReadStats(section) => swept(read_stats::ReadStats::new(schema, *section, memory)),
-        Kernel::Signal { bins } => swept(signal::Signal::new(schema, *bins, other, memory)?),
-        Kernel::Support { quality_min } => {
-            swept(support::Support::new(schema, *quality_min, other, (memory, warnings))?)
-        }
-        Kernel::Transcripts => swept(transcripts::Transcripts::new(schema, memory, warnings.clone())),
-        Kernel::Operation(operation) => match operation {
-            Operation::Merge { distance, by_strand } => {
-                swept(merge::Merge::new(schema, *distance, *by_strand))
-            }
-            Operation::Cluster { distance, by_strand } => {
-                swept(cluster::Cluster::new(schema, *distance, *by_strand))
-            }
-            Operation::Subtract { by_strand } => {
-                swept(subtract::Subtract::new(schema, *by_strand, other, memory)?)
-            }
-            Operation::Disjoin => swept(disjoin::Disjoin::new(schema)),
-            Operation::Cover { min, max, mode } => swept(cover::Cover::new(schema, (*min, *max), *mode)),
-            Operation::Depth(options) => swept(depth::Depth::new(schema, options.clone())),
-            Operation::Coverage { depth, thresholds } => {
-                swept(coverage::Coverage::new(schema, depth.clone(), thresholds, other, memory)?)
-            }
-            Operation::Tile { size, step } => Begun::Each(Arc::new(tile::Tile::new(schema, *size, *step))),
-            Operation::Pileup { quality_min, within } => {
-                Begun::Pileup(pileup::Pileup { schema, quality_min: *quality_min, within: within.clone() })
-            }
-            other => return internal_err!("no kernel computes {}", other.name()),
-        },
-        other => return internal_err!("no kernel computes {other:?}"),
-    })
-}
-
-/// Starts an operator. Neighbours are indexed off the reactor, and analyses may have a table of samples.
-async fn begin(
-    descriptor: &Descriptor,
-    schema: SchemaRef,
-    (other, classes, exons): (&[RecordBatch], Option<Arc<SampleClasses>>, Option<SharedExons>),
-    (memory, context): (MemoryReservation, &TaskContext),
-) -> Result<Begun> {
-    let warnings = Usage::of(context).warnings().clone();
-    match &descriptor.kernel {
-        Kernel::Score(options) => {
-            let threads = context.session_config().target_partitions();
-            Ok(Begun::Staged(Box::new(Score::new(schema, (*options, other), threads, (memory, warnings))?)))
-        }
-        Kernel::CountReads(options) => {
-            let exons = futures::future::OptionFuture::from(exons)
-                .await
-                .transpose()
-                .map_err(DataFusionError::Shared)?;
-            let counts = read_counts::ReadCounts::new(options.clone(), exons);
-            Ok(Begun::Sweep(Box::new(tally::Tally::new(counts, descriptor, schema, memory)?)))
-        }
-        Kernel::ReadCounters(section) => {
-            let counters = read_stats::ReadCounters::new(*section);
-            Ok(Begun::Sweep(Box::new(tally::Tally::new(counters, descriptor, schema, memory)?)))
-        }
-        Kernel::Operation(Operation::Nearest(options)) => {
-            Ok(Begun::Each(Arc::new(nearest::Nearest::new(schema, options.clone(), other, memory).await?)))
-        }
-        Kernel::Operation(Operation::Genotypes(analysis)) => {
-            analysis::begin((analysis, &descriptor.karyotype), classes, schema, (memory, warnings))
-        }
-        kernel => start(kernel, schema, other, (memory, &warnings)),
-    }
-}
-
 impl IntervalExec {
-    fn new(descriptor: Descriptor, inputs: Vec<Arc<dyn ExecutionPlan>>, schema: SchemaRef) -> Self {
-        let first = inputs.first().filter(|_| descriptor.division.is_by_partition());
+    fn new(spec: OperatorSpec, inputs: Vec<Arc<dyn ExecutionPlan>>, schema: SchemaRef) -> Self {
+        let first = inputs.first().filter(|_| spec.division.is_by_partition());
         let properties = PlanProperties::new(
             EquivalenceProperties::new(schema),
             Partitioning::UnknownPartitioning(
@@ -198,8 +114,8 @@ impl IntervalExec {
         );
         let (properties, metrics) = (Arc::new(properties), ExecutionPlanMetricsSet::new());
         Self {
-            needs_sort: descriptor.needs_order,
-            descriptor,
+            needs_sort: spec.needs_order,
+            spec,
             inputs,
             regions: None,
             pieces: None,
@@ -212,12 +128,13 @@ impl IntervalExec {
 
     /// Whether each partition of the input gives one of the result.
     pub(crate) const fn is_by_partition(&self) -> bool {
-        self.descriptor.division.is_by_partition()
+        self.spec.division.is_by_partition()
     }
 
     /// Returns the features that reads are counted for, if there are any.
     fn exons(&self, context: &Arc<TaskContext>) -> Option<SharedExons> {
-        let (Kernel::CountReads(options), [_, features]) = (&self.descriptor.kernel, &self.inputs[..]) else {
+        let (Computation::CountReads(options), [_, features]) = (&self.spec.computation, &self.inputs[..])
+        else {
             return None;
         };
         let read = || {
@@ -243,13 +160,11 @@ impl IntervalExec {
 
 impl DisplayAs for IntervalExec {
     fn fmt_as(&self, _: DisplayFormatType, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        write!(f, "{}Exec", self.descriptor.name)?;
-        match &self.descriptor.kernel {
-            Kernel::Operation(Operation::Genotypes(analysis)) if let Some(details) = analysis.details() => {
-                write!(f, ": {details}")
-            }
-            _ if self.descriptor.is_by_key => write!(f, ": by key"),
-            _ => Ok(()),
+        write!(f, "{}Exec", self.spec.name)?;
+        match self.spec.computation.details() {
+            Some(details) => write!(f, ": {details}"),
+            None if self.spec.is_by_key => write!(f, ": by key"),
+            None => Ok(()),
         }
     }
 }
@@ -268,7 +183,7 @@ impl ExecutionPlan for IntervalExec {
     }
 
     fn input_distribution_requirements(&self) -> InputDistributionRequirements {
-        let needed = (0..self.inputs.len()).map(|input| match (input, self.descriptor.division) {
+        let needed = (0..self.inputs.len()).map(|input| match (input, self.spec.division) {
             (0, Division::ByPartition) => Distribution::UnspecifiedDistribution,
             (0, Division::ByContig) => {
                 Distribution::KeyPartitioned(vec![Arc::new(Column::new(PLACE_COLUMNS[1], 1))])
@@ -306,18 +221,18 @@ impl ExecutionPlan for IntervalExec {
                 children.len()
             );
         }
-        let operator = Self::new(self.descriptor.clone(), children, self.schema());
+        let operator = Self::new(self.spec.clone(), children, self.schema());
         let (regions, pieces, classes) = (self.regions.clone(), self.pieces.clone(), self.classes.clone());
         Ok(Arc::new(Self { needs_sort: self.needs_sort, regions, pieces, classes, ..operator }))
     }
 
     fn execute(&self, partition: usize, context: Arc<TaskContext>) -> Result<SendableRecordBatchStream> {
         let Some(first) = self.inputs.first() else { return internal_err!("a table function has an input") };
-        let (descriptor, schema, classes) = (self.descriptor.clone(), self.schema(), self.classes.clone());
+        let (spec, schema, classes) = (self.spec.clone(), self.schema(), self.classes.clone());
         let metrics = BaselineMetrics::new(&self.metrics, partition);
-        if let Kernel::Operation(Operation::Genotypes(Analysis::Cohort(options))) = descriptor.kernel {
+        if let Computation::Cohort(options) = spec.computation {
             let (input, pieces) = (Arc::clone(first), self.pieces.clone());
-            let (karyotype, positions) = (descriptor.karyotype, self.inputs.get(1).cloned());
+            let (karyotype, positions) = (spec.karyotype, self.inputs.get(1).cloned());
             let sites =
                 Cohort { options, karyotype, positions, input, is_scanned: !self.needs_sort, pieces, schema }
                     .batches(context);
@@ -326,13 +241,13 @@ impl ExecutionPlan for IntervalExec {
         }
         let (exons, regions) = (self.exons(&context), self.regions.clone());
         let second = self.inputs.get(1).filter(|_| exons.is_none()).map(Arc::clone);
-        let (narrowed, of_second) = targets::narrowed(&descriptor, first)?.unzip();
+        let (narrowed, of_second) = targets::narrowed(&spec, first)?.unzip();
         let rows = narrowed.as_ref().unwrap_or(first).execute(partition, Arc::clone(&context))?;
         let config = context.session_config();
         let limits = (config.batch_size(), config.target_partitions());
         let (keys, is_by_contig) = (self.inputs.get(2).cloned(), self.pieces.is_some());
         let started = async move {
-            let memory = MemoryConsumer::new(descriptor.name).register(context.memory_pool());
+            let memory = MemoryConsumer::new(spec.name).register(context.memory_pool());
             let mut other: Vec<RecordBatch> = Vec::new();
             if let Some(second) = second {
                 let mut batches = second.execute(0, Arc::clone(&context))?;
@@ -350,16 +265,14 @@ impl ExecutionPlan for IntervalExec {
                 regions.set(targets::positions(&other)?);
             }
             // An operation keeps less of the second table than its rows.
-            let begun = if descriptor.is_by_key {
-                let groups = by_key::ByKey::new(
-                    &descriptor,
-                    schema,
-                    &other,
-                    (memory.new_empty(), &Usage::of(&context).warnings().clone()),
-                )?;
+            let warnings = Usage::of(&context).warnings().clone();
+            let begun = if spec.is_by_key {
+                let groups = by_key::ByKey::new(&spec, schema, &other, (memory.new_empty(), &warnings))?;
                 groups.begin(keys.map(|keys| keys.execute(0, context)).transpose()?, is_by_contig).await?
             } else {
-                begin(&descriptor, schema, (&other, classes, exons), (memory.new_empty(), &context)).await?
+                let exons = OptionFuture::from(exons).await.transpose().map_err(DataFusionError::Shared)?;
+                let input = kernel::Input { second: &other, classes, exons, threads: limits.1 };
+                kernel::begin(&spec, schema, input, (memory.new_empty(), &warnings)).await?
             };
             drop((other, memory));
             Ok::<_, DataFusionError>(sweep::batches(begun, rows, limits, metrics))

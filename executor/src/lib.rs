@@ -6,6 +6,8 @@ mod analysis;
 mod cache;
 mod columns;
 mod compact;
+#[deprecated(note = "only programs of earlier releases use this")]
+mod compat;
 pub mod distributed;
 mod error;
 mod executor;

@@ -3,6 +3,8 @@
 pub mod alleles;
 mod bind;
 mod column_metadata;
+#[deprecated(note = "only programs of earlier releases use this")]
+mod compat;
 mod context;
 mod contigs;
 mod diagnostics;

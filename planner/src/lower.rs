@@ -66,7 +66,7 @@ mod expression;
 mod file;
 mod marker;
 mod merged_key;
-mod names;
+pub(crate) mod names;
 mod operator;
 mod pipe;
 mod pivot;
@@ -109,6 +109,8 @@ pub(crate) use predicate::text_of;
 use scope::Scope;
 pub(crate) use scope::{KnownTables, ScopeColumn};
 
+#[expect(deprecated)]
+pub use crate::compat::lower_expression;
 use crate::{TableName, stack::with_stack};
 
 type Result<T> = std::result::Result<T, LowerError>;
@@ -142,11 +144,6 @@ pub(crate) fn lower_to_plan(
     Ok((statement, lower.result_names(query)))
 }
 
-/// Lowers an expression on its own.
-pub fn lower_expression(expr: &Expr, text: &str) -> Result<sql::Expr> {
-    Lower::new(text, Names::default(), None).expr(expr)
-}
-
 /// Lowers the columns that `CREATE TABLE` lists.
 pub fn lower_columns(columns: &[ColumnDefinition], text: &str) -> Result<Vec<sql::ColumnDef>> {
     let lower = Lower::new(text, Names::default(), None);
@@ -163,7 +160,7 @@ pub fn lower_columns(columns: &[ColumnDefinition], text: &str) -> Result<Vec<sql
 }
 
 /// The state that all lowering functions share.
-struct Lower<'t> {
+pub(crate) struct Lower<'t> {
     text: &'t str,
     lines: LineIndex,
     names: Names,
@@ -202,7 +199,7 @@ struct Items {
 }
 
 impl<'t> Lower<'t> {
-    fn new(text: &'t str, names: Names, scope: Option<Scope<'t>>) -> Self {
+    pub(crate) fn new(text: &'t str, names: Names, scope: Option<Scope<'t>>) -> Self {
         Lower {
             text,
             lines: LineIndex::new(text),

@@ -130,7 +130,7 @@ pub fn is_built_in(name: &Name, state: &SessionState) -> bool {
     }
     function_names(state).contains(&folded.as_str())
         || state.table_functions().contains_key(&folded)
-        || table_functions::find(&folded).is_some()
+        || table_functions::TableFunctionDef::find(&folded).is_some()
         || HeaderTable::named(&own).is_some()
         || folded == "read_file"
         || ["normalize", "split_multiallelic", "consequences"].contains(&folded.as_str())

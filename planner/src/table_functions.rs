@@ -1,7 +1,7 @@
 //! Table functions: tables made of the intervals of others, as `merge(peaks, distance => 100)`.
 //!
 //! One list, which the planner calls and the reference page prints. Each function checks its arguments, and puts an
-//! [`IntervalNode`] with its [`Descriptor`] over the rows of its tables; a kernel of the executor does the work.
+//! [`IntervalNode`] with its [`OperatorSpec`] over the rows of its tables; a kernel of the executor does the work.
 
 mod analysis;
 mod annotation;
@@ -9,16 +9,17 @@ mod arguments;
 mod assignment;
 mod calls;
 mod cohort;
+mod computation;
 mod contigs;
 mod dependents;
-mod descriptor;
 mod fragments;
+mod intervals;
 mod liftover;
 mod list;
 mod methylation;
 mod nearest;
 mod node;
-mod operation;
+mod operator_spec;
 mod places;
 mod read_counts;
 mod read_stats;
@@ -34,34 +35,43 @@ mod variants;
 
 use datafusion::{common::Result, logical_expr::LogicalPlan};
 
-pub use analysis::{ALLELE_COUNTS, Analysis, COUNTED, CohortOptions, FieldDefinitions, Trio, TrioTest};
+pub use analysis::{ALLELE_COUNTS, COUNTED, CohortOptions, FieldDefinitions, Trio, TrioTest};
 use arguments::Arguments;
 pub use assignment::{Assignment, Mate, Status};
 pub(crate) use calls::CALLS;
 pub(crate) use calls::UNNESTED_CALLS;
 pub use cohort::with_cohort_filters;
+pub use computation::Computation;
 pub(crate) use contigs::contigs_of;
 pub(crate) use dependents::with_parts;
-pub use descriptor::{Descriptor, Division};
-pub(crate) use liftover::is_lifted;
-pub use list::Kernel;
-pub use node::IntervalNode;
-pub use operation::{
-    CoverMode, DepthOptions, NearestOptions, NearestTies, Operation, PILEUP_COLUMNS, PLACE_COLUMNS, Stretches,
+pub use intervals::{
+    CoverMode, DepthOptions, NearestOptions, NearestTies, PILEUP_COLUMNS, PLACE_COLUMNS, Stretches,
 };
+pub(crate) use liftover::is_lifted;
+pub use list::FUNCTIONS;
+pub use node::IntervalNode;
+pub(crate) use operator_spec::Shown;
+pub use operator_spec::{Division, OperatorSpec};
 pub use read_counts::CountOptions;
 pub use read_stats::StatsSection;
-pub(crate) use relation::BoundTableFunctions;
-pub use relation::TableFunctionPlanner;
+pub(crate) use relation::{BoundTableFunctions, ContigsOf};
+pub(crate) use score::score_columns;
 pub use score::{ScoreOptions, WeightModel};
+
+#[expect(deprecated)]
+pub use crate::compat::{
+    definitions::{ParameterKind, TableFunction, TableFunctionPlanner, TableParameter, all, find, usage},
+    operations::{Analysis, Descriptor, Kernel, Operation},
+};
 
 /// One table function: its name, parameters and purpose, with an example.
 #[derive(Debug)]
-pub struct TableFunction {
+#[doc(hidden)]
+pub struct TableFunctionDef {
     /// The name, in lower case.
     pub name: &'static str,
     /// The parameters. A call names them, or gives them in this order.
-    pub parameters: &'static [TableParameter],
+    pub parameters: &'static [ParameterDef],
     /// The purpose, in one sentence.
     pub purpose: &'static str,
     /// The columns of its rows, as the reference page lists them.
@@ -75,18 +85,20 @@ pub struct TableFunction {
 
 /// A parameter of a table function.
 #[derive(Debug)]
-pub struct TableParameter {
+#[doc(hidden)]
+pub struct ParameterDef {
     /// The name, which a call writes before `=>`.
     pub name: &'static str,
     /// The values that it takes.
-    pub kind: ParameterKind,
+    pub kind: ParameterType,
     /// The value where a call gives none; `None` for what it must give.
     pub default: Option<&'static str>,
 }
 
 /// The values that a parameter takes.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub enum ParameterKind {
+#[doc(hidden)]
+pub enum ParameterType {
     /// A table, a file, a query, or a call of another table function.
     Table,
     /// The interval of each row of the tables before a lateral call.
@@ -107,28 +119,35 @@ pub enum ParameterKind {
     Rows,
     /// A column of the table `table`, or an expression of its columns.
     Key,
-}
-
-/// Returns every table function, sorted by name.
-pub fn all() -> &'static [TableFunction] {
-    list::FUNCTIONS
-}
-
-/// Returns a table function by its name, in any case.
-pub fn find(name: &str) -> Option<&'static TableFunction> {
-    all().iter().find(|function| function.name.eq_ignore_ascii_case(name))
+    /// SAM flags: their names, or a number.
+    Flags,
 }
 
 /// The function that stands beside the rows of other tables, behind LATERAL.
 pub(crate) const NEAREST: &str = "nearest";
 
-/// Returns how a table function is called, as `merge(table, distance => 0)`.
-pub fn usage(function: &TableFunction) -> String {
-    let parameter = |parameter: &TableParameter| match parameter.default {
-        Some(default) => format!("{} => {default}", parameter.name),
-        None => parameter.name.to_owned(),
-    };
-    format!("{}({})", function.name, function.parameters.iter().map(parameter).collect::<Vec<_>>().join(", "))
+impl TableFunctionDef {
+    /// Returns a table function by its name, in any case.
+    pub fn find(name: &str) -> Option<&'static Self> {
+        FUNCTIONS.iter().find(|function| function.name.eq_ignore_ascii_case(name))
+    }
+
+    /// Returns how the function is called, as `merge(table, distance => 0)`.
+    pub fn usage(&self) -> String {
+        usage_line(self.name, self.parameters.iter().map(|parameter| (parameter.name, parameter.default)))
+    }
+}
+
+/// Formats a call from the names and the defaults of its parameters.
+pub(crate) fn usage_line<'a>(
+    name: &str,
+    parameters: impl Iterator<Item = (&'a str, Option<&'a str>)>,
+) -> String {
+    let parameters = parameters.map(|(name, default)| match default {
+        Some(default) => format!("{name} => {default}"),
+        None => name.to_owned(),
+    });
+    format!("{name}({})", parameters.collect::<Vec<_>>().join(", "))
 }
 
 #[cfg(test)]
@@ -137,12 +156,12 @@ mod tests {
 
     #[test]
     fn names_are_in_order_and_unique() {
-        assert!(all().is_sorted_by(|a, b| a.name < b.name));
+        assert!(FUNCTIONS.is_sorted_by(|a, b| a.name < b.name));
     }
 
     #[test]
     fn a_call_is_written_with_its_defaults() {
-        let merge = find("MERGE").unwrap();
-        assert_eq!(usage(merge), "merge(table, distance => 0, strand => 'any', by => NULL)");
+        let merge = TableFunctionDef::find("MERGE").unwrap();
+        assert_eq!(merge.usage(), "merge(table, distance => 0, strand => 'any', by => NULL)");
     }
 }

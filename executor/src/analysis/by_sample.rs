@@ -22,7 +22,7 @@ use crate::interval_operator::{Finished, Sweep};
 pub(super) const COUNTER_BYTES_MAX: usize = 64 << 20;
 const BATCH_ROWS_MAX: usize = 8192;
 
-pub(super) struct BySample {
+pub(crate) struct BySample {
     schema: SchemaRef,
     memory: MemoryReservation,
     rosters: Rosters,
@@ -77,7 +77,7 @@ impl Classes {
 }
 
 impl BySample {
-    pub(super) fn new(
+    pub(crate) fn new(
         schema: SchemaRef,
         condition: Option<Arc<CountSamples>>,
         is_by_genotype: bool,

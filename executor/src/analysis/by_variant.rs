@@ -76,7 +76,7 @@ struct Classes {
     sizes: Vec<i64>,
 }
 
-pub(super) struct ByVariant {
+pub(crate) struct ByVariant {
     schema: SchemaRef,
     sheet: Option<Arc<SampleClasses>>,
     rosters: Rosters,
@@ -132,7 +132,7 @@ impl Rows {
 }
 
 impl ByVariant {
-    pub(super) fn new(schema: SchemaRef, sheet: Option<Arc<SampleClasses>>) -> Self {
+    pub(crate) fn new(schema: SchemaRef, sheet: Option<Arc<SampleClasses>>) -> Self {
         Self { schema, sheet, rosters: Rosters::default(), classes: Vec::new() }
     }
 }

@@ -77,7 +77,7 @@ impl Band {
     }
 }
 
-pub(super) struct Kinship {
+pub(crate) struct Kinship {
     schema: SchemaRef,
     samples: Arc<[String]>,
     min: Option<f64>,
@@ -97,7 +97,7 @@ pub(super) struct Kinship {
 }
 
 impl Kinship {
-    pub(super) fn new(
+    pub(crate) fn new(
         schema: SchemaRef,
         samples: &Arc<[String]>,
         min: Option<f64>,

@@ -19,7 +19,7 @@ use crate::interval_operator::{Places, Staged, Task};
 /// The pairs that one task compares, about.
 const TASK_PAIRS: usize = 1 << 14;
 
-pub(super) struct Linkage {
+pub(crate) struct Linkage {
     schema: SchemaRef,
     window: i64,
     min: f64,
@@ -171,7 +171,7 @@ fn shared_bits(one: &Variant, other: &Variant) -> [[i64; 3]; 3] {
 }
 
 impl Linkage {
-    pub(super) fn new(
+    pub(crate) fn new(
         schema: SchemaRef,
         window: i64,
         min: f64,

@@ -25,7 +25,7 @@ const TRANSVERSION: usize = 4;
 const INSERTION: usize = 8;
 const DELETION: usize = 16;
 
-pub(super) struct SampleQc {
+pub(crate) struct SampleQc {
     schema: SchemaRef,
     memory: MemoryReservation,
     rosters: Rosters,
@@ -54,7 +54,7 @@ fn kind(reference: &str, allele: &str) -> usize {
 }
 
 impl SampleQc {
-    pub(super) fn new(schema: SchemaRef, memory: MemoryReservation) -> Self {
+    pub(crate) fn new(schema: SchemaRef, memory: MemoryReservation) -> Self {
         Self { schema, memory, rosters: Rosters::default(), counts: Vec::new() }
     }
 

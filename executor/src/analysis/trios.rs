@@ -24,7 +24,7 @@ use rules::{Undecided, findings, only_parent};
 use super::{alternatives, beside, columns, rosters::Rosters};
 use crate::interval_operator::{Finished, Places, Sweep};
 
-pub(super) struct Trios {
+pub(crate) struct Trios {
     schema: SchemaRef,
     test: TrioTest,
     trios: Arc<[Trio]>,
@@ -49,7 +49,7 @@ struct Counts {
 }
 
 impl Trios {
-    pub(super) fn new(
+    pub(crate) fn new(
         schema: SchemaRef,
         (test, trios): (TrioTest, Arc<[Trio]>),
         karyotype: Arc<Karyotype>,

@@ -16,11 +16,12 @@ use datafusion::{
 use futures::TryStreamExt;
 use genomdb_planner::{
     Warnings,
-    table_functions::{Descriptor, Kernel, Operation},
+    table_functions::{Computation, OperatorSpec},
 };
 
 use super::{
-    runs, start,
+    kernel::{Input, start},
+    runs,
     sweep::{Begun, Finished, Sweep},
 };
 use crate::key_codes::KeyCodes;
@@ -30,7 +31,7 @@ const GROUP_BYTES: usize = 2 << 10;
 
 /// The key is the last column of the rows that come, and of those that leave.
 pub(super) struct ByKey {
-    kernel: Kernel,
+    spec: OperatorSpec,
     /// The index of the key in the rows that come.
     key: usize,
     schema: SchemaRef,
@@ -56,7 +57,7 @@ struct Group {
 
 impl ByKey {
     pub(super) fn new(
-        descriptor: &Descriptor,
+        spec: &OperatorSpec,
         schema: SchemaRef,
         other: &[RecordBatch],
         (memory, warnings): (MemoryReservation, &Warnings),
@@ -67,8 +68,8 @@ impl ByKey {
         memory.try_grow(other.iter().map(RecordBatch::get_array_memory_size).sum())?;
         Ok(Self {
             warnings: warnings.clone(),
-            kernel: descriptor.kernel.clone(),
-            key: descriptor.own_columns[0] - 1,
+            spec: spec.clone(),
+            key: spec.own_columns[0] - 1,
             inner: Arc::new(schema.project(&Vec::from_iter(0..width))?),
             schema,
             other: other.to_vec(),
@@ -122,7 +123,8 @@ impl ByKey {
             return Ok(sweep);
         }
         let resources = (self.memory.new_empty(), &self.warnings);
-        match start(&self.kernel, Arc::clone(&self.inner), &self.other, resources)? {
+        let input = Input { second: &self.other, classes: None, exons: None, threads: 1 };
+        match start(&self.spec, Arc::clone(&self.inner), input, resources)? {
             Begun::Sweep(sweep) => Ok(sweep),
             _ => internal_err!("only a sweep takes a key"),
         }
@@ -134,10 +136,8 @@ impl ByKey {
         for (key, row) in self.converter.convert_columns(&[Arc::clone(keys)])?.iter().zip(0..) {
             let index = self.indexes.get(key.data()).copied().unwrap_or(self.groups.len());
             if index == self.groups.len() {
-                let counts_depth = matches!(
-                    self.kernel,
-                    Kernel::Operation(Operation::Depth(_) | Operation::Coverage { .. })
-                );
+                let counts_depth =
+                    matches!(self.spec.computation, Computation::Depth(_) | Computation::Coverage { .. });
                 let depths = if counts_depth { runs::BYTES } else { 0 };
                 self.memory.try_grow(GROUP_BYTES + depths + 2 * key.data().len())?;
                 let sweep = self.new_sweep()?;

@@ -13,7 +13,7 @@ use datafusion::{
     physical_plan::ExecutionPlan as _,
 };
 use genomdb_layout::block::Field;
-use genomdb_planner::table_functions::{Analysis, DepthOptions, Division, Kernel, Operation};
+use genomdb_planner::table_functions::{Computation, DepthOptions, Division};
 
 use super::by_key;
 use super::{IntervalExec, depth_pieces, places::Places};
@@ -36,17 +36,17 @@ impl IntervalExec {
         share: Option<Plan>,
         second: Option<&Plan>,
     ) -> Result<Option<Plan>> {
-        match (&self.descriptor.kernel, share, second) {
-            (_, Some(share), _) if self.descriptor.division == Division::Summed => {
+        match (&self.spec.computation, share, second) {
+            (_, Some(share), _) if self.spec.division == Division::Summed => {
                 let counts = Arc::new(self.over(vec![share], &self.schema()));
-                let key = self.descriptor.is_by_key.then(|| self.schema().fields().len() - 1);
+                let key = self.spec.is_by_key.then(|| self.schema().fields().len() - 1);
                 let counts = match key {
                     Some(key) => stages.merge(counts, &[key])?,
                     None => coalesced(stages.gather(counts)?),
                 };
-                Ok(Some(summed(self.descriptor.name, counts, key)))
+                Ok(Some(summed(self.spec.name, counts, key)))
             }
-            (Kernel::Operation(Operation::Genotypes(Analysis::Kinship { samples, min })), Some(share), _) => {
+            (Computation::Kinship { samples, min }, Some(share), _) => {
                 let counts =
                     stages.merge(Arc::new(self.over(vec![share], &kinship::partial::schema())), &[0])?;
                 let mut sums = kinship::partial::Sums::new(self.schema(), samples, min.map(f64::from_bits));
@@ -54,13 +54,11 @@ impl IntervalExec {
                     sums.take(batch.as_ref()).map(Some)
                 })))
             }
-            (Kernel::Operation(Operation::Depth(options)), ..) if !self.descriptor.is_by_key => {
-                self.depth(stages, options)
-            }
-            (kernel, _, Some(targets)) if self.descriptor.division == Division::ByTarget => {
-                let has_cigar = match kernel {
-                    Kernel::Operation(Operation::Coverage { depth, .. }) => depth.has_cigar,
-                    other => matches!(other, Kernel::Support { .. }),
+            (Computation::Depth(options), ..) if !self.spec.is_by_key => self.depth(stages, options),
+            (computation, _, Some(targets)) if self.spec.division == Division::ByTarget => {
+                let has_cigar = match computation {
+                    Computation::Coverage { depth, .. } => depth.has_cigar,
+                    other => matches!(other, Computation::Support { .. }),
                 };
                 self.by_target(stages, &DepthOptions { has_cigar, ..DepthOptions::default() }, targets)
             }
@@ -70,14 +68,12 @@ impl IntervalExec {
 
     /// Returns a task's share of the result, if each row is computed by one task; `first` is its share of the first table.
     pub(crate) fn keyed(&self, stages: &Stages, first: Option<&Keyed>) -> Result<Option<Keyed>> {
-        let (Kernel::Operation(operation), [rows], false) =
-            (&self.descriptor.kernel, &self.inputs[..], self.needs_sort)
-        else {
+        let ([rows], false) = (&self.inputs[..], self.needs_sort) else {
             return Ok(None);
         };
-        let (margin, position, has_cigar) = match (operation, first) {
-            (Operation::Genotypes(Analysis::Trios(..)), Some(first)) => {
-                let key = first.key() - self.descriptor.own_columns[0];
+        let (margin, position, has_cigar) = match (&self.spec.computation, first) {
+            (Computation::Trios(..), Some(first)) => {
+                let key = first.key() - self.spec.own_columns[0];
                 return Keyed::with_key_at(
                     Arc::new(
                         self.over(vec![Arc::clone(&first.plan)], &StepExec::with_key(&self.schema(), key)),
@@ -86,20 +82,16 @@ impl IntervalExec {
                 )
                 .map(Some);
             }
-            (Operation::Merge { .. } | Operation::Cover { .. } | Operation::Disjoin, _) => {
+            (Computation::Merge { .. } | Computation::Cover { .. } | Computation::Disjoin, _) => {
                 return self.by_contig(stages, rows);
             }
-            (Operation::Depth(options), _) if self.descriptor.is_by_key && !options.zeros => {
+            (Computation::Depth(options), _) if self.spec.is_by_key && !options.zeros => {
                 return self.by_contig(stages, rows);
             }
-            (Operation::Genotypes(Analysis::Cohort(options)), _) if !options.has_blocks => {
-                (0, "start", false)
-            }
-            (Operation::Genotypes(Analysis::Linkage { window, .. }), _) => {
-                (window.saturating_add(1), "pos2", false)
-            }
+            (Computation::Cohort(options), _) if !options.has_blocks => (0, "start", false),
+            (Computation::Linkage { window, .. }, _) => (window.saturating_add(1), "pos2", false),
             // An insertion counts at the base before it.
-            (Operation::Pileup { .. }, _) => (1, "start", true),
+            (Computation::Pileup { .. }, _) => (1, "start", true),
             _ => return Ok(None),
         };
         let options = DepthOptions { has_cigar, ..DepthOptions::default() };
@@ -132,7 +124,7 @@ impl IntervalExec {
         let Some((rows, _)) = self.with_scan(stages, (options, 0), share)? else { return Ok(None) };
         let keys = projected(
             rows,
-            std::iter::once(Arc::new(Column::new("__key", self.descriptor.own_columns[0] - 1)) as _),
+            std::iter::once(Arc::new(Column::new("__key", self.spec.own_columns[0] - 1)) as _),
         )?;
         let (schema, mut known) = (keys.schema(), Default::default());
         let keys = StepExec::plan("DistinctKeysExec", (keys, schema), move |batch| {
@@ -142,7 +134,7 @@ impl IntervalExec {
     }
 
     fn over(&self, inputs: Vec<Plan>, schema: &Arc<Schema>) -> Self {
-        Self { needs_sort: false, ..Self::new(self.descriptor.clone(), inputs, Arc::clone(schema)) }
+        Self { needs_sort: false, ..Self::new(self.spec.clone(), inputs, Arc::clone(schema)) }
     }
 
     /// Returns the first table with another scan, if its rows cover what the scan's index says they do.
@@ -192,10 +184,8 @@ impl IntervalExec {
         // A shorter gap would skip few blocks, and only blocks that lie within a stretch need no test of each row.
         let (schema, gap) = (self.schema(), 2 * pieces.block_bases());
         // The number of a target is one more of its columns, and restores the order of the targets.
-        let key = schema.fields().len()
-            - self.descriptor.computed_columns()
-            - usize::from(self.descriptor.is_by_key);
-        let number = self.descriptor.own_columns[1] + key;
+        let key = schema.fields().len() - self.spec.computed_columns() - usize::from(self.spec.is_by_key);
+        let number = self.spec.own_columns[1] + key;
         let (keyed, mut next) = (StepExec::with_key(&targets.schema(), number), 0);
         let (description, numbered) = (format!("OwnRowsExec: {pieces}"), Arc::clone(&keyed));
         let targets = StepExec::plan(description, (targets, keyed), move |batch| {
@@ -209,11 +199,11 @@ impl IntervalExec {
         // A key gets a row for each target, also in a task that has none of its reads.
         let all_keys = match self.inputs.get(2).map(|keys| stages.broadcast(keys)).transpose()? {
             Some(None) => return Ok(None),
-            None if self.descriptor.needs_all_keys() => self.all_keys(stages, options)?,
+            None if self.spec.needs_all_keys() => self.all_keys(stages, options)?,
             given => given.flatten(),
         };
         let order =
-            Vec::from_iter(self.descriptor.is_by_key.then(|| schema.fields().len()).into_iter().chain([key]));
+            Vec::from_iter(self.spec.is_by_key.then(|| schema.fields().len()).into_iter().chain([key]));
         let own = Self {
             regions: Some((regions, gap)),
             ..self.over(

@@ -46,7 +46,7 @@ pub(crate) fn in_genome_order(
         let input = input.map(|input| ordered(&input)).transpose()?.flatten();
         let (Some(operator), Some(input)) = (operator, input) else { return Ok(Transformed::yes(node)) };
         let inputs = std::iter::once(input).chain(operator.inputs.iter().skip(1).cloned()).collect();
-        let operator = IntervalExec::new(operator.descriptor.clone(), inputs, operator.schema());
+        let operator = IntervalExec::new(operator.spec.clone(), inputs, operator.schema());
         Ok(Transformed::yes(Arc::new(IntervalExec { needs_sort: false, ..operator }) as _))
     })?;
     Ok(replaced.data)

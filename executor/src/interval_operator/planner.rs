@@ -11,7 +11,7 @@ use datafusion::{
     physical_planner::{DefaultPhysicalPlanner, ExtensionPlanner, PhysicalPlanner},
 };
 use futures::future::BoxFuture;
-use genomdb_planner::table_functions::{Analysis, IntervalNode, Kernel, Operation, with_cohort_filters};
+use genomdb_planner::table_functions::{Computation, IntervalNode, with_cohort_filters};
 
 use super::IntervalExec;
 use crate::analysis::SampleClasses;
@@ -65,14 +65,12 @@ fn plan_node<'a>(
         let Some(node) = node.as_any().downcast_ref::<IntervalNode>() else { return Ok(None) };
         let (mut inputs, mut classes) = (inputs.to_vec(), None);
         // Every partition, on every node, needs the whole sheet.
-        if let (Kernel::Operation(Operation::Genotypes(Analysis::CountByVariant { .. })), 2) =
-            (&node.descriptor().kernel, inputs.len())
+        if let (Computation::CountByVariant { .. }, 2) = (&node.spec().computation, inputs.len())
             && let Some(sheet) = inputs.pop()
         {
             classes = Some(Arc::new(SampleClasses::of(execute_stream(sheet, session.task_ctx())?).await?));
         }
-        let operator =
-            IntervalExec { classes, ..IntervalExec::new(node.descriptor().clone(), inputs, schema) };
+        let operator = IntervalExec { classes, ..IntervalExec::new(node.spec().clone(), inputs, schema) };
         Ok(Some(Arc::new(operator) as Arc<dyn ExecutionPlan>))
     })
 }

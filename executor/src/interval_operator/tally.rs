@@ -16,7 +16,7 @@ use datafusion::{
         order::GroupClustering,
     },
 };
-use genomdb_planner::table_functions::Descriptor;
+use genomdb_planner::table_functions::OperatorSpec;
 
 use super::sweep::{Finished, Sweep};
 use crate::key_codes::KeyCodes;
@@ -57,14 +57,14 @@ pub(super) struct Tally<C> {
 impl<C: Counters> Tally<C> {
     pub(super) fn new(
         counters: C,
-        descriptor: &Descriptor,
+        spec: &OperatorSpec,
         schema: SchemaRef,
         memory: MemoryReservation,
     ) -> Result<Self> {
-        let keys = Vec::from_iter(0..schema.fields().len() - descriptor.computed_columns());
+        let keys = Vec::from_iter(0..schema.fields().len() - spec.computed_columns());
         let key_schema = Arc::new(schema.project(&keys)?);
         let mut keys = no_groups(&key_schema)?;
-        if let (Some(groups), Some(known)) = (&mut keys, &descriptor.keys) {
+        if let (Some(groups), Some(known)) = (&mut keys, &spec.keys) {
             let known = cast(&StringArray::from_iter_values(known.iter()), key_schema.field(0).data_type())?;
             groups.intern(&[known], &mut Vec::new())?;
         }

@@ -13,7 +13,7 @@ use datafusion::{
     physical_plan::ExecutionPlan,
 };
 use genomdb_layout::block::Field;
-use genomdb_planner::table_functions::{Descriptor, Kernel};
+use genomdb_planner::table_functions::{Computation, OperatorSpec};
 
 use super::places::{Places, join_stretches};
 use crate::{
@@ -123,12 +123,12 @@ impl Targets {
 
 /// Returns the first table with a scan that reads only the regions which are set later, if no other rows matter.
 pub(super) fn narrowed(
-    descriptor: &Descriptor,
+    spec: &OperatorSpec,
     rows: &Arc<dyn ExecutionPlan>,
 ) -> Result<Option<(Arc<dyn ExecutionPlan>, DynamicRegions)>> {
-    let is_narrow = match descriptor.kernel {
-        Kernel::Score(options) => options.is_by_position,
-        Kernel::Signal { .. } | Kernel::Support { .. } => !descriptor.needs_all_keys(),
+    let is_narrow = match spec.computation {
+        Computation::Score(options) => options.is_by_position,
+        Computation::Signal { .. } | Computation::Support { .. } => !spec.needs_all_keys(),
         _ => false,
     };
     if !is_narrow {

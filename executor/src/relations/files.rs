@@ -366,7 +366,7 @@ fn implied_tags(plan: &LogicalPlan) -> Result<Vec<(String, TagKey)>> {
             .node
             .as_any()
             .downcast_ref::<IntervalNode>()
-            .map_or(&[][..], |own| own.descriptor().tags);
+            .map_or(&[][..], |own| own.spec().tags);
         let Some(reads) = node.inputs().first().copied().filter(|_| !tags.is_empty()) else {
             return Ok(TreeNodeRecursion::Continue);
         };

@@ -9,7 +9,7 @@ use datafusion::{
 use super::Binder;
 use crate::{
     Warning, WarningCode,
-    table_functions::{IntervalNode, Kernel, Operation},
+    table_functions::{Computation, IntervalNode},
 };
 
 /// Aggregates whose value does not depend on how often a row occurs.
@@ -74,12 +74,9 @@ fn mentions(expr: &Expr, name: &str) -> bool {
     expr.column_refs().iter().any(|column| column.name == name)
 }
 
-fn operation(plan: &LogicalPlan) -> Option<&Operation> {
+fn computation(plan: &LogicalPlan) -> Option<&Computation> {
     let LogicalPlan::Extension(extension) = plan else { return None };
-    match &extension.node.as_any().downcast_ref::<IntervalNode>()?.descriptor().kernel {
-        Kernel::Operation(operation) => Some(operation),
-        _ => None,
-    }
+    Some(&extension.node.as_any().downcast_ref::<IntervalNode>()?.spec().computation)
 }
 
 /// How the rows of a plan differ from one for each base.
@@ -91,9 +88,11 @@ struct Gaps {
 
 fn gaps(plan: &LogicalPlan) -> Gaps {
     // Which of the two pass through the node.
-    let (runs, zeros) = match (plan, operation(plan)) {
-        (_, Some(Operation::Depth(options))) => return Gaps { has_runs: true, lacks_zeros: !options.zeros },
-        (_, Some(Operation::Tile { .. })) => (false, true),
+    let (runs, zeros) = match (plan, computation(plan)) {
+        (_, Some(Computation::Depth(options))) => {
+            return Gaps { has_runs: true, lacks_zeros: !options.zeros };
+        }
+        (_, Some(Computation::Tile { .. })) => (false, true),
         (LogicalPlan::Filter(own), _) => (true, !mentions(&own.predicate, "depth")),
         (LogicalPlan::Projection(own), _) => (!own.expr.iter().any(is_weighted), true),
         // The depth at each variant is that of one base.

@@ -3,7 +3,11 @@
 use datafusion::execution::SessionState;
 use genomdb_grammar::suggest;
 
-use crate::{did_you_mean, macros::function_names, table_functions};
+use crate::{
+    did_you_mean,
+    macros::function_names,
+    table_functions::{FUNCTIONS, TableFunctionDef},
+};
 
 /// Functions of other databases, and what to write instead.
 const INSTEAD: &[(&[&str], &str)] = &[
@@ -45,9 +49,7 @@ fn instead(advice: &[(&[&str], &str)], name: &str) -> Option<String> {
 /// Returns what to do about an unknown table function.
 pub(crate) fn hint_of_table(name: &str) -> String {
     instead(INSTEAD_OF_TABLES, name)
-        .or_else(|| {
-            suggest(name, table_functions::all().iter().map(|function| function.name)).map(did_you_mean)
-        })
+        .or_else(|| suggest(name, FUNCTIONS.iter().map(|function| function.name)).map(did_you_mean))
         .unwrap_or_else(|| "SHOW FUNCTIONS lists them".to_owned())
 }
 
@@ -58,7 +60,7 @@ pub(crate) fn hint(name: &str, state: &SessionState) -> String {
     if let Some(instead) = instead(INSTEAD, name) {
         return instead;
     }
-    if let Some(function) = table_functions::find(name) {
+    if let Some(function) = TableFunctionDef::find(name) {
         return format!("`{name}` gives a table: SELECT * FROM {}", function.example);
     }
     let names = function_names(state);

@@ -29,7 +29,7 @@ use crate::{
     contigs::origin::shown_column,
     expressions::{column_named, input_schema, string_literal, subquery_of},
     functions::has_genotypes,
-    table_functions::{Analysis, COUNTED, IntervalNode, Operation},
+    table_functions::{COUNTED, IntervalNode, OperatorSpec},
 };
 
 /// The dependencies of a value, as bits: GT, the sample, the variant, and the other fields of FORMAT.
@@ -279,14 +279,14 @@ fn counts(scan: &TableScan, variants: Arc<dyn TableSource>, needs: &Needs) -> Re
     let mut inputs = vec![project(columns.collect(), rows)?];
     inputs.extend(needs.sheet.clone().filter(|_| !is_by_sample));
     let sheet_columns = inputs.get(1).map_or(0, |sheet| sheet.schema().fields().len());
-    let analysis = match is_by_sample {
-        true => Analysis::CountBySample {
-            condition: on_genotypes.map(|(condition, _)| Arc::new(condition)),
-            is_by_genotype: above.iter().map(reads).chain([needs.reads]).any(|reads| reads & GT != 0),
-        },
-        false => Analysis::CountByVariant { sheet_columns },
+    let spec = match is_by_sample {
+        true => OperatorSpec::count_by_sample(
+            on_genotypes.map(|(condition, _)| Arc::new(condition)),
+            above.iter().map(reads).chain([needs.reads]).any(|reads| reads & GT != 0),
+        ),
+        false => OperatorSpec::count_by_variant(sheet_columns),
     };
-    let counted = IntervalNode::plan(Operation::Genotypes(analysis), inputs)?;
+    let counted = IntervalNode::plan(spec, inputs)?;
     let [sample, gt, count] = COUNTED.map(col);
     let columns = [("sample", sample), ("format", named_struct(vec![lit("GT"), gt]))];
     let columns =

@@ -12,7 +12,7 @@ use super::{operator::unary_operator, value::keeps_case};
 use crate::bind::Site;
 
 impl Lower<'_> {
-    pub(super) fn expr(&self, expr: &Expr) -> Result<sql::Expr> {
+    pub(crate) fn expr(&self, expr: &Expr) -> Result<sql::Expr> {
         super::with_stack(|| Ok(self.marked(expr, self.expr_kind(expr)?)))
     }
 

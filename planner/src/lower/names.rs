@@ -15,7 +15,7 @@ use crate::{FileCall, functions::consequences::CONSEQUENCES, names::table_name::
 
 /// The names that a query defines, folded.
 #[derive(Debug, Default)]
-pub(super) struct Names {
+pub(crate) struct Names {
     columns: HashSet<String>,
     tables: HashSet<String>,
     /// Fields that are columns without a name of their own, in their own case: `NM` of `tags.NM`.

@@ -78,7 +78,7 @@ impl ScopeColumn {
 }
 
 /// The tables of a query, as far as their columns are known.
-pub(super) struct Scope<'t> {
+pub(crate) struct Scope<'t> {
     tables: &'t dyn KnownTables,
     pub(super) naming: Naming,
     /// The SELECT whose columns are those of the result.

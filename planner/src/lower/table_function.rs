@@ -8,14 +8,14 @@ use genomdb_grammar::ast::{Argument, ArgumentValue, Expr, Name, TableFactor, Tab
 use super::{Lower, LowerError, Result, query::plain_query, select::all_of};
 use crate::{
     FileCall, WarningCode,
-    table_functions::{ParameterKind, TableFunction, TableParameter, find},
+    table_functions::{ParameterDef, ParameterType, TableFunctionDef},
 };
 
 impl Lower<'_> {
     /// Returns the table function of that name.
-    pub(super) fn table_function(&self, name: &Name) -> Option<&'static TableFunction> {
+    pub(super) fn table_function(&self, name: &Name) -> Option<&'static TableFunctionDef> {
         match name.parts.as_slice() {
-            [only] => find(&only.value),
+            [only] => TableFunctionDef::find(&only.value),
             _ => None,
         }
     }
@@ -23,7 +23,7 @@ impl Lower<'_> {
     /// A call of a table function. Its name is that of its columns if the query gives no other.
     pub(super) fn call_of_tables(
         &self,
-        function: &'static TableFunction,
+        function: &'static TableFunctionDef,
         (name, arguments): (&Name, &[Argument]),
         lateral: bool,
         alias: Option<sql::TableAlias>,
@@ -41,7 +41,7 @@ impl Lower<'_> {
             }
             match (&argument.value, parameter) {
                 (ArgumentValue::Expr(table), Some(parameter))
-                    if matches!(parameter.kind, ParameterKind::Table | ParameterKind::Rows) =>
+                    if matches!(parameter.kind, ParameterType::Table | ParameterType::Rows) =>
                 {
                     let arg = sql::FunctionArgExpr::Expr(self.table_argument(table, parameter)?);
                     Ok(match &argument.name {
@@ -54,7 +54,7 @@ impl Lower<'_> {
                     })
                 }
                 (ArgumentValue::Expr(interval), Some(parameter))
-                    if parameter.kind == ParameterKind::Interval =>
+                    if parameter.kind == ParameterType::Interval =>
                 {
                     let Some(table) = self.interval_of(interval) else {
                         let what = "anything but the interval of a table before the call";
@@ -86,7 +86,7 @@ impl Lower<'_> {
         })
     }
 
-    fn table_argument(&self, expr: &Expr, parameter: &TableParameter) -> Result<sql::Expr> {
+    fn table_argument(&self, expr: &Expr, parameter: &ParameterDef) -> Result<sql::Expr> {
         let Some(table) = TableFactor::of_argument(expr) else {
             return Err(LowerError::unsupported("anything but a table, a file or a query here", expr.at.0));
         };
@@ -99,7 +99,7 @@ impl Lower<'_> {
             }
             _ => plain_query(sql::SetExpr::Select(Box::new(all_of(self.factor(&table)?)))),
         };
-        let Some(scope) = self.scope.as_ref().filter(|_| parameter.kind == ParameterKind::Rows) else {
+        let Some(scope) = self.scope.as_ref().filter(|_| parameter.kind == ParameterType::Rows) else {
             return Ok(sql::Expr::Subquery(Box::new(query)));
         };
         let number = scope.binder().number_of(self.rows_of(scope, query, expr.at.0)?);

@@ -107,18 +107,6 @@ impl TableName {
         TableFactor::of(kind, At::default())
     }
 
-    /// Returns the query of all rows of the table, and its text.
-    ///
-    /// # Errors
-    ///
-    /// Never.
-    #[deprecated(note = "`Query::select_all` takes the result of `to_table`")]
-    pub fn query_of_rows(&self) -> datafusion::common::Result<(Box<Query>, String)> {
-        let query = Query::select_all(self.to_table(), None);
-        let text = query.to_string();
-        Ok((Box::new(query), text))
-    }
-
     /// The tables and views that a query reads, without those that it defines itself; `text` is what it was parsed
     /// from.
     pub fn all_of(query: &Query, text: &str) -> Vec<Self> {

@@ -13,7 +13,7 @@ use datafusion::{
 use genomdb_genome::schema::alignment::dictionary;
 
 use super::{
-    Arguments, Descriptor, Division, Kernel, PLACE_COLUMNS, TableFunction,
+    Arguments, Computation, Division, OperatorSpec, PLACE_COLUMNS, TableFunctionDef,
     list::{BY, REFERENCE, table},
     places::{column, interval, optional, placed_at, strand},
     reads::by_key,
@@ -83,7 +83,7 @@ fn exon_cigar() -> Internal {
     .returning(DataType::Utf8)
 }
 
-pub(super) const TRANSCRIPTS: TableFunction = TableFunction {
+pub(super) const TRANSCRIPTS: TableFunctionDef = TableFunctionDef {
     name: "transcripts",
     parameters: &[table("table"), REFERENCE, BY],
     purpose: "Assembles the transcripts of a GTF, GFF3 or BED12, as gffread does; a `reference` adds their sequences.",
@@ -104,10 +104,14 @@ fn transcripts(arguments: &mut Arguments) -> Result<LogicalPlan> {
         .chain([("tss", Int64), ("length", Int64)])
         .chain(["exons", "introns", "coding"].map(|name| (name, intervals())))
         .chain([("phase", Int64)]);
-    let descriptor =
-        Descriptor::new("Transcripts", Kernel::Transcripts, PLACE_COLUMNS.len() + FEATURE_COLUMNS, columns);
-    let descriptor = Descriptor { division: Division::ByContig, ..descriptor };
-    let found = by_key(arguments, descriptor, vec![rows(table, own, arguments.key())?])?;
+    let spec = OperatorSpec::new(
+        "Transcripts",
+        Computation::Transcripts,
+        PLACE_COLUMNS.len() + FEATURE_COLUMNS,
+        columns,
+    );
+    let spec = OperatorSpec { division: Division::ByContig, ..spec };
+    let found = by_key(arguments, spec, vec![rows(table, own, arguments.key())?])?;
     let key =
         found.schema().columns().into_iter().take(usize::from(arguments.key().is_some())).map(Expr::Column);
     let order = key

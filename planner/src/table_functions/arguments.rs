@@ -19,14 +19,12 @@ use genomdb_genome::Region;
 use genomdb_grammar::suggest;
 
 use super::{
-    ParameterKind, Stretches, TableFunction, TableParameter,
+    ParameterDef, ParameterType, Stretches, TableFunctionDef,
     contigs::ContigTable,
     contigs_of,
-    list::FLAGS,
     places::{column, interval, needed},
     reads::check_samples,
     relation::BoundTableFunctions,
-    usage,
 };
 use crate::{
     ColumnMetadata, ContigNames, References,
@@ -44,7 +42,7 @@ pub(super) const NOT_LATERAL: &str =
 
 /// The arguments of one call.
 pub(super) struct Arguments {
-    function: &'static TableFunction,
+    function: &'static TableFunctionDef,
     tables: Vec<(&'static str, LogicalPlan)>,
     values: Vec<(&'static str, ScalarValue)>,
     /// The values of the arguments that are columns.
@@ -67,7 +65,7 @@ pub(super) struct Before {
 impl Arguments {
     /// Plans the tables of a call, and computes its other arguments.
     pub(super) fn read(
-        function: &'static TableFunction,
+        function: &'static TableFunctionDef,
         arguments: Vec<sql::FunctionArg>,
         context: &mut dyn RelationPlannerContext,
         planner: BoundTableFunctions,
@@ -81,19 +79,19 @@ impl Arguments {
                 return plan_err!("`{}` is given `{}` twice", function.name, parameter.name);
             }
             match (parameter.kind, value) {
-                (ParameterKind::Table, sql::Expr::Subquery(subquery)) => {
+                (ParameterType::Table, sql::Expr::Subquery(subquery)) => {
                     let table =
                         sql::TableFactor::Derived { lateral: false, subquery, alias: None, sample: None };
                     read.tables.push((parameter.name, crate::stack::with_stack(|| context.plan(table))?));
                 }
-                (ParameterKind::Interval, sql::Expr::Tuple(columns)) => {
+                (ParameterType::Interval, sql::Expr::Tuple(columns)) => {
                     let Some(before) = &mut read.before else { return plan_err!("{NOT_LATERAL}") };
                     let columns = columns.into_iter();
                     let columns = columns.map(|column| context.sql_to_expr(column, before.plan.schema()));
                     before.interval = columns.collect::<Result<Vec<_>>>()?.try_into().ok();
                 }
-                (ParameterKind::Key, value) => keys.push((parameter.name, value)),
-                (ParameterKind::Table, _) => {
+                (ParameterType::Key, value) => keys.push((parameter.name, value)),
+                (ParameterType::Table, _) => {
                     return plan_err!("`{}` of `{}` must be a table", parameter.name, function.name);
                 }
                 (_, value) => {
@@ -106,7 +104,7 @@ impl Arguments {
             for (name, key) in keys {
                 read.columns.push((name, context.sql_to_expr(key, table.schema())?));
             }
-            for key in function.parameters.iter().filter(|own| matches!(own.kind, ParameterKind::Key)) {
+            for key in function.parameters.iter().filter(|own| matches!(own.kind, ParameterType::Key)) {
                 let name = key.default.filter(|name| *name != "NULL" && read.column(key.name).is_none());
                 read.columns.extend(name.and_then(|name| column(table, name)).map(|own| (key.name, own)));
             }
@@ -120,13 +118,13 @@ impl Arguments {
             }
         }
         let is_missing =
-            |parameter: &&TableParameter| parameter.default.is_none() && !read.gives(parameter.name);
+            |parameter: &&ParameterDef| parameter.default.is_none() && !read.gives(parameter.name);
         match function.parameters.iter().find(is_missing) {
             Some(missing) => plan_err!(
                 "`{}` needs `{}`: {}; for example, {}",
                 function.name,
                 missing.name,
-                usage(function),
+                function.usage(),
                 function.example
             ),
             None => Ok(read),
@@ -138,7 +136,7 @@ impl Arguments {
         place: usize,
         argument: sql::FunctionArg,
         context: &dyn RelationPlannerContext,
-    ) -> Result<(&'static TableParameter, sql::Expr)> {
+    ) -> Result<(&'static ParameterDef, sql::Expr)> {
         let function = self.function;
         let (parameter, value) = match argument {
             sql::FunctionArg::Named { name, arg, .. } => {
@@ -153,7 +151,7 @@ impl Arguments {
             }
             sql::FunctionArg::Unnamed(arg) => match function.parameters.get(place) {
                 Some(parameter) => (parameter, arg),
-                None => return plan_err!("too many arguments: {}", usage(function)),
+                None => return plan_err!("too many arguments: {}", function.usage()),
             },
             other => return plan_err!("`{other}` is not a valid argument of `{}`", function.name),
         };
@@ -163,39 +161,38 @@ impl Arguments {
         }
     }
 
-    fn constant(&self, parameter: &TableParameter, value: Expr) -> Result<ScalarValue> {
+    fn constant(&self, parameter: &ParameterDef, value: Expr) -> Result<ScalarValue> {
         let wrong = || -> DataFusionError {
             let wanted = match parameter.kind {
-                ParameterKind::Number => "an integer".to_owned(),
-                ParameterKind::Numbers => "a list of integers such as [1, 10]".to_owned(),
-                ParameterKind::Fraction => "a number".to_owned(),
-                ParameterKind::Rows => "a table".to_owned(),
-                ParameterKind::Key => "a column".to_owned(),
-                ParameterKind::Truth => "true or false".to_owned(),
-                ParameterKind::Word(words) => {
+                ParameterType::Number => "an integer".to_owned(),
+                ParameterType::Numbers => "a list of integers such as [1, 10]".to_owned(),
+                ParameterType::Fraction => "a number".to_owned(),
+                ParameterType::Rows => "a table".to_owned(),
+                ParameterType::Key => "a column".to_owned(),
+                ParameterType::Truth => "true or false".to_owned(),
+                ParameterType::Word(words) => {
                     words.iter().map(|word| format!("'{word}'")).collect::<Vec<_>>().join(" or ")
                 }
-                ParameterKind::Interval => "the interval of a preceding table, such as p.interval".to_owned(),
-                ParameterKind::Text | ParameterKind::Table => "a string".to_owned(),
+                ParameterType::Interval => "the interval of a preceding table, such as p.interval".to_owned(),
+                ParameterType::Text | ParameterType::Flags | ParameterType::Table => "a string".to_owned(),
             };
             plan_datafusion_err!("`{}` of `{}` must be {wanted}", parameter.name, self.function.name)
         };
         let simplifier = ExprSimplifier::new(SimplifyContext::default());
         let value = simplifier.coerce(value, &DFSchema::empty()).and_then(|value| simplifier.simplify(value));
         let Ok(Expr::Literal(value, _)) = value else { return Err(wrong()) };
-        // Flags are names or a number, and the released `ParameterKind` can get no variant for that.
-        if parameter.name == FLAGS.name && value.data_type().is_integer() && !value.is_null() {
+        if parameter.kind == ParameterType::Flags && value.data_type().is_integer() && !value.is_null() {
             return value.cast_to(&DataType::Utf8);
         }
         let fits = match (parameter.kind, &value) {
-            (ParameterKind::Fraction, value) => value.data_type().is_numeric() && !value.is_null(),
-            (ParameterKind::Number | ParameterKind::Rows, value) => {
+            (ParameterType::Fraction, value) => value.data_type().is_numeric() && !value.is_null(),
+            (ParameterType::Number | ParameterType::Rows, value) => {
                 value.data_type().is_integer() && !value.is_null()
             }
-            (ParameterKind::Numbers, ScalarValue::List(list)) => list.value_type().is_integer(),
-            (ParameterKind::Truth, ScalarValue::Boolean(Some(_))) => true,
-            (ParameterKind::Word(words), ScalarValue::Utf8(Some(word))) => words.contains(&word.as_str()),
-            (ParameterKind::Text, ScalarValue::Utf8(Some(_))) => true,
+            (ParameterType::Numbers, ScalarValue::List(list)) => list.value_type().is_integer(),
+            (ParameterType::Truth, ScalarValue::Boolean(Some(_))) => true,
+            (ParameterType::Word(words), ScalarValue::Utf8(Some(word))) => words.contains(&word.as_str()),
+            (ParameterType::Text | ParameterType::Flags, ScalarValue::Utf8(Some(_))) => true,
             _ => false,
         };
         if fits { Ok(value) } else { Err(wrong()) }

@@ -8,14 +8,14 @@ use datafusion::{
 };
 use genomdb_genome::schema::alignment::dictionary;
 
-use super::{Arguments, TableFunction, list::table};
+use super::{Arguments, TableFunctionDef, list::table};
 use crate::bind::{FORMAT, SAMPLE, with_step};
 
 pub(crate) const CALLS: &str = "calls";
 /// The columns that its plan unnests.
 pub(crate) const UNNESTED_CALLS: [&str; 2] = ["__samples", "__formats"];
 
-pub(super) const FUNCTION: TableFunction = TableFunction {
+pub(super) const FUNCTION: TableFunctionDef = TableFunctionDef {
     name: CALLS,
     parameters: &[table("table")],
     purpose: "Returns a row for each variant and each of its samples, of a view, a query, a file or a copy. For a stored \

@@ -20,8 +20,8 @@ use datafusion::{
 use genomdb_genome::{schema::alignment::dictionary, variant::RecordKind};
 
 use super::{
-    Analysis, Arguments, CohortOptions, Descriptor, Division, FieldDefinitions, IntervalNode, Kernel,
-    Operation, ParameterKind, TableFunction,
+    Arguments, CohortOptions, Computation, Division, FieldDefinitions, IntervalNode, OperatorSpec,
+    ParameterType, TableFunctionDef,
     list::{KARYOTYPE, parameter, table},
     places::column,
     variants::{Variants, named},
@@ -31,14 +31,14 @@ use crate::{alleles::describe::described, bind::MERGED, record_plan::shown, trav
 /// The columns whose values are merged if a query reads them.
 const MERGED_COLUMNS: [&str; 5] = ["id", "qual", "filter", "info", "genotypes"];
 
-pub(super) const FUNCTION: TableFunction = TableFunction {
+pub(super) const FUNCTION: TableFunctionDef = TableFunctionDef {
     name: "cohort",
     parameters: &[
         table("table"),
-        parameter("absent", ParameterKind::Word(&["missing", "reference"]), "'missing'"),
-        parameter("min_gq", ParameterKind::Number, "0"),
-        parameter("min_depth", ParameterKind::Number, "0"),
-        parameter("blocks", ParameterKind::Truth, "false"),
+        parameter("absent", ParameterType::Word(&["missing", "reference"]), "'missing'"),
+        parameter("min_gq", ParameterType::Number, "0"),
+        parameter("min_depth", ParameterType::Number, "0"),
+        parameter("blocks", ParameterType::Truth, "false"),
         KARYOTYPE,
     ],
     purpose: "Merges the records of all files into one row for each site, as `bcftools merge` does. A sample without a \
@@ -83,7 +83,7 @@ fn plan(arguments: &mut Arguments) -> Result<LogicalPlan> {
         described(alternatives.unalias(), column(&variants.plan, "info"), variants.plan.schema())
             .alias("__alt");
     let sites = variants.analysed(
-        Analysis::Cohort(Arc::new(options)),
+        OperatorSpec::cohort(Arc::new(options)),
         [named(KIND), reference, alternatives, source].into_iter().chain(merged),
     )?;
     let names = ["chrom", "start", "end", "pos", "id", "ref", "alt", "qual", "filter", "info"];
@@ -148,9 +148,7 @@ fn filtered(plan: &LogicalPlan, terms: Vec<Expr>) -> Result<Option<LogicalPlan>>
     let input = match plan {
         LogicalPlan::Extension(extension) => {
             let Some(node) = extension.node.as_any().downcast_ref::<IntervalNode>() else { return Ok(None) };
-            let Kernel::Operation(Operation::Genotypes(Analysis::Cohort(options))) =
-                &node.descriptor().kernel
-            else {
+            let Computation::Cohort(options) = &node.spec().computation else {
                 return Ok(None);
             };
             let options = CohortOptions {
@@ -158,8 +156,8 @@ fn filtered(plan: &LogicalPlan, terms: Vec<Expr>) -> Result<Option<LogicalPlan>>
                 ..CohortOptions::clone(options)
             };
             let inputs = plan.inputs().into_iter().cloned().collect();
-            let kernel = Analysis::Cohort(Arc::new(options)).descriptor().kernel;
-            return IntervalNode::plan(Descriptor { kernel, ..node.descriptor().clone() }, inputs).map(Some);
+            let computation = Computation::Cohort(Arc::new(options));
+            return IntervalNode::plan(OperatorSpec { computation, ..node.spec().clone() }, inputs).map(Some);
         }
         LogicalPlan::Filter(filter) => &filter.input,
         LogicalPlan::Projection(projection) => {
@@ -194,12 +192,9 @@ pub(super) fn at_positions(plan: &LogicalPlan, positions: &LogicalPlan) -> Resul
         LogicalPlan::Extension(extension) => {
             let node = extension.node.as_any().downcast_ref::<IntervalNode>().filter(|node| node.is_cohort());
             let Some(node) = node else { return Ok(None) };
-            let descriptor = Descriptor { division: Division::Undivided, ..node.descriptor().clone() };
-            return IntervalNode::plan(
-                descriptor,
-                plan.inputs().into_iter().chain([positions]).cloned().collect(),
-            )
-            .map(Some);
+            let spec = OperatorSpec { division: Division::Undivided, ..node.spec().clone() };
+            return IntervalNode::plan(spec, plan.inputs().into_iter().chain([positions]).cloned().collect())
+                .map(Some);
         }
         LogicalPlan::Filter(filter)
             if filter.predicate.column_refs().iter().all(|own| PLACE.contains(&own.name.as_str())) =>

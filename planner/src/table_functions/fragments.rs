@@ -9,7 +9,7 @@ use datafusion::{
 };
 
 use super::{
-    Arguments, ParameterKind, TableFunction,
+    Arguments, ParameterType, TableFunctionDef,
     list::{BY, parameter, table},
     places::needed,
     reads::key_name,
@@ -19,9 +19,9 @@ use crate::functions::{
     internal::{Internal, value},
 };
 
-pub(super) const FUNCTION: TableFunction = TableFunction {
+pub(super) const FUNCTION: TableFunctionDef = TableFunctionDef {
     name: "fragments",
-    parameters: &[table("table"), parameter("tn5", ParameterKind::Truth, "false"), BY],
+    parameters: &[table("table"), parameter("tn5", ParameterType::Truth, "false"), BY],
     purpose: "Returns an interval for each proper pair, from the first base of one mate to that of the other; `tn5` moves \
               its ends by +4 and -5 to the insertion sites of ATAC-seq.",
     columns: "chrom, start, end, name, length, strand",

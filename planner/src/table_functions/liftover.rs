@@ -17,7 +17,7 @@ use datafusion::{
 use genomdb_genome::feature::{IntervalChange, attribute, set_attribute};
 
 use super::{
-    Arguments, IntervalNode, ParameterKind, TableFunction, TableParameter,
+    Arguments, IntervalNode, ParameterDef, ParameterType, TableFunctionDef,
     dependents::{Attributes, typed, with_parts},
     list::{REFERENCE, parameter, table},
     places::{column, interval, replaced},
@@ -35,12 +35,12 @@ use chains::{Chains, Mapped};
 /// The column with the new coordinates of each row, and the values that depend on them.
 pub(super) const LIFTED: &str = "__lifted";
 
-pub(super) const FUNCTION: TableFunction = TableFunction {
+pub(super) const FUNCTION: TableFunctionDef = TableFunctionDef {
     name: "liftover",
     parameters: &[
         table("table"),
-        TableParameter { name: "chain", kind: ParameterKind::Rows, default: None },
-        parameter("min_match", ParameterKind::Fraction, "0.95"),
+        ParameterDef { name: "chain", kind: ParameterType::Rows, default: None },
+        parameter("min_match", ParameterType::Fraction, "0.95"),
         REFERENCE,
     ],
     purpose: "Moves each row to another assembly, if exactly one chain of a chain file maps at least `min_match` of its bases. \

@@ -1,14 +1,13 @@
-//! The list of all table functions, and of the kernels that compute them.
+//! The list of all table functions.
 
 use datafusion::{
-    arrow::datatypes::DataType,
     common::{Result, plan_err},
     logical_expr::{LogicalPlan, LogicalPlanBuilder},
 };
 
 use super::{
-    Arguments, CoverMode, Descriptor, Division, IntervalNode, Operation, ParameterKind, TableFunction,
-    TableParameter, annotation, calls, cohort,
+    Arguments, CoverMode, IntervalNode, OperatorSpec, ParameterDef, ParameterType, TableFunctionDef,
+    annotation, calls, cohort,
     dependents::{Resize, resized},
     fragments, liftover, methylation, nearest,
     places::{column, interval, placed, placed_at, strand},
@@ -19,80 +18,51 @@ use super::{
 
 pub(super) const fn parameter(
     name: &'static str,
-    kind: ParameterKind,
+    kind: ParameterType,
     default: &'static str,
-) -> TableParameter {
-    TableParameter { name, kind, default: Some(default) }
+) -> ParameterDef {
+    ParameterDef { name, kind, default: Some(default) }
 }
 
-pub(super) const fn table(name: &'static str) -> TableParameter {
-    TableParameter { name, kind: ParameterKind::Table, default: None }
+pub(super) const fn table(name: &'static str) -> ParameterDef {
+    ParameterDef { name, kind: ParameterType::Table, default: None }
 }
 
-const STRAND: TableParameter = parameter("strand", ParameterKind::Word(&["any", "same"]), "'any'");
-pub(super) const KARYOTYPE: TableParameter = parameter("karyotype", ParameterKind::Text, "NULL");
-pub(super) const REFERENCE: TableParameter = parameter("reference", ParameterKind::Text, "NULL");
-pub(super) const REGION: TableParameter = parameter("region", ParameterKind::Text, "NULL");
-pub(super) const MAPQ: TableParameter = parameter("min_mapq", ParameterKind::Number, "0");
-pub(super) const FLAGS: TableParameter =
-    parameter("exclude_flags", ParameterKind::Text, "'unmap,secondary,qcfail,dup'");
-const DELETIONS: TableParameter = parameter("deletions", ParameterKind::Truth, "false");
-const BASE_QUALITY: TableParameter = parameter("min_baseq", ParameterKind::Number, "0");
-pub(super) const BY: TableParameter = parameter("by", ParameterKind::Key, "NULL");
-const MATES: TableParameter = parameter("mates", ParameterKind::Word(&["twice", "once"]), "'twice'");
+const STRAND: ParameterDef = parameter("strand", ParameterType::Word(&["any", "same"]), "'any'");
+pub(super) const KARYOTYPE: ParameterDef = parameter("karyotype", ParameterType::Text, "NULL");
+pub(super) const REFERENCE: ParameterDef = parameter("reference", ParameterType::Text, "NULL");
+pub(super) const REGION: ParameterDef = parameter("region", ParameterType::Text, "NULL");
+pub(super) const MAPQ: ParameterDef = parameter("min_mapq", ParameterType::Number, "0");
+pub(super) const FLAGS: ParameterDef =
+    parameter("exclude_flags", ParameterType::Flags, "'unmap,secondary,qcfail,dup'");
+const DELETIONS: ParameterDef = parameter("deletions", ParameterType::Truth, "false");
+const BASE_QUALITY: ParameterDef = parameter("min_baseq", ParameterType::Number, "0");
+pub(super) const BY: ParameterDef = parameter("by", ParameterType::Key, "NULL");
+const MATES: ParameterDef = parameter("mates", ParameterType::Word(&["twice", "once"]), "'twice'");
 
-/// The computation of a table function, with its options. The executor has a kernel for each.
-#[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Hash)]
-#[non_exhaustive]
-pub enum Kernel {
-    /// The numbers of reads by their flags.
-    Flagstat,
-    /// The sums of weighted dosages of each sample.
-    Score(score::ScoreOptions),
-    /// The reads of each gene, in a partition.
-    CountReads(read_counts::CountOptions),
-    /// The counters behind the statistics of reads, in a partition.
-    ReadCounters(read_stats::StatsSection),
-    /// The statistics that these counters give.
-    ReadStats(read_stats::StatsSection),
-    /// The values of a signal in regions. After their coordinates, the signal has its value, and the regions their strand.
-    Signal {
-        /// The parts of each region.
-        bins: Option<i64>,
-    },
-    /// The reads of each allele. After their coordinates, the reads have CIGAR, SEQ, QUAL, their name, the start of a
-    /// mate that may overlap them, whether they are reversed and whether they count; the variants have REF and ALT.
-    Support {
-        /// The least quality of a base that counts.
-        quality_min: i64,
-    },
-    /// The transcripts of an annotation.
-    Transcripts,
-    /// An operation on intervals or genotypes; neither [`Operation::Flagstat`] nor [`Operation::ByKey`].
-    Operation(Operation),
-}
-
-pub(super) const FUNCTIONS: &[TableFunction] = &[
+/// Every table function, sorted by name.
+#[doc(hidden)]
+pub const FUNCTIONS: &[TableFunctionDef] = &[
     support::FUNCTION,
     calls::FUNCTION,
     statistics::CASE_CONTROL,
-    TableFunction {
+    TableFunctionDef {
         name: "cluster",
-        parameters: &[table("table"), parameter("distance", ParameterKind::Number, "0"), STRAND],
+        parameters: &[table("table"), parameter("distance", ParameterType::Number, "0"), STRAND],
         purpose: "Assigns one cluster number to the rows that `merge` would join, for use with GROUP BY.",
         columns: "all of the table, cluster",
         example: "cluster(peaks, distance => 100)",
         reads_genotypes: false,
         plan: |arguments| {
             let by_strand = arguments.text("strand") == Some("same");
-            let operation = Operation::Cluster { distance: arguments.number("distance", 0)?, by_strand };
-            one_table(arguments, operation, by_strand, true)
+            let spec = OperatorSpec::cluster(arguments.number("distance", 0)?, by_strand);
+            one_table(arguments, spec, by_strand, true)
         },
     },
     cohort::FUNCTION,
-    TableFunction {
+    TableFunctionDef {
         name: "complement",
-        parameters: &[table("table"), parameter("genome", ParameterKind::Table, "NULL")],
+        parameters: &[table("table"), parameter("genome", ParameterType::Table, "NULL")],
         purpose: "Returns the intervals of the table's contigs that no row covers; `genome` is a table that \
                   provides their lengths, if this one does not.",
         columns: "chrom, start, end",
@@ -101,7 +71,7 @@ pub(super) const FUNCTIONS: &[TableFunction] = &[
         plan: complement,
     },
     trios::COMPOUND_HETS,
-    TableFunction {
+    TableFunctionDef {
         name: "contigs",
         parameters: &[table("table")],
         purpose: "Returns the contigs of a table as its headers list them, each as an interval.",
@@ -114,13 +84,13 @@ pub(super) const FUNCTIONS: &[TableFunction] = &[
         },
     },
     read_counts::FUNCTION,
-    TableFunction {
+    TableFunctionDef {
         name: "cover",
         parameters: &[
             table("table"),
-            parameter("min", ParameterKind::Number, "1"),
-            parameter("max", ParameterKind::Number, "NULL"),
-            parameter("mode", ParameterKind::Word(&["cover", "flat", "summit", "histogram"]), "'cover'"),
+            parameter("min", ParameterType::Number, "1"),
+            parameter("max", ParameterType::Number, "NULL"),
+            parameter("mode", ParameterType::Word(&["cover", "flat", "summit", "histogram"]), "'cover'"),
         ],
         purpose: "Returns the intervals covered by at least `min` and at most `max` rows: the interval \
                   itself, the span from the first start to the last end of its rows (`flat`), its local \
@@ -130,12 +100,12 @@ pub(super) const FUNCTIONS: &[TableFunction] = &[
         reads_genotypes: false,
         plan: cover,
     },
-    TableFunction {
+    TableFunctionDef {
         name: "coverage",
         parameters: &[
             table("intervals"),
             table("table"),
-            parameter("thresholds", ParameterKind::Numbers, "[]"),
+            parameter("thresholds", ParameterType::Numbers, "[]"),
             MAPQ,
             FLAGS,
             DELETIONS,
@@ -150,7 +120,7 @@ pub(super) const FUNCTIONS: &[TableFunction] = &[
         plan: coverage,
     },
     trios::DE_NOVO,
-    TableFunction {
+    TableFunctionDef {
         name: "depth",
         parameters: &[
             table("table"),
@@ -160,8 +130,8 @@ pub(super) const FUNCTIONS: &[TableFunction] = &[
             DELETIONS,
             MATES,
             BASE_QUALITY,
-            parameter("zeros", ParameterKind::Truth, "false"),
-            parameter("per_base", ParameterKind::Truth, "false"),
+            parameter("zeros", ParameterType::Truth, "false"),
+            parameter("per_base", ParameterType::Truth, "false"),
             BY,
         ],
         purpose: "Counts the reads over each base as `samtools depth` does, or the rows of any other table; \
@@ -171,12 +141,12 @@ pub(super) const FUNCTIONS: &[TableFunction] = &[
         reads_genotypes: false,
         plan: depth,
     },
-    TableFunction {
+    TableFunctionDef {
         name: "depth_by",
         parameters: &[
             table("table"),
             table("intervals"),
-            parameter("thresholds", ParameterKind::Numbers, "[]"),
+            parameter("thresholds", ParameterType::Numbers, "[]"),
             MAPQ,
             FLAGS,
             DELETIONS,
@@ -190,7 +160,7 @@ pub(super) const FUNCTIONS: &[TableFunction] = &[
         reads_genotypes: false,
         plan: coverage,
     },
-    TableFunction {
+    TableFunctionDef {
         name: "disjoin",
         parameters: &[table("table")],
         purpose: "Splits the rows at every start and end, and returns each segment once, with the number of \
@@ -198,9 +168,9 @@ pub(super) const FUNCTIONS: &[TableFunction] = &[
         columns: "chrom, start, end, count",
         example: "disjoin(peaks)",
         reads_genotypes: false,
-        plan: |arguments| one_table(arguments, Operation::Disjoin, false, false),
+        plan: |arguments| one_table(arguments, OperatorSpec::disjoin(), false, false),
     },
-    TableFunction {
+    TableFunctionDef {
         name: "flagstat",
         parameters: &[table("table"), BY],
         purpose: "Counts the reads by their flags, as `samtools flagstat` does; `failed` are those that did not pass the quality control.",
@@ -215,22 +185,22 @@ pub(super) const FUNCTIONS: &[TableFunction] = &[
     statistics::LD,
     liftover::FUNCTION,
     trios::MENDEL_ERRORS,
-    TableFunction {
+    TableFunctionDef {
         name: "merge",
-        parameters: &[table("table"), parameter("distance", ParameterKind::Number, "0"), STRAND, BY],
+        parameters: &[table("table"), parameter("distance", ParameterType::Number, "0"), STRAND, BY],
         purpose: "Joins rows that overlap, touch, or have at most `distance` bases between them.",
         columns: "chrom, start, end, count; with `strand => 'same'` also strand",
         example: "merge(peaks, distance => 100)",
         reads_genotypes: false,
         plan: |arguments| {
             let by_strand = arguments.text("strand") == Some("same");
-            let operation = Operation::Merge { distance: arguments.number("distance", 0)?, by_strand };
-            one_table(arguments, operation, by_strand, false)
+            let spec = OperatorSpec::merge(arguments.number("distance", 0)?, by_strand);
+            one_table(arguments, spec, by_strand, false)
         },
     },
     methylation::FUNCTION,
     nearest::FUNCTION,
-    TableFunction {
+    TableFunctionDef {
         name: "pileup",
         parameters: &[table("table"), REGION, MAPQ, FLAGS, BASE_QUALITY],
         purpose: "Counts the bases that reads have at each position, as `samtools mpileup -A -B -x -Q0` shows them; `depth` leaves \
@@ -245,7 +215,7 @@ pub(super) const FUNCTIONS: &[TableFunction] = &[
     statistics::SAMPLE_QC,
     signal::FUNCTION,
     resize::SLOP,
-    TableFunction {
+    TableFunctionDef {
         name: "subtract",
         parameters: &[table("table"), table("other"), STRAND],
         purpose: "Returns the parts of the rows that no row of the other table covers.",
@@ -257,12 +227,12 @@ pub(super) const FUNCTIONS: &[TableFunction] = &[
             resized(table, ("subtract", Resize::Cut), |table| subtract(arguments, table, other))
         },
     },
-    TableFunction {
+    TableFunctionDef {
         name: "tile",
         parameters: &[
             table("table"),
-            TableParameter { name: "size", kind: ParameterKind::Number, default: None },
-            parameter("step", ParameterKind::Number, "NULL"),
+            ParameterDef { name: "size", kind: ParameterType::Number, default: None },
+            parameter("step", ParameterType::Number, "NULL"),
         ],
         purpose: "Splits each row into windows of `size` bases, which begin every `step` bases; without a \
                   step, the windows are adjacent.",
@@ -274,7 +244,7 @@ pub(super) const FUNCTIONS: &[TableFunction] = &[
             let step = if arguments.gives("step") { arguments.number("step", 1)? } else { size };
             resized(arguments.table("table")?, ("tile", Resize::Cut), |table| {
                 IntervalNode::plan(
-                    Operation::Tile { size, step },
+                    OperatorSpec::tile(size, step),
                     vec![placed(table, "tile", Vec::new(), true)?],
                 )
             })
@@ -287,7 +257,7 @@ pub(super) const FUNCTIONS: &[TableFunction] = &[
 /// An operation on the places of one table.
 fn one_table(
     arguments: &mut Arguments,
-    operation: Operation,
+    spec: OperatorSpec,
     by_strand: bool,
     shown: bool,
 ) -> Result<LogicalPlan> {
@@ -295,7 +265,7 @@ fn one_table(
     let strand = by_strand.then(|| strand(&table, arguments.function())).transpose()?;
     let others = [("strand", strand), ("key", arguments.key())].into_iter();
     let others = others.filter_map(|(name, column)| Some((name, column?))).collect();
-    by_key(arguments, operation, vec![placed(table, arguments.function(), others, shown)?])
+    by_key(arguments, spec, vec![placed(table, arguments.function(), others, shown)?])
 }
 
 fn subtract(arguments: &Arguments, table: LogicalPlan, other: LogicalPlan) -> Result<LogicalPlan> {
@@ -307,7 +277,7 @@ fn subtract(arguments: &Arguments, table: LogicalPlan, other: LogicalPlan) -> Re
         placed_at(plan, interval, strand.map(|strand| ("strand", strand)).into_iter().collect(), shown)
     };
     IntervalNode::plan(
-        Operation::Subtract { by_strand },
+        OperatorSpec::subtract(by_strand),
         vec![input(table, own, true)?, input(other, others, false)?],
     )
 }
@@ -336,7 +306,7 @@ fn cover(arguments: &mut Arguments) -> Result<LogicalPlan> {
     };
     let min = arguments.number("min", 1)?;
     let max = if arguments.gives("max") { arguments.number("max", min)? } else { i64::MAX };
-    one_table(arguments, Operation::Cover { min, max, mode }, false, false)
+    one_table(arguments, OperatorSpec::cover(min, max, mode), false, false)
 }
 
 fn flagstat(arguments: &mut Arguments) -> Result<LogicalPlan> {
@@ -349,11 +319,5 @@ fn flagstat(arguments: &mut Arguments) -> Result<LogicalPlan> {
     let key = arguments.key().map(|key| key.alias("__key"));
     let columns = [flag, mapq, is_elsewhere.alias("__elsewhere")].into_iter().chain(key);
     let rows = LogicalPlanBuilder::from(table).project(columns)?;
-    by_key(arguments, flag_counts(), vec![rows.build()?])
-}
-
-/// The kernel reads FLAG, MAPQ, and whether the mate is on another contig.
-pub(super) fn flag_counts() -> Descriptor {
-    let columns = [("name", DataType::Utf8), ("passed", DataType::Int64), ("failed", DataType::Int64)];
-    Descriptor { division: Division::Summed, ..Descriptor::new("Flagstat", Kernel::Flagstat, 3, columns) }
+    by_key(arguments, OperatorSpec::flagstat(), vec![rows.build()?])
 }

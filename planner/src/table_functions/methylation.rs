@@ -15,7 +15,7 @@ use datafusion::{
 };
 
 use super::{
-    Arguments, ParameterKind, TableFunction,
+    Arguments, ParameterType, TableFunctionDef,
     list::{BY, FLAGS, MAPQ, REGION, parameter, table},
     places::needed,
     reads::{counted, in_region, key_name},
@@ -27,14 +27,14 @@ use crate::functions::{
     list::{Lists, list_of},
 };
 
-pub(super) const FUNCTION: TableFunction = TableFunction {
+pub(super) const FUNCTION: TableFunctionDef = TableFunctionDef {
     name: "methylation",
     parameters: &[
         table("table"),
         REGION,
         MAPQ,
         FLAGS,
-        parameter("min_probability", ParameterKind::Fraction, "0"),
+        parameter("min_probability", ParameterType::Fraction, "0"),
         BY,
     ],
     purpose: "Counts the calls of MM and ML at each position, strand and modification, as the rows of a bedMethyl file. A \

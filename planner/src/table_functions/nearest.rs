@@ -6,27 +6,28 @@ use datafusion::{
 };
 
 use super::{
-    Arguments, IntervalNode, NEAREST, NearestOptions, NearestTies, Operation, ParameterKind, TableFunction,
+    Arguments, IntervalNode, NEAREST, NearestOptions, NearestTies, OperatorSpec, ParameterType,
+    TableFunctionDef,
     arguments::NOT_LATERAL,
     list::{parameter, table},
     places::{interval, placed_at, strand},
 };
 
-pub(super) const FUNCTION: TableFunction = TableFunction {
+pub(super) const FUNCTION: TableFunctionDef = TableFunctionDef {
     name: NEAREST,
     parameters: &[
         table("table"),
-        parameter("interval", ParameterKind::Interval, "interval"),
-        parameter("k", ParameterKind::Number, "1"),
-        parameter("max_distance", ParameterKind::Number, "NULL"),
-        parameter("strand", ParameterKind::Word(&["any", "same"]), "'any'"),
+        parameter("interval", ParameterType::Interval, "interval"),
+        parameter("k", ParameterType::Number, "1"),
+        parameter("max_distance", ParameterType::Number, "NULL"),
+        parameter("strand", ParameterType::Word(&["any", "same"]), "'any'"),
         parameter(
             "side",
-            ParameterKind::Word(&["both", "before", "after", "upstream", "downstream"]),
+            ParameterType::Word(&["both", "before", "after", "upstream", "downstream"]),
             "'both'",
         ),
-        parameter("overlapping", ParameterKind::Truth, "true"),
-        parameter("ties", ParameterKind::Word(&["all", "first", "last"]), "'all'"),
+        parameter("overlapping", ParameterType::Truth, "true"),
+        parameter("ties", ParameterType::Word(&["all", "first", "last"]), "'all'"),
     ],
     purpose: "Returns, for each row of the preceding tables, the nearest rows of a table and the distance \
               in bases: 0 if they overlap or touch, negative if the neighbour comes first. `upstream` and \
@@ -78,5 +79,5 @@ fn plan(arguments: &mut Arguments) -> Result<LogicalPlan> {
     let rows = placed_at(before.plan, own, strands_before, true)?;
     let strands_of_table = strands(&table, 1)?;
     let neighbours = placed_at(table, others, strands_of_table, true)?;
-    IntervalNode::plan(Operation::Nearest(options), vec![rows, neighbours])
+    IntervalNode::plan(OperatorSpec::nearest(options), vec![rows, neighbours])
 }

@@ -7,44 +7,43 @@ use datafusion::{
     logical_expr::{Expr, Extension, LogicalPlan, UserDefinedLogicalNodeCore},
 };
 
-use super::{Analysis, Descriptor, Kernel, Operation, descriptor::Shown};
+use super::{Computation, OperatorSpec, Shown};
 use crate::rules::leaf_pushdown::EXTRACTED;
 
 /// The index of the contig's name in the rows of an input.
 const CHROM: usize = 1;
 
 /// The work of a table function on the rows of its tables. Each table's rows begin with the columns that the kernel
-/// reads ([`Descriptor::own_columns`]).
+/// reads ([`OperatorSpec::own_columns`]).
 #[derive(Clone, Debug, PartialEq, Eq, Hash)]
+#[allow(deprecated, reason = "only released methods read the field `released`")]
 pub struct IntervalNode {
-    descriptor: Descriptor,
-    /// The descriptor in its released form.
-    operation: Option<Operation>,
+    spec: OperatorSpec,
+    /// The specification in its released forms, to which two released `const` methods return references.
+    pub(crate) released: crate::compat::operations::ReleasedSpec,
     inputs: Vec<LogicalPlan>,
     schema: DFSchemaRef,
 }
 
 impl IntervalNode {
     /// Makes the plan of an operator on tables.
-    pub(crate) fn plan(descriptor: impl Into<Descriptor>, inputs: Vec<LogicalPlan>) -> Result<LogicalPlan> {
-        let node = Arc::new(Self::new(descriptor.into(), inputs)?);
+    pub(crate) fn plan(spec: OperatorSpec, inputs: Vec<LogicalPlan>) -> Result<LogicalPlan> {
+        let node = Arc::new(Self::new(spec, inputs)?);
         Ok(LogicalPlan::Extension(Extension { node }))
     }
 
-    fn new(descriptor: Descriptor, inputs: Vec<LogicalPlan>) -> Result<Self> {
-        let name = descriptor.qualifier.clone().map(TableReference::bare);
-        let shown = inputs.iter().enumerate().filter(|(input, _)| descriptor.shown_of(*input) != Shown::No);
+    fn new(spec: OperatorSpec, inputs: Vec<LogicalPlan>) -> Result<Self> {
+        let name = spec.qualifier.clone().map(TableReference::bare);
+        let shown = inputs.iter().enumerate().filter(|(input, _)| spec.shown_of(*input) != Shown::No);
         let mut fields = Vec::new();
         for (input, plan) in shown {
-            let is_optional = descriptor.shown_of(input) == Shown::Optional;
-            fields.extend(plan.schema().iter().skip(descriptor.own_columns_of(input)).map(
-                |(table, field)| {
-                    let field = field.as_ref().clone().with_nullable(is_optional || field.is_nullable());
-                    (table.filter(|_| name.is_some()).cloned(), Arc::new(field))
-                },
-            ));
+            let is_optional = spec.shown_of(input) == Shown::Optional;
+            fields.extend(plan.schema().iter().skip(spec.own_columns_of(input)).map(|(table, field)| {
+                let field = field.as_ref().clone().with_nullable(is_optional || field.is_nullable());
+                (table.filter(|_| name.is_some()).cloned(), Arc::new(field))
+            }));
         }
-        for mut field in descriptor.computed.iter().cloned() {
+        for mut field in spec.computed.iter().cloned() {
             if field.name() == "chrom"
                 && let Some(chrom) = inputs.first().and_then(|input| input.schema().fields().get(CHROM))
             {
@@ -58,21 +57,21 @@ impl IntervalNode {
             }
             fields.push((name.clone(), field));
         }
-        if let (true, Some(rows)) = (descriptor.is_by_key, inputs.first()) {
-            let key = rows.schema().fields().get(descriptor.own_columns_of(0) - 1);
+        if let (true, Some(rows)) = (spec.is_by_key, inputs.first()) {
+            let key = rows.schema().fields().get(spec.own_columns_of(0) - 1);
             fields.extend(key.map(|key| (None, Arc::clone(key))));
         }
         let schema = DFSchema::new_with_metadata(fields, HashMap::new())?;
-        Ok(Self { schema: Arc::new(schema), operation: Operation::of(&descriptor), descriptor, inputs })
+        Ok(Self { schema: Arc::new(schema), released: (&spec).into(), spec, inputs })
     }
 
     /// Returns the place of an input, and its column, that a column of the result shows; `None` for a computed one.
     fn shown(&self, column: usize) -> Option<(usize, usize)> {
         let mut before = 0;
         for (input, plan) in
-            self.inputs.iter().enumerate().filter(|(input, _)| self.descriptor.shown_of(*input) != Shown::No)
+            self.inputs.iter().enumerate().filter(|(input, _)| self.spec.shown_of(*input) != Shown::No)
         {
-            let own = self.descriptor.own_columns_of(input);
+            let own = self.spec.own_columns_of(input);
             let columns = plan.schema().fields().len() - own;
             if column < before + columns {
                 return Some((input, own + column - before));
@@ -85,7 +84,7 @@ impl IntervalNode {
     /// Returns what [`IntervalNode::shown`] does, if the operation passes the values of the column on as they are.
     pub(crate) fn unchanged(&self, column: usize) -> Option<(usize, usize)> {
         let name = self.schema.fields().get(column)?.name().as_str();
-        self.shown(column).filter(|(input, _)| match self.descriptor.shown_of(*input) {
+        self.shown(column).filter(|(input, _)| match self.spec.shown_of(*input) {
             Shown::Unchanged | Shown::Optional => true,
             Shown::Cut => !matches!(name, "start" | "end" | "pos"),
             Shown::No | Shown::Merged => false,
@@ -101,7 +100,7 @@ impl IntervalNode {
 
     /// Whether the node merges the records of several files.
     pub(crate) const fn is_cohort(&self) -> bool {
-        matches!(self.descriptor.kernel, Kernel::Operation(Operation::Genotypes(Analysis::Cohort(_))))
+        matches!(self.spec.computation, Computation::Cohort(_))
     }
 
     /// Returns the input, and its column, of which a column of the result is; `None` for a computed one.
@@ -114,33 +113,23 @@ impl IntervalNode {
         }
     }
 
-    /// Returns the descriptor of the operator that the executor runs.
-    pub const fn descriptor(&self) -> &Descriptor {
-        &self.descriptor
-    }
-
-    /// Returns the operation that the executor runs.
-    ///
-    /// # Panics
-    ///
-    /// For a table function that is newer than [`Operation`].
-    #[deprecated(note = "`descriptor` knows all table functions")]
-    #[expect(clippy::expect_used, reason = "the released signature has no way to fail")]
-    pub const fn operation(&self) -> &Operation {
-        self.operation.as_ref().expect("`Operation` has this table function")
+    /// Returns the specification of the operator that the executor runs.
+    #[doc(hidden)]
+    pub const fn spec(&self) -> &OperatorSpec {
+        &self.spec
     }
 }
 
 /// Plans have no order; the trait of a node asks for one.
 impl PartialOrd for IntervalNode {
     fn partial_cmp(&self, other: &Self) -> Option<Ordering> {
-        self.descriptor.partial_cmp(&other.descriptor).filter(|order| order.is_ne() || self == other)
+        self.spec.partial_cmp(&other.spec).filter(|order| order.is_ne() || self == other)
     }
 }
 
 impl UserDefinedLogicalNodeCore for IntervalNode {
     fn name(&self) -> &str {
-        self.descriptor.name
+        self.spec.name
     }
 
     fn inputs(&self) -> Vec<&LogicalPlan> {
@@ -156,13 +145,13 @@ impl UserDefinedLogicalNodeCore for IntervalNode {
     }
 
     fn fmt_for_explain(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        f.write_str(self.descriptor.name)
+        f.write_str(self.spec.name)
     }
 
     /// DataFusion moves the access to a field below any node that then shows the extracted column. A node that changes
     /// fields stays as it is, and so does the access.
     fn with_exprs_and_inputs(&self, _: Vec<Expr>, inputs: Vec<LogicalPlan>) -> Result<Self> {
-        let node = Self::new(self.descriptor.clone(), inputs)?;
+        let node = Self::new(self.spec.clone(), inputs)?;
         let is_new = |name: &String| {
             name.starts_with(EXTRACTED) && !self.schema.has_column_with_unqualified_name(name)
         };
@@ -175,7 +164,7 @@ impl UserDefinedLogicalNodeCore for IntervalNode {
         let shown: Vec<_> = output.iter().filter_map(|column| self.shown(*column)).collect();
         let needed = (0..self.inputs.len()).map(|input| {
             let shown = shown.iter().filter(|(of, _)| *of == input).map(|(_, column)| *column);
-            (0..self.descriptor.own_columns_of(input)).chain(shown).collect()
+            (0..self.spec.own_columns_of(input)).chain(shown).collect()
         });
         Some(needed.collect())
     }

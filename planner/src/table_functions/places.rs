@@ -22,9 +22,9 @@ pub(super) fn optional(plan: &LogicalPlan, name: &str, data_type: DataType) -> E
     cast(column(plan, name).unwrap_or_default(), data_type)
 }
 
-/// Returns the integers of a tag; NULL if the plan has none. The operator must list it in [`Descriptor::tags`].
+/// Returns the integers of a tag; NULL if the plan has none. The operator must list it in [`OperatorSpec::tags`].
 ///
-/// [`Descriptor::tags`]: super::Descriptor::tags
+/// [`OperatorSpec::tags`]: super::OperatorSpec::tags
 pub(super) fn integer_tag(plan: &LogicalPlan, key: &str) -> Expr {
     let tag = column(plan, "tags").and_then(|tags| {
         let DataType::Struct(fields) = tags.get_type(plan.schema()).ok()? else { return None };

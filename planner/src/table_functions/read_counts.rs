@@ -10,32 +10,33 @@ use datafusion::{
 };
 
 use super::{
-    Arguments, Descriptor, Division, IntervalNode, Kernel, PLACE_COLUMNS, ParameterKind, TableFunction,
+    Arguments, Computation, Division, IntervalNode, OperatorSpec, PLACE_COLUMNS, ParameterType,
+    TableFunctionDef,
     annotation::{self, FEATURE_COLUMNS},
     assignment::{Assignment, Mate, Status},
-    descriptor::Shown,
     list::{BY, MAPQ, parameter, table},
+    operator_spec::Shown,
     places::{column, integer_tag, interval, needed, optional, place_columns, strand},
     reads::{check_column, cigar, key_name, known_samples, template_name},
     variants::named,
 };
 use crate::functions::internal::Internal;
 
-pub(super) const FUNCTION: TableFunction = TableFunction {
+pub(super) const FUNCTION: TableFunctionDef = TableFunctionDef {
     name: "count_reads",
     parameters: &[
-        parameter("features", ParameterKind::Table, "NULL"),
+        parameter("features", ParameterType::Table, "NULL"),
         table("table"),
-        parameter("type", ParameterKind::Text, "'exon'"),
-        parameter("attribute", ParameterKind::Text, "'gene_id'"),
-        parameter("strand", ParameterKind::Word(&["any", "same", "opposite"]), "'any'"),
-        parameter("pairs", ParameterKind::Truth, "false"),
-        parameter("multi_mapping", ParameterKind::Word(&["none", "primary", "all"]), "'none'"),
+        parameter("type", ParameterType::Text, "'exon'"),
+        parameter("attribute", ParameterType::Text, "'gene_id'"),
+        parameter("strand", ParameterType::Word(&["any", "same", "opposite"]), "'any'"),
+        parameter("pairs", ParameterType::Truth, "false"),
+        parameter("multi_mapping", ParameterType::Word(&["none", "primary", "all"]), "'none'"),
         MAPQ,
-        parameter("gene", ParameterKind::Key, "NULL"),
-        parameter("umi", ParameterKind::Key, "NULL"),
-        parameter("zeros", ParameterKind::Truth, "true"),
-        parameter("summary", ParameterKind::Truth, "false"),
+        parameter("gene", ParameterType::Key, "NULL"),
+        parameter("umi", ParameterType::Key, "NULL"),
+        parameter("zeros", ParameterType::Truth, "true"),
+        parameter("summary", ParameterType::Truth, "false"),
         BY,
     ],
     purpose: "Counts the reads, pairs or molecules of each gene, as featureCounts does; `summary` counts the assigned \
@@ -194,16 +195,15 @@ fn counted(
     let reads = LogicalPlanBuilder::from(reads).project(columns)?.build()?;
     use DataType::{Binary, Int64, Utf8};
     let computed = [(GENE, Utf8), (STATUS, Utf8), (COUNT, Int64), (PAIR, Binary), (MATE, Utf8)];
-    let descriptor = Descriptor {
+    let spec = OperatorSpec {
         own_columns,
         shown: [Shown::Unchanged, Shown::No],
         division: Division::ByPartition,
         tags: if options.pairs { &["NH", "HI"] } else { &["NH"] },
         keys: samples.map(|samples| samples.names),
-        ..Descriptor::new("CountReads", Kernel::CountReads(options.clone()), 0, computed)
+        ..OperatorSpec::new("CountReads", Computation::CountReads(options.clone()), 0, computed)
     };
-    IntervalNode::plan(descriptor, std::iter::once(reads).chain(features).collect())
-        .map(LogicalPlanBuilder::from)
+    IntervalNode::plan(spec, std::iter::once(reads).chain(features).collect()).map(LogicalPlanBuilder::from)
 }
 
 /// Assigns the pairs whose mates were in different partitions, or of which one is missing.

@@ -8,21 +8,21 @@ use datafusion::{
 };
 
 use super::{
-    Arguments, Descriptor, Division, IntervalNode, Kernel, ParameterKind, TableFunction,
-    descriptor::Shown,
+    Arguments, Computation, Division, IntervalNode, OperatorSpec, ParameterType, TableFunctionDef,
     list::{BY, parameter, table},
+    operator_spec::Shown,
     places::{integer_tag, needed},
     reads::{by_key, check_column},
     variants::named,
 };
 
-pub(super) const FUNCTION: TableFunction = TableFunction {
+pub(super) const FUNCTION: TableFunctionDef = TableFunctionDef {
     name: "read_stats",
     parameters: &[
         table("table"),
         parameter(
             "section",
-            ParameterKind::Word(&["summary", "insert_sizes", "qualities", "gc", "report"]),
+            ParameterType::Word(&["summary", "insert_sizes", "qualities", "gc", "report"]),
             "'summary'",
         ),
         BY,
@@ -93,18 +93,18 @@ fn plan(arguments: &mut Arguments) -> Result<LogicalPlan> {
     let key = arguments.key().map(|key| key.alias("__key"));
     let reads = LogicalPlanBuilder::from(reads).project(columns.chain(key.clone()))?.build()?;
     let counters = [("__counter", UInt8), ("__index", Int64), ("__count", Int64)];
-    let counts = Descriptor {
+    let counts = OperatorSpec {
         shown: [Shown::Unchanged, Shown::No],
         division: Division::ByPartition,
         tags: if matches!(section, Summary | Report) { &["NM"] } else { &[] },
-        ..Descriptor::new("ReadCounters", Kernel::ReadCounters(section), own_columns, counters.clone())
+        ..OperatorSpec::new("ReadCounters", Computation::ReadCounters(section), own_columns, counters.clone())
     };
     let columns = counters.iter().map(|(name, _)| *name).chain(key.map(|_| "__key")).map(named);
     let counts =
         LogicalPlanBuilder::from(IntervalNode::plan(counts, vec![reads])?).project(columns)?.build()?;
     by_key(
         arguments,
-        Descriptor::new("ReadStats", Kernel::ReadStats(section), counters.len(), computed),
+        OperatorSpec::new("ReadStats", Computation::ReadStats(section), counters.len(), computed),
         vec![counts],
     )
 }

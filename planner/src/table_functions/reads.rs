@@ -12,7 +12,7 @@ use genomdb_genome::feature::FeatureFormat;
 use genomdb_layout::catalog::TableKind;
 
 use super::{
-    Arguments, DepthOptions, Descriptor, IntervalNode, Operation, Stretches,
+    Arguments, DepthOptions, IntervalNode, OperatorSpec, Stretches,
     dependents::fitting_cigar,
     places::{column, interval, needed, placed, placed_at},
 };
@@ -24,16 +24,15 @@ use crate::{
 /// Plans an operation, for each value of the argument `by` if there is one. That value is then the first column.
 pub(super) fn by_key(
     arguments: &Arguments,
-    descriptor: impl Into<Descriptor>,
+    spec: OperatorSpec,
     inputs: Vec<LogicalPlan>,
 ) -> Result<LogicalPlan> {
-    let descriptor = descriptor.into();
-    let coordinates = ["chrom", "start", "end"].into_iter().filter(|_| descriptor.needs_order);
-    let taken = descriptor.computed.iter().map(|field| field.name().as_str()).chain(coordinates);
+    let coordinates = ["chrom", "start", "end"].into_iter().filter(|_| spec.needs_order);
+    let taken = spec.computed.iter().map(|field| field.name().as_str()).chain(coordinates);
     let Some(name) = key_name(arguments, &Vec::from_iter(taken))? else {
-        return IntervalNode::plan(descriptor, inputs);
+        return IntervalNode::plan(spec, inputs);
     };
-    let rows = IntervalNode::plan(descriptor.by_key(), inputs)?;
+    let rows = IntervalNode::plan(spec.by_key(), inputs)?;
     let mut columns = rows.schema().columns();
     columns.rotate_right(1);
     // The key keeps its name; a column of the intervals with that name, such as `source`, gets a number.
@@ -234,12 +233,12 @@ pub(super) fn depth(arguments: &mut Arguments) -> Result<LogicalPlan> {
     let (rows, options) = covering(arguments, table, interval)?;
     let within = region.or(whole);
     let options = DepthOptions { within, zeros, ..options };
-    let depth = by_key(arguments, Operation::Depth(options), vec![rows])?;
+    let depth = by_key(arguments, OperatorSpec::depth(options), vec![rows])?;
     if !arguments.is("per_base") {
         return Ok(depth);
     }
     let rows = placed(depth, "depth", Vec::new(), true)?;
-    IntervalNode::plan(Operation::Tile { size: 1, step: 1 }, vec![rows])
+    IntervalNode::plan(OperatorSpec::tile(1, 1), vec![rows])
 }
 
 /// Returns the rows that overlap the region of a call, and the stretch of that region.
@@ -293,8 +292,8 @@ pub(super) fn pileup(arguments: &mut Arguments) -> Result<LogicalPlan> {
         ("reverse", call("is_reverse", vec![flag])?),
     ];
     let rows = counted(arguments, table)?;
-    let operation = Operation::Pileup { quality_min, within };
-    IntervalNode::plan(operation, vec![placed(rows, "pileup", others, false)?])
+    let spec = OperatorSpec::pileup(quality_min, within);
+    IntervalNode::plan(spec, vec![placed(rows, "pileup", others, false)?])
 }
 
 pub(super) fn coverage(arguments: &mut Arguments) -> Result<LogicalPlan> {
@@ -302,6 +301,6 @@ pub(super) fn coverage(arguments: &mut Arguments) -> Result<LogicalPlan> {
     let [own, targets] =
         arguments.matched_intervals((&table, interval(&table, arguments.function())?), &intervals)?;
     let (rows, depth) = covering(arguments, table, own)?;
-    let operation = Operation::Coverage { depth, thresholds: arguments.numbers("thresholds")? };
-    by_key(arguments, operation, vec![rows, placed_at(intervals, targets, Vec::new(), true)?])
+    let spec = OperatorSpec::coverage(depth, arguments.numbers("thresholds")?);
+    by_key(arguments, spec, vec![rows, placed_at(intervals, targets, Vec::new(), true)?])
 }

@@ -1,6 +1,6 @@
 //! Finds calls of table functions behind FROM, and plans them.
 
-use std::{fmt, sync::Arc};
+use std::sync::Arc;
 
 use datafusion::{
     common::{Result, plan_err},
@@ -13,49 +13,19 @@ use datafusion::{
     },
 };
 
-use super::{Arguments, NEAREST, TableFunction, arguments::Before, find};
+use super::{Arguments, NEAREST, TableFunctionDef, arguments::Before};
 use crate::{ContigNames, References, bind::Binder};
 
 /// Returns the contigs of a table; `None` if it has none of its own.
-pub(super) type ContigsOf = fn(&Arc<dyn TableSource>) -> Option<Arc<ContigNames>>;
-
-/// Plans table functions.
-#[derive(Clone, Copy)]
-pub struct TableFunctionPlanner {
-    contigs_of: ContigsOf,
-}
-
-impl fmt::Debug for TableFunctionPlanner {
-    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        f.write_str("TableFunctionPlanner")
-    }
-}
-
-impl TableFunctionPlanner {
-    /// Makes a planner that learns the contigs of a table from a function.
-    pub const fn new(contigs_of: fn(&Arc<dyn TableSource>) -> Option<Arc<ContigNames>>) -> Self {
-        Self { contigs_of }
-    }
-}
-
-impl RelationPlanner for TableFunctionPlanner {
-    fn plan_relation(
-        &self,
-        relation: TableFactor,
-        context: &mut dyn RelationPlannerContext,
-    ) -> Result<RelationPlanning> {
-        BoundTableFunctions { binder: None, references: None, contigs_of: self.contigs_of }
-            .plan_relation(relation, context)
-    }
-}
+pub(crate) type ContigsOf = fn(&Arc<dyn TableSource>) -> Option<Arc<ContigNames>>;
 
 /// Plans the table functions of one query.
 #[derive(Clone, Debug)]
 pub(crate) struct BoundTableFunctions {
     /// The binder, which knows the metadata of columns; `None` in a session that plans SQL without it.
-    pub(super) binder: Option<Arc<Binder>>,
-    pub(super) references: Option<Arc<dyn References>>,
-    pub(super) contigs_of: ContigsOf,
+    pub(crate) binder: Option<Arc<Binder>>,
+    pub(crate) references: Option<Arc<dyn References>>,
+    pub(crate) contigs_of: ContigsOf,
 }
 
 impl BoundTableFunctions {
@@ -86,7 +56,7 @@ impl RelationPlanner for BoundTableFunctions {
         };
         let function = match &relation {
             TableFactor::Function { name, .. } => match name.0.as_slice() {
-                [only] => only.as_ident().and_then(|name| find(&name.value)),
+                [only] => only.as_ident().and_then(|name| TableFunctionDef::find(&name.value)),
                 _ => None,
             },
             _ => None,
@@ -103,7 +73,7 @@ impl RelationPlanner for BoundTableFunctions {
 }
 
 /// The call of a table function, and the tables before it.
-type Beside = (&'static TableFunction, Vec<FunctionArg>, Before);
+type Beside = (&'static TableFunctionDef, Vec<FunctionArg>, Before);
 
 /// Plans the tables before a lateral call of `nearest`, which is the last of the joins; returns any other join as it is.
 fn beside(
@@ -119,7 +89,9 @@ fn beside(
     if !table.joins.last().is_some_and(|join| is_call(&join.relation)) {
         return Ok(Err(table));
     }
-    let (Some(function), Some(join)) = (find(NEAREST), table.joins.pop()) else { return Ok(Err(table)) };
+    let (Some(function), Some(join)) = (TableFunctionDef::find(NEAREST), table.joins.pop()) else {
+        return Ok(Err(table));
+    };
     let TableFactor::Function { args, alias, .. } = join.relation else { return Ok(Err(table)) };
     let is_plain = |constraint: &JoinConstraint| match constraint {
         JoinConstraint::None => true,

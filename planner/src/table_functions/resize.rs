@@ -16,22 +16,22 @@ use datafusion::{
 use genomdb_genome::alias_key;
 
 use super::{
-    Arguments, ParameterKind, TableFunction, TableParameter,
+    Arguments, ParameterDef, ParameterType, TableFunctionDef,
     dependents::{Resize, resized},
     list::{parameter, table},
     places::{interval, replaced, strand},
 };
 
-const PARAMETERS: &[TableParameter] = &[
+const PARAMETERS: &[ParameterDef] = &[
     table("table"),
-    parameter("bases", ParameterKind::Number, "0"),
-    parameter("left", ParameterKind::Number, "NULL"),
-    parameter("right", ParameterKind::Number, "NULL"),
-    parameter("stranded", ParameterKind::Truth, "false"),
-    parameter("genome", ParameterKind::Table, "NULL"),
+    parameter("bases", ParameterType::Number, "0"),
+    parameter("left", ParameterType::Number, "NULL"),
+    parameter("right", ParameterType::Number, "NULL"),
+    parameter("stranded", ParameterType::Truth, "false"),
+    parameter("genome", ParameterType::Table, "NULL"),
 ];
 
-pub(super) const SLOP: TableFunction = TableFunction {
+pub(super) const SLOP: TableFunctionDef = TableFunctionDef {
     name: "slop",
     parameters: PARAMETERS,
     purpose: "Widens each row by `bases` on both sides, or by `left` and `right`; with `stranded`, `left` is upstream. \
@@ -48,7 +48,7 @@ pub(super) const SLOP: TableFunction = TableFunction {
     },
 };
 
-pub(super) const FLANK: TableFunction = TableFunction {
+pub(super) const FLANK: TableFunctionDef = TableFunctionDef {
     name: "flank",
     parameters: PARAMETERS,
     purpose: "Returns the two intervals that `slop` would add to each row, unless they are empty. With `stranded`, a row without a strand counts as `+`.",

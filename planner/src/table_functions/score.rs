@@ -11,7 +11,7 @@ use datafusion::{
 use genomdb_genome::variant::Inheritance;
 
 use super::{
-    Analysis, Arguments, Descriptor, IntervalNode, Kernel, ParameterKind, TableFunction,
+    Arguments, Computation, IntervalNode, OperatorSpec, ParameterType, TableFunctionDef,
     cohort::at_positions,
     list::{REFERENCE, parameter, table},
     places::{column, place_columns},
@@ -30,13 +30,13 @@ use crate::{
     genotypes::{PACKED, PackCalls},
 };
 
-pub(super) const FUNCTION: TableFunction = TableFunction {
+pub(super) const FUNCTION: TableFunctionDef = TableFunctionDef {
     name: "polygenic_score",
     parameters: &[
         table("table"),
         table("weights"),
         REFERENCE,
-        parameter("dosages", ParameterKind::Truth, "true"),
+        parameter("dosages", ParameterType::Truth, "true"),
     ],
     purpose: "Sums up, for each sample, its dosage of each `effect_allele` times the `weight`; a no-call has the mean of the others. \
               The weights name variants by `chrom`, `pos` and `other_allele`, or by `id`. Each is used once, or reported.",
@@ -211,15 +211,21 @@ fn plan(arguments: &mut Arguments) -> Result<LogicalPlan> {
     let columns: Vec<_> =
         coordinates.into_iter().chain(first).chain(variants.alleles()?).chain(dosages).collect();
     let cohort = if is_by_position { at_positions(&variants.plan, &weights)? } else { None };
-    let kernel = Kernel::Score(ScoreOptions { is_by_position, is_complete: cohort.is_some() });
-    let descriptor = Descriptor {
+    let computation = Computation::Score(ScoreOptions { is_by_position, is_complete: cohort.is_some() });
+    let spec = OperatorSpec {
         own_columns: [columns.len(), weights.schema().fields().len()],
         needs_order: true,
-        ..Descriptor::new("Score", kernel, 0, Analysis::Score.computed())
+        ..OperatorSpec::new("Score", computation, 0, score_columns())
     };
     let rows = LogicalPlanBuilder::from(cohort.unwrap_or(variants.plan)).project(columns)?.build()?;
     let score = when(named("variants").gt(lit(0)), named("score")).end()?;
-    by_sample(IntervalNode::plan(descriptor, vec![rows, weights])?, &["score", "variants", "missing"])?
+    by_sample(IntervalNode::plan(spec, vec![rows, weights])?, &["score", "variants", "missing"])?
         .project([named("sample"), score.alias("score"), named("variants"), named("missing")])?
         .build()
+}
+
+/// Returns the columns of the kernel's result.
+pub(crate) const fn score_columns() -> [(&'static str, DataType); 4] {
+    use DataType::{Float64, Int64, Utf8};
+    [("sample", Utf8), ("score", Float64), ("variants", Int64), ("missing", Int64)]
 }

@@ -7,21 +7,21 @@ use datafusion::{
 };
 
 use super::{
-    Arguments, Descriptor, Division, Kernel, PLACE_COLUMNS, ParameterKind, TableFunction,
-    descriptor::Shown,
+    Arguments, Computation, Division, OperatorSpec, PLACE_COLUMNS, ParameterType, TableFunctionDef,
     list::{BY, parameter, table},
+    operator_spec::Shown,
     places::{interval, optional, placed_at, strand},
     reads::by_key,
 };
 use crate::bind::attribute::make_number;
 
-pub(super) const FUNCTION: TableFunction = TableFunction {
+pub(super) const FUNCTION: TableFunctionDef = TableFunctionDef {
     name: "signal_by",
     parameters: &[
         table("table"),
         table("regions"),
-        parameter("bins", ParameterKind::Number, "NULL"),
-        parameter("value", ParameterKind::Key, "score"),
+        parameter("bins", ParameterType::Number, "NULL"),
+        parameter("value", ParameterType::Key, "score"),
         BY,
     ],
     purpose: "Summarizes a signal in each region over the bases that have a value, as pyBigWig does; `bins` divides each \
@@ -57,17 +57,17 @@ fn plan(arguments: &mut Arguments) -> Result<LogicalPlan> {
     let of_bins = ["bin", "bin_start", "bin_end"].into_iter().filter(|_| bins.is_some());
     let columns = of_bins.chain(["covered"]).map(|name| (name, DataType::Int64));
     let columns = columns.chain(["mean", "min", "max", "sum"].map(|name| (name, DataType::Float64)));
-    let descriptor = Descriptor {
+    let spec = OperatorSpec {
         own_columns: [PLACE_COLUMNS.len() + 1; 2],
         shown: [Shown::No, Shown::Unchanged],
         // The kernel takes any order, but only one order gives the same last digits of a sum in every run.
         needs_order: true,
         division: Division::ByTarget,
-        ..Descriptor::new("Signal", Kernel::Signal { bins }, 0, columns)
+        ..OperatorSpec::new("Signal", Computation::Signal { bins }, 0, columns)
     };
     let inputs = vec![
         placed_at(signal, own, others, false)?,
         placed_at(regions, targets, vec![("strand", strand)], true)?,
     ];
-    by_key(arguments, descriptor, inputs)
+    by_key(arguments, spec, inputs)
 }

@@ -13,17 +13,17 @@ use datafusion::{
 use genomdb_genome::variant::GenotypeClass;
 
 use super::{
-    ALLELE_COUNTS, Analysis, Arguments, ParameterKind, TableFunction, TableParameter,
+    ALLELE_COUNTS, Arguments, OperatorSpec, ParameterDef, ParameterType, TableFunctionDef,
     list::{KARYOTYPE, parameter, table},
     variants::{Variants, named, ratio},
 };
 use crate::{contigs::karyotype::is_autosome, functions::call, genotypes::SampleSet};
 
-pub(super) const fn rows(name: &'static str) -> TableParameter {
-    TableParameter { name, kind: ParameterKind::Rows, default: None }
+pub(super) const fn rows(name: &'static str) -> ParameterDef {
+    ParameterDef { name, kind: ParameterType::Rows, default: None }
 }
 
-pub(super) const CASE_CONTROL: TableFunction = TableFunction {
+pub(super) const CASE_CONTROL: TableFunctionDef = TableFunctionDef {
     name: "case_control",
     parameters: &[table("table"), rows("cases"), rows("controls")],
     purpose: "Counts the alleles of `alt`, and all called ones, in two sets of samples, and compares them by Fisher's exact test.",
@@ -33,9 +33,9 @@ pub(super) const CASE_CONTROL: TableFunction = TableFunction {
     plan: case_control,
 };
 
-pub(super) const KINSHIP: TableFunction = TableFunction {
+pub(super) const KINSHIP: TableFunctionDef = TableFunctionDef {
     name: "kinship",
-    parameters: &[table("table"), parameter("min", ParameterKind::Fraction, "NULL"), KARYOTYPE],
+    parameters: &[table("table"), parameter("min", ParameterType::Fraction, "NULL"), KARYOTYPE],
     purpose: "Returns the KING-robust kinship of each pair of samples, from the autosomal variants that both have called.",
     columns: "sample1, sample2, variants, het_het, ibs0, kinship",
     example: "kinship(calls, min => 0.0884)",
@@ -44,20 +44,17 @@ pub(super) const KINSHIP: TableFunction = TableFunction {
         let mut variants = Variants::of(arguments)?.with_karyotype(arguments)?;
         let is_autosome = is_autosome(variants.karyotype.clone(), variants.column("chrom")?);
         variants.plan = LogicalPlanBuilder::from(variants.plan).filter(is_autosome)?.build()?;
-        let analysis = Analysis::Kinship {
-            samples: variants.samples()?,
-            min: arguments.fraction("min")?.map(f64::to_bits),
-        };
-        variants.analysed(analysis, [])
+        let spec = OperatorSpec::kinship(variants.samples()?, arguments.fraction("min")?.map(f64::to_bits));
+        variants.analysed(spec, [])
     },
 };
 
-pub(super) const LD: TableFunction = TableFunction {
+pub(super) const LD: TableFunctionDef = TableFunctionDef {
     name: "ld",
     parameters: &[
         table("table"),
-        parameter("distance", ParameterKind::Number, "100000"),
-        parameter("min_r2", ParameterKind::Fraction, "0.2"),
+        parameter("distance", ParameterType::Number, "100000"),
+        parameter("min_r2", ParameterType::Fraction, "0.2"),
     ],
     purpose: "Returns the squared correlation of the `alt` dosages of variants at most `distance` bases apart, in the samples called in both.",
     columns: "chrom, pos1, id1, ref1, alt1, pos2, id2, ref2, alt2, samples, r2",
@@ -70,11 +67,11 @@ pub(super) const LD: TableFunction = TableFunction {
             cast(array_to_string(alternatives.unalias(), lit(",")), DataType::Utf8).alias("__alt");
         let others = [variants.typed("id", DataType::Utf8)?, reference, alternatives];
         let min = arguments.fraction("min_r2")?.unwrap_or_default().to_bits();
-        variants.analysed(Analysis::Linkage { window: arguments.number("distance", 0)?, min }, others)
+        variants.analysed(OperatorSpec::linkage(arguments.number("distance", 0)?, min), others)
     },
 };
 
-pub(super) const SAMPLE_QC: TableFunction = TableFunction {
+pub(super) const SAMPLE_QC: TableFunctionDef = TableFunctionDef {
     name: "sample_qc",
     parameters: &[table("table")],
     purpose: "Counts the calls of each sample by their class, and those with each kind of allele.",
@@ -85,7 +82,7 @@ pub(super) const SAMPLE_QC: TableFunction = TableFunction {
     plan: |arguments| {
         let variants = Variants::of(arguments)?;
         let (alleles, counts) = (variants.alleles()?, [&GenotypeClass::NAMES[..], &ALLELE_COUNTS].concat());
-        let totals = by_sample(variants.analysed(Analysis::SampleQc, alleles)?, &counts)?;
+        let totals = by_sample(variants.analysed(OperatorSpec::sample_qc(), alleles)?, &counts)?;
         let first = [named("sample"), total(named).alias("variants"), call_rate(named)?];
         let ratios = [("ti_tv", "transitions", "transversions"), ("het_hom", "het", "hom_alt")];
         let ratios =
@@ -96,7 +93,7 @@ pub(super) const SAMPLE_QC: TableFunction = TableFunction {
     },
 };
 
-pub(super) const VARIANT_QC: TableFunction = TableFunction {
+pub(super) const VARIANT_QC: TableFunctionDef = TableFunctionDef {
     name: "variant_qc",
     parameters: &[table("table")],
     purpose: "Counts the calls of each variant by their class, with the frequency of `alt` and the exact Hardy-Weinberg test.",

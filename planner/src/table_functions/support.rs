@@ -9,25 +9,25 @@ use datafusion::{
 };
 
 use super::{
-    Arguments, Descriptor, Division, Kernel, PLACE_COLUMNS, ParameterKind, TableFunction,
-    descriptor::Shown,
+    Arguments, Computation, Division, OperatorSpec, PLACE_COLUMNS, ParameterType, TableFunctionDef,
     list::{FLAGS, MAPQ, parameter, table},
+    operator_spec::Shown,
     places::{column, interval, needed, place_columns, placed_at},
     reads::{KnownSamples, by_key, cigar, is_counted, known_samples, sample_key, template_name},
     variants::named,
 };
 use crate::functions::call;
 
-pub(super) const FUNCTION: TableFunction = TableFunction {
+pub(super) const FUNCTION: TableFunctionDef = TableFunctionDef {
     name: "allele_support",
     parameters: &[
         table("variants"),
         table("table"),
         MAPQ,
         FLAGS,
-        parameter("min_baseq", ParameterKind::Number, "1"),
-        parameter("orphans", ParameterKind::Truth, "false"),
-        parameter("by", ParameterKind::Key, "sample"),
+        parameter("min_baseq", ParameterType::Number, "1"),
+        parameter("orphans", ParameterType::Truth, "false"),
+        parameter("by", ParameterType::Key, "sample"),
     ],
     purpose: "Counts the reads of REF and of each ALT, on both strands and on each, as `bcftools mpileup -B` does, at any \
               depth. `reads` are all over the variant: those in `ad`, those with an `other` allele, and the `skipped` ones.",
@@ -86,8 +86,8 @@ fn plan(arguments: &mut Arguments) -> Result<LogicalPlan> {
     ];
     let keys = sample_key(arguments).map(|key| sample_rows(key, reads, samples.as_ref())).transpose()?;
     let (is_by_sample, inputs) = (keys.is_some(), inputs.into_iter().chain(keys).collect());
-    let kernel = Kernel::Support { quality_min: arguments.number("min_baseq", 0)? };
-    let rows = by_key(arguments, descriptor(kernel, own_columns), inputs)?;
+    let computation = Computation::Support { quality_min: arguments.number("min_baseq", 0)? };
+    let rows = by_key(arguments, spec(computation, own_columns), inputs)?;
     // Only reads near the variants are read, so it depends on their blocks which keys are seen beside the given ones.
     let has_reads = named("reads").gt(lit(0_i64));
     let is_shown = match samples {
@@ -98,16 +98,16 @@ fn plan(arguments: &mut Arguments) -> Result<LogicalPlan> {
     LogicalPlanBuilder::from(rows).filter(is_shown)?.build()
 }
 
-fn descriptor(kernel: Kernel, own_columns: [usize; 2]) -> Descriptor {
+fn spec(computation: Computation, own_columns: [usize; 2]) -> OperatorSpec {
     let lists = ["ad", "adf", "adr"].map(|name| (name, DataType::new_list(DataType::Int64, true)));
     let columns = lists.into_iter().chain(["other", "skipped", "reads"].map(|name| (name, DataType::Int64)));
-    Descriptor {
+    OperatorSpec {
         own_columns,
         shown: [Shown::No, Shown::Unchanged],
         needs_order: true,
         division: Division::ByTarget,
         takes_keys: true,
-        ..Descriptor::new("AlleleSupport", kernel, 0, columns)
+        ..OperatorSpec::new("AlleleSupport", computation, 0, columns)
     }
 }
 

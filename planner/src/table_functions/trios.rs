@@ -14,23 +14,23 @@ use datafusion::{
 };
 
 use super::{
-    Analysis, Arguments, ParameterKind, TableFunction, TableParameter, Trio, TrioTest,
+    Arguments, OperatorSpec, ParameterDef, ParameterType, TableFunctionDef, Trio, TrioTest,
     list::{KARYOTYPE, parameter, table},
     statistics::rows,
     variants::{Variants, named},
 };
 use crate::{Warning, WarningCode};
 
-const PARAMETERS: &[TableParameter] = &[
+const PARAMETERS: &[ParameterDef] = &[
     table("table"),
     rows("pedigree"),
-    parameter("min_gq", ParameterKind::Number, "0"),
-    parameter("min_depth", ParameterKind::Number, "0"),
+    parameter("min_gq", ParameterType::Number, "0"),
+    parameter("min_depth", ParameterType::Number, "0"),
     KARYOTYPE,
 ];
 const COLUMNS: &str = "all of the table but genotypes, child, father, mother, child_gt, father_gt, mother_gt";
 
-pub(super) const COMPOUND_HETS: TableFunction = TableFunction {
+pub(super) const COMPOUND_HETS: TableFunctionDef = TableFunctionDef {
     name: "compound_hets",
     parameters: PARAMETERS,
     purpose: "Returns the genes in which a child is heterozygous for an allele that only the father has, and for one that only \
@@ -54,13 +54,13 @@ pub(super) const COMPOUND_HETS: TableFunction = TableFunction {
     },
 };
 
-pub(super) const DE_NOVO: TableFunction = TableFunction {
+pub(super) const DE_NOVO: TableFunctionDef = TableFunctionDef {
     name: "de_novo",
     parameters: &[
         table("table"),
         rows("pedigree"),
-        parameter("min_gq", ParameterKind::Number, "20"),
-        parameter("min_depth", ParameterKind::Number, "10"),
+        parameter("min_gq", ParameterType::Number, "20"),
+        parameter("min_depth", ParameterType::Number, "10"),
         KARYOTYPE,
     ],
     purpose: "Returns the variants of which a child has an ALT, while its parents are called without it.",
@@ -70,7 +70,7 @@ pub(super) const DE_NOVO: TableFunction = TableFunction {
     plan: |arguments| without_parent(tested(arguments, TrioTest::DeNovo, &[])?),
 };
 
-pub(super) const MENDEL_ERRORS: TableFunction = TableFunction {
+pub(super) const MENDEL_ERRORS: TableFunctionDef = TableFunctionDef {
     name: "mendel_errors",
     parameters: PARAMETERS,
     purpose: "Returns the calls of children that cannot come from the calls of their parents.",
@@ -115,7 +115,7 @@ fn tested(arguments: &mut Arguments, test: TrioTest, needed: &[&str]) -> Result<
     let shown = variants.plan.schema().columns().into_iter().filter(|column| column.name != "genotypes");
     let alternatives = variants.optional("alt", DataType::new_list(DataType::Utf8, true));
     variants.analysed(
-        Analysis::Trios(test, trios.into()),
+        OperatorSpec::trios(test, trios.into()),
         [alternatives].into_iter().chain(shown.map(Expr::Column)),
     )
 }

@@ -13,7 +13,7 @@ use datafusion::{
 use genomdb_genome::{Contigs, Karyotype};
 
 use super::{
-    Analysis, Arguments, Descriptor, IntervalNode,
+    Arguments, IntervalNode, OperatorSpec,
     places::{column, place_columns},
 };
 use crate::{
@@ -148,11 +148,11 @@ impl Variants {
     /// Returns an analysis of the genotypes, and of the `others` columns.
     pub(super) fn analysed(
         self,
-        analysis: Analysis,
+        spec: OperatorSpec,
         others: impl IntoIterator<Item = Expr>,
     ) -> Result<LogicalPlan> {
         let mut columns = Vec::new();
-        if analysis.has_places() {
+        if spec.needs_order {
             columns.extend(place_columns(
                 &self.plan,
                 [self.column("chrom")?, self.column("start")?, self.column("end")?],
@@ -160,10 +160,7 @@ impl Variants {
         }
         columns.push(PackCalls::new(true).call(&self.genotypes, &[]).alias(PACKED));
         let rows = LogicalPlanBuilder::from(self.plan).project(columns.into_iter().chain(others))?.build()?;
-        IntervalNode::plan(
-            Descriptor { karyotype: self.karyotype.into(), ..analysis.descriptor() },
-            vec![rows],
-        )
+        IntervalNode::plan(OperatorSpec { karyotype: self.karyotype.into(), ..spec }, vec![rows])
     }
 }
 

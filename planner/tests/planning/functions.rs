@@ -245,8 +245,8 @@ async fn the_page_is_what_the_code_says() {
         );
     }
     page.push_str(TABLES);
-    for function in table_functions::all() {
-        let usage = code(&table_functions::usage(function));
+    for function in table_functions::FUNCTIONS {
+        let usage = code(&function.usage());
         row(&mut page, &[&usage, function.purpose, function.columns, &code(function.example)]);
     }
     page.push_str(MACROS);

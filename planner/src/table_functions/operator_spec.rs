@@ -1,28 +1,28 @@
-//! The descriptor of a table function's operator: all that plans need to know of it.
+//! The specification of a table function's operator: all that plans need to know of it.
 
 use std::sync::Arc;
 
 use arrow::datatypes::{DataType, Field, FieldRef};
 use genomdb_genome::Karyotype;
 
-use super::Kernel;
+use super::Computation;
 
 /// The columns of an operator, the order that it needs, and how its work divides.
 #[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Hash)]
-#[non_exhaustive]
-pub struct Descriptor {
+#[doc(hidden)]
+pub struct OperatorSpec {
     /// The name, as EXPLAIN shows it.
     pub name: &'static str,
     /// The computation, with its options.
-    pub kernel: Kernel,
+    pub computation: Computation,
     /// The number of columns that the kernel reads, before the table's own, in each input.
     pub own_columns: [usize; 2],
     /// How the result shows the other columns of each input.
-    pub(super) shown: [Shown; 2],
+    pub(crate) shown: [Shown; 2],
     /// The columns that follow those of the inputs.
-    pub(super) computed: Vec<FieldRef>,
+    pub(crate) computed: Vec<FieldRef>,
     /// The table name of the computed columns. With it, the columns of the inputs keep theirs.
-    pub(super) qualifier: Option<String>,
+    pub(crate) qualifier: Option<String>,
     /// Whether the first input must be coordinate-sorted.
     pub needs_order: bool,
     /// How several tasks share the work.
@@ -36,12 +36,12 @@ pub struct Descriptor {
     /// The keys for which a kernel that counts in each partition has rows, even if it sees none of theirs.
     pub keys: Option<Arc<[String]>>,
     /// Whether a third input may give the keys, so that the kernel need not see a row of each.
-    pub(super) takes_keys: bool,
+    pub(crate) takes_keys: bool,
 }
 
 /// How the result of an operator shows the columns of an input.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Hash)]
-pub(super) enum Shown {
+pub(crate) enum Shown {
     No,
     Unchanged,
     /// Unchanged, or NULL.
@@ -77,18 +77,18 @@ impl Division {
     }
 }
 
-impl Descriptor {
+impl OperatorSpec {
     /// Describes an undivided kernel of one unsorted input, whose result has only computed columns.
-    pub(super) fn new<N: Into<String>>(
+    pub(crate) fn new<N: Into<String>>(
         name: &'static str,
-        kernel: Kernel,
+        computation: Computation,
         own_columns: usize,
         computed: impl IntoIterator<Item = (N, DataType)>,
     ) -> Self {
         let field = |(name, data_type)| Arc::new(Field::new(name, data_type, true));
         Self {
             name,
-            kernel,
+            computation,
             own_columns: [own_columns, 0],
             shown: [Shown::No; 2],
             computed: computed.into_iter().map(field).collect(),
@@ -104,7 +104,7 @@ impl Descriptor {
     }
 
     /// Returns the same operator for each value of a key.
-    pub(super) fn by_key(self) -> Self {
+    pub(crate) fn by_key(self) -> Self {
         let [first, second] = self.own_columns;
         Self { own_columns: [first + 1, second], is_by_key: true, ..self }
     }
@@ -119,12 +119,12 @@ impl Descriptor {
         self.computed.len()
     }
 
-    pub(super) fn own_columns_of(&self, input: usize) -> usize {
+    pub(crate) fn own_columns_of(&self, input: usize) -> usize {
         // A third input has keys.
         self.own_columns.get(input).copied().unwrap_or(1)
     }
 
-    pub(super) fn shown_of(&self, input: usize) -> Shown {
+    pub(crate) fn shown_of(&self, input: usize) -> Shown {
         self.shown.get(input).copied().unwrap_or(Shown::No)
     }
 }
