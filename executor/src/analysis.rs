@@ -34,7 +34,7 @@ fn columns<const N: usize>(batch: &RecordBatch) -> Result<(&[ArrayRef; N], &[Arr
 }
 
 /// Returns some `rows` of the `shown` columns, followed by the `computed` ones.
-fn beside(
+fn with_computed(
     schema: &SchemaRef,
     (shown, rows): (&[ArrayRef], Vec<u32>),
     computed: impl IntoIterator<Item = ArrayRef>,
@@ -55,7 +55,7 @@ enum Dosage {
 }
 
 impl Dosage {
-    fn of(text: &[u8]) -> Self {
+    fn parse(text: &[u8]) -> Self {
         match Genotype::of(text) {
             Genotype { missing: 1.., .. } | Genotype { ploidy: 3.., .. } => Self::Missing,
             Genotype { alternative: 0, .. } => Self::None,

@@ -70,18 +70,18 @@ pub(crate) enum Origin {
     Struct(Vec<StructField>),
     /// The calls of a variant by sample: the fields of FORMAT, by their stored names.
     Genotypes(Vec<u64>),
-    /// A text of a variant, by its place among the texts.
+    /// A text of a variant, by its index among the strings.
     Typed(u16),
-    /// A text of a feature, by its place among the texts.
+    /// A text of a feature, by its index among the strings.
     Text(u16),
     /// A number that is stored as text.
     Number(u16),
     /// A phase that is stored as text.
     Phase(u16),
-    /// Attributes, stored as they stand in the file.
+    /// Attributes, stored as they appear in the file.
     Attributes(u16),
-    /// Letters that are stored apart from their case.
-    Letters(u16),
+    /// Bases that are stored apart from their case.
+    Bases(u16),
 }
 
 /// The origin of a field of a struct.
@@ -101,7 +101,7 @@ const READ_GROUP: Field = Field::Tag(TagKey(*b"RG"));
 
 impl Columns {
     /// Returns the columns of a table.
-    pub(crate) fn of(table: &TableEntry, view: View) -> Self {
+    pub(crate) fn new(table: &TableEntry, view: View) -> Self {
         let is_raw = matches!(view, View::Raw | View::Written);
         let with_last = |name: &str, data_type| {
             let mut schema = SchemaBuilder::from(&*table.columns(is_raw));
@@ -121,12 +121,12 @@ impl Columns {
                 let tags = tag_fields(&table.tags).into_iter().map(StructField::Tag);
                 let raw = is_raw.then_some(StructField::RawTags);
                 let tags = Origin::Struct(tags.chain(raw).collect());
-                schema.fields().iter().map(|field| of_alignments(field.name(), &tags)).collect()
+                schema.fields().iter().map(|field| alignment_origin(field.name(), &tags)).collect()
             }
             TableKind::Features => {
                 let of = |field: &FieldRef| match field.name().as_str() {
                     LINE => Origin::Line(line_fields(feature::TEXTS, [])),
-                    name => of_features(name),
+                    name => feature_origin(name),
                 };
                 schema.fields().iter().map(of).collect()
             }
@@ -139,18 +139,18 @@ impl Columns {
                 let named = || of_section(Section::Info, Some(0)).chain(of_section(Section::Format, None));
                 let of = |field: &FieldRef| match field.name().as_str() {
                     LINE => Origin::Line(line_fields(variant::TEXTS, named())),
-                    name => of_variants(name, fields),
+                    name => variant_origin(name, fields),
                 };
                 schema.fields().iter().map(of).collect()
             }
             TableKind::Sequences => {
-                let of = |field: &FieldRef| of_place(field.name()).unwrap_or(Origin::Letters(0));
+                let of = |field: &FieldRef| coordinate_origin(field.name()).unwrap_or(Origin::Bases(0));
                 schema.fields().iter().map(of).collect()
             }
             TableKind::Rows => {
                 // No table has more columns than a u16 can number.
-                let places = (0..=u16::MAX).zip(table.schema.fields());
-                let stored = places.map(|(place, _)| Origin::Stored(Field::Value(place)));
+                let indexes = (0..=u16::MAX).zip(table.schema.fields());
+                let stored = indexes.map(|(index, _)| Origin::Stored(Field::Value(index)));
                 stored.chain((view == View::Numbered).then_some(Origin::RowPosition)).collect()
             }
         };
@@ -159,8 +159,8 @@ impl Columns {
 
     /// Returns the columns of files that are read directly. Their blocks have whole lines as their last text, and long
     /// fields as one value.
-    pub(crate) fn of_files(table: &TableEntry, view: View) -> Self {
-        let mut columns = Self::of(table, view);
+    pub(crate) fn for_files(table: &TableEntry, view: View) -> Self {
+        let mut columns = Self::new(table, view);
         for origin in &mut columns.origins {
             match origin {
                 Origin::Line(fields) => {
@@ -174,7 +174,7 @@ impl Columns {
         columns
     }
 
-    /// Returns the origin of a column by its place; `None` for a place that the table does not have.
+    /// Returns the origin of a column by its index; `None` for an index that the table does not have.
     pub(crate) fn origin(&self, column: usize) -> Option<&Origin> {
         self.origins.get(column)
     }
@@ -188,20 +188,20 @@ impl Columns {
     }
 
     /// Returns the origin and the type of a field of such a struct.
-    pub(crate) fn field(&self, column: usize, place: usize) -> Option<(StructField, &DataType)> {
+    pub(crate) fn field(&self, column: usize, index: usize) -> Option<(StructField, &DataType)> {
         let Origin::Struct(origins) = self.origin(column)? else { return None };
-        Some((*origins.get(place)?, self.fields(column)?.get(place)?.data_type()))
+        Some((*origins.get(index)?, self.fields(column)?.get(index)?.data_type()))
     }
 }
 
-/// Returns the fields of which the line of a record is made: its place, its `texts`, and named ones.
+/// Returns the fields of which the line of a record is made: its coordinates, its `texts`, and named ones.
 fn line_fields(texts: usize, named: impl IntoIterator<Item = Field>) -> BTreeSet<Field> {
     let texts = (0..texts as u16).map(Field::Value);
     [Field::Start, Field::End].into_iter().chain(texts).chain(named).collect()
 }
 
-/// Returns the origin of a column that every kind of rows with a place has.
-fn of_place(name: &str) -> Option<Origin> {
+/// Returns the origin of a column that every kind of rows with coordinates has.
+fn coordinate_origin(name: &str) -> Option<Origin> {
     match name {
         "chrom" => Some(Origin::Contig),
         "source" => Some(Origin::Source),
@@ -214,7 +214,7 @@ fn of_place(name: &str) -> Option<Origin> {
     }
 }
 
-fn of_alignments(name: &str, tags: &Origin) -> Origin {
+fn alignment_origin(name: &str, tags: &Origin) -> Origin {
     match name {
         "flag" => Origin::Stored(Field::Flag),
         "mapq" => Origin::Stored(Field::Mapq),
@@ -231,11 +231,11 @@ fn of_alignments(name: &str, tags: &Origin) -> Origin {
         LONG_FIELDS => {
             Origin::LongFields(&[Field::Qname, Field::Cigar, Field::Seq, Field::Qual, Field::Tags])
         }
-        _ => of_place(name).unwrap_or_else(|| tags.clone()),
+        _ => coordinate_origin(name).unwrap_or_else(|| tags.clone()),
     }
 }
 
-fn of_features(name: &str) -> Origin {
+fn feature_origin(name: &str) -> Origin {
     // In the order of `FeatureTexts::all`.
     match name {
         "name" => Origin::Text(0),
@@ -244,7 +244,7 @@ fn of_features(name: &str) -> Origin {
         "type" => Origin::Text(3),
         "feature_source" => Origin::Text(4),
         "phase" => Origin::Phase(5),
-        _ => of_place(name).unwrap_or(Origin::Attributes(6)),
+        _ => coordinate_origin(name).unwrap_or(Origin::Attributes(6)),
     }
 }
 
@@ -253,7 +253,7 @@ fn stored_names(section: Section, fields: &Fields) -> Vec<u64> {
     fields.iter().map(|field| NamedColumn::of(section, field_id(field.name())).name).collect()
 }
 
-fn of_variants(name: &str, fields: impl Fn(Section) -> Fields) -> Origin {
+fn variant_origin(name: &str, fields: impl Fn(Section) -> Fields) -> Origin {
     let names = |section| stored_names(section, &fields(section));
     // In the order of `VariantTexts::all`.
     match name {
@@ -265,7 +265,7 @@ fn of_variants(name: &str, fields: impl Fn(Section) -> Fields) -> Origin {
         "sample" => Origin::SampleOfCall,
         "info" => Origin::Struct(names(Section::Info).into_iter().map(StructField::Info).collect()),
         "format" => Origin::Struct(names(Section::Format).into_iter().map(StructField::Format).collect()),
-        _ => of_place(name).unwrap_or_else(|| Origin::Genotypes(names(Section::Format))),
+        _ => coordinate_origin(name).unwrap_or_else(|| Origin::Genotypes(names(Section::Format))),
     }
 }
 
@@ -278,12 +278,12 @@ impl Origin {
             Self::Line(_) | Self::LongFields(_) | Self::Struct(_) | Self::Genotypes(_) => None,
             Self::Stored(field) | Self::OneBased(field) => Some(*field),
             Self::Sample => Some(READ_GROUP),
-            Self::Typed(place)
-            | Self::Text(place)
-            | Self::Number(place)
-            | Self::Phase(place)
-            | Self::Attributes(place)
-            | Self::Letters(place) => Some(Field::Value(*place)),
+            Self::Typed(index)
+            | Self::Text(index)
+            | Self::Number(index)
+            | Self::Phase(index)
+            | Self::Attributes(index)
+            | Self::Bases(index) => Some(Field::Value(*index)),
         }
     }
 

@@ -34,9 +34,13 @@ pub(crate) use {
 };
 #[cfg(feature = "distributed")]
 pub use {
-    staged::{Explanation, Restart, Staged, Team},
+    staged::{Explanation, Restart, Staged, WorkerSet},
     task::with_stage_number,
 };
+
+#[cfg(feature = "distributed")]
+#[expect(deprecated)]
+pub use crate::compat::Team;
 
 /// Marks the session of a query that is planned for several nodes.
 #[derive(Debug, Default)]

@@ -18,7 +18,7 @@ use datafusion::{
 use genomdb_layout::catalog::{Catalog, TableKind};
 use genomdb_planner::{
     Bound, ColumnDefinition, Parameters, Purpose, Query, RecordPlan, TableMetadata, WarningCode, Warnings,
-    explain_call, know_contigs, needs_parameter_types,
+    bind_contigs, explain_call, needs_parameter_types,
 };
 use genomdb_storage::{Storage, ValueStore};
 use parking_lot::Mutex;
@@ -169,7 +169,7 @@ impl Executor {
         self
     }
 
-    /// The same executor for queries that read files where they lie.
+    /// The same executor for queries that read files directly.
     #[must_use]
     pub fn with_files(&self, files: Arc<dyn Files>) -> Self {
         Self { files, ..self.clone() }
@@ -247,7 +247,7 @@ impl Executor {
         }
     }
 
-    /// Opens files that queries read where they lie. Blocks.
+    /// Opens files that queries read directly. Blocks.
     ///
     /// # Errors
     ///
@@ -268,7 +268,7 @@ impl Executor {
 
     /// Returns the limits and the priority of one query, by the settings.
     pub fn query_options(&self) -> QueryOptions {
-        QueryOptions::of(self.state.config_options())
+        QueryOptions::from_config(self.state.config_options())
     }
 
     /// Plans a query; `text` is what it was parsed from.
@@ -309,7 +309,7 @@ impl Executor {
     }
 
     /// Returns the directory for data that a query cannot hold in memory.
-    pub fn spill_folder(&self) -> &Path {
+    pub fn spill_directory(&self) -> &Path {
         &self.config.spill_folder
     }
 
@@ -347,8 +347,8 @@ impl Executor {
             };
             let first = plan();
             let is_of_tags = |error: &DataFusionError| {
-                let said = error.to_string();
-                [text, &said]
+                let message = error.to_string();
+                [text, &message]
                     .iter()
                     .any(|text| text.to_lowercase().contains("tags") || text.contains("struct"))
             };
@@ -357,7 +357,7 @@ impl Executor {
             }
             // Which tags the alignments of a file have is known when those that the query reads were looked at.
             let optimized = first.as_ref().ok().and_then(|first| self.state.optimize(&first.plan).ok());
-            let optimized = optimized.map(|plan| know_contigs(plan, &of_source)).transpose()?;
+            let optimized = optimized.map(|plan| bind_contigs(plan, &of_source)).transpose()?;
             if files.survey(optimized.as_ref(), tables.has_raw_tags, self.assumed_tags.as_ref())? {
                 plan()
             } else {

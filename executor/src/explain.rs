@@ -1,4 +1,4 @@
-//! The texts that EXPLAIN prints of a scan, and of the memory of a query.
+//! The strings that EXPLAIN prints of a scan, and of the memory of a query.
 
 use std::sync::Arc;
 

@@ -1,6 +1,6 @@
 //! The interval join: pairs of rows of one contig whose intervals overlap.
 //!
-//! One side is collected, put in order of its places and indexed (`collect.rs`); its places tell the scan of the other
+//! One side is collected, put in coordinate order and indexed (`collect.rs`); its intervals tell the scan of the other
 //! side which regions to read. The other side streams by, and each of its rows is looked up (`lookup.rs`). A hash join
 //! by contig, which this replaces, compares every pair of a contig.
 
@@ -16,10 +16,10 @@ mod kind;
 mod lookup;
 mod nearest;
 mod part;
+mod probe_regions;
 mod rounds;
 mod rule;
 mod search;
-mod stretches;
 
 pub(crate) use index::IntervalIndex;
 use std::{fmt, sync::Arc};
@@ -47,11 +47,11 @@ use tokio::sync::OnceCell;
 
 use crate::scan::DynamicRegions;
 use collect::Built;
-use condition::{Condition, Place};
+use condition::{Condition, IntervalExprs};
 use kind::{Alone, Kind};
-use part::{Partners, Use};
+use part::{MatchState, Use};
 
-pub(crate) use nearest::{NearestIntervals, Ties, Trail, Wanted};
+pub(crate) use nearest::{NearestIntervals, NeighbourFilter, Ties, Trail};
 pub use rule::IntervalJoinRule;
 
 /// A column of a join's output.
@@ -61,11 +61,11 @@ enum Column {
     Build(usize),
     /// A column of the side that streams.
     Probe(usize),
-    /// Whether a row that is shown on its own has a partner.
-    HasPartner,
-    /// The number of partners of a row that is shown on its own.
-    Partners,
-    /// The number of rows that the join would show of such a row: one of a row without a partner.
+    /// Whether a row that is shown on its own has a match.
+    HasMatch,
+    /// The number of matches of a row that is shown on its own.
+    MatchCount,
+    /// The number of rows that the join would show of such a row: one of a row without a match.
     Rows,
 }
 
@@ -77,7 +77,7 @@ pub struct IntervalJoinExec {
     condition: Condition,
     kind: Kind,
     output: Vec<Column>,
-    wanted: Use,
+    usage: Use,
     /// The regions that are worth reading, for the scan of the side that streams.
     regions: Option<DynamicRegions>,
     built: Arc<OnceCell<Result<Arc<Built>, Arc<DataFusionError>>>>,
@@ -109,7 +109,7 @@ impl IntervalJoinExec {
         )
         .with_scheduling_type(SchedulingType::Cooperative);
         Self {
-            wanted: wanted(&condition, kind, columns, &output),
+            usage: usage(&condition, kind, columns, &output),
             left,
             right,
             condition,
@@ -132,7 +132,7 @@ impl IntervalJoinExec {
         Self::new(inputs, self.condition.clone(), self.kind, output, self.regions.clone())
     }
 
-    fn side(&self, side: JoinSide) -> (&Arc<dyn ExecutionPlan>, &Place) {
+    fn side(&self, side: JoinSide) -> (&Arc<dyn ExecutionPlan>, &IntervalExprs) {
         match side {
             JoinSide::Left => (&self.left, &self.condition.left),
             _ => (&self.right, &self.condition.right),
@@ -169,23 +169,23 @@ impl IntervalJoinExec {
 }
 
 /// Tells what a join needs of the side that it collects, which has so many columns.
-fn wanted(condition: &Condition, kind: Kind, columns: usize, output: &[Column]) -> Use {
+fn usage(condition: &Condition, kind: Kind, columns: usize, output: &[Column]) -> Use {
     let Kind { build, shown, .. } = kind;
     let checked = condition.residual.iter().flat_map(|residual| residual.column_indices());
     let checked: Vec<_> = checked.filter(|column| column.side == build).map(|column| column.index).collect();
-    let is_numbered = output.iter().any(|column| matches!(column, Column::Partners | Column::Rows));
-    let partners = match shown.build {
-        Alone::None => Partners::Nothing,
-        _ if is_numbered => Partners::Number,
-        _ => Partners::Existence,
+    let is_numbered = output.iter().any(|column| matches!(column, Column::MatchCount | Column::Rows));
+    let match_counts = match shown.build {
+        Alone::None => MatchState::Nothing,
+        _ if is_numbered => MatchState::Number,
+        _ => MatchState::Existence,
     };
     let lists = shown.pairs && !output.is_empty();
     Use {
         columns: (0..columns)
             .map(|index| checked.contains(&index) || output.contains(&Column::Build(index)))
             .collect(),
-        counts: condition.residual.is_none() && partners == Partners::Nothing && !lists,
-        partners,
+        counts: condition.residual.is_none() && match_counts == MatchState::Nothing && !lists,
+        match_counts,
     }
 }
 
@@ -201,7 +201,7 @@ impl DisplayAs for IntervalJoinExec {
         if let Some(residual) = &self.condition.residual {
             write!(f, ", filter={}", residual.expression())?;
         }
-        if self.wanted.counts {
+        if self.usage.counts {
             write!(f, ", counted=true")?;
         }
         if self.regions.is_some() { write!(f, ", regions_pushed=true") } else { Ok(()) }
@@ -234,8 +234,9 @@ impl ExecutionPlan for IntervalJoinExec {
         f: &mut dyn FnMut(&Arc<dyn PhysicalExpr>) -> Result<TreeNodeRecursion>,
     ) -> Result<TreeNodeRecursion> {
         let Condition { left, right, residual } = &self.condition;
-        let roots =
-            [left, right].into_iter().flat_map(|place| place.keys.iter().chain([&place.start, &place.end]));
+        let roots = [left, right].into_iter().flat_map(|interval_exprs| {
+            interval_exprs.keys.iter().chain([&interval_exprs.start, &interval_exprs.end])
+        });
         apply_expression_roots(roots.chain(residual.iter().map(JoinFilter::expression)), f)
     }
 

@@ -1,6 +1,6 @@
-//! The operators behind table functions: rows in the order of their places come in, intervals go out.
+//! The operators of table functions: rows in coordinate order come in, intervals go out.
 //!
-//! Each operator sweeps over the genome once, and holds the intervals that reach beyond the place where it is. Only the
+//! Each operator sweeps over the genome once, and holds the intervals that reach beyond the position where it is. Only the
 //! second table of `subtract` and `coverage` is in memory as a whole, as starts, ends and sums.
 
 mod annotation;
@@ -18,6 +18,7 @@ mod disjoin;
 mod divided;
 mod flags;
 mod flagstat;
+mod interval_columns;
 mod kernel;
 mod mates;
 mod merge;
@@ -25,7 +26,6 @@ mod nearest;
 mod order;
 mod pieces;
 mod pileup;
-mod places;
 mod planner;
 mod read_counts;
 mod read_stats;
@@ -66,7 +66,7 @@ use futures::{
     FutureExt as _, StreamExt, TryStreamExt,
     future::{BoxFuture, OptionFuture, Shared},
 };
-use genomdb_planner::table_functions::{Computation, Division, OperatorSpec, PLACE_COLUMNS};
+use genomdb_planner::table_functions::{COORDINATE_COLUMNS, Computation, Division, OperatorSpec};
 
 use crate::{
     analysis::{SampleClasses, cohort::Cohort},
@@ -74,8 +74,8 @@ use crate::{
     resources::usage::Usage,
     scan::DynamicRegions,
 };
+pub(crate) use interval_columns::{IntervalColumns, merge_intervals};
 pub(crate) use order::in_genome_order;
-pub(crate) use places::{Places, join_stretches};
 pub(crate) use planner::IntervalPlanner;
 pub(crate) use sweep::{Begun, Finished, Staged, Sweep, Task};
 pub(crate) use targets::positions;
@@ -85,13 +85,13 @@ pub(crate) use targets::positions;
 pub(crate) struct IntervalExec {
     spec: OperatorSpec,
     inputs: Vec<Arc<dyn ExecutionPlan>>,
-    /// Whether the rows of the first table have to be sorted by their places.
+    /// Whether the rows of the first table have to be sorted by their coordinates.
     needs_sort: bool,
     /// The regions under the second table, for the scan of the first, and the longest gap that is read with them.
     regions: Option<(DynamicRegions, i64)>,
     /// The pieces of the genome that it computes, if other tasks have the rest.
     pieces: Option<Pieces>,
-    /// The sheet by which calls are counted.
+    /// The sample sheet by which calls are counted.
     classes: Option<Arc<SampleClasses>>,
     /// The second table of `count_reads`, which the first partition to need it begins to read for all.
     exons: OnceLock<SharedExons>,
@@ -141,7 +141,7 @@ impl IntervalExec {
             let (features, options, context) = (Arc::clone(features), options.clone(), Arc::clone(context));
             let exons = async move {
                 let memory = MemoryConsumer::new("Exons").register(context.memory_pool());
-                read_counts::Exons::of(features.execute(0, context)?, options, memory).await
+                read_counts::Exons::read(features.execute(0, context)?, options, memory).await
             };
             exons.map(|exons| exons.map(Arc::new).map_err(Arc::new)).boxed().shared()
         };
@@ -149,7 +149,7 @@ impl IntervalExec {
     }
 
     fn sort_columns(&self) -> Option<LexOrdering> {
-        let [order, chrom, start, _] = PLACE_COLUMNS;
+        let [order, chrom, start, _] = COORDINATE_COLUMNS;
         let keys = [order, chrom, start].into_iter().enumerate().map(|(index, name)| PhysicalSortExpr {
             expr: Arc::new(Column::new(name, index)),
             options: SortOptions { descending: false, nulls_first: false },
@@ -186,7 +186,7 @@ impl ExecutionPlan for IntervalExec {
         let needed = (0..self.inputs.len()).map(|input| match (input, self.spec.division) {
             (0, Division::ByPartition) => Distribution::UnspecifiedDistribution,
             (0, Division::ByContig) => {
-                Distribution::KeyPartitioned(vec![Arc::new(Column::new(PLACE_COLUMNS[1], 1))])
+                Distribution::KeyPartitioned(vec![Arc::new(Column::new(COORDINATE_COLUMNS[1], 1))])
             }
             _ => Distribution::SinglePartition,
         });
@@ -259,13 +259,13 @@ impl ExecutionPlan for IntervalExec {
             }
             #[cfg(feature = "distributed")]
             if let Some((regions, gap)) = regions {
-                regions.set(divided::stretches(&other, gap)?);
+                regions.set(divided::target_intervals(&other, gap)?);
             }
             if let Some(regions) = of_second {
                 regions.set(targets::positions(&other)?);
             }
             // An operation keeps less of the second table than its rows.
-            let warnings = Usage::of(&context).warnings().clone();
+            let warnings = Usage::from_context(&context).warnings().clone();
             let begun = if spec.is_by_key {
                 let groups = by_key::ByKey::new(&spec, schema, &other, (memory.new_empty(), &warnings))?;
                 groups.begin(keys.map(|keys| keys.execute(0, context)).transpose()?, is_by_contig).await?

@@ -79,9 +79,9 @@ impl KeyCodes {
 fn codes(column: &dyn Array, out: &mut Vec<u32>) -> Option<u32> {
     out.clear();
     let count = downcast_integer_array! {
-        column => of_integers(column, out)?,
+        column => integer_codes(column, out)?,
         DataType::Dictionary(..) => return codes(column.as_any_dictionary().keys(), out),
-        DataType::Utf8 => of_runs(column.as_string(), out)?,
+        DataType::Utf8 => run_codes(column.as_string(), out)?,
         DataType::Boolean => {
             out.extend(column.as_boolean().values().iter().map(u32::from));
             2
@@ -94,7 +94,7 @@ fn codes(column: &dyn Array, out: &mut Vec<u32>) -> Option<u32> {
 }
 
 /// Codes integers by their distance from the smallest. The values below NULLs count too, which at worst gives no codes.
-fn of_integers<T: ArrowPrimitiveType>(column: &PrimitiveArray<T>, out: &mut Vec<u32>) -> Option<u32>
+fn integer_codes<T: ArrowPrimitiveType>(column: &PrimitiveArray<T>, out: &mut Vec<u32>) -> Option<u32>
 where
     T::Native: Ord + Into<i128>,
 {
@@ -107,7 +107,7 @@ where
 }
 
 /// Codes strings by the number of their run of equal ones.
-fn of_runs(column: &StringArray, out: &mut Vec<u32>) -> Option<u32> {
+fn run_codes(column: &StringArray, out: &mut Vec<u32>) -> Option<u32> {
     let (offsets, data) = (column.value_offsets(), column.value_data());
     let bytes = |start: i32, end: i32| data.get(start as usize..end as usize);
     let mut run = 0;
@@ -177,7 +177,7 @@ mod tests {
     }
 
     #[test]
-    fn distant_integers_have_no_codes() {
+    fn widely_spread_integers_have_no_codes() {
         for (values, has_codes) in
             [([i64::MIN, i64::MAX], false), ([0, 1 << 32], false), ([i64::MAX - 9, i64::MAX], true)]
         {

@@ -72,7 +72,9 @@ impl Planned {
     ///
     /// If the plan cannot begin.
     pub fn start(self) -> Result<Running> {
-        let Some(clock) = Usage::of(&self.context).cpu_clock().cloned() else { return self.execute() };
+        let Some(clock) = Usage::from_context(&self.context).cpu_clock().cloned() else {
+            return self.execute();
+        };
         let running = clock.time(|| self.execute())?;
         Ok(Running { stream: clock.time_rows(running.stream), ..running })
     }
@@ -86,7 +88,7 @@ impl Planned {
             self.plan = with_shortcuts(self.plan)?;
         }
         let Self { plan, context, memory, logical, state, is_staged } = self;
-        let bounds = Bounds::of(&context);
+        let bounds = Bounds::from_context(&context);
         let Transformed { data: plan, transformed: may_restart, .. } =
             if is_staged { Transformed::no(plan) } else { bounds.apply(plan)? };
         let plan = if has_shortcuts { large_join::apply(plan)? } else { plan };
@@ -104,7 +106,7 @@ impl Planned {
                         ConfigNonZeroUsize::try_new(batch_rows)?;
                     let (plan, context) = (
                         operators(&logical, &state).await?,
-                        task_context(&state, context.runtime_env(), Usage::of(&context)),
+                        task_context(&state, context.runtime_env(), Usage::from_context(&context)),
                     );
                     Ok(Self { plan, context, memory, logical, state: Arc::new(state), is_staged }
                         .start()?

@@ -47,7 +47,7 @@ use datafusion::{
     prelude::SessionConfig,
 };
 use genomdb_layout::block::Field;
-use genomdb_planner::{BlockGet, count_gets, functions::PLACE_OF_CONTIG};
+use genomdb_planner::{BlockGet, count_gets, functions::CONTIG_RANK};
 
 use crate::{
     columns::Origin,
@@ -59,7 +59,7 @@ use crate::{
 };
 
 pub(crate) use dynamic_regions::DynamicRegions;
-pub(crate) use genotypes::Wanted;
+pub(crate) use genotypes::NameSelection;
 pub(crate) use indexing::indexed_values;
 pub(crate) use narrowing::{narrowed_below, scan_below};
 pub(crate) use read_columns::ReadColumns;
@@ -89,7 +89,7 @@ pub struct TableScanExec {
     /// The first rows of a sort with a limit above.
     top: Option<Arc<top::Top>>,
     /// Whether the rows leave as one stream in their order, not as several in parallel: by contig and start, or
-    /// as they came if they have no places.
+    /// as they came if they have no coordinates.
     ordered: bool,
     target_partitions: usize,
     /// The partitions that even a few blocks are divided into.
@@ -180,9 +180,9 @@ impl TableScanExec {
         self.survey.blocks.get(..wanted.count()).unwrap_or_default()
     }
 
-    /// Whether the rows of several blocks are merged into one order of places.
+    /// Whether the rows of several blocks are merged into coordinate order.
     fn merges(&self) -> bool {
-        // Files that are read where they lie come one after the other.
+        // Files that are read directly come one after the other.
         let is_stored = self.dataset.files.is_none();
         self.ordered && is_stored && self.dataset.has_coordinates() && !self.dataset.is_in_order()
     }
@@ -254,7 +254,7 @@ impl TableScanExec {
     /// Every column that is read.
     pub(crate) fn read_columns(&self) -> Result<ReadColumns> {
         let exprs = self.filters.iter().chain(self.output.iter().map(|output| &output.expr));
-        ReadColumns::of(exprs, &self.dataset.columns)
+        ReadColumns::from_exprs(exprs, &self.dataset.columns)
     }
 
     /// Tells whether the rows leave in their order.
@@ -304,7 +304,7 @@ impl TableScanExec {
     }
 
     /// Tells whether the rows leave in the order of two expressions over the output, if they leave in their order: the
-    /// place of their contig, and their start.
+    /// rank of their contig, and their start.
     pub(crate) fn sorts_by(&self, order: &Arc<dyn PhysicalExpr>, start: &Arc<dyn PhysicalExpr>) -> bool {
         let of_table = |expr: &Arc<dyn PhysicalExpr>| {
             let rewritten = Arc::clone(expr).transform(|node| {
@@ -322,15 +322,15 @@ impl TableScanExec {
         };
         let (Some(order), Some(start)) = (of_table(order), of_table(start)) else { return false };
         let call = order.downcast_ref::<ScalarFunctionExpr>();
-        let call = call.filter(|call| call.fun().name() == PLACE_OF_CONTIG);
+        let call = call.filter(|call| call.fun().name() == CONTIG_RANK);
         let contig = call.and_then(|call| call.args().first()).and_then(origin);
-        // Files that are read where they lie may have their records in any order.
+        // Files that are read directly may have their records in any order.
         self.dataset.files.is_none()
             && contig == Some(&Origin::Contig)
             && origin(&start) == Some(&Origin::Stored(Field::Start))
     }
 
-    /// Whether the rows have places on contigs.
+    /// Whether the rows have coordinates.
     pub(crate) fn has_coordinates(&self) -> bool {
         self.dataset.has_coordinates()
     }
@@ -376,7 +376,7 @@ impl ExecutionPlan for TableScanExec {
     fn execute(&self, partition: usize, context: Arc<TaskContext>) -> Result<SendableRecordBatchStream> {
         if partition == 0 {
             let known = self.survey.counts.blocks_known;
-            Usage::of(&context).plan_blocks(self.block_count() as u64, known);
+            Usage::from_context(&context).plan_blocks(self.block_count() as u64, known);
         }
         match &self.dataset.files {
             Some(files) => files::execute(self, (files, partition), &context),

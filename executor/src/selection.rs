@@ -94,7 +94,7 @@ impl Selection {
         if self.dataset.files.is_some() && !self.dataset.has_coordinates() || filters.is_empty() {
             return Ok(self);
         }
-        self.bounds = bounds::Test::of(filters, &self.dataset.columns)
+        self.bounds = bounds::Test::from_filters(filters, &self.dataset.columns)
             .filter(|_| self.dataset.has_coordinates() && self.dataset.files.is_none())
             .map(Arc::new);
         if !self.dataset.has_coordinates() {
@@ -162,8 +162,8 @@ impl Selection {
                 (names.len() <= JOIN_NAMES_MAX).then(|| Lookup::new(index, names.iter().map(String::as_str)));
             return self.looked_up(lookup.as_slice());
         }
-        let has_name = |place: &usize| {
-            self.dataset.source(*place).is_some_and(|source| match column {
+        let has_name = |source_index: &usize| {
+            self.dataset.source(*source_index).is_some_and(|source| match column {
                 Origin::Source => names.contains(&source.name),
                 _ => source.samples.iter().any(|sample| names.contains(sample)),
             })

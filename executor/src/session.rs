@@ -41,7 +41,7 @@ use crate::{
     resources::{
         bounded_functions::BoundedFunctionsRule,
         memory::{NodeMemory, QueryMemory},
-        spill::SpillFolder,
+        spill::SpillDirectory,
     },
     rules::{
         genome_order::GenomeOrderRule, join_names::JoinNamesRule, large_limit::LargeLimitRule,
@@ -86,7 +86,7 @@ pub struct Config {
     ///
     /// Default: 8,192. Bounds: 128..=1,048,576.
     pub batch_rows: usize,
-    /// Memory that one query may take, unless `query.max_memory` says another.
+    /// Memory that one query may take, unless `query.max_memory` sets another.
     ///
     /// Default: 2 GiB. Bounds: 16 MiB..=1 TiB.
     pub query_memory_bytes_max: usize,
@@ -98,13 +98,13 @@ pub struct Config {
     ///
     /// Default: 256 MiB. Bounds: 1 MiB..=64 GiB.
     pub index_cache_bytes_max: usize,
-    /// Memory for decoded numbers of records, as their flags and places, which several queries have read.
+    /// Memory for decoded numbers of records, as their flags and coordinates, which several queries have read.
     ///
     /// Default: 256 MiB. Bounds: 0..=64 GiB.
     pub column_cache_bytes_max: usize,
-    /// The folder for data that queries cannot hold in memory; the first query that spills creates it.
+    /// The directory for data that queries cannot hold in memory; the first query that spills creates it.
     ///
-    /// Default: the system's folder for temporary files.
+    /// Default: the system's directory for temporary files.
     pub spill_folder: PathBuf,
 }
 
@@ -180,7 +180,7 @@ pub fn settings(options: &ConfigOptions) -> Vec<Setting> {
     let genomdb = options.extensions.get::<GenomdbOptions>().map(|options| options as _);
     let query = options.extensions.get::<QueryOptions>().map(|options| options as _);
     let own = entries(QueryOptions::PREFIX, query).chain(entries(GenomdbOptions::PREFIX, genomdb));
-    // The engine lists GenomDB's own settings as well, without their prefix.
+    // DataFusion lists GenomDB's own settings as well, without their prefix.
     let rest = options.entries().into_iter().filter(|entry| entry.key.starts_with("datafusion."));
     own.chain(rest.map(|entry| (entry.key, entry.value, entry.description.to_owned()))).collect()
 }
@@ -188,7 +188,7 @@ pub fn settings(options: &ConfigOptions) -> Vec<Setting> {
 /// Returns a runtime with the memory of one query, and with files for it alone.
 pub(crate) fn runtime(memory: Arc<QueryMemory>, spill_folder: &Path) -> Result<Arc<RuntimeEnv>> {
     let files = DiskManagerBuilder::default();
-    let files = files.with_temp_file_factory(Arc::new(SpillFolder(spill_folder.to_owned())));
+    let files = files.with_temp_file_factory(Arc::new(SpillDirectory(spill_folder.to_owned())));
     let runtime = RuntimeEnvBuilder::new().with_memory_pool(memory).with_disk_manager_builder(files);
     Ok(Arc::new(runtime.build()?))
 }
@@ -211,7 +211,7 @@ pub(crate) fn fit_memory(settings: &mut ConfigOptions, memory: ByteCount) -> Res
 }
 
 fn analyzer_rules() -> Vec<Arc<dyn AnalyzerRule + Send + Sync>> {
-    // These rules run before the engine decides in which type two columns are compared.
+    // These rules run before DataFusion decides in which type two columns are compared.
     let first: [Arc<dyn AnalyzerRule + Send + Sync>; 7] = [
         Arc::new(Optional(genomdb_planner::StoredCallsRule::new(StoredTable::calls_of))),
         Arc::new(LateralUnnestRule),
@@ -285,9 +285,9 @@ impl<R: OptimizerRule> OptimizerRule for Optional<R> {
 fn rules() -> Vec<Arc<dyn datafusion::physical_optimizer::PhysicalOptimizerRule + Send + Sync>> {
     let mut rules = PhysicalOptimizer::new().rules;
     // The interval join comes before streams are divided among the operators, so that it takes part in that.
-    let place = rules.iter().position(|rule| rule.name() == "join_selection").map_or(0, |place| place + 1);
-    rules.insert(place, Arc::new(IntervalJoinRule));
-    rules.insert(place + 1, Arc::new(JoinNamesRule));
+    let index = rules.iter().position(|rule| rule.name() == "join_selection").map_or(0, |index| index + 1);
+    rules.insert(index, Arc::new(IntervalJoinRule));
+    rules.insert(index + 1, Arc::new(JoinNamesRule));
     let guarded: Arc<dyn datafusion::physical_optimizer::PhysicalOptimizerRule + Send + Sync> =
         Arc::new(GuardedProjectionPushdown::default());
     rules.iter_mut().filter(|rule| rule.name() == guarded.name()).for_each(|rule| *rule = guarded.clone());

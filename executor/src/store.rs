@@ -19,7 +19,7 @@ pub(crate) struct Store {
     pub(crate) blocks: Arc<dyn ValueStore>,
     pub(crate) cache: Arc<Cache>,
     pub(crate) lines: LinesOf,
-    /// Takes the place of `lines` where only the encoder of a file sees them.
+    /// Replaces `lines` where only the encoder of a file sees them.
     pub(crate) packed_lines: Option<LinesOf>,
     pub(crate) linked: Option<OpenLinked>,
 }

@@ -102,12 +102,12 @@ impl ColumnMetadata {
     }
 
     /// Returns the metadata of a column that names these contigs.
-    pub(crate) fn of_contigs(contigs: Arc<ContigNames>) -> Self {
+    pub(crate) fn from_contigs(contigs: Arc<ContigNames>) -> Self {
         Self { is_complete: !contigs.is_copy(), contigs: Some(contigs), ..Self::default() }
     }
 
     /// Returns the metadata of a UNION of columns with VCF fields; may block on the store.
-    pub(crate) fn of_union(columns: &[&Self]) -> Result<Self> {
+    pub(crate) fn from_union(columns: &[&Self]) -> Result<Self> {
         let mut numbers = FieldNumbers::default();
         for definitions in columns.iter().filter_map(|column| column.definitions.as_ref()) {
             let sources = match definitions {

@@ -3,15 +3,58 @@
 pub(crate) mod definitions;
 pub(crate) mod operations;
 
-use datafusion::{common::Result, sql::sqlparser::ast as sql};
+use datafusion::{common::Result, logical_expr::LogicalPlan, sql::sqlparser::ast as sql};
 use genomdb_genome::variant::{FieldRule, Number, Section};
 use genomdb_grammar::ast::{Expr, Query};
 
 use crate::{
-    TableName,
+    TableContigs, TableName, Warnings,
+    functions::CONTIG_RANK,
     lower::{Lower, LowerError, names::Names},
-    table_functions::FieldDefinitions,
+    table_functions::{COORDINATE_COLUMNS, FieldDefinitions, SortedIntervals},
 };
+
+pub use crate::ReferenceLocus as Place;
+
+/// The former name of `COORDINATE_COLUMNS`.
+#[deprecated(note = "renamed to `COORDINATE_COLUMNS`")]
+pub const PLACE_COLUMNS: [&str; 4] = COORDINATE_COLUMNS;
+
+/// The former name of `CONTIG_RANK`.
+#[deprecated(note = "renamed to `CONTIG_RANK`")]
+pub const PLACE_OF_CONTIG: &str = CONTIG_RANK;
+
+/// The former name of `SortedIntervals`.
+#[deprecated(note = "renamed to `SortedIntervals`")]
+pub type Stretches = SortedIntervals;
+
+/// The former name of `bind_contigs`.
+#[deprecated(note = "renamed to `bind_contigs`")]
+pub fn know_contigs(plan: LogicalPlan, contigs: &TableContigs<'_>) -> Result<LogicalPlan> {
+    crate::bind_contigs(plan, contigs)
+}
+
+/// The former name of `bind_contigs_and_warn`.
+#[deprecated(note = "renamed to `bind_contigs_and_warn`")]
+pub fn know_contigs_and_warn(
+    plan: LogicalPlan,
+    contigs: &TableContigs<'_>,
+    warnings: &Warnings,
+) -> Result<LogicalPlan> {
+    crate::bind_contigs_and_warn(plan, contigs, warnings)
+}
+
+/// The former name of `deduplicate_names`.
+#[deprecated(note = "renamed to `deduplicate_names`")]
+pub fn distinguish(names: &mut [String]) {
+    crate::deduplicate_names(names);
+}
+
+/// The former name of `quote_identifier`.
+#[deprecated(note = "renamed to `quote_identifier`")]
+pub fn written(name: &str) -> String {
+    crate::quote_identifier(name)
+}
 
 /// Lowers an expression on its own.
 pub fn lower_expression(expr: &Expr, text: &str) -> Result<sql::Expr, LowerError> {

@@ -87,7 +87,7 @@ pub fn bind(query: &Query, text: &str, state: &SessionState, tables: &dyn Tables
         if !crate::needs_parameter_types(plan)? {
             return with_parameters;
         }
-        uses = Uses::of(plan, tables.purpose())?;
+        uses = Uses::from_plan(plan, tables.purpose())?;
         names.extend(plan.schema().fields().iter().map(|field| ColumnName::Named(field.name().clone())));
     }
     let query =
@@ -104,7 +104,7 @@ fn bind_named(
     names: &[ColumnName],
 ) -> Result<Bound> {
     let (mut first, mut findings) = (None, Findings::default());
-    // A query that fails with the plain names of columns may use the engine's names.
+    // A query that fails with the plain names of columns may use DataFusion's names.
     for naming in Naming::ALL {
         // Findings only grow, and are limited by the names in the query.
         let (binder, planned) = loop {
@@ -231,13 +231,13 @@ impl Context<'_> {
         }
     }
 
-    /// Returns the names that GQL gives to places in the genome and the query's tables to columns of their own.
+    /// Returns the names that GQL gives to intervals of the genome and the query's tables to columns of their own.
     fn plain_columns(&self, query: &Query, text: &str) -> Vec<&'static str> {
-        // Tables with places have the column of the second name, too.
+        // Tables with coordinates have the column of the second name, too.
         const NAMES: [(&str, &str); 2] = [("stop", "end"), ("interval", "start")];
-        let text_in_small_letters = text.to_ascii_lowercase();
+        let lowercase_text = text.to_ascii_lowercase();
         let mut names = Vec::from(NAMES);
-        names.retain(|(name, _)| text_in_small_letters.contains(name));
+        names.retain(|(name, _)| lowercase_text.contains(name));
         if names.is_empty() {
             return Vec::new();
         }
@@ -314,7 +314,7 @@ fn external(error: impl std::error::Error + Send + Sync + 'static) -> DataFusion
 
 impl ContextProvider for Context<'_> {
     fn get_table_source(&self, name: TableReference) -> Result<Arc<dyn TableSource>> {
-        if let Some(header) = name.catalog().and_then(HeaderTable::of_catalog) {
+        if let Some(header) = name.catalog().and_then(HeaderTable::from_catalog) {
             let wanted = self.current(TableName::new(name.schema(), name.table()));
             if let Some(table) = self.tables.header(header, &wanted)? {
                 return Ok(table);

@@ -15,7 +15,7 @@ use datafusion::{
     sql::sqlparser::ast as sql,
 };
 
-/// Shows every expression of a place to `look`, the inner ones first, until `look` fails.
+/// Shows every expression of a clause to `look`, the inner ones first, until `look` fails.
 ///
 /// Each kind of visitor makes the compiler write out the walk over the whole syntax tree once more: thousands
 /// of functions. So there is a single kind of visitor, which all callers share.

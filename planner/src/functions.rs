@@ -53,8 +53,8 @@ use call::Arguments;
 
 pub(crate) use call::{Call, Knowledge};
 pub use cigar::{Step, steps};
+pub use contig::CONTIG_RANK;
 pub(crate) use contig::NO_ORDER;
-pub use contig::PLACE_OF_CONTIG;
 pub(crate) use feature_blocks::FEATURE_CIGAR;
 pub(crate) use flag::test_of_flags;
 pub use flag::{FlagTest, flag_test};
@@ -65,6 +65,9 @@ pub use samples::sample_functions;
 pub(crate) use samples::{MASK_CALLS, SampleFunction, takes_condition};
 pub use sequence::reverse_complement;
 pub(crate) use variant::SINGLE_ALTS;
+
+#[expect(deprecated)]
+pub use crate::compat::PLACE_OF_CONTIG;
 
 /// One query function: its names, parameters and purpose, with an example.
 #[derive(Debug)]
@@ -119,8 +122,8 @@ pub enum Parameter {
     Region,
     /// CIGAR text.
     Cigar,
-    /// Letters of CIGAR operations.
-    Letters,
+    /// Codes of CIGAR operations.
+    CigarOperations,
     /// Bases.
     Seq,
     /// Qualities, as SAM writes them.
@@ -137,7 +140,7 @@ pub enum Parameter {
     Read,
     /// The column `start`, or another 0-based position.
     Start,
-    /// The column `end`, or another 0-based position behind an interval.
+    /// The column `end`, or another 0-based position after an interval.
     End,
     /// The column `pos`, or another 1-based position.
     Pos,
@@ -185,7 +188,7 @@ impl Parameter {
             Self::Position => "position",
             Self::Region => "region",
             Self::Cigar => "cigar",
-            Self::Letters => "operations",
+            Self::CigarOperations => "operations",
             Self::Seq => "seq",
             Self::Qual => "qual",
             Self::Bases => "bases",
@@ -239,7 +242,7 @@ impl Parameter {
             | Self::AnyContig
             | Self::Region
             | Self::Cigar
-            | Self::Letters
+            | Self::CigarOperations
             | Self::Seq
             | Self::Qual
             | Self::Genotype
@@ -272,7 +275,7 @@ impl Parameter {
             | Self::AnyContig
             | Self::Region
             | Self::Cigar
-            | Self::Letters
+            | Self::CigarOperations
             | Self::Seq
             | Self::Qual
             | Self::Genotype
@@ -291,7 +294,7 @@ impl Parameter {
             | Self::Group
             | Self::Count => integer.then_some(DataType::Int64),
             Self::Value => Some(given.clone()),
-            // The lowering put the columns of the read in its place.
+            // The lowering put the columns of the read there instead.
             Self::Read => None,
             Self::Tags(_) => matches!(given, DataType::Struct(_)).then(|| given.clone()),
             Self::Attributes => crate::bind::attribute::is_string_map(given).then(|| given.clone()),
@@ -322,8 +325,8 @@ impl Function {
         plain.find_map(|form| form.strip_suffix(others))
     }
 
-    /// Returns the place of the argument that is `tags`, and the tags that the function reads.
-    fn wanted_tags(&self, arguments: usize) -> Option<(usize, &'static [&'static str])> {
+    /// Returns the index of the argument that is `tags`, and the tags that the function reads.
+    fn required_tags(&self, arguments: usize) -> Option<(usize, &'static [&'static str])> {
         let form = self.forms.iter().find(|form| form.len() == arguments)?;
         form.iter().enumerate().find_map(|(place, parameter)| match parameter {
             Parameter::Tags(wanted) => Some((place, *wanted)),
@@ -388,9 +391,9 @@ fn call_of(function: &'static Function, arguments: Vec<Expr>) -> Expr {
     Expr::ScalarFunction(ScalarFunction::new_udf(function, arguments))
 }
 
-/// Returns the place of a contig in the order of its table; 0 for all contigs of a table without an order.
-pub(crate) fn contig_place(chrom: Expr) -> Expr {
-    call_of(&contig::PLACE, vec![chrom])
+/// Returns the rank of a contig in the order of its table; 0 for all contigs of a table without an order.
+pub(crate) fn contig_rank(chrom: Expr) -> Expr {
+    call_of(&contig::RANK, vec![chrom])
 }
 
 /// Returns the aggregates of GQL in the form in which DataFusion registers them.

@@ -20,7 +20,7 @@ use genomdb_layout::catalog::{TableEntry, TableKind};
 use crate::{
     PlanError, Purpose, Warning, WarningCode, Warnings,
     bind::{may_be_finer, may_have_fraction},
-    did_you_mean, written,
+    did_you_mean, quote_identifier,
 };
 
 /// Refuses an `INSERT` into a table that rows cannot be added to.
@@ -50,7 +50,9 @@ impl Purpose {
             (table.kind == TableKind::Rows || values.is_string())
                 .then(|| Field::new(column.name(), values.clone(), true).into())
         };
-        Self::Insert(places(table, &insert.columns).unwrap_or_default().into_iter().map(cell).collect())
+        Self::Insert(
+            column_indexes(table, &insert.columns).unwrap_or_default().into_iter().map(cell).collect(),
+        )
     }
 }
 
@@ -81,8 +83,8 @@ pub(crate) fn cut_fraction(value: &Expr, schema: &DFSchema, column: &Field) -> O
 pub fn fit_insert(plan: LogicalPlan, table: &TableEntry, insert: &Insert) -> Result<LogicalPlan> {
     let given = given(&plan, table, insert)?;
     let mut columns = Vec::with_capacity(table.schema.fields().len());
-    for (place, field) in table.schema.fields().iter().enumerate() {
-        let value = match given.iter().position(|known| *known == place) {
+    for (position, field) in table.schema.fields().iter().enumerate() {
+        let value = match given.iter().position(|known| *known == position) {
             Some(index) => {
                 let (relation, found) = plan.schema().qualified_field(index);
                 let column = Expr::Column(Column::new(relation.cloned(), found.name()));
@@ -106,9 +108,9 @@ pub fn fit_insert(plan: LogicalPlan, table: &TableEntry, insert: &Insert) -> Res
 /// As [`fit_insert`].
 pub fn insert_warnings(plan: &LogicalPlan, table: &TableEntry, insert: &Insert) -> Result<Warnings> {
     let warnings = Warnings::default();
-    for (index, place) in given(plan, table, insert)?.into_iter().enumerate() {
+    for (index, position) in given(plan, table, insert)?.into_iter().enumerate() {
         let (column, field) =
-            (Expr::Column(plan.schema().qualified_field(index).into()), table.schema.field(place));
+            (Expr::Column(plan.schema().qualified_field(index).into()), table.schema.field(position));
         let (values, input) = match plan {
             LogicalPlan::Values(values) => {
                 (values.values.iter().filter_map(|row| row.get(index)).collect(), plan)
@@ -159,7 +161,7 @@ pub fn name_insert(plan: LogicalPlan, table: &TableEntry, insert: &Insert) -> Re
 
 /// Returns the index in the table of each column of the query.
 fn given(plan: &LogicalPlan, table: &TableEntry, insert: &Insert) -> Result<Vec<usize>, PlanError> {
-    let (given, found) = (places(table, &insert.columns)?, plan.schema().fields().len());
+    let (given, found) = (column_indexes(table, &insert.columns)?, plan.schema().fields().len());
     if found != given.len() {
         let message = format!("the query has {found} columns, expected {}", given.len());
         return Err(PlanError::mistake(insert.query.at.0, message));
@@ -177,10 +179,10 @@ pub fn types_of_cells(
     table: &TableEntry,
     insert: &Insert,
 ) -> Result<BTreeMap<String, DataType>> {
-    let places = places(table, &insert.columns)?;
+    let column_indexes = column_indexes(table, &insert.columns)?;
     let LogicalPlan::Values(values) = plan else { return Ok(BTreeMap::new()) };
     let columns = table.columns(false);
-    let fields = || places.iter().filter_map(|place| columns.fields().get(*place));
+    let fields = || column_indexes.iter().filter_map(|position| columns.fields().get(*position));
     let cells = values.values.iter().flat_map(|row| row.iter().zip(fields()));
     let types = cells.filter_map(|(value, field)| match value {
         Expr::Placeholder(placeholder) => Some((placeholder.id.clone(), field.data_type().clone())),
@@ -214,24 +216,24 @@ pub fn column_index(table: &TableEntry, column: &Ident) -> Result<usize, PlanErr
     let only = || others.next().filter(|_| others.next().is_none()).map(|(_, index)| index);
     known().position(|known| known == name).or_else(only).ok_or_else(|| {
         let message = format!("table `{}` has no column `{name}`", table.name);
-        let near = suggest(&name, known()).map(|near| did_you_mean(&written(near)));
+        let near = suggest(&name, known()).map(|near| did_you_mean(&quote_identifier(near)));
         let hint = near.unwrap_or_else(|| format!("DESCRIBE {} lists them", table.name));
         PlanError::Mistake { message, at: column.at.0, hint: Some(hint) }
     })
 }
 
 /// Returns the indexes of the named columns in the table; all of them if none is named.
-fn places(table: &TableEntry, columns: &[Ident]) -> Result<Vec<usize>, PlanError> {
+fn column_indexes(table: &TableEntry, columns: &[Ident]) -> Result<Vec<usize>, PlanError> {
     if columns.is_empty() {
         return Ok((0..table.columns(false).fields().len()).collect());
     }
-    let mut places = Vec::with_capacity(columns.len());
+    let mut column_indexes = Vec::with_capacity(columns.len());
     for column in columns {
-        let (name, place) = (column.folded(), column_index(table, column)?);
-        if places.contains(&place) {
+        let (name, position) = (column.folded(), column_index(table, column)?);
+        if column_indexes.contains(&position) {
             return Err(PlanError::mistake(column.at.0, format!("column `{name}` is given twice")));
         }
-        places.push(place);
+        column_indexes.push(position);
     }
-    Ok(places)
+    Ok(column_indexes)
 }

@@ -26,13 +26,15 @@ mod table_sample;
 mod traversal;
 
 pub use bind::Meanings;
-pub use bind::result_names::distinguish;
+pub use bind::result_names::deduplicate_names;
 pub use bind::tag_views::TagViewPlanner;
 pub use column_metadata::{ColumnMetadata, TableMetadata, stored_metadata};
+#[expect(deprecated)]
+pub use compat::{Place, distinguish, know_contigs, know_contigs_and_warn, written};
 pub use context::{Bound, bind, columns, plan};
 pub use contigs::equality::check_contig_equality;
 pub use contigs::known::{
-    TableContigs, know_contigs, know_contigs_and_warn, needs_contigs, needs_parameter_types,
+    TableContigs, bind_contigs, bind_contigs_and_warn, needs_contigs, needs_parameter_types,
 };
 pub use contigs::names::{ContigNames, ReadHeaders};
 pub use diagnostics::accepted_types::usage_of;
@@ -45,13 +47,13 @@ pub use expressions::rewrite_expressions;
 pub use functions::consequences::narrow::ConsequencePartsRule;
 pub use functions::pattern::PatternError;
 pub use functions::pick_samples::PickSamples;
-pub use functions::references::{Place, References, may_read_fasta, reads_reference};
+pub use functions::references::{ReferenceLocus, References, may_read_fasta, reads_reference};
 pub use genomdb_grammar::ast::{ColumnDefinition, Name, Query};
 pub use insert::{check_insert, column_index, fit_insert, insert_warnings, name_insert, types_of_cells};
 pub use names::file_call::FileCall;
 pub use names::header_table::HeaderTable;
 pub use names::relation::Relation;
-pub use names::table_name::{CATALOG, DEFAULT_DATASET, FILES, TableName, did_you_mean, written};
+pub use names::table_name::{CATALOG, DEFAULT_DATASET, FILES, TableName, did_you_mean, quote_identifier};
 pub use names::tables::{Purpose, Tables};
 pub use parameters::{Parameters, check_whole};
 pub use plan_size::PlanSize;

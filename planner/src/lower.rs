@@ -12,9 +12,9 @@
 //! | `… INTERSECTS ALL(SELECT …)` | `NOT EXISTS (… WHERE NOT intersects(…, __regions.region))` |
 //! | `… INTERSECTS ANY(SELECT t.interval …)` | `EXISTS (SELECT 1 FROM (SELECT t.chrom, t.start, t."end" …) AS __regions (…) WHERE …)`, intervals compared as below |
 //! | `a.interval INTERSECTS b.interval` | `a.chrom = b.chrom AND a.start - e < b."end" + f AND b.start - f < a."end" + e`; `e` is `CAST(a.start = a."end" AS BIGINT)`, and `f` the same of `b` |
-//! | `… CONTAINS 'r'` | `contains_region(chrom, start, "end", 'r')`: the region lies inside the interval |
+//! | `… CONTAINS 'r'` | `contains_region(chrom, start, "end", 'r')`: the region is inside the interval |
 //! | `a.interval CONTAINS b.interval` | `a.chrom = b.chrom AND a.start <= b.start AND b."end" <= a."end"` |
-//! | `… WITHIN 'r'` | `within_region(chrom, start, "end", 'r')`: the interval lies inside the region |
+//! | `… WITHIN 'r'` | `within_region(chrom, start, "end", 'r')`: the interval is inside the region |
 //! | `a.interval WITHIN b.interval` | `b.interval CONTAINS a.interval` |
 //! | `… WITHIN n OF 'r'` | `within_distance(chrom, start, "end", n, 'r')`: the gap is at most `n` bases |
 //! | `a.interval WITHIN n OF b.interval` | `a.chrom = b.chrom AND a.start <= b."end" + n AND b.start <= a."end" + n` |
@@ -115,15 +115,15 @@ use crate::{TableName, stack::with_stack};
 
 type Result<T> = std::result::Result<T, LowerError>;
 
-/// Lowers a query; `text` is what it was parsed from, so that places carry over.
+/// Lowers a query; `text` is what it was parsed from, so that spans carry over.
 pub fn lower_query(query: &Query, text: &str) -> Result<sql::Statement> {
-    let lower = Lower::new(text, Names::of(query), None);
+    let lower = Lower::new(text, Names::from_query(query), None);
     Ok(sql::Statement::Query(Box::new(lower.query(query)?)))
 }
 
 /// Returns the tables that a query names, without its own, and the references that its functions name.
 pub(crate) fn names_in(query: &Query, text: &str) -> (Vec<TableName>, Vec<String>) {
-    let lower = Lower::new(text, Names::of(query), None);
+    let lower = Lower::new(text, Names::from_query(query), None);
     let tables = lower.query(query).map(query::tables_of).unwrap_or_default();
     (tables.iter().map(|name| TableName::new(name.schema(), name.table())).collect(), lower.references.take())
 }
@@ -137,7 +137,7 @@ pub(crate) fn lower_to_plan(
     (plain, tables): (&[&str], &dyn KnownTables),
 ) -> Result<(sql::Statement, Vec<ColumnName>)> {
     let scope = Scope::new(tables, naming, column_name::first_select(query));
-    let lower = Lower::new(text, Names::of(query).with_columns(plain), Some(scope));
+    let lower = Lower::new(text, Names::from_query(query).with_columns(plain), Some(scope));
     let mut lowered = lower.query(query)?;
     lower.mark_cells(&mut lowered, query);
     let statement = sql::Statement::Query(Box::new(lowered));
@@ -164,7 +164,7 @@ pub(crate) struct Lower<'t> {
     text: &'t str,
     lines: LineIndex,
     names: Names,
-    /// The tables of the query; without them, the SQL core is carried over as it stands.
+    /// The tables of the query; without them, the SQL core is carried over unchanged.
     scope: Option<Scope<'t>>,
     /// Whether the operands of a BETWEEN SYMMETRIC are being lowered.
     is_in_symmetric: Cell<bool>,
@@ -243,7 +243,7 @@ impl Lower<'_> {
         sql::Ident { value: ident.value.clone(), quote_style: ident.quote, span: self.span(ident.at.0) }
     }
 
-    /// Returns a name for the place of a construct that the lowering replaces.
+    /// Returns a name for the span of a construct that the lowering replaces.
     fn made(&self, value: &str, span: Span) -> sql::Ident {
         sql::Ident { value: value.to_owned(), quote_style: Some('"'), span: self.span(span) }
     }

@@ -80,7 +80,7 @@ fn entry_name(name: &Name) -> Option<TableName> {
     TableName::resolve(name).map(|name| TableName { name: ViewEntry::name_of_macro(&name.name), ..name })
 }
 
-/// Returns a query with the bodies of macros in place of their calls. `stored` returns the text of a catalog's entry.
+/// Returns a query with the bodies of macros instead of their calls. `stored` returns the text of a catalog's entry.
 ///
 /// # Errors
 ///

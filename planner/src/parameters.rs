@@ -75,7 +75,7 @@ impl Parameters {
 
     fn index_of(&self, name: &str) -> Option<usize> {
         let schema = self.0.first()?.schema_ref();
-        let index = place(name).or_else(|| schema.index_of(name.trim_start_matches('$')).ok());
+        let index = value_index(name).or_else(|| schema.index_of(name.trim_start_matches('$')).ok());
         index.filter(|index| *index < schema.fields().len())
     }
 
@@ -138,7 +138,7 @@ impl Parameters {
         if !self.are_bound() {
             return Ok(vec![None]);
         }
-        let by_name = names.any(|name| place(name).is_none());
+        let by_name = names.any(|name| value_index(name).is_none());
         let mut runs = Vec::new();
         for batch in &self.0 {
             for row in 0..batch.num_rows() {
@@ -181,6 +181,6 @@ pub fn check_whole(value: &ScalarValue) -> Result<(), DataFusionError> {
 }
 
 /// Returns the index of the value of `$1`, `$2`, …; `None` if the parameter has a name.
-pub(crate) fn place(name: &str) -> Option<usize> {
+pub(crate) fn value_index(name: &str) -> Option<usize> {
     name.trim_start_matches('$').parse::<usize>().ok()?.checked_sub(1)
 }

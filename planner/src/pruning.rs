@@ -13,7 +13,7 @@ use datafusion::{
 };
 use genomdb_genome::{Contigs, Interval, Region, RegionSet};
 
-use self::{regions::Reach, zone::Zone};
+use self::{regions::RowExtent, zone::Zone};
 use crate::{
     PlanError,
     functions::{Call, FlagTest, parse_region, test_of_flags},
@@ -46,14 +46,14 @@ pub struct FilteredTable<'a> {
 ///
 /// If a region is not well formed or names a contig that the table does not have.
 pub fn pruning<'a>(filters: impl IntoIterator<Item = &'a Expr>, table: FilteredTable<'_>) -> Result<Pruning> {
-    let mut reach = Reach::Everything;
+    let mut extent = RowExtent::Everything;
     let mut zone = Zone::Any;
     for filter in filters {
-        let (filter_reach, filter_zone) = table.read(filter, 0)?;
-        reach = reach.and(filter_reach);
+        let (filter_extent, filter_zone) = table.read(filter, 0)?;
+        extent = extent.and(filter_extent);
         zone = zone.and(filter_zone);
     }
-    Ok(Pruning { regions: reach.regions(table.contigs), zone })
+    Ok(Pruning { regions: extent.regions(table.contigs), zone })
 }
 
 /// Whether a filter only compares coordinates with constants, so that it cannot fail for any row.
@@ -76,8 +76,8 @@ pub fn is_coordinate_filter(filter: &Expr) -> bool {
 
 impl FilteredTable<'_> {
     /// Returns the reach and the zone of the rows on which the expression is true.
-    fn read(self, expr: &Expr, depth: usize) -> Result<(Reach, Zone)> {
-        const EVERYTHING: (Reach, Zone) = (Reach::Everything, Zone::Any);
+    fn read(self, expr: &Expr, depth: usize) -> Result<(RowExtent, Zone)> {
+        const EVERYTHING: (RowExtent, Zone) = (RowExtent::Everything, Zone::Any);
         if depth > DEPTH_MAX {
             return Ok(EVERYTHING);
         }
@@ -106,15 +106,19 @@ impl FilteredTable<'_> {
                 self.one_of(values.into_iter().map(|value| self.read_comparison(expr, Operator::Eq, value)))
             }
             Expr::IsNull(inner) => match column(inner) {
-                Some("chrom") => (Reach::unplaced(), Zone::Any),
+                Some("chrom") => (RowExtent::unplaced(), Zone::Any),
                 _ => EVERYTHING,
             },
             Expr::IsNotNull(inner) => match column(inner) {
-                Some("chrom" | "start" | "end" | "pos") => (Reach::AnyContig(vec![Interval::ALL]), Zone::Any),
+                Some("chrom" | "start" | "end" | "pos") => {
+                    (RowExtent::AnyContig(vec![Interval::ALL]), Zone::Any)
+                }
                 _ => EVERYTHING,
             },
             Expr::Not(inner) => match self.flag_call(inner) {
-                Some(test) => (Reach::Everything, Zone::Flag(FlagTest { differs: !test.differs, ..test })),
+                Some(test) => {
+                    (RowExtent::Everything, Zone::Flag(FlagTest { differs: !test.differs, ..test }))
+                }
                 None => {
                     // The operand is read for its errors alone: an unknown contig is an error under NOT as
                     // well.
@@ -122,8 +126,8 @@ impl FilteredTable<'_> {
                     EVERYTHING
                 }
             },
-            Expr::Literal(ScalarValue::Boolean(Some(false) | None), _) => (Reach::nothing(), Zone::Any),
-            // An interval that contains a region, or lies inside it, also overlaps it.
+            Expr::Literal(ScalarValue::Boolean(Some(false) | None), _) => (RowExtent::nothing(), Zone::Any),
+            // An interval that contains a region, or is inside it, also overlaps it.
             Expr::ScalarFunction(call)
                 if matches!(call.func.name(), "intersects" | "contains_region" | "within_region") =>
             {
@@ -133,7 +137,7 @@ impl FilteredTable<'_> {
                 (self.read_near_regions(&call.args)?, Zone::Any)
             }
             Expr::ScalarFunction(_) => match self.flag_call(expr) {
-                Some(test) => (Reach::Everything, Zone::Flag(test)),
+                Some(test) => (RowExtent::Everything, Zone::Flag(test)),
                 None => EVERYTHING,
             },
             _ => EVERYTHING,
@@ -141,7 +145,7 @@ impl FilteredTable<'_> {
     }
 
     /// Reads `a AND b AND …`, or `a OR b OR …`, however many there are.
-    fn read_chain(self, expr: &Expr, op: Operator, depth: usize) -> Result<(Reach, Zone)> {
+    fn read_chain(self, expr: &Expr, op: Operator, depth: usize) -> Result<(RowExtent, Zone)> {
         let mut operands = Vec::new();
         let mut rest = vec![expr];
         while let Some(next) = rest.pop() {
@@ -155,78 +159,80 @@ impl FilteredTable<'_> {
         if op == Operator::Or {
             return Ok(self.one_of(parts));
         }
-        let everything = (Reach::Everything, Zone::Any);
+        let everything = (RowExtent::Everything, Zone::Any);
         Ok(parts.into_iter().fold(everything, |all, part| (all.0.and(part.0), all.1.and(part.1))))
     }
 
-    fn one_of(self, parts: impl IntoIterator<Item = (Reach, Zone)>) -> (Reach, Zone) {
-        let (reaches, zones): (Vec<_>, Vec<_>) = parts.into_iter().unzip();
-        (Reach::any(reaches, self.contigs), zones.into_iter().fold(Zone::One(Vec::new()), Zone::or))
+    fn one_of(self, parts: impl IntoIterator<Item = (RowExtent, Zone)>) -> (RowExtent, Zone) {
+        let (extents, zones): (Vec<_>, Vec<_>) = parts.into_iter().unzip();
+        (RowExtent::any(extents, self.contigs), zones.into_iter().fold(Zone::One(Vec::new()), Zone::or))
     }
 
-    fn read_comparison(self, left: &Expr, op: Operator, value: &ScalarValue) -> (Reach, Zone) {
+    fn read_comparison(self, left: &Expr, op: Operator, value: &ScalarValue) -> (RowExtent, Zone) {
         if let Some(test) = flag_comparison(left, op, value) {
-            return (Reach::Everything, Zone::Flag(test));
+            return (RowExtent::Everything, Zone::Flag(test));
         }
         match column(left) {
             Some("chrom") if op == Operator::Eq => (self.contig(value), Zone::Any),
-            Some("mapq") => (Reach::Everything, integer(value).map_or(Zone::Any, |value| mapq(op, value))),
-            Some(name @ ("start" | "end" | "pos")) => {
-                (integer(value).map_or(Reach::Everything, |value| position(name, op, value)), Zone::Any)
+            Some("mapq") => {
+                (RowExtent::Everything, integer(value).map_or(Zone::Any, |value| mapq(op, value)))
             }
-            _ => (Reach::Everything, Zone::Any),
+            Some(name @ ("start" | "end" | "pos")) => {
+                (integer(value).map_or(RowExtent::Everything, |value| position(name, op, value)), Zone::Any)
+            }
+            _ => (RowExtent::Everything, Zone::Any),
         }
     }
 
     /// `chrom = 'x'`: plain SQL, which finds nothing where there is no such contig.
-    fn contig(self, value: &ScalarValue) -> Reach {
+    fn contig(self, value: &ScalarValue) -> RowExtent {
         match value.try_as_str() {
-            Some(Some(name)) => self.contigs.id(name).map_or_else(Reach::nothing, Reach::contig),
-            Some(None) => Reach::nothing(),
-            None => Reach::Everything,
+            Some(Some(name)) => self.contigs.id(name).map_or_else(RowExtent::nothing, RowExtent::contig),
+            Some(None) => RowExtent::nothing(),
+            None => RowExtent::Everything,
         }
     }
 
     /// `within_distance(chrom, start, end, distance, region)`.
-    fn read_near_regions(self, arguments: &[Expr]) -> Result<Reach> {
-        let [chrom, start, end, distance, region] = arguments else { return Ok(Reach::Everything) };
-        let place_and_region = [chrom.clone(), start.clone(), end.clone(), region.clone()];
+    fn read_near_regions(self, arguments: &[Expr]) -> Result<RowExtent> {
+        let [chrom, start, end, distance, region] = arguments else { return Ok(RowExtent::Everything) };
+        let coordinates_and_region = [chrom.clone(), start.clone(), end.clone(), region.clone()];
         match literal(distance).and_then(integer).and_then(|distance| u64::try_from(distance).ok()) {
-            // A row whose gap equals the distance begins one base behind the gap.
-            Some(distance) => self.read_regions(&place_and_region, distance.saturating_add(1)),
-            None => self.read_regions(&place_and_region, 0).map(|_| Reach::Everything),
+            // A row whose gap equals the distance begins one base after the gap.
+            Some(distance) => self.read_regions(&coordinates_and_region, distance.saturating_add(1)),
+            None => self.read_regions(&coordinates_and_region, 0).map(|_| RowExtent::Everything),
         }
     }
 
     /// The regions of `intersects(chrom, start, end, region, …)`, made larger by a margin on either side.
-    fn read_regions(self, arguments: &[Expr], margin: u64) -> Result<Reach> {
-        let Some((place, texts)) = arguments.split_at_checked(3) else { return Ok(Reach::Everything) };
+    fn read_regions(self, arguments: &[Expr], margin: u64) -> Result<RowExtent> {
+        let Some((place, texts)) = arguments.split_at_checked(3) else { return Ok(RowExtent::Everything) };
         // The regions of a contig that is no column of this table name the contigs of another.
         if place.first().and_then(column).is_none() {
-            return Ok(Reach::Everything);
+            return Ok(RowExtent::Everything);
         }
         let of_table = place.iter().map(column).eq([Some("chrom"), Some("start"), Some("end")]);
-        let mut reaches = Vec::with_capacity(texts.len());
+        let mut extents = Vec::with_capacity(texts.len());
         for text in texts {
             match literal(text).map(ScalarValue::try_as_str) {
-                Some(Some(Some(text))) => reaches.push(self.region(text, margin)?),
+                Some(Some(Some(text))) => extents.push(self.region(text, margin)?),
                 Some(Some(None)) => {}
-                _ => reaches.push(Reach::Everything),
+                _ => extents.push(RowExtent::Everything),
             }
         }
-        Ok(if of_table { Reach::any(reaches, self.contigs) } else { Reach::Everything })
+        Ok(if of_table { RowExtent::any(extents, self.contigs) } else { RowExtent::Everything })
     }
 
-    fn region(self, text: &str, margin: u64) -> Result<Reach> {
+    fn region(self, text: &str, margin: u64) -> Result<RowExtent> {
         Ok(match parse_region(text)? {
-            Region::Unplaced => Reach::unplaced(),
+            Region::Unplaced => RowExtent::unplaced(),
             Region::Placed { contig, interval } => match self.contigs.id(&contig) {
                 Some(id) => {
-                    // A row that holds an empty region, or touches it, covers a base beside it.
+                    // A row that holds an empty region, or touches it, covers a base next to it.
                     let margin = if interval.start() == interval.end() { margin.max(1) } else { margin };
                     let end = interval.end().saturating_add(margin).min(Interval::ALL.end());
                     let wide = Interval::new(interval.start().saturating_sub(margin), end);
-                    Reach::Regions(RegionSet::from_iter([(id, wide.unwrap_or(Interval::ALL))]))
+                    RowExtent::Regions(RegionSet::from_iter([(id, wide.unwrap_or(Interval::ALL))]))
                 }
                 None => return Err(self.unknown_contig(contig, text).into()),
             },
@@ -352,8 +358,8 @@ fn mapq(op: Operator, value: i64) -> Zone {
     }
 }
 
-/// Returns the stretches that every row overlaps whose start, end or POS passes a comparison.
-fn position(name: &str, op: Operator, value: i64) -> Reach {
+/// Returns the intervals that every row overlaps whose start, end or POS passes a comparison.
+fn position(name: &str, op: Operator, value: i64) -> RowExtent {
     // In terms of the row's first base (0-based) or of its last one.
     let value = match name {
         "start" => value,
@@ -366,13 +372,13 @@ fn position(name: &str, op: Operator, value: i64) -> Reach {
         Operator::GtEq => (value, i64::MAX),
         Operator::Lt => (0, value),
         Operator::LtEq => (0, value.saturating_add(1)),
-        _ => return Reach::Everything,
+        _ => return RowExtent::Everything,
     };
     // A row without bases is indexed at the base after its end.
     let end = if name == "end" { end.saturating_add(1) } else { end };
     let clamp = |value: i64| u64::try_from(value).unwrap_or(0);
     match Interval::new(clamp(first), clamp(end)) {
-        Ok(interval) if interval.start() < interval.end() => Reach::AnyContig(vec![interval]),
-        _ => Reach::nothing(),
+        Ok(interval) if interval.start() < interval.end() => RowExtent::AnyContig(vec![interval]),
+        _ => RowExtent::nothing(),
     }
 }

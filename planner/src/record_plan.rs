@@ -125,9 +125,9 @@ impl RecordPlan {
             let mut carrier = Carrier { for_file, tables: BTreeSet::new(), materialized: HashMap::new() };
             let Some(carrying) = carrier.carry(&plan.query, column)? else { continue };
             (plan.carrying, plan.tables) = (carrying, carrier.tables);
-            if let Some(Trace { path, .. }) = Trace::of(&plan.query, column) {
+            if let Some(Trace { path, .. }) = Trace::new(&plan.query, column) {
                 let is_unchanged = |name: &&String| {
-                    let trace = schema.index_of(name).ok().and_then(|column| Trace::of(&plan.query, column));
+                    let trace = schema.index_of(name).ok().and_then(|column| Trace::new(&plan.query, column));
                     trace.is_some_and(|trace| trace.is(&path, name))
                 };
                 plan.unchanged =
@@ -334,7 +334,7 @@ fn with_lower_case(query: LogicalPlan) -> Result<LogicalPlan> {
 }
 
 /// Returns the index of the column that holds the values of a track: `score`, `depth`, or the only one of numbers
-/// beside the position.
+/// next to the position.
 pub fn value_of_track(schema: &Schema) -> Option<usize> {
     let has_numbers = |data_type: &DataType| match data_type {
         DataType::Dictionary(_, values) => values.is_numeric(),

@@ -11,6 +11,7 @@ mod calls;
 mod cohort;
 mod computation;
 mod contigs;
+mod coordinates;
 mod dependents;
 mod fragments;
 mod intervals;
@@ -20,7 +21,6 @@ mod methylation;
 mod nearest;
 mod node;
 mod operator_spec;
-mod places;
 mod read_counts;
 mod read_stats;
 mod reads;
@@ -45,7 +45,7 @@ pub use computation::Computation;
 pub(crate) use contigs::contigs_of;
 pub(crate) use dependents::with_parts;
 pub use intervals::{
-    CoverMode, DepthOptions, NearestOptions, NearestTies, PILEUP_COLUMNS, PLACE_COLUMNS, Stretches,
+    COORDINATE_COLUMNS, CoverMode, DepthOptions, NearestOptions, NearestTies, PILEUP_COLUMNS, SortedIntervals,
 };
 pub(crate) use liftover::is_lifted;
 pub use list::FUNCTIONS;
@@ -60,6 +60,7 @@ pub use score::{ScoreOptions, WeightModel};
 
 #[expect(deprecated)]
 pub use crate::compat::{
+    PLACE_COLUMNS, Stretches,
     definitions::{ParameterKind, TableFunction, TableFunctionPlanner, TableParameter, all, find, usage},
     operations::{Analysis, Descriptor, Kernel, Operation},
 };
@@ -76,7 +77,7 @@ pub struct TableFunctionDef {
     pub purpose: &'static str,
     /// The columns of its rows, as the reference page lists them.
     pub columns: &'static str,
-    /// A call, as it stands behind FROM.
+    /// A call, as it is written after FROM.
     pub example: &'static str,
     /// Whether it works on the genotypes of its first table, so that SAMPLES selects among these.
     pub(crate) reads_genotypes: bool,
@@ -123,7 +124,7 @@ pub enum ParameterType {
     Flags,
 }
 
-/// The function that stands beside the rows of other tables, behind LATERAL.
+/// The function that is joined laterally to the rows of other tables, after LATERAL.
 pub(crate) const NEAREST: &str = "nearest";
 
 impl TableFunctionDef {

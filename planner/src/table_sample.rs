@@ -36,7 +36,7 @@ const FRAGMENT: &str = "qname";
 /// The name of the column that tells equal rows apart.
 const COPY: &str = "__copy";
 
-/// Plans tables with TABLESAMPLE and leaves all others to the engine; holds the next seed for a sample without one.
+/// Plans tables with TABLESAMPLE and leaves all others to DataFusion; holds the next seed for a sample without one.
 #[derive(Debug)]
 pub(crate) struct Sampling(pub(crate) AtomicU32);
 

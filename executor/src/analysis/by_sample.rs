@@ -15,7 +15,7 @@ use genomdb_planner::{
     genotypes::{PackedArray, gt_array},
 };
 
-use super::{beside, columns, rosters::Rosters, sample_counts::SampleCounts};
+use super::{columns, rosters::Rosters, sample_counts::SampleCounts, with_computed};
 use crate::interval_operator::{Finished, Sweep};
 
 /// The bytes of counters at which their rows are returned; the aggregate above adds up the rows of one sample.
@@ -144,7 +144,7 @@ impl BySample {
                     take(&texts, &UInt32Array::from(genotypes), None)?,
                     Arc::new(Int64Array::from(totals)),
                 ];
-                batches.push(beside(&self.schema, shown, columns)?);
+                batches.push(with_computed(&self.schema, shown, columns)?);
             }
         }
         self.indexes.clear();

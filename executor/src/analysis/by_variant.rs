@@ -1,4 +1,4 @@
-//! The number of calls of each genotype in each variant, for each class of samples that a sheet cannot tell apart.
+//! The number of calls of each genotype in each variant, for each class of samples that a sample sheet cannot tell apart.
 
 use std::{collections::HashMap, sync::Arc};
 
@@ -16,27 +16,27 @@ use futures::TryStreamExt as _;
 use genomdb_genome::variant::{Calls, GenotypeDictionary, LEFT_OUT};
 use genomdb_planner::genotypes::{PackedArray, counts_of, gt_array};
 
-use super::{beside, columns, rosters::Rosters};
+use super::{columns, rosters::Rosters, with_computed};
 use crate::interval_operator::{Finished, Sweep};
 
-/// The bytes of a sheet beyond which it is not compared: every sample is then a class of its own.
-const SHEET_BYTES_MAX: usize = 64 << 20;
+/// The bytes of a sample sheet beyond which it is not compared: every sample is then a class of its own.
+const SAMPLE_SHEET_BYTES_MAX: usize = 64 << 20;
 /// The rows at which a batch ends.
 const ROWS_MAX: usize = 1 << 16;
 
-/// For each sample of a sheet, the values of its rows; `None` if the sheet is too large.
+/// For each sample of a sample sheet, the values of its rows; `None` if the sheet is too large.
 #[derive(Debug)]
 pub(crate) struct SampleClasses(Option<HashMap<String, Vec<Vec<u8>>>>);
 
 impl SampleClasses {
-    /// Reads a sheet whose first column is the sample.
-    pub(crate) async fn of(mut sheet: SendableRecordBatchStream) -> Result<Self> {
+    /// Reads a sample sheet whose first column is the sample.
+    pub(crate) async fn read(mut sample_sheet: SendableRecordBatchStream) -> Result<Self> {
         let (mut samples, mut bytes) = (HashMap::<_, Vec<_>>::new(), 0);
-        while let Some(batch) = sheet.try_next().await? {
+        while let Some(batch) = sample_sheet.try_next().await? {
             let ([names], others) = columns(&batch)?;
             let fields: Vec<_> =
                 others.iter().map(|column| SortField::new(column.data_type().clone())).collect();
-            if bytes > SHEET_BYTES_MAX || !RowConverter::supports_fields(&fields) {
+            if bytes > SAMPLE_SHEET_BYTES_MAX || !RowConverter::supports_fields(&fields) {
                 return Ok(Self(None));
             }
             let (names, values) =
@@ -78,7 +78,7 @@ struct Classes {
 
 pub(crate) struct ByVariant {
     schema: SchemaRef,
-    sheet: Option<Arc<SampleClasses>>,
+    sample_sheet: Option<Arc<SampleClasses>>,
     rosters: Rosters,
     classes: Vec<Arc<Classes>>,
 }
@@ -127,13 +127,17 @@ impl Rows {
     fn finish(self, schema: &SchemaRef, shown: &[ArrayRef], names: ArrayRef) -> Result<RecordBatch> {
         let samples: ArrayRef = Arc::new(DictionaryArray::try_new(Int32Array::from(self.classes), names)?);
         let texts = take(&gt_array(self.dictionary.texts()), &UInt32Array::from(self.genotypes), None)?;
-        beside(schema, (shown, self.variants), [samples, texts, Arc::new(Int64Array::from(self.counts))])
+        with_computed(
+            schema,
+            (shown, self.variants),
+            [samples, texts, Arc::new(Int64Array::from(self.counts))],
+        )
     }
 }
 
 impl ByVariant {
-    pub(crate) fn new(schema: SchemaRef, sheet: Option<Arc<SampleClasses>>) -> Self {
-        Self { schema, sheet, rosters: Rosters::default(), classes: Vec::new() }
+    pub(crate) fn new(schema: SchemaRef, sample_sheet: Option<Arc<SampleClasses>>) -> Self {
+        Self { schema, sample_sheet, rosters: Rosters::default(), classes: Vec::new() }
     }
 }
 
@@ -141,7 +145,7 @@ impl Sweep for ByVariant {
     fn take(&mut self, rows: Option<RecordBatch>) -> Result<Finished> {
         let Some(batch) = rows else { return Ok(Box::new(std::iter::empty())) };
         let ([packed], shown) = columns(&batch)?;
-        let Some(sheet) = &self.sheet else {
+        let Some(sample_sheet) = &self.sample_sheet else {
             let mut rows = Rows::default();
             for (variant, calls) in counts_of(packed)?.iter().enumerate() {
                 Calls::of(calls.unwrap_or_default())
@@ -156,7 +160,7 @@ impl Sweep for ByVariant {
         };
         let (packed, shown, schema) = (PackedArray::of(packed)?, shown.to_vec(), Arc::clone(&self.schema));
         let numbers = self.rosters.numbers(&packed);
-        self.rosters.extend(&mut self.classes, |names| Arc::new(sheet.of_roster(names)));
+        self.rosters.extend(&mut self.classes, |names| Arc::new(sample_sheet.of_roster(names)));
         let classes: Vec<_> =
             numbers.into_iter().filter_map(|number| self.classes.get(number).cloned()).collect();
         let (mut next, mut counts) = (0, Vec::new());

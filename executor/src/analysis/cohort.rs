@@ -45,7 +45,7 @@ pub(crate) struct Cohort {
     pub(crate) positions: Option<Arc<dyn ExecutionPlan>>,
     /// The rows in genome order, with their coordinates first.
     pub(crate) input: Arc<dyn ExecutionPlan>,
-    /// Whether these places are those of a scan.
+    /// Whether these coordinates are those of a scan.
     pub(crate) is_scanned: bool,
     pub(crate) pieces: Option<Pieces>,
     pub(crate) schema: SchemaRef,
@@ -63,7 +63,7 @@ impl Cohort {
             };
             let (rows, wanted) = Input::open(&self, positions.as_ref(), &context).await?;
             let memory = MemoryConsumer::new("cohort").register(context.memory_pool());
-            let warnings = Usage::of(&context).warnings().clone();
+            let warnings = Usage::from_context(&context).warnings().clone();
             let sites = off_the_reactor(|| Sites::new(&self, positions, warnings))?;
             let divider = Divider::new(&self, wanted, memory);
             let walk = Walk {

@@ -34,7 +34,7 @@ const RARE_ONE_IN: usize = 20;
 const BAND_PAIRS_MAX: usize = 1 << 20;
 const BAND_SAMPLES_MAX: usize = 32;
 /// Genotypes of fewer bytes are always kept.
-const KEPT_BYTES_MIN: usize = 32 << 20;
+const RETAINED_BYTES_MIN: usize = 32 << 20;
 
 /// A call that is not homozygous for its variant's usual allele.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
@@ -143,7 +143,7 @@ impl Kinship {
                     _ => {}
                 }
             }
-            let dosages: Vec<Dosage> = calls.genotypes().map(|(text, _)| Dosage::of(text)).collect();
+            let dosages: Vec<Dosage> = calls.genotypes().map(|(text, _)| Dosage::parse(text)).collect();
             let usual = if dosages.first() == Some(&Dosage::All) { Dosage::All } else { Dosage::None };
             let of_codes = Vec::from_iter(dosages.into_iter().map(|dosage| match dosage {
                 Dosage::Some => Some(Call::Het),
@@ -206,7 +206,7 @@ impl Kinship {
     /// Returns a task for each band that adds the genotypes so far to it; with `totals`, it returns the band's rows.
     fn tasks(&mut self, totals: Option<Arc<Totals>>) -> Vec<Task> {
         let chunks: Arc<[Chunk]> = self.common.iter_mut().flat_map(CommonVariants::take).collect();
-        let rare = Arc::new(IndexedVariants::of(std::mem::take(&mut self.rare), self.samples.len()));
+        let rare = Arc::new(IndexedVariants::new(std::mem::take(&mut self.rare), self.samples.len()));
         let task = |band: &Arc<Mutex<Band>>| -> Task {
             let (band, chunks, rare) = (Arc::clone(band), Arc::clone(&chunks), Arc::clone(&rare));
             let (schema, totals) = (Arc::clone(&self.schema), totals.clone());
@@ -233,7 +233,7 @@ impl Kinship {
     }
 }
 
-/// The totals that rows need beside the counts of their pairs.
+/// The totals that rows need besides the counts of their pairs.
 #[derive(Clone)]
 struct Totals {
     samples: Arc<[String]>,
@@ -299,7 +299,7 @@ impl Staged for Kinship {
         self.add(&batch)?;
         let kept = self.rare.bytes() + self.common.iter().map(CommonVariants::bytes).sum::<usize>();
         let of_pairs = self.samples.len().pow(2) / 2 * size_of::<Pair>();
-        let is_due = kept > KEPT_BYTES_MIN && (self.has_pairs || kept > of_pairs);
+        let is_due = kept > RETAINED_BYTES_MIN && (self.has_pairs || kept > of_pairs);
         self.has_pairs |= is_due;
         self.memory.try_resize(kept + if self.has_pairs { of_pairs } else { 0 })?;
         Ok(if is_due { self.tasks(None) } else { Vec::new() })

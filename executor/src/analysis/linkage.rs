@@ -14,7 +14,7 @@ use genomdb_genome::variant::{Calls, Genotype, Roster, has_bit};
 use genomdb_planner::{Warnings, genotypes::PackedArray};
 
 use super::{Dosage, columns, rosters::Rosters};
-use crate::interval_operator::{Places, Staged, Task};
+use crate::interval_operator::{IntervalColumns, Staged, Task};
 
 /// The pairs that one task compares, about.
 const TASK_PAIRS: usize = 1 << 14;
@@ -50,7 +50,7 @@ struct Variant {
 
 impl Variant {
     fn planes(calls: Calls<'_>, roster: &Roster) -> Vec<[u64; 3]> {
-        let bits = |text| match Dosage::of(text) {
+        let bits = |text| match Dosage::parse(text) {
             Dosage::None => [0, 0, 0],
             Dosage::Some => [1, 0, 0],
             Dosage::All => [1, 1, 0],
@@ -110,7 +110,7 @@ impl Variant {
 
     /// Whether r² may reach `min`, judged by the numbers of each dosage alone: variants of unlike frequencies cannot.
     #[inline]
-    fn may_reach(&self, other: &Self, min: f64) -> bool {
+    fn may_attain(&self, other: &Self, min: f64) -> bool {
         let ([some, two, 0], [other_some, other_two, 0], true) =
             (self.totals, other.totals, self.shares.is_empty() && other.shares.is_empty())
         else {
@@ -204,7 +204,7 @@ impl Linkage {
                         for first in all.get(nearest(&all, index)..index).unwrap_or_default() {
                             apart += u64::from(first.roster != second.roster);
                             if first.roster == second.roster
-                                && first.may_reach(second, min)
+                                && first.may_attain(second, min)
                                 && let Some(found) = first.correlation(second).filter(|(_, r2)| *r2 >= min)
                             {
                                 pairs.push(([&**first, second], found));
@@ -255,13 +255,14 @@ impl Staged for Linkage {
     fn take(&mut self, rows: Option<RecordBatch>) -> Result<Vec<Task>> {
         let Some(batch) = rows else { return Ok(Vec::new()) };
         let ([.., packed, ids, references, alternatives], _) = columns::<8>(&batch)?;
-        let (packed, places, mut tasks) = (PackedArray::of(packed)?, Places::of(&batch)?, Vec::new());
+        let (packed, coordinates, mut tasks) =
+            (PackedArray::of(packed)?, IntervalColumns::from_batch(&batch)?, Vec::new());
         let numbers = self.rosters.numbers(&packed);
         self.rosters.extend(&mut self.samples, |names| names.collect());
         let unplaced =
-            places.contigs().filter(|(contig, _)| contig.is_none()).map(|(_, rows)| rows.len() as u64);
+            coordinates.contigs().filter(|(contig, _)| contig.is_none()).map(|(_, rows)| rows.len() as u64);
         self.warnings.skipped("`ld` skipped variants without a position", unplaced.sum(), None)?;
-        for (contig, rows) in places.contigs().filter_map(|(contig, rows)| Some((contig?, rows))) {
+        for (contig, rows) in coordinates.contigs().filter_map(|(contig, rows)| Some((contig?, rows))) {
             if *self.contig != *contig {
                 (self.contig, self.near) = (contig.into(), VecDeque::new());
             }
@@ -279,7 +280,7 @@ impl Staged for Linkage {
                         .sum()
                 };
                 Some(Arc::new(Variant {
-                    start: places.interval(row).0,
+                    start: coordinates.interval(row).0,
                     names: [ids, references, alternatives].map(|column| {
                         column.is_valid(row).then(|| column.as_string::<i32>().value(row).to_owned())
                     }),

@@ -64,11 +64,11 @@ impl SampleQc {
             (PackedArray::of(packed)?, references.as_string::<i32>(), lists.as_list());
         let (rows, mut kinds, mut carriers) = (self.rosters.rows(&packed), Vec::new(), Vec::new());
         self.rosters.extend(&mut self.counts, |_| SampleCounts::default());
-        // Most variants are among a few changes of one letter.
-        let mut of_letters = foldhash::HashMap::default();
+        // Most variants are among a few changes of one base.
+        let mut by_bases = foldhash::HashMap::default();
         let mut kind_of = |reference: &str, allele: &str| match (reference.as_bytes(), allele.as_bytes()) {
             (&[old], &[new]) => {
-                *of_letters.entry(u16::from_le_bytes([old, new])).or_insert_with(|| kind(reference, allele))
+                *by_bases.entry(u16::from_le_bytes([old, new])).or_insert_with(|| kind(reference, allele))
             }
             _ => kind(reference, allele),
         };

@@ -22,7 +22,7 @@ use genomdb_planner::{Warnings, table_functions::ScoreOptions};
 use parking_lot::Mutex;
 
 use super::{alternatives, columns, rosters::Rosters};
-use crate::interval_operator::{Places, Staged, Task};
+use crate::interval_operator::{IntervalColumns, Staged, Task};
 use matching::{Fit, Record};
 use sums::{Genotypes, Sums, Term};
 use weights::{Outcome, Weights};
@@ -54,7 +54,7 @@ impl Score {
         threads: usize,
         (memory, warnings): (MemoryReservation, Warnings),
     ) -> Result<Arc<Mutex<Self>>> {
-        let weights = Weights::of(weights, options.is_by_position, &memory)?;
+        let weights = Weights::from_batches(weights, options.is_by_position, &memory)?;
         let sums = std::iter::repeat_with(Arc::default).take(threads.max(1)).collect();
         let (rosters, used, rosters_of_samples, overlaps, contig, best, terms) = Default::default();
         Ok(Arc::new(Mutex::new(Self {
@@ -92,19 +92,21 @@ impl Score {
 
     fn add(&mut self, batch: &RecordBatch) -> Result<()> {
         let ([.., packed, ids, references, lists], maps) = columns::<8>(batch)?;
-        let (genotypes, places) = (Arc::new(Genotypes::of(packed, maps.first())?), Places::of(batch)?);
+        let (genotypes, coordinates) =
+            (Arc::new(Genotypes::new(packed, maps.first())?), IntervalColumns::from_batch(batch)?);
         let (numbers, [ids, references]) =
             (self.rosters.numbers(&genotypes.packed), [ids, references].map(|own| own.as_string::<i32>()));
         let (mut weights, mut alleles) = (Vec::new(), Vec::new());
         self.add_rosters();
-        for (contig, rows) in places.contigs() {
+        for (contig, rows) in coordinates.contigs() {
             if self.contig.as_deref() != contig {
                 self.settle(i64::MAX)?;
                 self.contig = contig.map(str::to_owned);
             }
             let mut candidates = self.weights.of_contig(contig);
             for row in rows {
-                let ((start, end), id) = (places.interval(row), ids.is_valid(row).then(|| ids.value(row)));
+                let ((start, end), id) =
+                    (coordinates.interval(row), ids.is_valid(row).then(|| ids.value(row)));
                 self.settle(start)?;
                 self.weights.find(&mut candidates, (start, end), id, &mut weights);
                 let found = genotypes.packed.get(row).filter(|_| !weights.is_empty());
@@ -121,14 +123,14 @@ impl Score {
                     Record { site, alleles: &alleles, id, is_called, is_complete: self.options.is_complete };
                 weights
                     .iter()
-                    .try_for_each(|weight| self.offer((*weight, roster), &record, (&genotypes, row)))?;
+                    .try_for_each(|weight| self.keep_best((*weight, roster), &record, (&genotypes, row)))?;
             }
         }
         Ok(())
     }
 
     /// Keeps a record for a weight, unless a better one has come.
-    fn offer(
+    fn keep_best(
         &mut self,
         (index, roster): (usize, usize),
         record: &Record<'_>,

@@ -21,8 +21,8 @@ use genomdb_planner::{
 
 use rules::{Undecided, findings, only_parent};
 
-use super::{alternatives, beside, columns, rosters::Rosters};
-use crate::interval_operator::{Finished, Places, Sweep};
+use super::{alternatives, columns, rosters::Rosters, with_computed};
+use crate::interval_operator::{Finished, IntervalColumns, Sweep};
 
 pub(crate) struct Trios {
     schema: SchemaRef,
@@ -72,9 +72,9 @@ impl Trios {
 
     fn tested(&mut self, batch: &RecordBatch) -> Result<RecordBatch> {
         let ([.., packed, lists], shown) = columns::<6>(batch)?;
-        let (packed, places) = (PackedArray::of(packed)?, Places::of(batch)?);
+        let (packed, coordinates) = (PackedArray::of(packed)?, IntervalColumns::from_batch(batch)?);
         let contigs: Vec<_> =
-            places.contigs().flat_map(|(name, rows)| std::iter::repeat_n(name, rows.len())).collect();
+            coordinates.contigs().flat_map(|(name, rows)| std::iter::repeat_n(name, rows.len())).collect();
         let (rows, mut found, mut counts) = (self.rosters.rows(&packed), Vec::new(), Counts::default());
         self.find_trios();
         for (row, roster, calls) in rows {
@@ -82,7 +82,7 @@ impl Trios {
             let genotypes: Vec<_> = calls.genotypes().map(|(text, _)| (text, called(text))).collect();
             let inheritance = self
                 .karyotype
-                .at(contigs.get(row).copied().flatten().unwrap_or_default(), places.interval(row).0);
+                .at(contigs.get(row).copied().flatten().unwrap_or_default(), coordinates.interval(row).0);
             let changes: Vec<_> =
                 alternatives(lists.as_list(), row).map(|own| own != "*" && !is_placeholder(own)).collect();
             let is_change =
@@ -183,7 +183,11 @@ impl Trios {
         };
         let parents: ArrayRef = Arc::new(found.iter().map(|(.., parent)| *parent).collect::<StringArray>());
         let rows = found.iter().map(|(row, ..)| *row).collect();
-        beside(&self.schema, (shown, rows), (0..3).map(names).chain((0..3).map(texts)).chain([parents]))
+        with_computed(
+            &self.schema,
+            (shown, rows),
+            (0..3).map(names).chain((0..3).map(texts)).chain([parents]),
+        )
     }
 }
 

@@ -1,7 +1,7 @@
-//! Decoded numbers of records, as FLAG and the ends of intervals, for queries that ask for them again; bounded.
+//! Decoded numbers of records, as FLAG and the ends of intervals, for queries that read them again; bounded.
 //!
 //! A source is written once, and its number is never given twice, so that its columns stay true. A column of a block is
-//! kept when it is read for the second time: a process that asks one question holds none.
+//! kept when it is read for the second time: a process that runs one query holds none.
 
 use std::collections::{HashMap, HashSet, VecDeque};
 
@@ -13,63 +13,63 @@ use parking_lot::Mutex;
 pub(crate) type ColumnName = (SourceId, u32, Field);
 
 /// The most columns that are known to have been read once.
-const ASKED_MAX: usize = 1 << 20;
-/// When the memory is full, one column in so many takes the place of an older one: a scan of a table that does not fit
+const SEEN_MAX: usize = 1 << 20;
+/// When the memory is full, one column in so many replaces an older one: a scan of a table that does not fit
 /// finds a part of it, instead of nothing.
 const TURNS: usize = 16;
 
 #[derive(Debug)]
 pub(crate) struct ColumnCache {
     bytes_max: usize,
-    kept: Mutex<Kept>,
+    entries: Mutex<Entries>,
 }
 
 #[derive(Debug, Default)]
-struct Kept {
+struct Entries {
     columns: HashMap<ColumnName, ArrayRef>,
     bytes: usize,
     /// The kept columns, the oldest first.
     order: VecDeque<ColumnName>,
     /// The columns that were read at least once.
-    asked: HashSet<ColumnName>,
+    seen: HashSet<ColumnName>,
     /// How many columns found no room.
     refused: usize,
 }
 
 impl ColumnCache {
     pub(crate) fn new(bytes_max: usize) -> Self {
-        Self { bytes_max, kept: Mutex::default() }
+        Self { bytes_max, entries: Mutex::default() }
     }
 
     pub(crate) fn get(&self, name: &ColumnName) -> Option<ArrayRef> {
-        self.kept.lock().columns.get(name).cloned()
+        self.entries.lock().columns.get(name).cloned()
     }
 
     /// Takes a column that was read and decoded, and keeps it if that was not the first time.
-    pub(crate) fn offer(&self, name: ColumnName, column: &ArrayRef) {
+    pub(crate) fn admit(&self, name: ColumnName, column: &ArrayRef) {
         let bytes = column.get_array_memory_size();
-        let mut kept = self.kept.lock();
-        if kept.asked.len() >= ASKED_MAX {
-            kept.asked.clear();
+        let mut entries = self.entries.lock();
+        if entries.seen.len() >= SEEN_MAX {
+            entries.seen.clear();
         }
-        if kept.asked.insert(name) || bytes > self.bytes_max || kept.columns.contains_key(&name) {
+        if entries.seen.insert(name) || bytes > self.bytes_max || entries.columns.contains_key(&name) {
             return;
         }
-        if kept.bytes + bytes > self.bytes_max {
-            kept.refused += 1;
-            if !kept.refused.is_multiple_of(TURNS) {
+        if entries.bytes + bytes > self.bytes_max {
+            entries.refused += 1;
+            if !entries.refused.is_multiple_of(TURNS) {
                 return;
             }
         }
-        while kept.bytes + bytes > self.bytes_max
-            && let Some(oldest) = kept.order.pop_front()
+        while entries.bytes + bytes > self.bytes_max
+            && let Some(oldest) = entries.order.pop_front()
         {
-            let freed = kept.columns.remove(&oldest).map_or(0, |column| column.get_array_memory_size());
-            kept.bytes -= freed;
+            let freed = entries.columns.remove(&oldest).map_or(0, |column| column.get_array_memory_size());
+            entries.bytes -= freed;
         }
-        kept.columns.insert(name, ArrayRef::clone(column));
-        kept.order.push_back(name);
-        kept.bytes += bytes;
+        entries.columns.insert(name, ArrayRef::clone(column));
+        entries.order.push_back(name);
+        entries.bytes += bytes;
     }
 }
 
@@ -87,20 +87,23 @@ mod tests {
         let bytes = column.get_array_memory_size();
         let cache = ColumnCache::new(10 * bytes);
         let name = |number| (SourceId(1), number, Field::Start);
-        cache.offer(name(0), &column);
+        cache.admit(name(0), &column);
         assert!(cache.get(&name(0)).is_none());
-        cache.offer(name(0), &column);
+        cache.admit(name(0), &column);
         assert!(cache.get(&name(0)).is_some() && cache.get(&name(1)).is_none());
         // Scans of a table that is ten times as large as the memory find a part of it each time.
         let mut found = 0;
         for number in (0..8).flat_map(|_| 0..100) {
             match cache.get(&name(number)) {
                 Some(_) => found += 1,
-                None => cache.offer(name(number), &column),
+                None => cache.admit(name(number), &column),
             }
-            let kept = cache.kept.lock();
-            assert_eq!((kept.bytes, kept.order.len()), (kept.columns.len() * bytes, kept.columns.len()));
-            assert!(kept.bytes <= 10 * bytes);
+            let entries = cache.entries.lock();
+            assert_eq!(
+                (entries.bytes, entries.order.len()),
+                (entries.columns.len() * bytes, entries.columns.len())
+            );
+            assert!(entries.bytes <= 10 * bytes);
         }
         assert!(found > 20, "{found}");
     }

@@ -25,11 +25,11 @@ use crate::error::{ExecutorError, HexKey};
 #[derive(Debug)]
 pub(crate) struct IndexCache {
     bytes_max: usize,
-    kept: Mutex<Kept>,
+    entries: Mutex<Entries>,
 }
 
 #[derive(Debug, Default)]
-struct Kept {
+struct Entries {
     roots: HashMap<SourceId, Arc<IndexRoot>>,
     pages: HashMap<(SourceId, u32), Arc<IndexPage>>,
     /// The kept parts and their bytes, in the order in which they came; the oldest leaves first.
@@ -45,7 +45,7 @@ enum Name {
 
 impl IndexCache {
     pub(crate) fn new(bytes_max: usize) -> Self {
-        Self { bytes_max, kept: Mutex::default() }
+        Self { bytes_max, entries: Mutex::default() }
     }
 }
 
@@ -65,9 +65,9 @@ impl IndexReader<'_> {
         sources: impl Iterator<Item = &'s SourceSummary>,
     ) -> Result<Vec<Arc<IndexRoot>>, ExecutorError> {
         let sources: Vec<_> = sources.collect();
-        let known = |kept: &Kept, source: &&SourceSummary| kept.roots.get(&source.id).cloned();
-        let keep = |kept: &mut Kept, source: &&SourceSummary, root: &Arc<IndexRoot>| {
-            kept.roots.insert(source.id, Arc::clone(root));
+        let known = |entries: &Entries, source: &&SourceSummary| entries.roots.get(&source.id).cloned();
+        let keep = |entries: &mut Entries, source: &&SourceSummary, root: &Arc<IndexRoot>| {
+            entries.roots.insert(source.id, Arc::clone(root));
             (Name::Root(source.id), root.lines.len() * size_of::<IndexLine>())
         };
         let keys = |source: &&SourceSummary| source.index_root_keys(self.table);
@@ -82,10 +82,10 @@ impl IndexReader<'_> {
         type Page<'s> = (&'s SourceSummary, Option<IndexLine>);
         let pages: Vec<_> = pages.collect();
         let name = |(source, line): &Page<'_>| (source.id, line.map_or(0, |line| line.page));
-        let known = |kept: &Kept, page: &Page<'_>| kept.pages.get(&name(page)).cloned();
-        let keep = |kept: &mut Kept, wanted: &Page<'_>, page: &Arc<IndexPage>| {
+        let known = |entries: &Entries, page: &Page<'_>| entries.pages.get(&name(page)).cloned();
+        let keep = |entries: &mut Entries, wanted: &Page<'_>, page: &Arc<IndexPage>| {
             let (source, number) = name(wanted);
-            kept.pages.insert((source, number), Arc::clone(page));
+            entries.pages.insert((source, number), Arc::clone(page));
             (Name::Page(source, number), page.memory_bytes())
         };
         let keys = |(source, line): &Page<'_>| {
@@ -103,15 +103,15 @@ impl IndexReader<'_> {
         &self,
         wanted: &[W],
         (known, keep): (
-            impl Fn(&Kept, &W) -> Option<Arc<T>>,
-            impl Fn(&mut Kept, &W, &Arc<T>) -> (Name, usize),
+            impl Fn(&Entries, &W) -> Option<Arc<T>>,
+            impl Fn(&mut Entries, &W, &Arc<T>) -> (Name, usize),
         ),
         (keys, named_by): (impl Fn(&W) -> Vec<Key>, &'static str),
         decode: impl Fn(&W, &[u8]) -> Result<T, LayoutError>,
     ) -> Result<Vec<Arc<T>>, ExecutorError> {
         let mut found: Vec<_> = {
-            let kept = self.cache.kept.lock();
-            wanted.iter().map(|wanted| known(&kept, wanted)).collect()
+            let entries = self.cache.entries.lock();
+            wanted.iter().map(|wanted| known(&entries, wanted)).collect()
         };
         let (missing, slots): (Vec<&W>, Vec<_>) =
             wanted.iter().zip(&mut found).filter(|(_, found)| found.is_none()).unzip();
@@ -121,16 +121,16 @@ impl IndexReader<'_> {
         for ((wanted, slot), value) in missing.into_iter().zip(slots).zip(values) {
             let value = slot.insert(Arc::new(value));
             if self.is_caching {
-                let mut kept = self.cache.kept.lock();
-                let (name, bytes) = keep(&mut kept, wanted, value);
-                kept.remember(name, bytes, self.cache.bytes_max);
+                let mut entries = self.cache.entries.lock();
+                let (name, bytes) = keep(&mut entries, wanted, value);
+                entries.remember(name, bytes, self.cache.bytes_max);
             }
         }
         Ok(found.into_iter().flatten().collect())
     }
 }
 
-impl Kept {
+impl Entries {
     fn remember(&mut self, name: Name, bytes: usize, bytes_max: usize) {
         self.order.push_back((name, bytes));
         self.bytes += bytes;

@@ -1,4 +1,4 @@
-//! Hash joins that show rows of their collected side by whether any task has a partner for them.
+//! Hash joins that show rows of their collected side by whether any task has a match for them.
 //!
 //! A first stage finds the keys that have one, and reads only the keys of the large side. Both sides are therefore read
 //! more than once, and must give the same rows each time.

@@ -121,7 +121,7 @@ impl Pieces {
         u64::from(contig_number(contig)) << 32 | index as u64
     }
 
-    /// Returns the position behind a piece.
+    /// Returns the position after a piece.
     pub(crate) fn end(&self, piece: Piece) -> i64 {
         match piece as u32 {
             u32::MAX => i64::MAX,
@@ -138,7 +138,7 @@ impl Pieces {
         self.assigned.tasks.get(&piece).copied().unwrap_or_else(in_turn) == self.task
     }
 
-    /// Whether a position from `start` to `end`, both included, lies in a piece of this task.
+    /// Whether a position from `start` to `end`, both included, is in a piece of this task.
     pub(crate) fn has_any(&self, contig: Option<ContigId>, start: i64, end: i64) -> bool {
         let (first, last) = (
             self.of(contig, start.saturating_sub(self.margin)),

@@ -48,13 +48,13 @@ impl Spans {
         let is_shared = is_archived || ranges.len() < RANGES_PER_TASK_MIN * tasks;
         let (all, mut loads) = (Vec::from_iter(0..tasks as u32), vec![0_u64; tasks]);
         let mut spans: Vec<Span> = Vec::new();
-        for (range, bytes, holders) in ranges {
-            let holders = Vec::from_iter(holders);
-            let holders = if is_archived || holders.is_empty() { &all } else { &holders };
-            let count = if is_shared { SLOTS.next_multiple_of(holders.len()) } else { 1 };
+        for (range, bytes, replicas) in ranges {
+            let replicas = Vec::from_iter(replicas);
+            let replicas = if is_archived || replicas.is_empty() { &all } else { &replicas };
+            let count = if is_shared { SLOTS.next_multiple_of(replicas.len()) } else { 1 };
             // The least loaded holder keeps every part of the genome balanced, not only the whole.
             let mut slot = |_| {
-                let task = holders.iter().copied().min_by_key(|task| loads.get(*task as usize)).unwrap_or(0);
+                let task = replicas.iter().copied().min_by_key(|task| loads.get(*task as usize)).unwrap_or(0);
                 loads.get_mut(task as usize).into_iter().for_each(|load| *load += bytes / count as u64 + 1);
                 task
             };

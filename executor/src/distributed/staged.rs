@@ -1,4 +1,4 @@
-//! A query that is planned for a team of nodes: its part for the coordinator, and its part for a worker.
+//! A query that is planned for a set of nodes: its part for the coordinator, and its part for a worker.
 
 use std::{collections::BTreeMap, fmt, sync::Arc};
 
@@ -32,31 +32,31 @@ use crate::{
     rules::genome_order::with_input,
 };
 
-/// The size from which a table behind a shared view is worth dividing.
+/// The size from which a table of a shared view is worth dividing.
 const LARGE_TABLE_BYTES: u64 = 64 << 20;
 
 /// The nodes that run the tasks of a query; task `i` of each stage runs on the node at index `i`.
 #[derive(Clone)]
-pub struct Team {
+pub struct WorkerSet {
     /// The number of nodes.
     pub size: usize,
     /// The index of this node; any index on a coordinator.
     pub own: usize,
     /// The division of each table that the query reads.
     pub spans: BTreeMap<TableId, Arc<Spans>>,
-    /// The connections to the nodes, by the URLs that [`Team::index_of`] reads.
+    /// The connections to the nodes, by the URLs that [`WorkerSet::index_of`] reads.
     pub channels: Arc<dyn ChannelResolver + Send + Sync>,
     /// Converts an error of a task into one that keeps its meaning as text.
     pub portable: Arc<dyn Fn(DataFusionError) -> DataFusionError + Send + Sync>,
 }
 
-impl fmt::Debug for Team {
+impl fmt::Debug for WorkerSet {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        f.debug_struct("Team").field("size", &self.size).field("own", &self.own).finish_non_exhaustive()
+        f.debug_struct("WorkerSet").field("size", &self.size).field("own", &self.own).finish_non_exhaustive()
     }
 }
 
-impl Team {
+impl WorkerSet {
     /// Returns the index of the node that a URL stands for.
     pub fn index_of(url: &Url) -> Option<usize> {
         url.host_str()?.parse().ok()
@@ -90,7 +90,7 @@ pub struct Staged {
     stages: BTreeMap<u32, Arc<dyn ExecutionPlan>>,
     description: String,
     undivided: Vec<String>,
-    /// A hash of the scans behind shared views, which the stages do not show.
+    /// A hash of the scans of shared views, which the stages do not show.
     of_views: u64,
     restart: Option<Restart>,
 }
@@ -118,7 +118,7 @@ impl Planned {
         let (mut tables, mut bytes) = (BTreeMap::new(), 0_u64);
         let _complete = self.query().apply_with_subqueries(|node| {
             reason = reason.or_else(|| reason_to_stay_local(node));
-            let hidden = SharedView::tables_behind(node);
+            let hidden = SharedView::underlying_tables(node);
             reason = reason.or(hidden.is_none().then_some("it reads a shared view"));
             for (table, is_whole) in hidden.into_iter().flatten() {
                 // The reader of a view does not learn the size of its tables.
@@ -174,12 +174,12 @@ impl Planned {
         }
     }
 
-    /// Plans the query again for a team; `None` if no part of it is worth dividing.
+    /// Plans the query again for a set of workers; `None` if no part of it is worth dividing.
     ///
     /// # Errors
     ///
     /// If planning fails.
-    pub async fn staged(&self, team: &Team) -> Result<Option<Staged>> {
+    pub async fn staged(&self, workers: &WorkerSet) -> Result<Option<Staged>> {
         let mut state = SessionState::clone(&self.state);
         // With one partition, DataFusion plans no partial aggregates and no repartitions.
         let partitions = state.config().target_partitions().max(2);
@@ -191,14 +191,17 @@ impl Planned {
         let (scans, mut views) = (std::mem::take(&mut *dividing.views.lock()), Vec::new());
         for rows in scans {
             // If its query cannot be planned, the scan reports that when it runs.
-            let share =
-                rows.operators(&self.context).await.ok().and_then(|plan| ViewShare::of(&plan, team).ok()?);
+            let share = rows
+                .operators(&self.context)
+                .await
+                .ok()
+                .and_then(|plan| ViewShare::from_plan(&plan, workers).ok()?);
             views.extend(share.map(|share| (rows, share)));
         }
         let of_views = views.iter().fold(0_u64, |sum, (_, share)| sum.wrapping_add(share.fingerprint));
-        let bounds = Bounds::of(&self.context);
+        let bounds = Bounds::from_context(&self.context);
         let Transformed { data: plan, transformed, .. } =
-            bounds.apply(stages::divide(&plan, team, views)?)?;
+            bounds.apply(stages::divide(&plan, workers, views)?)?;
         let stages = stages::roots(&plan)?;
         if stages.is_empty() {
             return Ok(None);
@@ -210,7 +213,7 @@ impl Planned {
         let codec =
             task::StageCodec { stages: stages.clone(), watches_nulls: self.watches_nulls(), takes_shortcuts };
         let config = self.context.session_config().clone().with_target_partitions(partitions);
-        let config = configured(config, team, (codec, is_analyzed));
+        let config = configured(config, workers, (codec, is_analyzed));
         let mut plan = numbered(plan, &config, self.query()).await?;
         let description = display_plan_ascii(plan.as_ref(), false);
         if is_analyzed {
@@ -245,20 +248,25 @@ pub(crate) fn reason_to_stay_local(node: &LogicalPlan) -> Option<&'static str> {
 
 fn configured(
     config: SessionConfig,
-    team: &Team,
+    workers: &WorkerSet,
     (codec, collect_metrics): (task::StageCodec, bool),
 ) -> SessionConfig {
     /// The bytes that may wait in all connections of a shuffle to one node.
     const BUFFER_BYTES: usize = 16 << 20;
     let mut options = DistributedConfig::default();
     options.collect_metrics = collect_metrics;
-    options.worker_connection_buffer_budget_bytes = (BUFFER_BYTES / team.size).max(1 << 20);
+    options.worker_connection_buffer_budget_bytes = (BUFFER_BYTES / workers.size).max(1 << 20);
     let route = |event: RouteTasksEvent<'_>| {
-        Some((0..event.task_count).map(Team::url).collect::<Result<_>>().map(RouteTasksEventResponse::new))
+        Some(
+            (0..event.task_count)
+                .map(WorkerSet::url)
+                .collect::<Result<_>>()
+                .map(RouteTasksEventResponse::new),
+        )
     };
     config
         .with_distributed_option_extension(options)
-        .with_distributed_channel_resolver(Arc::clone(&team.channels))
+        .with_distributed_channel_resolver(Arc::clone(&workers.channels))
         .with_distributed_route_tasks_handler(route)
         .with_distributed_user_codec(codec)
 }
@@ -324,12 +332,12 @@ impl Staged {
         let (config, runtime) = (self.head.context.session_config().clone(), self.head.context.runtime_env());
         Worker::from_session_builder(move |mut task: WorkerQueryContext| {
             // The library's other extension refers to the worker, which would then never be dropped.
-            let place = task
+            let index = task
                 .builder
                 .config()
                 .as_ref()
                 .and_then(SessionConfig::get_extension::<DistributedTaskContext>);
-            let config = place.into_iter().fold(config.clone(), SessionConfig::with_extension);
+            let config = index.into_iter().fold(config.clone(), SessionConfig::with_extension);
             let state = SessionStateBuilder::new().with_config(config).with_runtime_env(Arc::clone(&runtime));
             std::future::ready(Ok(state.build()))
         })

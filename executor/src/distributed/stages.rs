@@ -1,4 +1,4 @@
-//! Places the network boundaries of a plan. An operator is divided only if it is named here.
+//! Inserts the network boundaries of a plan. An operator is divided only if it is named here.
 //!
 //! A plan with several partitions stays correct with more of them, so each task may compute partitions of its own. The
 //! operators at which partitions meet become boundaries: a merge gathers, a hash repartition shuffles, and the collected
@@ -37,7 +37,7 @@ use datafusion_distributed::{BroadcastExec, NetworkBroadcastExec, NetworkCoalesc
 use genomdb_layout::catalog::TableEntry;
 
 use super::{Keyed, ViewShare, keyed::columns, left_join};
-use super::{Pieces, Share, Spans, Team, task::TaskExec};
+use super::{Pieces, Share, Spans, WorkerSet, task::TaskExec};
 use crate::relations::shared_view::Rows;
 use crate::{
     IntervalJoinExec, TableScanExec,
@@ -69,8 +69,8 @@ struct Divided {
 }
 
 /// Returns a plan of one partition with its boundaries.
-pub(super) fn divide(plan: &Plan, team: &Team, views: Vec<(Arc<Rows>, ViewShare)>) -> Result<Plan> {
-    let stages = Stages { team: Arc::new(team.clone()), next: Cell::new(0), views };
+pub(super) fn divide(plan: &Plan, workers: &WorkerSet, views: Vec<(Arc<Rows>, ViewShare)>) -> Result<Plan> {
+    let stages = Stages { workers: Arc::new(workers.clone()), next: Cell::new(0), views };
     Ok(stages.ways(&coalesced(Arc::clone(plan)))?.whole)
 }
 
@@ -113,7 +113,7 @@ pub(super) fn undivided(plan: &Plan) -> Vec<String> {
 
 /// Makes the boundaries of one query.
 pub(crate) struct Stages {
-    team: Arc<Team>,
+    workers: Arc<WorkerSet>,
     next: Cell<u32>,
     /// The scans of shared views that can be divided.
     views: Vec<(Arc<Rows>, ViewShare)>,
@@ -243,7 +243,7 @@ impl Stages {
                 return Ok(None);
             }
             let sent = with_inputs(plan, vec![self.task(Arc::clone(input), false)])?;
-            let plan = Arc::new(NetworkShuffleExec::try_new(sent, self.team.size)?);
+            let plan = Arc::new(NetworkShuffleExec::try_new(sent, self.workers.size)?);
             return Ok(Some(Divided { plan, computes: computed, is_narrowed }));
         }
         let Some(computes) = by_partition(plan) else { return Ok(None) };
@@ -262,7 +262,7 @@ impl Stages {
     }
 
     pub(super) fn task_index(&self) -> usize {
-        self.team.own
+        self.workers.own
     }
 
     fn task(&self, input: Plan, is_broadcast: bool) -> Plan {
@@ -272,13 +272,13 @@ impl Stages {
             inputs: vec![input],
             properties,
             is_broadcast,
-            team: Arc::clone(&self.team),
+            workers: Arc::clone(&self.workers),
         })
     }
 
     /// Returns the rows of a plan of one partition, with one partition for each task.
     pub(crate) fn gather(&self, in_task: Plan) -> Result<Plan> {
-        Ok(Arc::new(NetworkCoalesceExec::try_new(self.task(in_task, false), self.team.size, 1)?))
+        Ok(Arc::new(NetworkCoalesceExec::try_new(self.task(in_task, false), self.workers.size, 1)?))
     }
 
     /// Returns the rows of all tasks in the order of some columns, in which each task has them.
@@ -318,12 +318,12 @@ impl Stages {
 
     /// Returns the scan of the blocks that this task takes.
     pub(crate) fn blocks(&self, scan: &TableScanExec) -> Option<TableScanExec> {
-        Some(scan.with_share(Share::Blocks(self.team.spans_of(scan)?, self.team.own)))
+        Some(scan.with_share(Share::Blocks(self.workers.spans_of(scan)?, self.workers.own)))
     }
 
     /// Returns whole contigs as the pieces for a scan, if it reads several.
     pub(crate) fn contigs(&self, scan: &TableScanExec) -> Option<Pieces> {
-        Pieces::whole_contigs(self.genome(scan)?, &scan.contig_weights(), self.team.size)
+        Pieces::whole_contigs(self.genome(scan)?, &scan.contig_weights(), self.workers.size)
     }
 
     /// Returns the pieces of the genome for a scan; a task also reads the rows within `margin` of its own.
@@ -334,8 +334,8 @@ impl Stages {
     /// Returns the table of a scan, its spans and this task, if it is divided by position.
     fn genome(&self, scan: &TableScanExec) -> Option<(Arc<TableEntry>, Arc<Spans>, usize)> {
         let spans =
-            self.team.spans_of(scan).filter(|_| scan.has_coordinates() && !scan.table().is_linked())?;
-        Some((Arc::clone(scan.table()), spans, self.team.own))
+            self.workers.spans_of(scan).filter(|_| scan.has_coordinates() && !scan.table().is_linked())?;
+        Some((Arc::clone(scan.table()), spans, self.workers.own))
     }
 }
 

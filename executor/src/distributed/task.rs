@@ -17,7 +17,7 @@ use datafusion_distributed::NetworkBoundaryExt as _;
 use datafusion_proto::physical_plan::{PhysicalExtensionCodec, PhysicalProtoConverterExtension};
 use futures::{StreamExt as _, TryStreamExt as _, stream};
 
-use super::Team;
+use super::WorkerSet;
 use crate::rules::{nulls_first, with_shortcuts};
 
 /// The root of a stage. Its rows end with an error, never silently, whatever happens below it.
@@ -29,7 +29,7 @@ pub(super) struct TaskExec {
     pub(super) properties: Arc<PlanProperties>,
     /// Whether all rows stay in memory until every consumer has them.
     pub(super) is_broadcast: bool,
-    pub(super) team: Arc<Team>,
+    pub(super) workers: Arc<WorkerSet>,
 }
 
 /// Returns a stage as it is sent: its operators are left out, since the receiver has planned them itself.
@@ -141,7 +141,7 @@ impl ExecutionPlan for TaskExec {
         };
         let input = Arc::clone(input);
         let batches = stream::once(async move { input.execute(partition, context) }).try_flatten();
-        let portable = Arc::clone(&self.team.portable);
+        let portable = Arc::clone(&self.workers.portable);
         let batches = AssertUnwindSafe(batches).catch_unwind().map(move |batch| {
             let batch =
                 batch.unwrap_or_else(|_| Err(internal_datafusion_err!("a task of the query panicked")))?;

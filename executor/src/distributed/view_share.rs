@@ -9,7 +9,7 @@ use datafusion::{
 };
 
 use super::{
-    Plan, Share, Team,
+    Plan, Share, WorkerSet,
     left_join::{is_by_row, is_repeatable},
     stages::{decides_by_probe_rows, with_inputs, without_names},
 };
@@ -18,25 +18,26 @@ use crate::scan::TableScanExec;
 /// The share of a task. As an extension of the view's session, it applies to each plan of the view's query.
 #[derive(Clone, Debug)]
 pub(crate) struct ViewShare {
-    team: Team,
+    workers: WorkerSet,
     /// A hash of the scan that is divided, on which all tasks must agree.
     pub(super) fingerprint: u64,
 }
 
 impl ViewShare {
     /// Returns `None` if the rows of a plan are not those of its shares together.
-    pub(super) fn of(plan: &Plan, team: &Team) -> Result<Option<Self>> {
-        Ok(restricted(plan, team)?.map(|(_, fingerprint)| Self { team: team.clone(), fingerprint }))
+    pub(super) fn from_plan(plan: &Plan, workers: &WorkerSet) -> Result<Option<Self>> {
+        Ok(restricted(plan, workers)?.map(|(_, fingerprint)| Self { workers: workers.clone(), fingerprint }))
     }
 
     pub(crate) fn apply(&self, plan: &Plan) -> Result<Plan> {
-        let same = restricted(plan, &self.team)?.filter(|(_, fingerprint)| *fingerprint == self.fingerprint);
+        let same =
+            restricted(plan, &self.workers)?.filter(|(_, fingerprint)| *fingerprint == self.fingerprint);
         same.map(|(plan, _)| plan)
             .ok_or_else(|| internal_datafusion_err!("the plan of a divided view has changed"))
     }
 }
 
-fn restricted(plan: &Plan, team: &Team) -> Result<Option<(Plan, u64)>> {
+fn restricted(plan: &Plan, workers: &WorkerSet) -> Result<Option<(Plan, u64)>> {
     let mut inputs = Vec::from_iter(plan.children().into_iter().cloned());
     let is_divisible = match &inputs[..] {
         // Each task reads the whole small side.
@@ -50,11 +51,11 @@ fn restricted(plan: &Plan, team: &Team) -> Result<Option<(Plan, u64)>> {
     };
     if let Some(scan) = plan.downcast_ref::<TableScanExec>().filter(|_| is_divisible) {
         let fingerprint = xxhash_rust::xxh3::xxh3_64(displayable(scan).one_line().to_string().as_bytes());
-        return Ok(team
-            .spans_of(scan)
-            .map(|spans| (Arc::new(scan.with_share(Share::Blocks(spans, team.own))) as Plan, fingerprint)));
+        return Ok(workers.spans_of(scan).map(|spans| {
+            (Arc::new(scan.with_share(Share::Blocks(spans, workers.own))) as Plan, fingerprint)
+        }));
     }
-    let large = inputs.pop().filter(|_| is_divisible).map(|large| restricted(&large, team));
+    let large = inputs.pop().filter(|_| is_divisible).map(|large| restricted(&large, workers));
     let Some((large, fingerprint)) = large.transpose()?.flatten() else { return Ok(None) };
     inputs.push(large);
     Ok(Some((with_inputs(plan, inputs)?, fingerprint)))

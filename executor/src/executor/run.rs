@@ -55,9 +55,12 @@ impl Executor {
 
     /// Plans a query with the memory and the usage of another one, which does not get its warnings.
     pub(crate) async fn plan_within(&self, prepared: Prepared, outer: &TaskContext) -> Result<Planned> {
-        let (usage, warnings) = (Usage::of(outer), Warnings::default());
-        let state =
-            self.state_of_run(&usage, &warnings, &QueryOptions::of(outer.session_config().options()))?;
+        let (usage, warnings) = (Usage::from_context(outer), Warnings::default());
+        let state = self.state_of_run(
+            &usage,
+            &warnings,
+            &QueryOptions::from_config(outer.session_config().options()),
+        )?;
         let logical = Arc::new(with_contigs(prepared.plan, warnings).await?);
         let plan = operators(&logical, &state).await?;
         usage.note_reads_of(&plan)?;

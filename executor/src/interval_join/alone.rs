@@ -1,4 +1,4 @@
-//! Rows that an interval join shows on their own, not with a partner.
+//! Rows that an interval join shows on their own, not with a match.
 
 use std::sync::Arc;
 
@@ -11,7 +11,7 @@ use datafusion::common::Result;
 use super::{Column, IntervalJoinExec, kind::Alone};
 
 impl IntervalJoinExec {
-    /// Returns the rows of one side that are shown on their own, of some rows and their numbers of partners. `take`
+    /// Returns the rows of one side that are shown on their own, of some rows and their numbers of matches. `take`
     /// gives the columns of this side; those of the other side are NULL.
     pub(super) fn alone(
         &self,
@@ -19,8 +19,8 @@ impl IntervalJoinExec {
         rows: impl Iterator<Item = (u32, u64)>,
         take: impl Fn(Column, &UInt32Array) -> Option<Result<ArrayRef>>,
     ) -> Result<Option<RecordBatch>> {
-        let (rows, partners): (Vec<u32>, Vec<u64>) =
-            rows.filter(|(_, partners)| shown.shows(*partners > 0)).unzip();
+        let (rows, match_counts): (Vec<u32>, Vec<u64>) =
+            rows.filter(|(_, match_counts)| shown.shows(*match_counts > 0)).unzip();
         if rows.is_empty() {
             return Ok(None);
         }
@@ -29,12 +29,12 @@ impl IntervalJoinExec {
             Column::Build(_) | Column::Probe(_) => {
                 take(column, &rows).unwrap_or_else(|| Ok(new_null_array(data_type, rows.len())))
             }
-            Column::HasPartner => {
-                let marks = partners.iter().map(|partners| Some(*partners > 0));
+            Column::HasMatch => {
+                let marks = match_counts.iter().map(|match_counts| Some(*match_counts > 0));
                 Ok(Arc::new(marks.collect::<BooleanArray>()) as ArrayRef)
             }
-            Column::Partners => Ok(numbers(partners.iter().copied())),
-            Column::Rows => Ok(numbers(partners.iter().map(|partners| (*partners).max(1)))),
+            Column::MatchCount => Ok(numbers(match_counts.iter().copied())),
+            Column::Rows => Ok(numbers(match_counts.iter().map(|match_counts| (*match_counts).max(1)))),
         };
         self.rows(rows.len(), column).map(Some)
     }

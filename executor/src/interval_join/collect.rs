@@ -19,26 +19,26 @@ use parking_lot::Mutex;
 
 use super::{
     IntervalJoinExec,
-    condition::Place,
+    condition::IntervalExprs,
     keys::Keys,
     part::Part,
-    rounds::{Rounds, Store, Stored, with_partners},
-    stretches::stretches,
+    probe_regions::probe_regions,
+    rounds::{Rounds, Store, Stored, with_match_counts},
 };
 use crate::resources::spill::files;
 
 /// The collected side.
 pub(super) struct Built {
-    /// The rows that fit into memory, until every stream has looked for partners in them.
+    /// The rows that fit into memory, until every stream has looked for matches in them.
     pub(super) parts: Mutex<Arc<Vec<Part>>>,
     /// The other rows.
     pub(super) rounds: Rounds,
-    /// The number of streams that still look for partners.
+    /// The number of streams that still look for matches.
     pub(super) searching: AtomicUsize,
     pub(super) memory: Arc<MemoryReservation>,
 }
 
-/// Bytes of the rows that are put in order together: a column of texts has at most 2^31.
+/// Bytes of the rows that are put in order together: a column of strings has at most 2^31.
 const PART_BYTES_MAX: usize = 512 << 20;
 /// Fewer rows than this are quicker in one part than in several.
 const PART_ROWS_MIN: usize = 1 << 16;
@@ -53,15 +53,15 @@ struct Room {
     is_full: AtomicBool,
     round_bytes_min: usize,
     files: SpillManager,
-    place: Place,
+    interval_exprs: IntervalExprs,
 }
 
-/// Reads the side and puts it in order. Each of its streams is a stretch of the genome as a rule, and becomes a part
+/// Reads the side and puts it in order. Each of its streams is an interval of the genome as a rule, and becomes a part
 /// or several.
 pub(super) async fn collect(join: &IntervalJoinExec, context: &Arc<TaskContext>) -> Result<Built> {
     let memory = MemoryConsumer::new("IntervalJoin build side").register(context.memory_pool());
     let memory = Arc::new(memory);
-    let ((input, place), (other, _)) = (join.side(join.kind.build), join.side(join.probe()));
+    let ((input, interval_exprs), (other, _)) = (join.side(join.kind.build), join.side(join.probe()));
     let query_bytes = match context.memory_pool().memory_limit() {
         MemoryLimit::Finite(bytes) => bytes,
         _ => QUERY_BYTES,
@@ -71,7 +71,7 @@ pub(super) async fn collect(join: &IntervalJoinExec, context: &Arc<TaskContext>)
         is_full: AtomicBool::new(false),
         round_bytes_min: query_bytes / ROUND_PART,
         files: files(input.schema(), &join.metrics, context),
-        place: place.clone(),
+        interval_exprs: interval_exprs.clone(),
     });
     let streams = (0..input.output_partitioning().partition_count()).map(|partition| {
         let stream = input.execute(partition, Arc::clone(context))?;
@@ -88,12 +88,12 @@ pub(super) async fn collect(join: &IntervalJoinExec, context: &Arc<TaskContext>)
         batches = vec![batches.concat()];
     }
     let round_bytes = memory.size().max(room.round_bytes_min);
-    let probe_files = files(with_partners(&other.schema()), &join.metrics, context);
+    let probe_files = files(with_match_counts(&other.schema()), &join.metrics, context);
     let rounds = Rounds::new(stored, round_bytes, (room.files.clone(), probe_files));
     let parts = parts(join, batches).await?;
     memory.resize(parts.iter().map(Part::bytes).sum());
     if let Some(regions) = &join.regions {
-        regions.set(stretches(&parts, &rounds, join.kind.gap_max));
+        regions.set(probe_regions(&parts, &rounds, join.kind.gap_max));
     }
     let searching = AtomicUsize::new(other.output_partitioning().partition_count());
     Ok(Built { parts: Mutex::new(Arc::new(parts)), rounds, searching, memory })
@@ -117,17 +117,17 @@ async fn read(
         }
         let round_bytes = room.memory.size().max(room.round_bytes_min);
         let store = store.get_or_insert_with(|| Store::new(room.files.clone(), round_bytes));
-        store.push(&batch, bytes, &Keys::of(&batch, &room.place)?)?;
+        store.push(&batch, bytes, &Keys::from_batch(&batch, &room.interval_exprs)?)?;
     }
     Ok((batches, store.map(Store::finish).transpose()?.unwrap_or_default()))
 }
 
 /// Puts the batches of each stream in order.
 pub(super) async fn parts(join: &IntervalJoinExec, streams: Vec<Vec<RecordBatch>>) -> Result<Vec<Part>> {
-    let (input, place) = join.side(join.kind.build);
+    let (input, interval_exprs) = join.side(join.kind.build);
     let tasks = divided(streams).into_iter().map(|batches| {
-        let (schema, place, wanted) = (input.schema(), place.clone(), join.wanted.clone());
-        SpawnedTask::spawn_blocking(move || Part::new(&schema, batches, &place, &wanted))
+        let (schema, interval_exprs, wanted) = (input.schema(), interval_exprs.clone(), join.usage.clone());
+        SpawnedTask::spawn_blocking(move || Part::new(&schema, batches, &interval_exprs, &wanted))
     });
     let mut parts = Vec::new();
     for part in tasks.collect::<Vec<_>>() {

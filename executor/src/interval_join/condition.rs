@@ -26,7 +26,7 @@ use datafusion::{
 
 /// One side of the condition, in terms of that side's columns.
 #[derive(Clone, Debug)]
-pub(super) struct Place {
+pub(super) struct IntervalExprs {
     /// The contig's name, and whatever else must equal the other side's.
     pub(super) keys: Vec<Arc<dyn PhysicalExpr>>,
     /// The first base, or whatever is compared with the other side's end.
@@ -35,15 +35,15 @@ pub(super) struct Place {
     pub(super) end: Arc<dyn PhysicalExpr>,
     /// The number that is added to `end`: 1 where `end` was compared with `<=`.
     pub(super) end_add: i64,
-    /// Whether an interval without bases counts as the bases beside it.
+    /// Whether an interval without bases counts as the bases next to it.
     pub(super) widens: bool,
 }
 
 /// `left.keys = right.keys AND left.start < right.end AND right.start < left.end AND residual`.
 #[derive(Clone, Debug)]
 pub(super) struct Condition {
-    pub(super) left: Place,
-    pub(super) right: Place,
+    pub(super) left: IntervalExprs,
+    pub(super) right: IntervalExprs,
     /// The other conditions on a pair.
     pub(super) residual: Option<JoinFilter>,
 }
@@ -83,14 +83,14 @@ pub(super) fn recognise(join: &HashJoinExec) -> Result<Option<Condition>> {
             return Ok(None);
         }
     }
-    let left = Place {
+    let left = IntervalExprs {
         keys: join.on().iter().map(|(left, _)| Arc::clone(left)).collect(),
         start: left_first.small,
         end: right_first.large,
         end_add: i64::from(right_first.or_equal),
         widens: false,
     };
-    let right = Place {
+    let right = IntervalExprs {
         keys: join.on().iter().map(|(_, right)| Arc::clone(right)).collect(),
         start: right_first.small,
         end: left_first.large,
@@ -103,7 +103,7 @@ pub(super) fn recognise(join: &HashJoinExec) -> Result<Option<Condition>> {
     Ok(Some(Condition { left: left.widened(), right: right.widened(), residual }))
 }
 
-impl Place {
+impl IntervalExprs {
     /// Reads `start - CAST(start = end AS BIGINT)` and `end + CAST(start = end AS BIGINT)`, which `INTERSECTS` writes.
     fn widened(self) -> Self {
         let (start, end) = (widening(&self.start, Operator::Minus), widening(&self.end, Operator::Plus));

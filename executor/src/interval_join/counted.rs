@@ -1,4 +1,4 @@
-//! Aggregates and columns that only count the pairs of an overlap: each row's partners are counted, and no pair is
+//! Aggregates and columns that only count the pairs of an overlap: each row's matches are counted, and no pair is
 //! listed.
 
 use std::sync::Arc;
@@ -42,7 +42,7 @@ struct Counting<'a> {
 }
 
 /// Returns a plan with the same output as a partial aggregate, if this one only counts pairs of an overlap by columns of
-/// one side: the numbers of partners are the states of its counts.
+/// one side: the numbers of matches are the states of its counts.
 pub(super) fn counted(aggregate: &AggregateExec) -> Result<Option<Arc<dyn ExecutionPlan>>> {
     let is_plain = aggregate.group_expr().is_single()
         && aggregate.filter_expr().iter().all(Option::is_none)
@@ -66,7 +66,7 @@ pub(super) fn counted(aggregate: &AggregateExec) -> Result<Option<Arc<dyn Execut
 }
 
 impl Counting<'_> {
-    /// Returns the plan that shows each row of one side with its number of partners, if that is enough.
+    /// Returns the plan that shows each row of one side with its number of matches, if that is enough.
     fn by(&self, aggregate: &AggregateExec, side: JoinSide) -> Result<Option<Arc<dyn ExecutionPlan>>> {
         let is_shown = match self.join.join_type() {
             JoinType::Inner => true,
@@ -87,9 +87,9 @@ impl Counting<'_> {
         let mut is_partial = true;
         for count in aggregate.aggr_expr() {
             let number: Arc<dyn PhysicalExpr> = match self.number(count, side)? {
-                Some(Column::Partners) => Arc::new(expressions::Column::new("partners", columns)),
+                Some(Column::MatchCount) => Arc::new(expressions::Column::new("partners", columns)),
                 Some(_) => {
-                    // An outer join counts a row without partners once, not once in each task.
+                    // An outer join counts a row without matches once, not once in each task.
                     is_partial &= *self.join.join_type() == JoinType::Inner;
                     Arc::new(expressions::Column::new("rows", columns + 1))
                 }
@@ -107,7 +107,7 @@ impl Counting<'_> {
             .chain(["partners", "rows"].map(number))
             .collect::<Vec<_>>();
         let column = if kind.build == side { Column::Build } else { Column::Probe };
-        let output = (0..columns).map(column).chain([Column::Partners, Column::Rows]).collect();
+        let output = (0..columns).map(column).chain([Column::MatchCount, Column::Rows]).collect();
         let output = (Arc::new(Schema::new(fields)), output);
         let join = rule::planned(
             self.join,
@@ -151,7 +151,7 @@ impl Counting<'_> {
         if let Some(literal) = argument.downcast_ref::<Literal>() {
             return Ok((!literal.value().is_null()).then_some(Column::Rows));
         }
-        for (of, number) in [(side, Column::Rows), (side.negate(), Column::Partners)] {
+        for (of, number) in [(side, Column::Rows), (side.negate(), Column::MatchCount)] {
             let Some(expr) = self.of_side(argument, of)? else { continue };
             return Ok(self.has_value(&expr, of).then_some(number));
         }
@@ -161,7 +161,7 @@ impl Counting<'_> {
     /// Whether an expression is a column that has a value in each row of a pair.
     fn has_value(&self, expr: &Arc<dyn PhysicalExpr>, side: JoinSide) -> bool {
         let Some(column) = expr.downcast_ref::<expressions::Column>() else { return false };
-        let (input, place) = match side {
+        let (input, interval_exprs) = match side {
             JoinSide::Left => (self.join.left(), &self.condition.left),
             _ => (self.join.right(), &self.condition.right),
         };
@@ -169,15 +169,20 @@ impl Counting<'_> {
             expr.downcast_ref::<expressions::Column>()
                 .is_some_and(|compared| compared.index() == column.index())
         };
-        // A row without a partner has no value to compare.
+        // A row without a match has no value to compare.
         let is_pair = *self.join.join_type() == JoinType::Inner || side != shown(*self.join.join_type());
         let schema = input.schema();
         schema.fields().get(column.index()).is_some_and(|field| !field.is_nullable())
-            || (is_pair && place.keys.iter().chain([&place.start, &place.end]).any(is_compared))
+            || (is_pair
+                && interval_exprs
+                    .keys
+                    .iter()
+                    .chain([&interval_exprs.start, &interval_exprs.end])
+                    .any(is_compared))
     }
 }
 
-/// Returns a projection that shows how many partners rows have, if it asks for that where joins below it tell which rows
+/// Returns a projection that shows how many matches rows have, if it needs that where joins below it tell which rows
 /// have one.
 pub(super) fn numbered(projection: &ProjectionExec) -> Result<Option<Arc<dyn ExecutionPlan>>> {
     let (mut input, mut exprs) = (Arc::clone(projection.input()), Vec::new());
@@ -203,7 +208,7 @@ pub(super) fn numbered(projection: &ProjectionExec) -> Result<Option<Arc<dyn Exe
     Ok(Some(Arc::new(ProjectionExec::try_new(exprs, input)?)))
 }
 
-/// Returns a plan whose column `index` has the number of a row's partners, where it told whether there is one.
+/// Returns a plan whose column `index` has the number of a row's matches, where it told whether there is one.
 fn with_number(plan: &Arc<dyn ExecutionPlan>, index: usize) -> Result<Option<Arc<dyn ExecutionPlan>>> {
     if let Some(projection) = plan.downcast_ref::<ProjectionExec>() {
         let below = projection.expr().get(index).and_then(|below| column(&below.expr));
@@ -231,7 +236,7 @@ fn with_number(plan: &Arc<dyn ExecutionPlan>, index: usize) -> Result<Option<Arc
     Arc::clone(plan).replace_children(vec![left, right], options).map(Some)
 }
 
-/// Returns an interval join that counts the partners of rows, in place of one that tells which rows have one.
+/// Returns an interval join that counts the matches of rows, instead of one that tells which rows have one.
 fn counting(join: &HashJoinExec, origins: &[Option<InputColumn>]) -> Result<Option<Arc<dyn ExecutionPlan>>> {
     let Some(condition) = recognise(join)? else { return Ok(None) };
     let counted = if *join.join_type() == JoinType::LeftMark { JoinSide::Left } else { JoinSide::Right };
@@ -245,7 +250,7 @@ fn counting(join: &HashJoinExec, origins: &[Option<InputColumn>]) -> Result<Opti
     let output = origins.iter().map(|origin| match origin {
         Some((_, index)) if counted == kind.build => Column::Build(*index),
         Some((_, index)) => Column::Probe(*index),
-        None => Column::Partners,
+        None => Column::MatchCount,
     });
     let output = (Arc::new(Schema::new(fields)), output.collect());
     rule::planned(join, condition, kind, output).map(Some)

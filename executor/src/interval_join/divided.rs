@@ -33,11 +33,11 @@ impl IntervalJoinExec {
             let Some(share) = share else { return Ok(None) };
             probe = Arc::clone(share);
         } else {
-            // A collected row needs all its partners: a task takes some of these rows, and reads what lies under them.
+            // A collected row needs all its matches: a task takes some of these rows, and reads what overlaps them.
             let pieces = scan_below(&probe).and_then(|scan| stages.pieces(scan, 0));
-            let place = self.side(kind.build).1.clone();
+            let interval_exprs = self.side(kind.build).1.clone();
             let (Some(pieces), Some(_), Alone::None, Some(contig)) =
-                (pieces, &self.regions, kind.shown.probe, place.keys.first().cloned())
+                (pieces, &self.regions, kind.shown.probe, interval_exprs.keys.first().cloned())
             else {
                 return Ok(None);
             };
@@ -46,7 +46,7 @@ impl IntervalJoinExec {
             build = StepExec::plan(format!("OwnRowsExec: {pieces}"), (build, schema), move |batch| {
                 let Some(batch) = batch else { return Ok(None) };
                 let names = contig.evaluate(&batch)?.into_array(batch.num_rows())?;
-                let starts = place.start.evaluate(&batch)?.into_array(batch.num_rows())?;
+                let starts = interval_exprs.start.evaluate(&batch)?.into_array(batch.num_rows())?;
                 Ok(Some(pieces.own_rows(&batch, &names, &starts)?.0.columns().to_vec()))
             });
         }

@@ -1,6 +1,6 @@
 //! An index of intervals `(low, high)` in groups, which finds those with `low < end && start < high`.
 //!
-//! The intervals of a group lie side by side in order of their low ends. Each knows the nearest one before it that
+//! The intervals of a group are stored contiguously in order of their low ends. Each knows the nearest one before it that
 //! reaches further. So a search goes backwards from the last interval that begins in time, and leaves out those that
 //! end too early without a look at each.
 
@@ -9,7 +9,7 @@ use std::{collections::HashMap, hint::select_unpredictable, ops::Range, sync::On
 /// The number of searches that [`IntervalIndex::rests`] makes at once.
 pub(super) const LANES: usize = 32;
 
-/// Intervals by group; an interval is known by its place in the order of all.
+/// Intervals by group; an interval is known by its slot in the order of all.
 #[derive(Debug, Default)]
 pub(crate) struct IntervalIndex {
     groups: HashMap<Box<[u8]>, Range<usize>>,
@@ -40,17 +40,17 @@ impl IntervalIndex {
         Self { groups, lows, highs, further: OnceLock::new(), ends, is_forward }
     }
 
-    /// Returns the low and the high end of the interval at a place.
-    pub(crate) fn interval(&self, place: usize) -> Option<(i64, i64)> {
-        self.lows.get(place).copied().zip(self.highs.get(place).copied())
+    /// Returns the low and the high end of the interval at a slot.
+    pub(crate) fn interval(&self, position: usize) -> Option<(i64, i64)> {
+        self.lows.get(position).copied().zip(self.highs.get(position).copied())
     }
 
-    /// Returns the intervals in order of their places.
+    /// Returns the intervals in index order.
     pub(super) fn intervals(&self) -> impl Iterator<Item = (i64, i64)> {
         self.lows.iter().copied().zip(self.highs.iter().copied())
     }
 
-    /// Makes what [`IntervalIndex::reaching`] needs, which the first search makes otherwise.
+    /// Makes what [`IntervalIndex::overlapping_back`] needs, which the first search makes otherwise.
     pub(super) fn prepare(&self) {
         self.further();
     }
@@ -63,7 +63,7 @@ impl IntervalIndex {
         })
     }
 
-    /// Returns the places of a group.
+    /// Returns the slots of a group.
     pub(crate) fn group(&self, name: &[u8]) -> Option<Range<usize>> {
         self.groups.get(name).cloned()
     }
@@ -77,13 +77,13 @@ impl IntervalIndex {
         })
     }
 
-    /// Returns the place in a group behind the last interval with `low < end`; a search is quick near `near`.
+    /// Returns the slot in a group after the last interval with `low < end`; a search is quick near `near`.
     pub(crate) fn begun(&self, group: &Range<usize>, end: i64, near: usize) -> usize {
         let lows = self.lows.get(group.clone()).unwrap_or_default();
         group.start + partition_near(lows, near.saturating_sub(group.start), |low| low < end)
     }
 
-    /// For each of several searches, a group and an interval, returns a `rest` for [`IntervalIndex::reaching`].
+    /// For each of several searches, a group and an interval, returns a `rest` for [`IntervalIndex::overlapping_back`].
     ///
     /// The searches advance in step and without branches, so that their cache misses overlap.
     pub(super) fn rests(&self, searches: &[(Range<usize>, (i64, i64)); LANES]) -> [usize; LANES] {
@@ -109,9 +109,9 @@ impl IntervalIndex {
         rests
     }
 
-    /// Adds the places of intervals with `start < high`, from the last before `rest` backwards, until `found` has
-    /// `count_max`; returns the place before which the search is to go on.
-    pub(crate) fn reaching(
+    /// Adds the slots of intervals with `start < high`, from the last before `rest` backwards, until `found` has
+    /// `count_max`; returns the slot before which the search is to go on.
+    pub(crate) fn overlapping_back(
         &self,
         group: &Range<usize>,
         mut rest: usize,
@@ -123,7 +123,7 @@ impl IntervalIndex {
         while rest > group.start && found.len() < count_max {
             let last = rest - 1;
             if self.highs.get(last).is_some_and(|&high| start < high) {
-                // Places fit, because an index has fewer intervals than 2^32.
+                // Indexes fit, because an index has fewer intervals than 2^32.
                 found.push(last as u32);
                 rest = last;
             } else {
@@ -134,7 +134,7 @@ impl IntervalIndex {
     }
 
     /// Counts the intervals of a group with `low < end && start < high`; the index must be made for it. `near` has the
-    /// places at which the last search ended.
+    /// slots at which the last search ended.
     pub(super) fn count(
         &self,
         group: &Range<usize>,
@@ -144,7 +144,7 @@ impl IntervalIndex {
         near.0 = self.begun(group, end, near.0);
         if !self.is_forward || end <= start {
             let mut found = Vec::new();
-            self.reaching(group, near.0, start, &mut found, usize::MAX);
+            self.overlapping_back(group, near.0, start, &mut found, usize::MAX);
             return found.len();
         }
         // An interval that ends before another one begins has also begun before that one ends.
@@ -154,7 +154,7 @@ impl IntervalIndex {
     }
 }
 
-/// Sorts numbers. Many that lie close together, as ends of intervals do, are sorted by their digits.
+/// Sorts numbers. Many that are close together, as ends of intervals do, are sorted by their digits.
 fn sort(numbers: &mut [i64]) {
     const DIGIT_BITS: u32 = 10;
     const DIGITS: u32 = 3;
@@ -169,45 +169,46 @@ fn sort(numbers: &mut [i64]) {
     let mut sorted = vec![0; keys.len()];
     for shift in (0..DIGITS).map(|digit| digit * DIGIT_BITS) {
         let digit = |key: u32| ((key >> shift) & ((1 << DIGIT_BITS) - 1)) as usize;
-        let mut places = [0_usize; 1 << DIGIT_BITS];
+        let mut positions = [0_usize; 1 << DIGIT_BITS];
         for &key in &keys {
-            places.get_mut(digit(key)).into_iter().for_each(|count| *count += 1);
+            positions.get_mut(digit(key)).into_iter().for_each(|count| *count += 1);
         }
         let mut before = 0;
-        for place in &mut places {
-            (*place, before) = (before, before + *place);
+        for position in &mut positions {
+            (*position, before) = (before, before + *position);
         }
         for &key in &keys {
-            let Some(place) = places.get_mut(digit(key)) else { continue };
-            sorted.get_mut(*place).into_iter().for_each(|slot| *slot = key);
-            *place += 1;
+            let Some(position) = positions.get_mut(digit(key)) else { continue };
+            sorted.get_mut(*position).into_iter().for_each(|slot| *slot = key);
+            *position += 1;
         }
         std::mem::swap(&mut keys, &mut sorted);
     }
     numbers.iter_mut().zip(keys).for_each(|(number, key)| *number = min + i64::from(key));
 }
 
-/// Finds, for each place of a group, the nearest one before it with a larger high end.
+/// Finds, for each slot of a group, the nearest one before it with a larger high end.
 fn link(highs: &[i64], group: &Range<usize>, further: &mut [u32]) {
-    // The places that no later one has hidden yet; their high ends fall.
+    // The slots that no later one has hidden yet; their high ends fall.
     let mut open: Vec<(i64, u32)> = Vec::new();
-    let places = highs.iter().zip(further).enumerate().take(group.end).skip(group.start);
-    for (place, (&high, further)) in places {
+    let positions = highs.iter().zip(further).enumerate().take(group.end).skip(group.start);
+    for (position, (&high, further)) in positions {
         while open.pop_if(|(before, _)| *before <= high).is_some() {}
-        *further = open.last().map_or(group.start as u32, |(_, place)| place + 1);
-        open.push((high, place as u32));
+        *further = open.last().map_or(group.start as u32, |(_, position)| position + 1);
+        open.push((high, position as u32));
     }
 }
 
 /// Returns how many of the first values are `before`, as `partition_point` does, but looks around `near` first.
 pub(super) fn partition_near(sorted: &[i64], near: usize, before: impl Fn(i64) -> bool) -> usize {
-    /// The values on each side of `near` among which the searches of neighbouring places end.
+    /// The values on each side of `near` among which the searches of neighbouring positions end.
     const WINDOW: usize = 64;
     let near = near.min(sorted.len());
     let window = near.saturating_sub(WINDOW)..sorted.len().min(near + WINDOW);
-    let is_behind =
-        |place: Option<usize>| place.and_then(|place| sorted.get(place)).is_none_or(|&value| before(value));
-    if is_behind(window.start.checked_sub(1)) && sorted.get(window.end).is_none_or(|&value| !before(value)) {
+    let is_after = |position: Option<usize>| {
+        position.and_then(|position| sorted.get(position)).is_none_or(|&value| before(value))
+    };
+    if is_after(window.start.checked_sub(1)) && sorted.get(window.end).is_none_or(|&value| !before(value)) {
         let values = sorted.get(window.clone()).unwrap_or_default();
         return window.start + values.partition_point(|&value| before(value));
     }
@@ -263,19 +264,19 @@ mod tests {
                 let mut found = Vec::new();
                 while rest > group.start {
                     let mut some = Vec::new();
-                    rest = index.reaching(&group, rest, start, &mut some, count_max);
+                    rest = index.overlapping_back(&group, rest, start, &mut some, count_max);
                     prop_assert!(some.len() <= count_max);
                     found.extend(some);
                 }
                 found.reverse();
                 let expected = (0_u32..).zip(&pairs);
                 let expected = expected.filter(|(_, (of, low, high))| *of == name && *low < end && start < *high);
-                let expected: Vec<u32> = expected.map(|(place, _)| place).collect();
+                let expected: Vec<u32> = expected.map(|(position, _)| position).collect();
                 prop_assert_eq!(&found, &expected);
                 let mut searches = std::array::from_fn(|lane| (index.group(&[lane as u8 % 3]).unwrap(), (0, 9)));
                 searches[count_max] = (group.clone(), (start, end));
                 let mut in_step = Vec::new();
-                index.reaching(&group, index.rests(&searches)[count_max], start, &mut in_step, usize::MAX);
+                index.overlapping_back(&group, index.rests(&searches)[count_max], start, &mut in_step, usize::MAX);
                 prop_assert!(in_step.iter().rev().eq(&expected));
                 let near = &mut near[usize::from(name)];
                 prop_assert_eq!(index.count(&group, (start, end), near), expected.len());

@@ -1,4 +1,4 @@
-//! The groups and intervals of a batch's rows: only rows of one group can be partners.
+//! The groups and intervals of a batch's rows: only rows of one group can be matches.
 
 use std::{ops::Range, sync::Arc};
 
@@ -11,7 +11,7 @@ use arrow::{
 };
 use datafusion::{common::Result, physical_expr::PhysicalExpr};
 
-use super::condition::{Place, key_type};
+use super::condition::{IntervalExprs, key_type};
 
 /// The groups and intervals of a batch.
 pub(super) struct Keys {
@@ -21,7 +21,7 @@ pub(super) struct Keys {
     starts: Int64Array,
     ends: Int64Array,
     /// The rows that have an interval; `None` if all have one.
-    placed: Option<NullBuffer>,
+    has_interval: Option<NullBuffer>,
     end_add: i64,
     widens: bool,
     rows: usize,
@@ -29,7 +29,7 @@ pub(super) struct Keys {
     is_contig: bool,
 }
 
-/// Rows behind each other that are of one group.
+/// Consecutive rows that are of one group.
 #[derive(Clone, Debug)]
 pub(super) struct Run {
     pub(super) rows: Range<usize>,
@@ -38,24 +38,24 @@ pub(super) struct Run {
 }
 
 impl Keys {
-    pub(super) fn of(batch: &RecordBatch, place: &Place) -> Result<Self> {
+    pub(super) fn from_batch(batch: &RecordBatch, interval_exprs: &IntervalExprs) -> Result<Self> {
         let integers = |expr| evaluate(expr, batch, &DataType::Int64);
-        let starts = integers(&place.start)?.as_primitive::<Int64Type>().clone();
-        let ends = integers(&place.end)?.as_primitive::<Int64Type>().clone();
-        let (names, codes) = match place.keys.as_slice() {
+        let starts = integers(&interval_exprs.start)?.as_primitive::<Int64Type>().clone();
+        let ends = integers(&interval_exprs.end)?.as_primitive::<Int64Type>().clone();
+        let (names, codes) = match interval_exprs.keys.as_slice() {
             [contig] => named(&contig.evaluate(batch)?.into_array(batch.num_rows())?)?,
             keys => (combined(keys, batch)?, None),
         };
-        let placed = NullBuffer::union(starts.nulls(), ends.nulls());
-        let (rows, is_contig) = (batch.num_rows(), place.keys.len() == 1);
+        let has_interval = NullBuffer::union(starts.nulls(), ends.nulls());
+        let (rows, is_contig) = (batch.num_rows(), interval_exprs.keys.len() == 1);
         Ok(Self {
             names,
             codes,
             starts,
             ends,
-            placed,
-            end_add: place.end_add,
-            widens: place.widens,
+            has_interval,
+            end_add: interval_exprs.end_add,
+            widens: interval_exprs.widens,
             rows,
             is_contig,
         })
@@ -63,7 +63,7 @@ impl Keys {
 
     /// Start and end of a row, if it has both.
     pub(super) fn interval(&self, row: usize) -> Option<(i64, i64)> {
-        if self.placed.as_ref().is_some_and(|placed| placed.is_null(row)) {
+        if self.has_interval.as_ref().is_some_and(|has_interval| has_interval.is_null(row)) {
             return None;
         }
         let start = self.starts.values().get(row)?;
@@ -89,7 +89,7 @@ impl Keys {
         runs.iter().map(|run| found.get(run.name?)?.clone()).collect()
     }
 
-    /// The contig of a run, if it may have partners; one empty name stands for all groups of several keys.
+    /// The contig of a run, if it may have matches; one empty name stands for all groups of several keys.
     pub(super) fn contig(&self, run: &Run) -> Option<&[u8]> {
         self.name(run).map(|name| if self.is_contig { name } else { &[] })
     }
@@ -140,7 +140,7 @@ fn evaluate(expr: &Arc<dyn PhysicalExpr>, batch: &RecordBatch, data_type: &DataT
     Ok(cast(&expr.evaluate(batch)?.into_array(batch.num_rows())?, data_type)?)
 }
 
-/// Returns texts as names, and for a dictionary the number of each row's name.
+/// Returns strings as names, and for a dictionary the number of each row's name.
 fn named(texts: &ArrayRef) -> Result<(BinaryArray, Option<Int32Array>)> {
     let (names, codes) = match texts.as_dictionary_opt::<Int32Type>() {
         Some(dictionary) => (dictionary.values(), Some(dictionary.keys().clone())),

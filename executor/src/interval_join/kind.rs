@@ -2,14 +2,14 @@
 
 use datafusion::common::{JoinSide, JoinType};
 
-/// The rows of one side that are shown on their own, without a partner's columns.
+/// The rows of one side that are shown on their own, without a match's columns.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(super) enum Alone {
     None,
-    /// Rows that have a partner, once each.
+    /// Rows that have a match, once each.
     Partnered,
-    /// Rows without a partner.
-    Partnerless,
+    /// Rows without a match.
+    Unmatched,
     Every,
 }
 
@@ -19,7 +19,7 @@ pub(super) struct Kind {
     pub(super) join_type: JoinType,
     pub(super) build: JoinSide,
     pub(super) shown: Shown,
-    /// Whether the numbers of partners are added up above the join, so that a row may be shown for each part of them.
+    /// Whether the numbers of matches are added up above the join, so that a row may be shown for each part of them.
     pub(super) is_partial: bool,
     /// The gap between collected rows from which the other side is not read, however many regions that makes.
     pub(super) gap_max: i64,
@@ -38,13 +38,13 @@ impl Kind {
     pub(super) fn new(join_type: JoinType, build: JoinSide) -> Self {
         let (left, right) = match join_type {
             JoinType::Inner => (Alone::None, Alone::None),
-            JoinType::Left => (Alone::Partnerless, Alone::None),
-            JoinType::Right => (Alone::None, Alone::Partnerless),
-            JoinType::Full => (Alone::Partnerless, Alone::Partnerless),
+            JoinType::Left => (Alone::Unmatched, Alone::None),
+            JoinType::Right => (Alone::None, Alone::Unmatched),
+            JoinType::Full => (Alone::Unmatched, Alone::Unmatched),
             JoinType::LeftSemi => (Alone::Partnered, Alone::None),
             JoinType::RightSemi => (Alone::None, Alone::Partnered),
-            JoinType::LeftAnti => (Alone::Partnerless, Alone::None),
-            JoinType::RightAnti => (Alone::None, Alone::Partnerless),
+            JoinType::LeftAnti => (Alone::Unmatched, Alone::None),
+            JoinType::RightAnti => (Alone::None, Alone::Unmatched),
             JoinType::LeftMark => (Alone::Every, Alone::None),
             JoinType::RightMark => (Alone::None, Alone::Every),
         };
@@ -60,7 +60,7 @@ impl Kind {
         }
     }
 
-    /// The same join where each row of one side is shown once, with the number of its partners: every row, or only those
+    /// The same join where each row of one side is shown once, with the number of its matches: every row, or only those
     /// that have one.
     pub(super) fn counted(self, side: JoinSide) -> Self {
         let alone = if self.join_type == JoinType::Inner { Alone::Partnered } else { Alone::Every };
@@ -70,19 +70,19 @@ impl Kind {
 }
 
 impl Shown {
-    /// Whether a row of the probe side without a partner is never shown.
+    /// Whether a row of the probe side without a match is never shown.
     pub(super) fn may_skip_probe_rows(self) -> bool {
         matches!(self.probe, Alone::None | Alone::Partnered)
     }
 }
 
 impl Alone {
-    /// Whether a row is shown that has a partner, or none.
-    pub(super) const fn shows(self, has_partner: bool) -> bool {
+    /// Whether a row is shown that has a match, or none.
+    pub(super) const fn shows(self, has_match: bool) -> bool {
         match self {
             Self::None => false,
-            Self::Partnered => has_partner,
-            Self::Partnerless => !has_partner,
+            Self::Partnered => has_match,
+            Self::Unmatched => !has_match,
             Self::Every => true,
         }
     }

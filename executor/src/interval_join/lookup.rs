@@ -1,4 +1,4 @@
-//! The search for the partners of one batch's rows, and the rows that follow from them.
+//! The search for the matches of one batch's rows, and the rows that follow from them.
 
 use std::{ops::Range, sync::Arc};
 
@@ -27,16 +27,16 @@ pub(super) struct Lookup {
     batch: RecordBatch,
     keys: Keys,
     runs: Vec<Run>,
-    place: Place,
-    /// The number of partners of each row, where the join asks for it.
-    partners: Vec<u64>,
+    cursor: Cursor,
+    /// The number of matches of each row, where the join needs it.
+    match_counts: Vec<u64>,
     /// The number of pairs that are still to be shown where no column tells them apart.
     plain_rows: u64,
 }
 
 /// The next pair to look for.
 #[derive(Default)]
-struct Place {
+struct Cursor {
     part: usize,
     /// The group of each run in that part.
     groups: Option<Vec<Option<Range<usize>>>>,
@@ -44,9 +44,9 @@ struct Place {
     rests: [usize; LANES],
     run: usize,
     row: usize,
-    /// The place in the part's order before which partners of the row remain.
+    /// The slot in the part's order before which matches of the row remain.
     rest: Option<usize>,
-    /// The places at which the last searches ended.
+    /// The slots at which the last searches ended.
     near: (usize, usize),
 }
 
@@ -55,7 +55,7 @@ pub(super) enum Step {
     Rows(RecordBatch),
     /// The work found nothing to show.
     Nothing,
-    /// Every partner in the parts is known.
+    /// Every match in the parts is known.
     Done,
 }
 
@@ -66,16 +66,16 @@ struct Pairs {
 }
 
 impl Lookup {
-    /// Begins with a batch; `partners` are those that its rows have found in other parts.
+    /// Begins with a batch; `match_counts` are those that its rows have found in other parts.
     pub(super) fn new(
         join: Arc<IntervalJoinExec>,
         parts: Arc<Vec<Part>>,
         rows_max: usize,
-        (batch, mut partners): (RecordBatch, Vec<u64>),
+        (batch, mut match_counts): (RecordBatch, Vec<u64>),
     ) -> Result<Self> {
-        let keys = Keys::of(&batch, join.side(join.probe()).1)?;
+        let keys = Keys::from_batch(&batch, join.side(join.probe()).1)?;
         if join.kind.shown.probe != Alone::None {
-            partners.resize(batch.num_rows(), 0);
+            match_counts.resize(batch.num_rows(), 0);
         }
         let runs = keys.runs();
         Ok(Self {
@@ -85,8 +85,8 @@ impl Lookup {
             batch,
             keys,
             runs,
-            place: Place::default(),
-            partners,
+            cursor: Cursor::default(),
+            match_counts,
             plain_rows: 0,
         })
     }
@@ -101,17 +101,20 @@ impl Lookup {
             ));
         }
         let parts = Arc::clone(&self.parts);
-        let Some(part) = parts.get(self.place.part) else { return Ok(Step::Done) };
-        if self.join.wanted.counts {
+        let Some(part) = parts.get(self.cursor.part) else { return Ok(Step::Done) };
+        if self.join.usage.counts {
             self.count(part);
             return Ok(Step::Nothing);
         }
         let pairs = self.pairs(part);
         let (build, probe) = self.checked(part, pairs.build.into(), pairs.probe.into())?;
-        part.note(build.values(), self.join.wanted.partners);
-        if !self.partners.is_empty() {
+        part.note(build.values(), self.join.usage.match_counts);
+        if !self.match_counts.is_empty() {
             for row in probe.values() {
-                self.partners.get_mut(*row as usize).into_iter().for_each(|partners| *partners += 1);
+                self.match_counts
+                    .get_mut(*row as usize)
+                    .into_iter()
+                    .for_each(|match_counts| *match_counts += 1);
             }
         }
         if build.is_empty() || !self.join.kind.shown.pairs {
@@ -125,7 +128,7 @@ impl Lookup {
         rows.map(Step::Rows)
     }
 
-    /// Counts the partners of every row in a part.
+    /// Counts the matches of every row in a part.
     fn count(&mut self, part: &Part) {
         let mut all = 0;
         for (run, group) in self.runs.iter().zip(self.keys.of_runs(&self.runs, |name| part.index.group(name)))
@@ -136,61 +139,62 @@ impl Lookup {
                 let Some(interval) = self.keys.interval(row) else { continue };
                 let count = part.index.count(&group, interval, &mut near) as u64;
                 all += count;
-                self.partners.get_mut(row).into_iter().for_each(|partners| *partners += count);
+                self.match_counts.get_mut(row).into_iter().for_each(|match_counts| *match_counts += count);
             }
         }
         if self.join.kind.shown.pairs {
             self.plain_rows = all;
         }
-        self.place.part += 1;
+        self.cursor.part += 1;
     }
 
     /// Finds the next pairs in a part, at most as many as make a batch.
     fn pairs(&mut self, part: &Part) -> Pairs {
         let room = || Vec::with_capacity(self.rows_max);
         let mut pairs = Pairs { build: room(), probe: room() };
-        let place = &mut self.place;
+        let cursor = &mut self.cursor;
         let groups =
-            place.groups.get_or_insert_with(|| self.keys.of_runs(&self.runs, |name| part.index.group(name)));
-        while let Some(run) = self.runs.get(place.run) {
-            if place.run.is_multiple_of(LANES) {
-                place.rests = part.index.rests(&std::array::from_fn(|lane| {
-                    let run = place.run + lane;
+            cursor.groups.get_or_insert_with(|| self.keys.of_runs(&self.runs, |name| part.index.group(name)));
+        while let Some(run) = self.runs.get(cursor.run) {
+            if cursor.run.is_multiple_of(LANES) {
+                cursor.rests = part.index.rests(&std::array::from_fn(|lane| {
+                    let run = cursor.run + lane;
                     let first = self.runs.get(run).and_then(|run| self.keys.interval(run.rows.start));
                     groups.get(run).cloned().flatten().zip(first).unwrap_or_default()
                 }));
             }
-            if let Some(Some(group)) = groups.get(place.run) {
-                place.row = place.row.max(run.rows.start);
-                while place.row < run.rows.end {
-                    let Some((start, end)) = self.keys.interval(place.row) else {
-                        place.row += 1;
+            if let Some(Some(group)) = groups.get(cursor.run) {
+                cursor.row = cursor.row.max(run.rows.start);
+                while cursor.row < run.rows.end {
+                    let Some((start, end)) = self.keys.interval(cursor.row) else {
+                        cursor.row += 1;
                         continue;
                     };
                     let before = pairs.build.len();
-                    let rest = place.rest.take().unwrap_or_else(|| {
-                        let known = place
+                    let rest = cursor.rest.take().unwrap_or_else(|| {
+                        let known = cursor
                             .rests
-                            .get(place.run % LANES)
-                            .filter(|_| place.row == run.rows.start)
+                            .get(cursor.run % LANES)
+                            .filter(|_| cursor.row == run.rows.start)
                             .copied();
-                        place.near.0 = known.unwrap_or_else(|| part.index.begun(group, end, place.near.0));
-                        place.near.0
+                        cursor.near.0 = known.unwrap_or_else(|| part.index.begun(group, end, cursor.near.0));
+                        cursor.near.0
                     });
-                    let rest = part.index.reaching(group, rest, start, &mut pairs.build, self.rows_max);
-                    // The search goes backwards, but rows are shown in order of their places.
+                    let rest =
+                        part.index.overlapping_back(group, rest, start, &mut pairs.build, self.rows_max);
+                    // The search goes backwards, but rows are shown in index order.
                     pairs.build.get_mut(before..).into_iter().for_each(<[u32]>::reverse);
-                    pairs.probe.resize(pairs.build.len(), place.row as u32);
+                    pairs.probe.resize(pairs.build.len(), cursor.row as u32);
                     if rest > group.start {
-                        place.rest = Some(rest);
+                        cursor.rest = Some(rest);
                         return pairs;
                     }
-                    place.row += 1;
+                    cursor.row += 1;
                 }
             }
-            place.run += 1;
+            cursor.run += 1;
         }
-        self.place = Place { part: self.place.part + 1, ..Place::default() };
+        self.cursor = Cursor { part: self.cursor.part + 1, ..Cursor::default() };
         pairs
     }
 
@@ -219,14 +223,14 @@ impl Lookup {
         Ok((build.as_primitive().clone(), probe.as_primitive().clone()))
     }
 
-    /// Puts the batch aside if its rows may find partners in a later round, from number `from` on.
+    /// Puts the batch aside if its rows may find matches in a later round, from number `from` on.
     pub(super) fn keep(&self, rounds: &Rounds, from: usize) -> Result<bool> {
-        rounds.keep(&self.batch, &self.partners, &self.keys, from)
+        rounds.keep(&self.batch, &self.match_counts, &self.keys, from)
     }
 
-    /// Returns the rows that are shown on their own, once all of their partners are known.
+    /// Returns the rows that are shown on their own, once all of their matches are known.
     pub(super) fn alone(&self) -> Result<Option<RecordBatch>> {
-        let rows = (0_u32..).zip(self.partners.iter().copied());
+        let rows = (0_u32..).zip(self.match_counts.iter().copied());
         self.join.alone(self.join.kind.shown.probe, rows, |column, rows| match column {
             Column::Probe(index) if rows.len() == self.batch.num_rows() => {
                 Some(Ok(ArrayRef::clone(self.batch.column(index))))

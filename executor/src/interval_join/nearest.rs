@@ -1,4 +1,4 @@
-//! The nearest intervals to a place of the same contig, with distances and ties as `bedtools closest` has them.
+//! The nearest intervals to a query interval of the same contig, with distances and ties as `bedtools closest` has them.
 
 use std::{collections::HashMap, sync::OnceLock};
 
@@ -9,10 +9,10 @@ use super::index::{IntervalIndex, partition_near};
 pub(crate) struct NearestIntervals {
     /// One group, in order of the starts.
     index: IntervalIndex,
-    /// The number of the interval at each place of the index; empty if the intervals came in this order.
+    /// The number of the interval at each slot of the index; empty if the intervals came in this order.
     numbers: Vec<u32>,
-    /// For each place, the largest end up to there.
-    reach: Vec<i64>,
+    /// For each slot, the largest end up to there.
+    max_ends: Vec<i64>,
     /// The intervals by their ends, with their numbers; made for the first search that needs them.
     by_end: OnceLock<Vec<(i64, u32)>>,
 }
@@ -26,29 +26,29 @@ pub(crate) struct Neighbour {
     pub(crate) distance: i64,
 }
 
-/// The place where a search ended, from which the next one is quick if it is nearby.
+/// The slot where a search ended, from which the next one is quick if it is nearby.
 #[derive(Debug, Default)]
 pub(crate) struct Trail {
-    /// The number of intervals that begin before the last place ends.
+    /// The number of intervals that begin before the last query ends.
     begun: usize,
-    /// The number of intervals, all at the front, that end before the last place begins.
+    /// The number of intervals, all at the front, that end before the last query begins.
     ended: usize,
-    /// Room for the places of intervals.
-    places: Vec<u32>,
+    /// Room for the slots of intervals.
+    positions: Vec<u32>,
 }
 
 /// The neighbours that a search returns.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub(crate) struct Wanted {
+pub(crate) struct NeighbourFilter {
     /// How many; with all ties, those at the last distance may be more.
     pub(crate) count: usize,
     /// The choice among several at the same distance.
     pub(crate) ties: Ties,
     /// Those that overlap.
     pub(crate) overlapping: bool,
-    /// Those that end before the place begins.
+    /// Those that end before the query begins.
     pub(crate) before: bool,
-    /// Those that begin behind the place.
+    /// Those that begin after the query.
     pub(crate) after: bool,
 }
 
@@ -63,7 +63,7 @@ pub(crate) enum Ties {
     Last,
 }
 
-/// An interval without bases lies between two of them, and counts as both.
+/// An interval without bases is between two of them, and counts as both.
 fn widened((start, end): (i64, i64)) -> (i64, i64) {
     if start == end { (start.saturating_sub(1), end.saturating_add(1)) } else { (start, end) }
 }
@@ -85,40 +85,40 @@ impl NearestIntervals {
             *largest = (*largest).max(*end);
             Some(*largest)
         };
-        let reach = highs.iter().scan(i64::MIN, largest).collect();
+        let max_ends = highs.iter().scan(i64::MIN, largest).collect();
         let groups = HashMap::from([(Box::default(), 0..intervals.len())]);
         let index = IntervalIndex::new(groups, (lows, highs), false);
-        Self { index, numbers, reach, by_end: OnceLock::new() }
+        Self { index, numbers, max_ends, by_end: OnceLock::new() }
     }
 
-    /// Adds the nearest intervals to a place, by distance and then as they came.
+    /// Adds the nearest intervals to a query interval, by distance and then as they came.
     pub(crate) fn find(
         &self,
-        place: (i64, i64),
-        wanted: Wanted,
+        query: (i64, i64),
+        wanted: NeighbourFilter,
         trail: &mut Trail,
         found: &mut Vec<Neighbour>,
     ) {
-        let (start, end) = widened(place);
+        let (start, end) = widened(query);
         let from = found.len();
-        let group = 0..self.reach.len();
+        let group = 0..self.max_ends.len();
         trail.begun = self.index.begun(&group, end, trail.begun);
         if wanted.overlapping && wanted.ties == Ties::First && self.numbers.is_empty() {
-            trail.ended = partition_near(&self.reach, trail.ended, |reach| reach <= start);
+            trail.ended = partition_near(&self.max_ends, trail.ended, |max_ends| max_ends <= start);
             if trail.ended < trail.begun {
                 found.push(Neighbour { number: trail.ended as u32, distance: 0 });
             } else if wanted.count == 1 {
-                found.extend(self.beside((start, end), trail.begun, wanted));
+                found.extend(self.closest_disjoint((start, end), trail.begun, wanted));
                 return;
             }
         } else if wanted.overlapping {
-            trail.places.clear();
-            self.index.reaching(&group, trail.begun, start, &mut trail.places, usize::MAX);
+            trail.positions.clear();
+            self.index.overlapping_back(&group, trail.begun, start, &mut trail.positions, usize::MAX);
             found.extend(
                 trail
-                    .places
+                    .positions
                     .iter()
-                    .map(|place| Neighbour { number: self.number(*place as usize), distance: 0 }),
+                    .map(|query| Neighbour { number: self.number(*query as usize), distance: 0 }),
             );
             settle(found, from, wanted.ties);
         }
@@ -127,33 +127,38 @@ impl NearestIntervals {
         }
     }
 
-    /// Returns the number of the interval at a place of the index.
-    fn number(&self, place: usize) -> u32 {
-        self.numbers.get(place).copied().unwrap_or(place as u32)
+    /// Returns the number of the interval at a slot of the index.
+    fn number(&self, query: usize) -> u32 {
+        self.numbers.get(query).copied().unwrap_or(query as u32)
     }
 
-    /// Returns the neighbour of a place that nothing overlaps, the first one of several: all that have begun have ended.
-    fn beside(&self, (start, end): (i64, i64), begun: usize, wanted: Wanted) -> Option<Neighbour> {
+    /// Returns the neighbour of a query interval that nothing overlaps, the first one of several: all that have begun have ended.
+    fn closest_disjoint(
+        &self,
+        (start, end): (i64, i64),
+        begun: usize,
+        wanted: NeighbourFilter,
+    ) -> Option<Neighbour> {
         let before = begun.checked_sub(1).filter(|_| wanted.before).and_then(|last| {
-            let reach = *self.reach.get(last)?;
-            let number = partition_near(&self.reach, last, |other| other < reach) as u32;
-            Some(Neighbour { number, distance: reach - start - 1 })
+            let max_ends = *self.max_ends.get(last)?;
+            let number = partition_near(&self.max_ends, last, |other| other < max_ends) as u32;
+            Some(Neighbour { number, distance: max_ends - start - 1 })
         });
         let after = self.index.interval(begun).map(|(low, _)| low).filter(|_| wanted.after);
         let after = after.map(|low| Neighbour { number: begun as u32, distance: low - end + 1 });
         before.into_iter().chain(after).min_by_key(|neighbour| (neighbour.distance.abs(), neighbour.number))
     }
 
-    /// Adds neighbours that do not overlap a place, until there are enough from `from` on.
+    /// Adds neighbours that do not overlap a query interval, until there are enough from `from` on.
     fn apart(
         &self,
         (start, end): (i64, i64),
         begun: usize,
-        (wanted, from): (Wanted, usize),
+        (wanted, from): (NeighbourFilter, usize),
         found: &mut Vec<Neighbour>,
     ) {
         let by_end = self.by_end.get_or_init(|| {
-            let ends = self.index.intervals().enumerate().map(|(place, (_, end))| (end, self.number(place)));
+            let ends = self.index.intervals().enumerate().map(|(query, (_, end))| (end, self.number(query)));
             let mut by_end: Vec<_> = ends.collect();
             by_end.sort_unstable();
             by_end
@@ -161,9 +166,9 @@ impl NearestIntervals {
         let before = by_end.partition_point(|(other, _)| *other <= start);
         let before = by_end.get(..before).filter(|_| wanted.before).unwrap_or_default();
         let before = before.iter().rev().map(|&(other, number)| (start - other + 1, number));
-        let last = if wanted.after { self.reach.len() } else { begun };
+        let last = if wanted.after { self.max_ends.len() } else { begun };
         let after = (begun..last)
-            .filter_map(|place| Some((self.index.interval(place)?.0 - end + 1, self.number(place))));
+            .filter_map(|query| Some((self.index.interval(query)?.0 - end + 1, self.number(query))));
         let (mut before, mut after) = (before.peekable(), after.peekable());
         while found.len() - from < wanted.count {
             let distances =
@@ -181,7 +186,7 @@ impl NearestIntervals {
     }
 }
 
-/// Puts the neighbours from a place on, all at one distance, in order, and leaves those that are wanted.
+/// Puts the neighbours from a slot on, all at one distance, in order, and leaves those that are wanted.
 fn settle(found: &mut Vec<Neighbour>, from: usize, ties: Ties) {
     let tied = found.get_mut(from..).unwrap_or_default();
     let only = match ties {
@@ -201,14 +206,14 @@ mod tests {
 
     use super::*;
 
-    const NEAREST: Wanted =
-        Wanted { count: 1, ties: Ties::All, overlapping: true, before: true, after: true };
+    const NEAREST: NeighbourFilter =
+        NeighbourFilter { count: 1, ties: Ties::All, overlapping: true, before: true, after: true };
 
-    fn found(index: &NearestIntervals, place: (i64, i64), wanted: Wanted) -> Vec<Neighbour> {
+    fn found(index: &NearestIntervals, query: (i64, i64), wanted: NeighbourFilter) -> Vec<Neighbour> {
         let mut found = Vec::new();
         // A search may begin anywhere.
-        let mut trail = Trail { begun: place.0 as usize, ended: place.1 as usize, ..Trail::default() };
-        index.find(place, wanted, &mut trail, &mut found);
+        let mut trail = Trail { begun: query.0 as usize, ended: query.1 as usize, ..Trail::default() };
+        index.find(query, wanted, &mut trail, &mut found);
         found
     }
 
@@ -216,10 +221,10 @@ mod tests {
         (1..60_i64, 0..7_i64).prop_map(|(start, length)| (start, start + length))
     }
 
-    fn distance(place: (i64, i64), other: (i64, i64)) -> i64 {
-        let (place, other) = (widened(place), widened(other));
-        match (other.0 - place.1, place.0 - other.1) {
-            (behind @ 0.., _) => behind + 1,
+    fn distance(query: (i64, i64), other: (i64, i64)) -> i64 {
+        let (query, other) = (widened(query), widened(other));
+        match (other.0 - query.1, query.0 - other.1) {
+            (following @ 0.., _) => following + 1,
             (_, ahead @ 0..) => -ahead - 1,
             _ => 0,
         }
@@ -230,7 +235,7 @@ mod tests {
         fn agrees_with_brute_force(
             mut intervals in prop::collection::vec(interval(), 0..30),
             in_order in any::<bool>(),
-            place in interval(),
+            query in interval(),
             count in 1..6_usize,
             [overlapping, before, after] in any::<[bool; 3]>(),
             ties in prop::sample::select(vec![Ties::All, Ties::First, Ties::Last]),
@@ -238,9 +243,9 @@ mod tests {
             if in_order {
                 intervals.sort_unstable();
             }
-            let wanted = Wanted { count, ties, overlapping, before, after };
+            let wanted = NeighbourFilter { count, ties, overlapping, before, after };
             let all = intervals.iter().zip(0..);
-            let all = all.map(|(other, number)| Neighbour { number, distance: distance(place, *other) });
+            let all = all.map(|(other, number)| Neighbour { number, distance: distance(query, *other) });
             let is_wanted = |neighbour: &Neighbour| match neighbour.distance {
                 0 => overlapping,
                 ..0 => before,
@@ -258,14 +263,14 @@ mod tests {
                     }
                 }
             }
-            prop_assert_eq!(found(&NearestIntervals::new(&intervals), place, wanted), expected);
+            prop_assert_eq!(found(&NearestIntervals::new(&intervals), query, wanted), expected);
         }
     }
 
     /// Distances, ties and intervals without bases are as in `bedtools closest`.
     #[test]
     fn agrees_with_bedtools() {
-        let places: Vec<(i64, i64)> = (2..40).step_by(3).map(|start| (start, start + start % 4)).collect();
+        let positions: Vec<(i64, i64)> = (2..40).step_by(3).map(|start| (start, start + start % 4)).collect();
         let intervals: Vec<(i64, i64)> = (0..9).map(|number| (number * 5, number * 5 + number % 3)).collect();
         let folder = tempfile::tempdir().unwrap();
         let file = |name: &str, intervals: &[(i64, i64)]| {
@@ -277,7 +282,7 @@ mod tests {
             std::fs::write(&path, lines).unwrap();
             path
         };
-        let (a, b) = (file("a.bed", &places), file("b.bed", &intervals));
+        let (a, b) = (file("a.bed", &positions), file("b.bed", &intervals));
         let options = ["closest", "-D", "ref", "-k", "3", "-a"];
         if !genomdb_test_support::has_program("bedtools") {
             return;
@@ -285,8 +290,8 @@ mod tests {
         let output = Command::new("bedtools").args(options).arg(a).arg("-b").arg(b).output().unwrap();
         assert!(output.status.success());
         let index = NearestIntervals::new(&intervals);
-        let ours = places.iter().zip(0..).flat_map(|(place, number)| {
-            let found = found(&index, *place, Wanted { count: 3, ..NEAREST });
+        let ours = positions.iter().zip(0..).flat_map(|(query, number)| {
+            let found = found(&index, *query, NeighbourFilter { count: 3, ..NEAREST });
             found.into_iter().map(move |found| format!("{number} {} {}", found.number, found.distance))
         });
         let mut ours: Vec<String> = ours.collect();

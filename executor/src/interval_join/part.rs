@@ -1,4 +1,4 @@
-//! A part of the collected side of an interval join: its rows in order of group and place, with their index.
+//! A part of the collected side of an interval join: its rows in order of group and position, with their index.
 
 use std::{
     collections::HashMap,
@@ -13,7 +13,7 @@ use arrow::{
 };
 use datafusion::common::{Result, exec_err};
 
-use super::{condition::Place, index::IntervalIndex, keys::Keys};
+use super::{condition::IntervalExprs, index::IntervalIndex, keys::Keys};
 
 /// Rows of the collected side.
 pub(super) struct Part {
@@ -21,11 +21,11 @@ pub(super) struct Part {
     columns: Vec<ArrayRef>,
     pub(super) rows: usize,
     pub(super) index: IntervalIndex,
-    /// The number of partners that each row has found, where the join asks for it.
-    partners: Vec<AtomicU64>,
+    /// The number of matches that each row has found, where the join needs it.
+    match_counts: Vec<AtomicU64>,
 }
 
-/// Bytes of a group's name and place, about.
+/// Bytes of a group's name and range, about.
 const GROUP_BYTES: usize = 96;
 
 /// The use that a join makes of the collected side.
@@ -33,14 +33,14 @@ const GROUP_BYTES: usize = 96;
 pub(super) struct Use {
     /// For each column, whether the join shows or checks it.
     pub(super) columns: Vec<bool>,
-    /// Whether the partners of the other side's rows are counted, not listed.
+    /// Whether the matches of the other side's rows are counted, not listed.
     pub(super) counts: bool,
-    pub(super) partners: Partners,
+    pub(super) match_counts: MatchState,
 }
 
-/// The knowledge of each collected row's partners that a join needs.
+/// The knowledge of each collected row's matches that a join needs.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub(super) enum Partners {
+pub(super) enum MatchState {
     Nothing,
     /// Whether there is one.
     Existence,
@@ -54,14 +54,14 @@ impl Part {
     pub(super) fn new(
         schema: &SchemaRef,
         batches: Vec<RecordBatch>,
-        place: &Place,
+        interval_exprs: &IntervalExprs,
         wanted: &Use,
     ) -> Result<Self> {
         let rows: usize = batches.iter().map(RecordBatch::num_rows).sum();
         if u32::try_from(rows).is_err() {
             return exec_err!("a batch of an interval join has more than 2^32-1 rows");
         }
-        let in_order = InOrder::of(&batches, place)?;
+        let in_order = InOrder::from_batches(&batches, interval_exprs)?;
         let is_wanted = wanted.columns.contains(&true);
         let (groups, intervals, columns) = match in_order {
             Some(rows) if !is_wanted => (rows.groups, (rows.lows, rows.highs), Vec::new()),
@@ -72,7 +72,7 @@ impl Part {
                     Some(rows) => {
                         Sorted { groups: rows.groups, intervals: (rows.lows, rows.highs), order: None }
                     }
-                    None => sort(&Keys::of(&batch, place)?, rows),
+                    None => sort(&Keys::from_batch(&batch, interval_exprs)?, rows),
                 };
                 let columns = batch.columns().iter().zip(&wanted.columns).map(|(column, is_wanted)| {
                     Ok(match &sorted.order {
@@ -89,8 +89,8 @@ impl Part {
         if !wanted.counts {
             index.prepare();
         }
-        let noted = if wanted.partners == Partners::Nothing { 0 } else { rows };
-        Ok(Self { columns, rows, index, partners: (0..noted).map(|_| AtomicU64::new(0)).collect() })
+        let noted = if wanted.match_counts == MatchState::Nothing { 0 } else { rows };
+        Ok(Self { columns, rows, index, match_counts: (0..noted).map(|_| AtomicU64::new(0)).collect() })
     }
 
     /// Returns some rows of a column.
@@ -101,23 +101,23 @@ impl Part {
         }
     }
 
-    /// Notes that each of some rows has found a partner.
-    pub(super) fn note(&self, rows: &[u32], asked: Partners) {
-        if asked == Partners::Nothing {
+    /// Notes that each of some rows has found a match.
+    pub(super) fn note(&self, rows: &[u32], needed: MatchState) {
+        if needed == MatchState::Nothing {
             return;
         }
-        for partners in rows.iter().filter_map(|row| self.partners.get(*row as usize)) {
-            match asked {
-                Partners::Number => drop(partners.fetch_add(1, Ordering::Relaxed)),
-                _ => partners.store(1, Ordering::Relaxed),
+        for match_counts in rows.iter().filter_map(|row| self.match_counts.get(*row as usize)) {
+            match needed {
+                MatchState::Number => drop(match_counts.fetch_add(1, Ordering::Relaxed)),
+                _ => match_counts.store(1, Ordering::Relaxed),
             }
         }
     }
 
-    /// Returns the numbers of partners that some rows have found, or 1 if only their existence is asked for.
-    pub(super) fn partners(&self, rows: Range<usize>) -> impl Iterator<Item = u64> {
-        let partners = self.partners.get(rows).unwrap_or_default();
-        partners.iter().map(|partners| partners.load(Ordering::Relaxed))
+    /// Returns the numbers of matches that some rows have found, or 1 if only their existence is requested.
+    pub(super) fn match_counts(&self, rows: Range<usize>) -> impl Iterator<Item = u64> {
+        let match_counts = self.match_counts.get(rows).unwrap_or_default();
+        match_counts.iter().map(|match_counts| match_counts.load(Ordering::Relaxed))
     }
 
     /// Returns the memory that the part takes.
@@ -130,18 +130,18 @@ impl Part {
 /// Rows that come in the order of their groups and low ends, as those of a scan do.
 #[derive(Default)]
 struct InOrder {
-    /// The places of each group.
+    /// The index range of each group.
     groups: HashMap<Box<[u8]>, Range<usize>>,
     lows: Vec<i64>,
     highs: Vec<i64>,
 }
 
 impl InOrder {
-    /// Returns the rows of some batches; `None` if they are in another order, or some can have no partner.
-    fn of(batches: &[RecordBatch], place: &Place) -> Result<Option<Self>> {
+    /// Returns the rows of some batches; `None` if they are in another order, or some can have no match.
+    fn from_batches(batches: &[RecordBatch], interval_exprs: &IntervalExprs) -> Result<Option<Self>> {
         let (mut all, mut last) = (Self::default(), None);
         for batch in batches {
-            let keys = Keys::of(batch, place)?;
+            let keys = Keys::from_batch(batch, interval_exprs)?;
             for run in keys.runs() {
                 let Some(name) = keys.name(&run) else { return Ok(None) };
                 if last.as_deref() != Some(name) {
@@ -171,7 +171,7 @@ impl InOrder {
 }
 
 struct Sorted {
-    /// The places of each group in the new order.
+    /// The index range of each group in the new order.
     groups: HashMap<Box<[u8]>, Range<usize>>,
     /// Low and high ends, in the new order.
     intervals: (Vec<i64>, Vec<i64>),
@@ -179,7 +179,7 @@ struct Sorted {
     order: Option<UInt32Array>,
 }
 
-/// Orders rows by group and low end; those that can have no partner come last.
+/// Orders rows by group and low end; those that can have no match come last.
 fn sort(keys: &Keys, rows: usize) -> Sorted {
     let mut numbers: HashMap<&[u8], u32> = HashMap::new();
     let mut order: Vec<(u32, i64, u32)> = Vec::with_capacity(rows);
@@ -195,20 +195,20 @@ fn sort(keys: &Keys, rows: usize) -> Sorted {
         }
     }
     order.sort_unstable();
-    let placed = order.partition_point(|(group, ..)| *group != u32::MAX);
-    let placed = order.get(..placed).unwrap_or_default();
+    let grouped = order.partition_point(|(group, ..)| *group != u32::MAX);
+    let grouped = order.get(..grouped).unwrap_or_default();
     let high =
         |&(_, _, row): &(u32, i64, u32)| keys.interval(row as usize).map_or(i64::MIN, |interval| interval.1);
-    let intervals = (placed.iter().map(|(_, low, _)| *low).collect(), placed.iter().map(high).collect());
-    let mut places = vec![0..0; numbers.len()];
-    for (place, (group, ..)) in placed.iter().enumerate() {
-        if let Some(places) = places.get_mut(*group as usize) {
-            *places = if *places == (0..0) { place..place + 1 } else { places.start..place + 1 };
+    let intervals = (grouped.iter().map(|(_, low, _)| *low).collect(), grouped.iter().map(high).collect());
+    let mut group_ranges = vec![0..0; numbers.len()];
+    for (slot, (group, ..)) in grouped.iter().enumerate() {
+        if let Some(range) = group_ranges.get_mut(*group as usize) {
+            *range = if *range == (0..0) { slot..slot + 1 } else { range.start..slot + 1 };
         }
     }
     let groups = numbers.into_iter().filter_map(|(name, number)| {
-        let places = places.get(number as usize).filter(|places| **places != (0..0))?;
-        Some((name.into(), places.clone()))
+        let range = group_ranges.get(number as usize).filter(|range| **range != (0..0))?;
+        Some((name.into(), range.clone()))
     });
     let groups = groups.collect();
     let order = order.iter().map(|(.., row)| *row).collect::<Vec<_>>().into();

@@ -1,7 +1,7 @@
 //! Joins whose collected side does not fit into memory: what found no room waits in files, and is joined in rounds.
 //!
 //! Each round has as many rows of the collected side as the first one had. Rows of the other side wait in a file for the
-//! next round that reaches their places. If both sides come in order of their places, most rows take part in one round.
+//! next round that overlaps them. If both sides come in coordinate order, most rows take part in one round.
 
 use std::{collections::HashMap, sync::Arc};
 
@@ -20,22 +20,22 @@ use super::keys::Keys;
 
 /// By contig, the lowest start and the highest end of some rows.
 #[derive(Clone, Debug, Default)]
-pub(super) struct Reach(HashMap<Box<[u8]>, (i64, i64)>);
+pub(super) struct ContigExtents(HashMap<Box<[u8]>, (i64, i64)>);
 
-impl Reach {
+impl ContigExtents {
     pub(super) fn add(&mut self, keys: &Keys) {
         for run in keys.runs() {
             let Some(name) = keys.contig(&run) else { continue };
             for (low, high) in run.rows.filter_map(|row| keys.interval(row)) {
                 match self.0.get_mut(name) {
-                    Some(reach) => *reach = (reach.0.min(low), reach.1.max(high)),
+                    Some(extent) => *extent = (extent.0.min(low), extent.1.max(high)),
                     None => drop(self.0.insert(name.into(), (low, high))),
                 }
             }
         }
     }
 
-    /// Whether a row of one side may be a partner of one of the other.
+    /// Whether a row of one side may be a match of one of the other.
     fn meets(&self, other: &Self) -> bool {
         self.0.iter().any(|(name, (low, high))| {
             other.0.get(name).is_some_and(|(start, end)| low < end && start < high)
@@ -44,13 +44,13 @@ impl Reach {
 
     fn join(&mut self, other: Self) {
         for (name, (low, high)) in other.0 {
-            let reach = self.0.entry(name).or_insert((low, high));
-            *reach = (reach.0.min(low), reach.1.max(high));
+            let extent = self.0.entry(name).or_insert((low, high));
+            *extent = (extent.0.min(low), extent.1.max(high));
         }
     }
 
     pub(super) fn contigs(&self) -> impl Iterator<Item = (&[u8], (i64, i64))> {
-        self.0.iter().map(|(name, reach)| (&**name, *reach))
+        self.0.iter().map(|(name, extent)| (&**name, *extent))
     }
 }
 
@@ -59,7 +59,7 @@ pub(super) struct Stored {
     file: Arc<dyn SpillFile>,
     /// The memory that the rows take.
     bytes: usize,
-    reach: Reach,
+    extent: ContigExtents,
 }
 
 /// Writes a file: takes batches, and at its end returns the file if it has rows.
@@ -79,15 +79,15 @@ pub(super) struct Store {
     file: Option<Writer>,
     bytes: usize,
     bytes_max: usize,
-    reach: Reach,
+    extent: ContigExtents,
     stored: Vec<Stored>,
 }
 
 impl Store {
     /// Begins with nothing; a file takes up to about `bytes_max` of memory when it is read.
     pub(super) fn new(manager: SpillManager, bytes_max: usize) -> Self {
-        let (file, reach, stored) = (None, Reach::default(), Vec::new());
-        Self { manager, file, bytes: 0, bytes_max, reach, stored }
+        let (file, extent, stored) = (None, ContigExtents::default(), Vec::new());
+        Self { manager, file, bytes: 0, bytes_max, extent, stored }
     }
 
     pub(super) fn push(&mut self, batch: &RecordBatch, bytes: usize, keys: &Keys) -> Result<()> {
@@ -100,14 +100,14 @@ impl Store {
         };
         file(Some(batch))?;
         self.bytes += bytes;
-        self.reach.add(keys);
+        self.extent.add(keys);
         Ok(())
     }
 
     fn end_file(&mut self) -> Result<()> {
         let file = self.file.take().map(|mut file| file(None)).transpose()?.flatten();
-        let (bytes, reach) = (std::mem::take(&mut self.bytes), std::mem::take(&mut self.reach));
-        self.stored.extend(file.map(|file| Stored { file, bytes, reach }));
+        let (bytes, extent) = (std::mem::take(&mut self.bytes), std::mem::take(&mut self.extent));
+        self.stored.extend(file.map(|file| Stored { file, bytes, extent }));
         Ok(())
     }
 
@@ -120,11 +120,11 @@ impl Store {
 /// A round: rows of both sides, in files.
 struct Round {
     build: Vec<Stored>,
-    reach: Reach,
+    extent: ContigExtents,
     probe: Mutex<Option<Writer>>,
 }
 
-/// The rounds behind the first one.
+/// The rounds after the first one.
 pub(super) struct Rounds {
     rounds: Vec<Round>,
     build: SpillManager,
@@ -152,13 +152,13 @@ impl Rounds {
             bytes += stored.bytes;
             match rounds.last_mut() {
                 Some(round) if bytes <= bytes_max => {
-                    round.reach.join(stored.reach.clone());
+                    round.extent.join(stored.extent.clone());
                     round.build.push(stored);
                 }
                 _ => {
                     bytes = stored.bytes;
-                    let reach = stored.reach.clone();
-                    rounds.push(Round { build: vec![stored], reach, probe: Mutex::default() });
+                    let extent = stored.extent.clone();
+                    rounds.push(Round { build: vec![stored], extent, probe: Mutex::default() });
                 }
             }
         }
@@ -166,16 +166,16 @@ impl Rounds {
     }
 
     /// Returns how far the rows of all rounds reach.
-    pub(super) fn reaches(&self) -> impl Iterator<Item = &Reach> {
-        self.rounds.iter().map(|round| &round.reach)
+    pub(super) fn extents(&self) -> impl Iterator<Item = &ContigExtents> {
+        self.rounds.iter().map(|round| &round.extent)
     }
 
-    /// Puts a batch aside for the next round, from number `from` on, in which it may find partners; `partners` are those
+    /// Puts a batch aside for the next round, from number `from` on, in which it may find matches; `match_counts` are those
     /// that it has found. Returns whether there is such a round.
     pub(super) fn keep(
         &self,
         batch: &RecordBatch,
-        partners: &[u64],
+        match_counts: &[u64],
         keys: &Keys,
         from: usize,
     ) -> Result<bool> {
@@ -183,13 +183,13 @@ impl Rounds {
         if later.is_empty() {
             return Ok(false);
         }
-        let mut reach = Reach::default();
-        reach.add(keys);
-        let Some(round) = later.iter().find(|round| round.reach.meets(&reach)) else { return Ok(false) };
+        let mut extent = ContigExtents::default();
+        extent.add(keys);
+        let Some(round) = later.iter().find(|round| round.extent.meets(&extent)) else { return Ok(false) };
         let mut columns = batch.columns().to_vec();
-        let mut partners = partners.to_vec();
-        partners.resize(batch.num_rows(), 0);
-        columns.push(Arc::new(UInt64Array::from(partners)) as ArrayRef);
+        let mut match_counts = match_counts.to_vec();
+        match_counts.resize(batch.num_rows(), 0);
+        columns.push(Arc::new(UInt64Array::from(match_counts)) as ArrayRef);
         let batch = RecordBatch::try_new(Arc::clone(self.probe.schema()), columns)?;
         let mut file = round.probe.lock();
         let file = match &mut *file {
@@ -200,7 +200,7 @@ impl Rounds {
         Ok(true)
     }
 
-    /// Opens the files of a round, to which no more rows are added; `None` behind the last one.
+    /// Opens the files of a round, to which no more rows are added; `None` after the last one.
     pub(super) fn open(&self, number: usize) -> Result<Option<RoundFiles>> {
         let Some(round) = self.rounds.get(number) else { return Ok(None) };
         let file = round.probe.lock().take().map(|mut file| file(None)).transpose()?.flatten();
@@ -213,17 +213,20 @@ impl Rounds {
     }
 }
 
-/// Adds the column in which files keep how many partners each row has found.
-pub(super) fn with_partners(schema: &Schema) -> SchemaRef {
-    let partners = Arc::new(Field::new("partners", DataType::UInt64, false));
-    Arc::new(Schema::new(schema.fields().iter().cloned().chain([partners]).collect::<Vec<_>>()))
+/// Adds the column in which files keep how many matches each row has found.
+pub(super) fn with_match_counts(schema: &Schema) -> SchemaRef {
+    let match_counts = Arc::new(Field::new("partners", DataType::UInt64, false));
+    Arc::new(Schema::new(schema.fields().iter().cloned().chain([match_counts]).collect::<Vec<_>>()))
 }
 
-/// Divides a batch from a file into rows and their numbers of partners.
-pub(super) fn without_partners(batch: &RecordBatch, schema: SchemaRef) -> Result<(RecordBatch, Vec<u64>)> {
+/// Divides a batch from a file into rows and their numbers of matches.
+pub(super) fn without_match_counts(
+    batch: &RecordBatch,
+    schema: SchemaRef,
+) -> Result<(RecordBatch, Vec<u64>)> {
     let mut columns = batch.columns().to_vec();
-    let partners =
+    let match_counts =
         columns.pop().and_then(|column| Some(column.as_primitive_opt::<UInt64Type>()?.values().to_vec()));
     let options = RecordBatchOptions::new().with_row_count(Some(batch.num_rows()));
-    Ok((RecordBatch::try_new_with_options(schema, columns, &options)?, partners.unwrap_or_default()))
+    Ok((RecordBatch::try_new_with_options(schema, columns, &options)?, match_counts.unwrap_or_default()))
 }

@@ -22,7 +22,7 @@ use genomdb_layout::block::Field;
 
 use super::{
     Column, IntervalJoinExec,
-    condition::{Condition, Place, column, recognise},
+    condition::{Condition, IntervalExprs, column, recognise},
     counted::{counted, numbered},
     kind::Kind,
 };
@@ -73,7 +73,7 @@ fn replace(join: &HashJoinExec) -> Result<Option<Arc<dyn ExecutionPlan>>> {
     let column = |origin: Option<InputColumn>| match origin {
         Some((side, index)) if side == kind.build => Column::Build(index),
         Some((_, index)) => Column::Probe(index),
-        None => Column::HasPartner,
+        None => Column::HasMatch,
     };
     let output = origins(join).into_iter().map(column).collect();
     planned(join, condition, kind, (join.schema(), output)).map(Some)
@@ -89,12 +89,12 @@ pub(super) fn planned(
     let (mut left, mut right) = (Arc::clone(join.left()), Arc::clone(join.right()));
     let mut regions = None;
     if kind.shown.may_skip_probe_rows() {
-        let (probe, place) = match kind.build {
+        let (probe, interval_exprs) = match kind.build {
             JoinSide::Left => (&mut right, &condition.right),
             _ => (&mut left, &condition.left),
         };
         let handle = DynamicRegions::default();
-        if let Some(narrowed) = narrowed(probe, place, &handle)? {
+        if let Some(narrowed) = narrowed(probe, interval_exprs, &handle)? {
             *probe = narrowed;
             regions = Some(handle);
         }
@@ -102,9 +102,9 @@ pub(super) fn planned(
     Ok(Arc::new(IntervalJoinExec::new((left, right), condition, kind, output, regions)))
 }
 
-/// Returns the side to collect where the rows of `counted` are shown with their numbers of partners.
+/// Returns the side to collect where the rows of `counted` are shown with their numbers of matches.
 pub(super) fn build_side_of_counts(join: &HashJoinExec, counted: JoinSide) -> JoinSide {
-    /// To count in a collected side is cheap for each row of it, but not for each row that looks for partners.
+    /// To count in a collected side is cheap for each row of it, but not for each row that looks for matches.
     const TIMES_LARGER: usize = 8;
     let (input, other) = match counted {
         JoinSide::Left => (join.left(), join.right()),
@@ -148,7 +148,7 @@ fn has_scan(plan: &Arc<dyn ExecutionPlan>) -> bool {
 /// A column of a join's input.
 pub(super) type InputColumn = (JoinSide, usize);
 
-/// Returns where the columns of a hash join's output come from: `None` is a mark of the rows that have a partner.
+/// Returns where the columns of a hash join's output come from: `None` is a mark of the rows that have a match.
 pub(super) fn origins(join: &HashJoinExec) -> Vec<Option<InputColumn>> {
     let of = |side, plan: &Arc<dyn ExecutionPlan>| {
         (0..plan.schema().fields().len()).map(|index| Some((side, index))).collect::<Vec<_>>()
@@ -170,12 +170,12 @@ pub(super) fn origins(join: &HashJoinExec) -> Vec<Option<InputColumn>> {
 /// Lets the scan below read only the regions of the build side, if the join compares the scan's own columns.
 fn narrowed(
     plan: &Arc<dyn ExecutionPlan>,
-    place: &Place,
+    interval_exprs: &IntervalExprs,
     regions: &DynamicRegions,
 ) -> Result<Option<Arc<dyn ExecutionPlan>>> {
     // Groups of several keys have no regions of their own.
-    let [contig] = place.keys.as_slice() else { return Ok(None) };
-    match [contig, &place.start, &place.end].map(column) {
+    let [contig] = interval_exprs.keys.as_slice() else { return Ok(None) };
+    match [contig, &interval_exprs.start, &interval_exprs.end].map(column) {
         [Some(chrom), Some(start), Some(end)] => {
             let interval = [Origin::Contig, Origin::Stored(Field::Start), Origin::Stored(Field::End)];
             narrowed_below(plan, [chrom, start, end], column, &|scan, origins| {

@@ -21,7 +21,7 @@ use super::{
     kind::Alone,
     lookup::{Lookup, Step},
     part::Part,
-    rounds::without_partners,
+    rounds::without_match_counts,
 };
 
 /// A stream of the result.
@@ -43,7 +43,7 @@ struct Search {
 enum Stage {
     /// Reads a batch.
     Read,
-    /// Looks for partners of a batch's rows.
+    /// Looks for matches of a batch's rows.
     Look(Box<Lookup>),
     /// Shows rows of the collected side on their own: from a row of a part on.
     Alone(usize, usize),
@@ -69,7 +69,7 @@ pub(super) async fn search(
         let batch = search.next().await?;
         Ok(batch.map(|batch| (batch, search)))
     });
-    // One row may have partners for many batches, between which other tasks have their turn.
+    // One row may have matches for many batches, between which other tasks have their turn.
     Ok(make_cooperative(Box::pin(RecordBatchStreamAdapter::new(schema, rows))))
 }
 
@@ -108,7 +108,7 @@ impl Search {
                 let (join, parts) = (Arc::clone(&self.join), Arc::clone(&self.parts));
                 let batch = match self.round {
                     0 => (batch, Vec::new()),
-                    _ => without_partners(&batch, self.join.side(self.join.probe()).0.schema())?,
+                    _ => without_match_counts(&batch, self.join.side(self.join.probe()).0.schema())?,
                 };
                 Stage::Look(Box::new(Lookup::new(join, parts, self.rows_max, batch)?))
             }
@@ -146,7 +146,7 @@ impl Search {
         };
         let to = part.rows.min(from + self.rows_max);
         self.stage = if to == part.rows { Stage::Alone(number + 1, 0) } else { Stage::Alone(number, to) };
-        let rows = (from as u32..).zip(part.partners(from..to));
+        let rows = (from as u32..).zip(part.match_counts(from..to));
         self.join.alone(self.join.kind.shown.build, rows, |column, rows| match column {
             Column::Build(index) => Some(part.take(index, rows)),
             _ => None,

@@ -6,11 +6,11 @@ use arrow::{
 };
 use datafusion::common::{Result, internal_err};
 use genomdb_genome::feature::{GeneModel, Role};
-use genomdb_planner::table_functions::PLACE_COLUMNS;
+use genomdb_planner::table_functions::COORDINATE_COLUMNS;
 
 use super::{
     depth_counter::aligned,
-    places::{Places, value},
+    interval_columns::{IntervalColumns, value},
 };
 
 /// The attributes that link features.
@@ -38,17 +38,17 @@ pub(super) struct Feature<'a> {
 /// Visits the features of a batch.
 pub(super) fn features(batch: &RecordBatch, mut visit: impl FnMut(Feature<'_>) -> Result<()>) -> Result<()> {
     let Some([strands, kinds, phases, genes, names, blocks, attributes, ..]) =
-        batch.columns().get(PLACE_COLUMNS.len()..)
+        batch.columns().get(COORDINATE_COLUMNS.len()..)
     else {
         return internal_err!("features lack their columns");
     };
     let [strands, kinds, genes, names, blocks] =
         [strands, kinds, genes, names, blocks].map(|own| own.as_string::<i32>());
-    let (places, phases, attributes) =
-        (Places::of(batch)?, phases.as_primitive::<Int64Type>(), attributes.as_map_opt());
-    for (contig, rows) in places.contigs().filter_map(|(contig, rows)| Some((contig?, rows))) {
+    let (coordinates, phases, attributes) =
+        (IntervalColumns::from_batch(batch)?, phases.as_primitive::<Int64Type>(), attributes.as_map_opt());
+    for (contig, rows) in coordinates.contigs().filter_map(|(contig, rows)| Some((contig?, rows))) {
         for row in rows {
-            let (start, end) = places.interval(row);
+            let (start, end) = coordinates.interval(row);
             visit(Feature {
                 row,
                 contig,

@@ -5,28 +5,28 @@ use std::ops::Range;
 use arrow::array::{Array, RecordBatch, StringArray};
 use datafusion::common::Result;
 use foldhash::HashMap;
-use genomdb_planner::table_functions::PLACE_COLUMNS;
+use genomdb_planner::table_functions::COORDINATE_COLUMNS;
 
-use super::places::{Places, text};
+use super::interval_columns::{IntervalColumns, text};
 
 /// Strand and contig of a row. Where strands do not matter, all rows have the empty one.
 pub(super) type Key<'a> = (&'a str, &'a str);
 
-/// The places of a batch, with strands where these matter.
+/// The coordinates of a batch, with strands where these matter.
 pub(super) struct Stranded {
-    places: Places,
+    coordinates: IntervalColumns,
     strands: Option<StringArray>,
 }
 
 impl Stranded {
-    pub(super) fn of(batch: &RecordBatch, by_strand: bool) -> Result<Self> {
-        let strands = by_strand.then(|| text(batch, PLACE_COLUMNS.len())).transpose()?;
-        Ok(Self { places: Places::of(batch)?, strands })
+    pub(super) fn from_batch(batch: &RecordBatch, by_strand: bool) -> Result<Self> {
+        let strands = by_strand.then(|| text(batch, COORDINATE_COLUMNS.len())).transpose()?;
+        Ok(Self { coordinates: IntervalColumns::from_batch(batch)?, strands })
     }
 
-    /// Returns the runs of rows with one key; rows without a place have none.
+    /// Returns the runs of rows with one key; rows without coordinates have none.
     pub(super) fn runs(&self) -> impl Iterator<Item = (Option<Key<'_>>, Range<usize>)> {
-        self.places.contigs().flat_map(move |(contig, mut rows)| {
+        self.coordinates.contigs().flat_map(move |(contig, mut rows)| {
             std::iter::from_fn(move || {
                 let strand = self.strand(rows.clone().next()?);
                 let differs = |row: &usize| self.strand(*row) != strand;
@@ -36,9 +36,9 @@ impl Stranded {
         })
     }
 
-    /// Returns start and end of a row that has a place.
+    /// Returns start and end of a row that has coordinates.
     pub(super) fn interval(&self, row: usize) -> (i64, i64) {
-        self.places.interval(row)
+        self.coordinates.interval(row)
     }
 
     fn strand(&self, row: usize) -> &str {

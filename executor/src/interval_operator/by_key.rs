@@ -175,7 +175,7 @@ impl Sweep for ByKey {
     fn take(&mut self, batch: Option<RecordBatch>) -> Result<Finished> {
         let schema = Arc::clone(&self.schema);
         let Some(batch) = batch else {
-            // The groups end in the order of their keys, each when its rows are asked for.
+            // The groups end in the order of their keys, each when its rows are requested.
             let mut keys = Vec::from_iter(self.indexes.drain());
             keys.sort_unstable_by_key(|(_, index)| *index);
             let mut groups: Vec<_> = keys.into_iter().zip(self.groups.drain(..)).collect();
@@ -210,7 +210,7 @@ impl Sweep for ByContig {
     fn take(&mut self, batch: Option<RecordBatch>) -> Result<Finished> {
         let Some(batch) = batch else { return self.groups.take(None) };
         let mut finished = Vec::new();
-        for (contig, rows) in super::Places::of(&batch)?.contigs() {
+        for (contig, rows) in super::IntervalColumns::from_batch(&batch)?.contigs() {
             if self.contig.as_deref() != contig {
                 self.contig = contig.map(str::to_owned);
                 finished.extend(self.groups.take(None)?);

@@ -7,10 +7,10 @@ use arrow::{
     datatypes::SchemaRef,
 };
 use datafusion::common::Result;
-use genomdb_planner::table_functions::PLACE_COLUMNS;
+use genomdb_planner::table_functions::COORDINATE_COLUMNS;
 
 use super::{
-    places::{Places, text},
+    interval_columns::{IntervalColumns, text},
     sweep::{Finished, Sweep},
 };
 
@@ -60,10 +60,10 @@ impl Cluster {
 impl Sweep for Cluster {
     fn take(&mut self, batch: Option<RecordBatch>) -> Result<Finished> {
         let Some(batch) = batch else { return Ok(Box::new(std::iter::empty())) };
-        let places = Places::of(&batch)?;
-        let strands = self.by_strand.then(|| text(&batch, PLACE_COLUMNS.len())).transpose()?;
+        let coordinates = IntervalColumns::from_batch(&batch)?;
+        let strands = self.by_strand.then(|| text(&batch, COORDINATE_COLUMNS.len())).transpose()?;
         let mut numbers: Vec<Option<i64>> = Vec::with_capacity(batch.num_rows());
-        for (contig, range) in places.contigs() {
+        for (contig, range) in coordinates.contigs() {
             let Some(contig) = contig else {
                 numbers.extend(range.map(|_| None));
                 continue;
@@ -74,13 +74,14 @@ impl Sweep for Cluster {
             }
             for row in range {
                 let strand = strands.as_ref().filter(|strands| strands.is_valid(row));
-                numbers
-                    .push(Some(self.number(places.interval(row), strand.map(|strands| strands.value(row)))));
+                numbers.push(Some(
+                    self.number(coordinates.interval(row), strand.map(|strands| strands.value(row))),
+                ));
             }
         }
-        let own = PLACE_COLUMNS.len() + usize::from(self.by_strand);
+        let own = COORDINATE_COLUMNS.len() + usize::from(self.by_strand);
         let mut columns: Vec<ArrayRef> = batch.columns().iter().skip(own).cloned().collect();
-        // The number may be a column that nobody asked for, but it is the last one.
+        // The number may be a column that nobody reads, but it is the last one.
         columns.push(Arc::new(Int64Array::from(numbers)));
         let batch = RecordBatch::try_new(Arc::clone(&self.schema), columns)?;
         Ok(Box::new(std::iter::once(Ok(batch))))

@@ -1,4 +1,4 @@
-//! Stretches that a number of intervals cover (COVER, FLAT, SUMMIT and HISTOGRAM of GMQL).
+//! Intervals that a number of intervals cover (COVER, FLAT, SUMMIT and HISTOGRAM of GMQL).
 
 use arrow::{array::RecordBatch, datatypes::SchemaRef};
 use datafusion::common::Result;
@@ -13,12 +13,12 @@ use super::{
 
 pub(super) struct Cover {
     counter: DepthCounter,
-    stretches: Stretches,
+    covered: CoveredIntervals,
 }
 
 impl Cover {
     pub(super) fn new(schema: SchemaRef, (min, max): (i64, i64), mode: CoverMode) -> Self {
-        let stretches = Stretches {
+        let covered = CoveredIntervals {
             min,
             max,
             mode,
@@ -26,35 +26,35 @@ impl Cover {
             intervals: Vec::new(),
             rows: IntervalRows::new(schema),
         };
-        Self { counter: DepthCounter::new(DepthOptions::default()), stretches }
+        Self { counter: DepthCounter::new(DepthOptions::default()), covered }
     }
 }
 
 impl Sweep for Cover {
     fn take(&mut self, batch: Option<RecordBatch>) -> Result<Finished> {
         match batch {
-            Some(batch) => self.counter.take(&batch, &mut self.stretches)?,
+            Some(batch) => self.counter.take(&batch, &mut self.covered)?,
             None => {
-                self.counter.end(&mut self.stretches);
-                self.stretches.end_contig();
+                self.counter.end(&mut self.covered);
+                self.covered.end_contig();
             }
         }
-        self.stretches.rows.finish()
+        self.covered.rows.finish()
     }
 }
 
-struct Stretches {
+struct CoveredIntervals {
     min: i64,
     max: i64,
     mode: CoverMode,
-    /// The stretch that is not finished: neighbouring parts, each of one depth.
+    /// The interval that is not finished: neighbouring parts, each of one depth.
     parts: Vec<Run>,
     /// The intervals that may reach into it.
     intervals: Vec<(i64, i64)>,
     rows: IntervalRows,
 }
 
-impl Depths for Stretches {
+impl Depths for CoveredIntervals {
     fn contig(&mut self, name: &str) {
         self.end_contig();
         self.rows.set_contig(name);
@@ -70,7 +70,7 @@ impl Depths for Stretches {
         let is_next = self.parts.last().is_none_or(|last| last.end == run.start);
         let is_covered = self.min <= run.depth && run.depth <= self.max;
         if !is_next || !is_covered {
-            self.end_stretch();
+            self.end_interval();
         }
         if is_covered {
             self.parts.push(run);
@@ -80,13 +80,13 @@ impl Depths for Stretches {
     }
 }
 
-impl Stretches {
+impl CoveredIntervals {
     fn end_contig(&mut self) {
-        self.end_stretch();
+        self.end_interval();
         self.intervals.clear();
     }
 
-    fn end_stretch(&mut self) {
+    fn end_interval(&mut self) {
         let (Some(first), Some(last)) = (self.parts.first(), self.parts.last()) else { return };
         let (start, end) = (first.start, last.end);
         let highest = self.parts.iter().map(|part| part.depth).max().unwrap_or_default();

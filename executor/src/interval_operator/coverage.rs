@@ -8,11 +8,11 @@ use arrow::{
     datatypes::SchemaRef,
 };
 use datafusion::{common::Result, execution::memory_pool::MemoryReservation};
-use genomdb_planner::table_functions::{DepthOptions, PLACE_COLUMNS};
+use genomdb_planner::table_functions::{COORDINATE_COLUMNS, DepthOptions};
 
 use super::{
     depth_counter::{DepthCounter, Depths, aligned},
-    places::Places,
+    interval_columns::IntervalColumns,
     runs::Run,
     sweep::{Finished, Sweep},
 };
@@ -41,7 +41,8 @@ impl Coverage {
         memory.try_grow(rows * (size_of::<Target>() + size_of::<Sums>() + size_of_val(thresholds)))?;
         let shown = schema.fields().len() - ADDED_COLUMNS - thresholds.len();
         let columns = (0..shown).map(|column| {
-            let parts = intervals.iter().map(|batch| batch.column(PLACE_COLUMNS.len() + column).as_ref());
+            let parts =
+                intervals.iter().map(|batch| batch.column(COORDINATE_COLUMNS.len() + column).as_ref());
             let parts: Vec<_> = parts.collect();
             match parts.as_slice() {
                 [] => Ok(arrow::array::new_empty_array(schema.field(column).data_type())),
@@ -119,7 +120,7 @@ struct Targets {
     sums: Vec<Sums>,
     thresholds: Vec<i64>,
     /// For each threshold, the bases of each interval that reach it.
-    reached: Vec<Vec<i64>>,
+    active: Vec<Vec<i64>>,
 }
 
 /// The intervals that have begun and may not have ended, with what is new of their sums.
@@ -129,14 +130,14 @@ struct Near {
     begun: Vec<(Target, Sums)>,
     /// The first end of those that have begun.
     first_end: i64,
-    /// The ends of stretches that reach all those intervals, and no further one.
+    /// The ends of intervals that reach all those intervals, and no further one.
     same_for: Range<i64>,
-    /// Sums that are new to each of them: most stretches pass no start or end, and are added up once for all.
+    /// Sums that are new to each of them: most intervals pass no start or end, and are added up once for all.
     shared: Sums,
 }
 
 impl Near {
-    /// Calls `found` with the intervals that overlap a stretch. Stretches come in the order of their starts.
+    /// Calls `found` with the intervals that overlap an interval. Intervals come in the order of their starts.
     #[inline(never)]
     fn overlapping(
         &mut self,
@@ -182,12 +183,12 @@ impl Targets {
     fn new(intervals: &[RecordBatch], thresholds: &[i64]) -> Result<Self> {
         let (mut contigs, mut bases) = (HashMap::<String, Vec<Target>>::new(), Vec::new());
         for batch in intervals {
-            let (places, first) = (Places::of(batch)?, bases.len());
+            let (coordinates, first) = (IntervalColumns::from_batch(batch)?, bases.len());
             bases.resize(first + batch.num_rows(), 0);
-            for (contig, range) in places.contigs() {
+            for (contig, range) in coordinates.contigs() {
                 let Some(contig) = contig else { continue };
                 let targets = range.map(|row| {
-                    let (start, end) = places.interval(row);
+                    let (start, end) = coordinates.interval(row);
                     Target { start, end, row: first + row }
                 });
                 let list = contigs.entry(contig.to_owned()).or_default();
@@ -205,7 +206,7 @@ impl Targets {
             present: Vec::new(),
             near_row: Near::default(),
             near_run: Near::default(),
-            reached: vec![vec![0; bases.len()]; thresholds.len()],
+            active: vec![vec![0; bases.len()]; thresholds.len()],
             sums: vec![Sums::default(); bases.len()],
             bases,
             thresholds: thresholds.to_vec(),
@@ -238,8 +239,8 @@ impl Targets {
             numbers(|(sums, bases)| if sums.covered < bases || bases == 0 { 0 } else { sums.min }),
             numbers(|(sums, _)| sums.max),
         ];
-        let reached = std::mem::take(&mut self.reached).into_iter();
-        columns.extend(reached.map(|bases| Arc::new(Int64Array::from(bases)) as ArrayRef));
+        let active = std::mem::take(&mut self.active).into_iter();
+        columns.extend(active.map(|bases| Arc::new(Int64Array::from(bases)) as ArrayRef));
         columns
     }
 }
@@ -282,13 +283,12 @@ impl Depths for Targets {
         if run.end <= near.first_end && near.same_for.contains(&run.end) && self.thresholds.is_empty() {
             return near.shared.cover(run.end - run.start, run.depth);
         }
-        let (reached, thresholds) = (&mut self.reached, &self.thresholds);
+        let (active, thresholds) = (&mut self.active, &self.thresholds);
         let targets = (self.present.as_slice(), self.sums.as_mut_slice());
         self.near_run.overlapping(targets, (run.start, run.end), &mut |target, sums| {
             let bases = run.end.min(target.end) - run.start.max(target.start);
             sums.cover(bases, run.depth);
-            for (bases_of, _) in reached.iter_mut().zip(thresholds).filter(|(_, least)| **least <= run.depth)
-            {
+            for (bases_of, _) in active.iter_mut().zip(thresholds).filter(|(_, least)| **least <= run.depth) {
                 bases_of.get_mut(target.row).into_iter().for_each(|sum| *sum += bases);
             }
         });

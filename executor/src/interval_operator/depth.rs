@@ -2,7 +2,7 @@
 
 use arrow::{array::RecordBatch, datatypes::SchemaRef};
 use datafusion::common::Result;
-use genomdb_planner::table_functions::{DepthOptions, Stretches};
+use genomdb_planner::table_functions::{DepthOptions, SortedIntervals};
 
 use super::{
     depth_counter::{DepthCounter, Depths},
@@ -18,12 +18,12 @@ pub(super) struct Depth {
 
 impl Depth {
     pub(super) fn new(schema: SchemaRef, options: DepthOptions) -> Self {
-        let at = options.within.as_ref().and_then(|stretches| stretches.first()).map_or(0, |first| first.1);
+        let at = options.within.as_ref().and_then(|intervals| intervals.first()).map_or(0, |first| first.1);
         let rows = DepthRows {
             within: options.within.clone(),
             zeros: options.zeros,
             contig: String::new(),
-            stretch: 0,
+            interval: 0,
             at,
             rows: IntervalRows::new(schema),
         };
@@ -44,13 +44,13 @@ impl Sweep for Depth {
     }
 }
 
-/// The rows of the result, cut to the stretches that are asked for.
+/// The rows of the result, cut to the intervals that are requested.
 struct DepthRows {
-    within: Option<Stretches>,
+    within: Option<SortedIntervals>,
     zeros: bool,
     contig: String,
-    /// The place of the stretch that is being written.
-    stretch: usize,
+    /// The index of the interval that is being written.
+    interval: usize,
     /// The end of what is written of it.
     at: i64,
     rows: IntervalRows,
@@ -74,15 +74,15 @@ impl Depths for DepthRows {
 }
 
 impl DepthRows {
-    /// Writes the part of a run that lies in a stretch.
+    /// Writes the part of a run that is in an interval.
     #[inline(never)]
     fn write(&mut self, run: Run) {
-        let Some(stretches) = &self.within.clone() else { return };
-        let rest = stretches.get(self.stretch..).unwrap_or_default();
-        // A contig has one stretch; those before it have no more reads.
-        let Some(skipped) = rest.iter().position(|stretch| stretch.0 == self.contig) else { return };
-        (0..skipped).for_each(|_| self.end_stretch(stretches));
-        let Some((contig, start, end)) = stretches.get(self.stretch) else { return };
+        let Some(intervals) = &self.within.clone() else { return };
+        let rest = intervals.get(self.interval..).unwrap_or_default();
+        // A contig has one interval; those before it have no more reads.
+        let Some(skipped) = rest.iter().position(|interval| interval.0 == self.contig) else { return };
+        (0..skipped).for_each(|_| self.end_interval(intervals));
+        let Some((contig, start, end)) = intervals.get(self.interval) else { return };
         let (from, to) = (run.start.max(*start), run.end.min(*end));
         if from < to {
             self.rows.set_contig(contig);
@@ -99,18 +99,18 @@ impl DepthRows {
         }
     }
 
-    fn end_stretch(&mut self, stretches: &Stretches) {
-        if let Some((contig, _, end)) = stretches.get(self.stretch) {
+    fn end_interval(&mut self, intervals: &SortedIntervals) {
+        if let Some((contig, _, end)) = intervals.get(self.interval) {
             self.rows.set_contig(contig);
             self.fill(*end);
         }
-        self.stretch += 1;
-        self.at = stretches.get(self.stretch).map_or(0, |next| next.1);
+        self.interval += 1;
+        self.at = intervals.get(self.interval).map_or(0, |next| next.1);
     }
 
     fn end(&mut self) {
-        if let Some(stretches) = self.within.clone() {
-            (self.stretch..stretches.len()).for_each(|_| self.end_stretch(&stretches));
+        if let Some(intervals) = self.within.clone() {
+            (self.interval..intervals.len()).for_each(|_| self.end_interval(&intervals));
         }
     }
 }

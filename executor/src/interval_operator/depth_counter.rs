@@ -5,12 +5,12 @@ use arrow::datatypes::Int64Type;
 use datafusion::common::Result;
 use genomdb_planner::{
     functions::steps,
-    table_functions::{DepthOptions, PLACE_COLUMNS},
+    table_functions::{COORDINATE_COLUMNS, DepthOptions},
 };
 
 use super::{
+    interval_columns::{IntervalColumns, text},
     mates::Mates,
-    places::{Places, text},
     runs::{Run, Runs},
 };
 
@@ -19,7 +19,7 @@ pub(super) trait Depths {
     /// The rows and runs that follow are of this contig.
     fn contig(&mut self, name: &str);
 
-    /// A row covers the stretch from `start` to `end`, gaps included. The runs over it come later.
+    /// A row covers the interval from `start` to `end`, gaps included. The runs over it come later.
     fn row(&mut self, start: i64, end: i64);
 
     /// A read covers an interval, except for the introns in its CIGAR.
@@ -28,7 +28,7 @@ pub(super) trait Depths {
         Ok(())
     }
 
-    /// A stretch has a depth; it does not reach into the next one.
+    /// An interval has a depth; it does not reach into the next one.
     fn run(&mut self, run: Run);
 }
 
@@ -63,15 +63,15 @@ impl DepthCounter {
 
     /// Takes rows.
     pub(super) fn take(&mut self, batch: &RecordBatch, depths: &mut impl Depths) -> Result<()> {
-        let places = Places::of(batch)?;
-        let mut columns = PLACE_COLUMNS.len()..;
+        let coordinates = IntervalColumns::from_batch(batch)?;
+        let mut columns = COORDINATE_COLUMNS.len()..;
         let mut next = |is_there: bool| if is_there { columns.next() } else { None };
         let cigars = next(self.options.has_cigar).map(|column| text(batch, column)).transpose()?;
         let quals = next(self.options.quality_min > 0).map(|column| text(batch, column)).transpose()?;
         let names = next(self.options.mates_once).map(|column| text(batch, column)).transpose()?;
         let mate_starts = next(self.options.mates_once).and_then(|column| batch.columns().get(column));
         let mates = names.zip(mate_starts.map(|starts| starts.as_primitive::<Int64Type>()));
-        for (contig, range) in places.contigs() {
+        for (contig, range) in coordinates.contigs() {
             let Some(contig) = contig else { continue };
             if self.contig.as_deref() != Some(contig) {
                 self.end(depths);
@@ -79,7 +79,7 @@ impl DepthCounter {
                 depths.contig(contig);
             }
             for row in range {
-                let (start, end) = places.interval(row);
+                let (start, end) = coordinates.interval(row);
                 self.runs.make_room(start, &mut |run| depths.run(run));
                 let Some(cigars) = &cigars else {
                     depths.row(start, end);
@@ -126,7 +126,7 @@ impl DepthCounter {
     }
 }
 
-/// Calls `block` with each stretch of the reference that a read covers without a gap.
+/// Calls `block` with each interval of the reference that a read covers without a gap.
 pub(super) fn aligned(
     cigar: &str,
     start: i64,
@@ -156,7 +156,7 @@ pub(super) fn aligned(
     Ok(())
 }
 
-/// Adds the stretches of the reference on which a read has good bases.
+/// Adds the intervals of the reference on which a read has good bases.
 fn well_read(
     cigar: &str,
     start: i64,
@@ -168,9 +168,9 @@ fn well_read(
         if step.is_aligned() {
             let bases = qual.as_bytes().get(step.offset..step.offset + step.taken).unwrap_or_default();
             let mut from = step.start;
-            for stretch in bases.chunk_by(|a, b| good(a) == good(b)) {
-                let to = from + stretch.len() as i64;
-                blocks.extend(stretch.first().is_some_and(good).then_some((from, to)));
+            for interval in bases.chunk_by(|a, b| good(a) == good(b)) {
+                let to = from + interval.len() as i64;
+                blocks.extend(interval.first().is_some_and(good).then_some((from, to)));
                 from = to;
             }
         } else if deletions && step.letter == b'D' {

@@ -15,7 +15,7 @@ fn numbers(column: &ArrayRef) -> &[i64] {
     column.as_primitive::<Int64Type>().values()
 }
 
-/// Returns the parts of the runs that lie in the task's pieces, each with its piece as the last column.
+/// Returns the parts of the runs that are in the task's pieces, each with its piece as the last column.
 pub(super) fn clipped(runs: Plan, pieces: Pieces) -> Plan {
     let schema = StepExec::with_key(&runs.schema(), runs.schema().fields().len());
     StepExec::plan("ClipExec", (runs, schema), move |batch| {

@@ -16,7 +16,7 @@ use genomdb_layout::block::Field;
 use genomdb_planner::table_functions::{Computation, DepthOptions, Division};
 
 use super::by_key;
-use super::{IntervalExec, depth_pieces, places::Places};
+use super::{IntervalExec, depth_pieces, interval_columns::IntervalColumns};
 use crate::{
     analysis::kinship,
     distributed::{Keyed, projected},
@@ -172,7 +172,7 @@ impl IntervalExec {
         Ok(Some(depth_pieces::stitched(stages.merge(own, &[self.schema().fields().len()])?, self.schema())))
     }
 
-    /// Each task takes the targets that start in its pieces, and reads what lies under them.
+    /// Each task takes the targets that start in its pieces, and reads what overlaps them.
     fn by_target(&self, stages: &Stages, options: &DepthOptions, targets: &Plan) -> Result<Option<Plan>> {
         let regions = DynamicRegions::default();
         let under = |scan: &TableScanExec, _: &Pieces| scan.with_dynamic_regions(regions.clone());
@@ -181,7 +181,7 @@ impl IntervalExec {
         else {
             return Ok(None);
         };
-        // A shorter gap would skip few blocks, and only blocks that lie within a stretch need no test of each row.
+        // A shorter gap would skip few blocks, and only blocks that are within an interval need no test of each row.
         let (schema, gap) = (self.schema(), 2 * pieces.block_bases());
         // The number of a target is one more of its columns, and restores the order of the targets.
         let key = schema.fields().len() - self.spec.computed_columns() - usize::from(self.spec.is_by_key);
@@ -215,21 +215,24 @@ impl IntervalExec {
     }
 }
 
-/// Returns, by contig, the stretches that a row overlaps if it counts for one of the targets; those within `gap` bases
+/// Returns, by contig, the intervals that a row overlaps if it counts for one of the targets; those within `gap` bases
 /// of each other are joined.
-pub(super) fn stretches(targets: &[RecordBatch], gap: i64) -> Result<HashMap<String, Vec<(i64, i64)>>> {
+pub(super) fn target_intervals(
+    targets: &[RecordBatch],
+    gap: i64,
+) -> Result<HashMap<String, Vec<(i64, i64)>>> {
     let mut contigs: HashMap<String, Vec<(i64, i64)>> = HashMap::new();
-    for places in targets.iter().map(Places::of) {
-        let places = places?;
-        for (contig, rows) in places.contigs().filter_map(|(contig, rows)| Some((contig?, rows))) {
+    for coordinates in targets.iter().map(IntervalColumns::from_batch) {
+        let coordinates = coordinates?;
+        for (contig, rows) in coordinates.contigs().filter_map(|(contig, rows)| Some((contig?, rows))) {
             let around = rows
-                .map(|row| places.interval(row))
+                .map(|row| coordinates.interval(row))
                 .map(|(start, end)| (start.saturating_sub(1), end.saturating_add(1)));
             contigs.entry(contig.to_owned()).or_default().extend(around);
         }
     }
-    for stretches in contigs.values_mut() {
-        super::join_stretches(stretches, gap);
+    for target_intervals in contigs.values_mut() {
+        super::merge_intervals(target_intervals, gap);
     }
     Ok(contigs)
 }

@@ -1,4 +1,4 @@
-//! Mates of a pair that lie over each other, so that the bases of both count once.
+//! Mates of a pair that overlap each other, so that the bases of both count once.
 
 use datafusion::common::HashMap;
 
@@ -54,10 +54,10 @@ impl Mates {
     }
 }
 
-/// Cuts a stretch out of blocks.
+/// Cuts an interval out of blocks.
 fn without(blocks: &mut Vec<(i64, i64)>, from: i64, to: i64) {
     let cut = blocks.iter().flat_map(|&(start, end)| [(start, end.min(from)), (start.max(to), end)]);
-    // A block that lies beside the stretch is whole in one of the two parts.
+    // A block that is outside the interval is whole in one of the two parts.
     *blocks = cut.filter(|(start, end)| start < end).collect();
 }
 
@@ -66,7 +66,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn a_stretch_is_cut_out() {
+    fn an_interval_is_cut_out() {
         let cut = |from, to| {
             let mut blocks = vec![(0, 10), (20, 30)];
             without(&mut blocks, from, to);

@@ -5,10 +5,10 @@ use arrow::{
     datatypes::SchemaRef,
 };
 use datafusion::common::Result;
-use genomdb_planner::table_functions::PLACE_COLUMNS;
+use genomdb_planner::table_functions::COORDINATE_COLUMNS;
 
 use super::{
-    places::{Places, text},
+    interval_columns::{IntervalColumns, text},
     rows::IntervalRows,
     sweep::{Finished, Sweep},
 };
@@ -79,9 +79,9 @@ impl Sweep for Merge {
             self.end_contig();
             return self.rows.finish();
         };
-        let places = Places::of(&batch)?;
-        let strands = self.by_strand.then(|| text(&batch, PLACE_COLUMNS.len())).transpose()?;
-        for (contig, range) in places.contigs() {
+        let coordinates = IntervalColumns::from_batch(&batch)?;
+        let strands = self.by_strand.then(|| text(&batch, COORDINATE_COLUMNS.len())).transpose()?;
+        for (contig, range) in coordinates.contigs() {
             let Some(contig) = contig else { continue };
             if self.contig.as_deref() != Some(contig) {
                 self.end_contig();
@@ -90,7 +90,7 @@ impl Sweep for Merge {
             }
             for row in range {
                 let strand = strands.as_ref().filter(|strands| strands.is_valid(row));
-                self.add(places.interval(row), strand.map(|strands| strands.value(row)));
+                self.add(coordinates.interval(row), strand.map(|strands| strands.value(row)));
             }
         }
         self.rows.finish()

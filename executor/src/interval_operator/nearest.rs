@@ -1,4 +1,4 @@
-//! The nearest rows of another table, beside each row.
+//! The nearest rows of another table, joined to each row.
 
 use std::sync::Arc;
 
@@ -11,14 +11,14 @@ use datafusion::{
     common::{Result, exec_datafusion_err, runtime::SpawnedTask},
     execution::memory_pool::MemoryReservation,
 };
-use genomdb_planner::table_functions::{NearestOptions, NearestTies, PLACE_COLUMNS};
+use genomdb_planner::table_functions::{COORDINATE_COLUMNS, NearestOptions, NearestTies};
 
 use super::{
     by_contig::{ByContig, Key, Stranded},
-    places::text,
+    interval_columns::text,
     sweep::{Each, Finished},
 };
-use crate::interval_join::{NearestIntervals, Ties, Trail, Wanted};
+use crate::interval_join::{NearestIntervals, NeighbourFilter, Ties, Trail};
 
 /// The rows of one contig and strand, with their index.
 struct Group {
@@ -29,8 +29,8 @@ struct Group {
 pub(super) struct Nearest {
     schema: SchemaRef,
     options: NearestOptions,
-    wanted: Wanted,
-    /// The place of each group, by strand and contig.
+    filter: NeighbourFilter,
+    /// The index of each group, by strand and contig.
     keys: ByContig<usize>,
     groups: Vec<Group>,
     /// The columns of the other table.
@@ -51,7 +51,7 @@ impl Nearest {
         let rows: usize = other.iter().map(RecordBatch::num_rows).sum();
         memory.try_grow(bytes + rows * INDEX_BYTES)?;
         // The columns are put together while the rows are put into groups.
-        let own = PLACE_COLUMNS.len() + usize::from(options.has_strand(1));
+        let own = COORDINATE_COLUMNS.len() + usize::from(options.has_strand(1));
         let shown = other.first().map_or(0, |batch| batch.num_columns() - own);
         let columns = (own..own + shown).map(|column| {
             let parts = other.iter().map(|batch| Arc::clone(batch.column(column)));
@@ -67,7 +67,7 @@ impl Nearest {
         for task in tasks {
             columns.push(task.await.map_err(|error| exec_datafusion_err!("{error}"))??);
         }
-        let wanted = Wanted {
+        let filter = NeighbourFilter {
             count: usize::try_from(options.count).unwrap_or(usize::MAX),
             ties: match options.ties {
                 NearestTies::All => Ties::All,
@@ -78,7 +78,7 @@ impl Nearest {
             before: options.before,
             after: options.after,
         };
-        Ok(Self { schema, options, wanted, keys, groups, columns, _memory: memory })
+        Ok(Self { schema, options, filter, keys, groups, columns, _memory: memory })
     }
 
     fn group(&self, key: Key<'_>) -> Option<&Group> {
@@ -86,13 +86,13 @@ impl Nearest {
     }
 }
 
-/// Puts the rows of the other table into groups, and makes their indexes, with every core. Returns the place of each
+/// Puts the rows of the other table into groups, and makes their indexes, with every core. Returns the index of each
 /// group, and the groups.
 async fn groups(other: &[RecordBatch], by_strand: bool) -> Result<(ByContig<usize>, Vec<Group>)> {
     let (mut keys, mut groups) = (ByContig::new(), Vec::<(Vec<u32>, Vec<(i64, i64)>)>::new());
     let mut first = 0;
     for batch in other {
-        let stranded = Stranded::of(batch, by_strand)?;
+        let stranded = Stranded::from_batch(batch, by_strand)?;
         for (key, run) in stranded.runs().filter_map(|(key, run)| Some((key?, run))) {
             let group = *keys.value(key, || {
                 groups.push(Default::default());
@@ -134,9 +134,9 @@ impl Pairs {
 impl Nearest {
     fn pairs(&self, batch: &RecordBatch) -> Result<Pairs> {
         let (mut pairs, mut trail, mut found) = (Pairs::default(), Trail::default(), Vec::new());
-        let stranded = Stranded::of(batch, self.options.by_strand)?;
-        let strands = self.options.turns.then(|| text(batch, PLACE_COLUMNS.len())).transpose()?;
-        let turned = Wanted { before: self.wanted.after, after: self.wanted.before, ..self.wanted };
+        let stranded = Stranded::from_batch(batch, self.options.by_strand)?;
+        let strands = self.options.turns.then(|| text(batch, COORDINATE_COLUMNS.len())).transpose()?;
+        let turned = NeighbourFilter { before: self.filter.after, after: self.filter.before, ..self.filter };
         let rows = stranded.runs().flat_map(|(key, run)| {
             let group = key.and_then(|key| self.group(key));
             run.map(move |row| (row, group))
@@ -148,7 +148,7 @@ impl Nearest {
                 let strand = strands.as_ref().filter(|strands| strands.is_valid(row));
                 let turns = strand.is_some_and(|strands| strands.value(row) == "-");
                 found.clear();
-                group.index.find(interval, if turns { turned } else { self.wanted }, &mut trail, &mut found);
+                group.index.find(interval, if turns { turned } else { self.filter }, &mut trail, &mut found);
                 for found in &found {
                     // The index counts from 1 where two intervals touch.
                     let between = found.distance - found.distance.signum();
@@ -169,7 +169,7 @@ impl Each for Nearest {
     fn rows(&self, batch: &RecordBatch) -> Result<Finished> {
         let pairs = self.pairs(batch)?;
         let (rows, neighbours) = (UInt32Array::from(pairs.rows), UInt32Array::from(pairs.neighbours));
-        let own = PLACE_COLUMNS.len() + usize::from(self.options.has_strand(0));
+        let own = COORDINATE_COLUMNS.len() + usize::from(self.options.has_strand(0));
         let before = batch.columns().iter().skip(own).map(|column| take(column, &rows, None));
         let beside = self.columns.iter().map(|column| take(column, &neighbours, None));
         let mut columns = before.chain(beside).collect::<std::result::Result<Vec<_>, _>>()?;

@@ -19,7 +19,7 @@ use datafusion::{
         sorts::{sort::SortExec, sort_preserving_merge::SortPreservingMergeExec},
     },
 };
-use genomdb_planner::table_functions::PLACE_COLUMNS;
+use genomdb_planner::table_functions::COORDINATE_COLUMNS;
 
 use super::IntervalExec;
 use crate::scan::TableScanExec;
@@ -52,7 +52,7 @@ pub(crate) fn in_genome_order(
     Ok(replaced.data)
 }
 
-/// Returns the input of a sort by the places of a scan's rows; `None` where the sort is needed.
+/// Returns the input of a sort by the coordinates of a scan's rows; `None` where the sort is needed.
 fn unsorted(plan: &Arc<dyn ExecutionPlan>) -> Option<Arc<dyn ExecutionPlan>> {
     // A sort with a limit chooses the rows.
     if plan.fetch().is_some() {
@@ -60,13 +60,13 @@ fn unsorted(plan: &Arc<dyn ExecutionPlan>) -> Option<Arc<dyn ExecutionPlan>> {
     }
     let plan = plan.downcast_ref::<SortPreservingMergeExec>().map_or(plan, SortPreservingMergeExec::input);
     let input = plan.downcast_ref::<SortExec>().filter(|sort| sort.fetch().is_none())?.input();
-    let order: Arc<dyn PhysicalExpr> = Arc::new(Column::new(PLACE_COLUMNS[0], 0));
-    let start: Arc<dyn PhysicalExpr> = Arc::new(Column::new(PLACE_COLUMNS[2], 2));
-    has_places(input, order, start).then(|| Arc::clone(input))
+    let order: Arc<dyn PhysicalExpr> = Arc::new(Column::new(COORDINATE_COLUMNS[0], 0));
+    let start: Arc<dyn PhysicalExpr> = Arc::new(Column::new(COORDINATE_COLUMNS[2], 2));
+    are_scan_coordinates(input, order, start).then(|| Arc::clone(input))
 }
 
-/// Tells whether `order` is the place of a scan's contigs, and `start` where its rows start.
-fn has_places(
+/// Tells whether `order` is the rank of a scan's contigs, and `start` where its rows start.
+fn are_scan_coordinates(
     plan: &Arc<dyn ExecutionPlan>,
     order: Arc<dyn PhysicalExpr>,
     start: Arc<dyn PhysicalExpr>,
@@ -96,7 +96,7 @@ fn has_places(
         || plan.is::<CooperativeExec>()
         || plan.is::<RepartitionExec>();
     match (plan.children().as_slice(), below(&order), below(&start)) {
-        ([input], Some(order), Some(start)) if keeps => has_places(input, order, start),
+        ([input], Some(order), Some(start)) if keeps => are_scan_coordinates(input, order, start),
         _ => false,
     }
 }

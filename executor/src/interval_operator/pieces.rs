@@ -24,7 +24,7 @@ impl Pieces {
         self.ends.push(place.map(|place| place.1));
     }
 
-    /// Returns the pieces as rows of `schema`, whose columns stand behind `own` others in the batch.
+    /// Returns the pieces as rows of `schema`, whose columns follow `own` others in the batch.
     pub(super) fn finish(self, batch: &RecordBatch, own: usize, schema: &SchemaRef) -> Result<RecordBatch> {
         let options = RecordBatchOptions::new().with_row_count(Some(self.rows.len()));
         let (rows, starts) = (UInt32Array::from(self.rows), Int64Array::from(self.starts));

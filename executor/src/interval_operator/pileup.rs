@@ -16,12 +16,12 @@ use datafusion::{
 use futures::{Stream, StreamExt as _, TryStreamExt as _};
 use genomdb_planner::{
     functions::steps,
-    table_functions::{PILEUP_COLUMNS, PLACE_COLUMNS, Stretches},
+    table_functions::{COORDINATE_COLUMNS, PILEUP_COLUMNS, SortedIntervals},
 };
 
 use self::sums::{Counted, Sums};
 use super::{
-    places::{Places, text},
+    interval_columns::{IntervalColumns, text},
     sweep::{Finished, run_blocking},
 };
 
@@ -39,12 +39,12 @@ const REVERSE: usize = 5;
 const DELETIONS: usize = 10;
 const INSERTIONS: usize = 11;
 
-/// The place of each letter's count.
+/// The index of each base's count.
 #[expect(clippy::indexing_slicing, reason = "the compiler runs it")]
-const PLACES: [u8; 256] = {
-    let (mut places, mut letter) = ([4; 256], 0);
+const BASE_INDEXES: [u8; 256] = {
+    let (mut coordinates, mut letter) = ([4; 256], 0);
     while letter < 256 {
-        places[letter] = match (letter as u8).to_ascii_uppercase() {
+        coordinates[letter] = match (letter as u8).to_ascii_uppercase() {
             b'A' => 0,
             b'C' => 1,
             b'G' => 2,
@@ -53,13 +53,13 @@ const PLACES: [u8; 256] = {
         };
         letter += 1;
     }
-    places
+    coordinates
 };
 
 pub(crate) struct Pileup {
     pub(super) schema: SchemaRef,
     pub(super) quality_min: i64,
-    pub(super) within: Option<Stretches>,
+    pub(super) within: Option<SortedIntervals>,
 }
 
 /// A read as it is counted.
@@ -99,22 +99,23 @@ impl Pileup {
     }
 
     fn count(&self, batch: &RecordBatch) -> Result<Vec<Counted>> {
-        let (places, first) = (Places::of(batch)?, PLACE_COLUMNS.len());
+        let (coordinates, first) = (IntervalColumns::from_batch(batch)?, COORDINATE_COLUMNS.len());
         let (cigars, seqs, quals) = (text(batch, first)?, text(batch, first + 1)?, text(batch, first + 2)?);
         let reverse = batch.column(first + 3).as_boolean_opt();
         let reverse = reverse.ok_or_else(|| internal_datafusion_err!("a pileup has no strands"))?;
         let mut counted = Vec::new();
-        for (contig, range) in places.contigs() {
+        for (contig, range) in coordinates.contigs() {
             let Some(contig) = contig else { continue };
-            let wanted = self.within.as_ref().map_or(i64::MIN..i64::MAX, |stretches| {
-                stretches
+            let requested = self.within.as_ref().map_or(i64::MIN..i64::MAX, |intervals| {
+                intervals
                     .iter()
-                    .find(|stretch| stretch.0 == contig)
-                    .map_or(0..0, |stretch| stretch.1..stretch.2)
+                    .find(|interval| interval.0 == contig)
+                    .map_or(0..0, |interval| interval.1..interval.2)
             });
-            let (mut pages, from) = (Pages { wanted, ..Pages::default() }, places.interval(range.start).0);
+            let (mut pages, from) =
+                (Pages { requested, ..Pages::default() }, coordinates.interval(range.start).0);
             for row in range.filter(|row| cigars.is_valid(*row) && seqs.is_valid(*row)) {
-                let (start, _) = places.interval(row);
+                let (start, _) = coordinates.interval(row);
                 let qual = if quals.is_valid(row) { quals.value(row).as_bytes() } else { &[] };
                 let (cigar, seq) = (cigars.value(row), seqs.value(row).as_bytes());
                 pages.finish(start);
@@ -131,7 +132,7 @@ impl Pileup {
 
 /// Cuts reads into slices of about [`SLICE_BASES`].
 fn slices(batch: &RecordBatch) -> Vec<RecordBatch> {
-    let seqs = batch.columns().get(PLACE_COLUMNS.len() + 1).and_then(|seqs| seqs.as_string_opt::<i32>());
+    let seqs = batch.columns().get(COORDINATE_COLUMNS.len() + 1).and_then(|seqs| seqs.as_string_opt::<i32>());
     let bases = seqs.map_or(0, |seqs| (seqs.offsets().last() - seqs.offsets().first()) as usize);
     let rows = batch.num_rows().div_ceil(bases.div_ceil(SLICE_BASES).max(1)).max(1);
     (0..batch.num_rows())
@@ -159,7 +160,7 @@ fn positions(
 #[derive(Default)]
 struct Pages {
     /// The positions that are returned.
-    wanted: std::ops::Range<i64>,
+    requested: std::ops::Range<i64>,
     /// The pages that later reads may reach, by their numbers.
     open: BTreeMap<i64, Vec<Counts>>,
     /// The finished positions.
@@ -188,7 +189,7 @@ impl Pages {
     )]
     fn add(&mut self, read: &Read<'_>, quality_min: i64) -> Result<()> {
         let strand = if read.reverse { REVERSE } else { 0 };
-        let place = |letter: &u8| (usize::from(PLACES[usize::from(*letter)]) + strand) % 16;
+        let index = |letter: &u8| (usize::from(BASE_INDEXES[usize::from(*letter)]) + strand) % 16;
         let passes = |offset: usize| {
             let quality = read.qual.get(offset).map_or(0, |quality| quality.saturating_sub(b'!'));
             read.qual.is_empty() || i64::from(quality) >= quality_min
@@ -203,16 +204,13 @@ impl Pages {
             }
             match step.letter {
                 _ if step.is_aligned() => {
-                    let letters = read.seq.get(step.offset..).unwrap_or_default();
-                    self.each_page(step.start, length.min(letters.len()), |counts, before| {
-                        let letters = letters.get(before..).unwrap_or_default();
-                        counts
-                            .iter_mut()
-                            .zip(letters)
-                            .for_each(|(counts, letter)| counts[place(letter)] += 1);
+                    let bases = read.seq.get(step.offset..).unwrap_or_default();
+                    self.each_page(step.start, length.min(bases.len()), |counts, before| {
+                        let bases = bases.get(before..).unwrap_or_default();
+                        counts.iter_mut().zip(bases).for_each(|(counts, letter)| counts[index(letter)] += 1);
                         let qualities = read.qual.get(step.offset + before..).unwrap_or_default();
-                        for ((counts, letter), quality) in counts.iter_mut().zip(letters).zip(qualities) {
-                            counts[place(letter)] -=
+                        for ((counts, letter), quality) in counts.iter_mut().zip(bases).zip(qualities) {
+                            counts[index(letter)] -=
                                 u32::from(i64::from(quality.saturating_sub(b'!')) < quality_min);
                         }
                     });
@@ -237,13 +235,13 @@ impl Pages {
             let (page, mut counts) = page.remove_entry();
             let mut positions = page * PAGE..;
             counts.retain(|counts| {
-                let position = positions.next().filter(|position| self.wanted.contains(position));
+                let position = positions.next().filter(|position| self.requested.contains(position));
                 let position = position.filter(|_| counts.iter().fold(0, |any, count| any | count) != 0);
                 self.starts.extend(position);
                 position.is_some()
             });
-            let sum = |counts: &Counts, places: std::ops::Range<usize>| {
-                i64::from(counts.get(places).unwrap_or_default().iter().sum::<u32>())
+            let sum = |counts: &Counts, coordinates: std::ops::Range<usize>| {
+                i64::from(counts.get(coordinates).unwrap_or_default().iter().sum::<u32>())
             };
             let [depth, a, c, g, t, n, deletions, insertions, forward, reverse] = &mut self.columns;
             for (letter, column) in [a, c, g, t, n].into_iter().enumerate() {

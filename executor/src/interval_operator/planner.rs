@@ -64,11 +64,12 @@ fn plan_node<'a>(
         let schema = Arc::clone(node.schema().inner());
         let Some(node) = node.as_any().downcast_ref::<IntervalNode>() else { return Ok(None) };
         let (mut inputs, mut classes) = (inputs.to_vec(), None);
-        // Every partition, on every node, needs the whole sheet.
+        // Every partition, on every node, needs the whole sample sheet.
         if let (Computation::CountByVariant { .. }, 2) = (&node.spec().computation, inputs.len())
-            && let Some(sheet) = inputs.pop()
+            && let Some(sample_sheet) = inputs.pop()
         {
-            classes = Some(Arc::new(SampleClasses::of(execute_stream(sheet, session.task_ctx())?).await?));
+            classes =
+                Some(Arc::new(SampleClasses::read(execute_stream(sample_sheet, session.task_ctx())?).await?));
         }
         let operator = IntervalExec { classes, ..IntervalExec::new(node.spec().clone(), inputs, schema) };
         Ok(Some(Arc::new(operator) as Arc<dyn ExecutionPlan>))

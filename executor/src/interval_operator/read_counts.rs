@@ -9,14 +9,14 @@ use arrow::{
     datatypes::{DataType, Int64Type, UInt16Type},
 };
 use datafusion::common::{HashMap, Result, ScalarValue, internal_err};
-use genomdb_planner::table_functions::{Assignment, CountOptions, Mate, PLACE_COLUMNS, Status};
+use genomdb_planner::table_functions::{Assignment, COORDINATE_COLUMNS, CountOptions, Mate, Status};
 use xxhash_rust::xxh3::xxh3_128_with_seed;
 
 pub(super) use self::exons::Exons;
 use super::{
     depth_counter::aligned,
     flags::{MATE_UNMAPPED, PAIRED, READ_1, READ_2, REVERSE, SECONDARY, UNMAPPED},
-    places::{Places, value},
+    interval_columns::{IntervalColumns, value},
     tally::{Counted, Counters},
 };
 
@@ -114,7 +114,8 @@ fn columns<'a>(rows: impl Iterator<Item = (Assignment<&'a str>, i64)> + Clone) -
 
 impl Counters for ReadCounts {
     fn add(&mut self, batch: &RecordBatch, groups: &[usize]) -> Result<()> {
-        let Some([flags, mapqs, cigars, alignments, rest @ ..]) = batch.columns().get(PLACE_COLUMNS.len()..)
+        let Some([flags, mapqs, cigars, alignments, rest @ ..]) =
+            batch.columns().get(COORDINATE_COLUMNS.len()..)
         else {
             return internal_err!("reads lack their columns");
         };
@@ -123,12 +124,12 @@ impl Counters for ReadCounts {
         let of_pairs = rest.first_chunk().filter(|_| self.options.pairs).map(|[names, hits, starts]| {
             (names.as_string::<i32>(), hits.as_primitive::<Int64Type>(), starts.as_primitive::<Int64Type>())
         });
-        let (places, mut read) = (Places::of(batch)?, Read::default());
-        for (contig, rows) in places.contigs() {
+        let (coordinates, mut read) = (IntervalColumns::from_batch(batch)?, Read::default());
+        for (contig, rows) in coordinates.contigs() {
             let mut search = self.exons.as_ref().map(|exons| exons.lookup.on(contig));
             for (row, group) in rows.clone().zip(groups.get(rows).unwrap_or_default()) {
                 let flag = usize::from(value(flags, row).unwrap_or(0));
-                let interval = contig.map(|_| places.interval(row));
+                let interval = contig.map(|_| coordinates.interval(row));
                 read.marks =
                     marks(&self.options, flag, value(mapqs, row).unwrap_or(0), value(alignments, row));
                 read.genes.clear();

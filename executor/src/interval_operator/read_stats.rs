@@ -1,4 +1,4 @@
-//! The counters behind `samtools stats`, in one partition. All are sums, so that those of partitions add up.
+//! The counters of `samtools stats`, in one partition. All are sums, so that those of partitions add up.
 
 mod cycles;
 mod sections;
@@ -18,7 +18,7 @@ use super::{
     flags::{
         MATE_REVERSE, MATE_UNMAPPED, PAIRED, READ_1, READ_2, REVERSE, SECONDARY, SUPPLEMENTARY, UNMAPPED,
     },
-    places::value,
+    interval_columns::value,
     tally::{Counted, Counters},
 };
 

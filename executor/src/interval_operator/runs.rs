@@ -1,17 +1,17 @@
-//! The number of intervals over each stretch of a contig.
+//! The number of intervals over each interval of a contig.
 
 use std::{cmp::Reverse, collections::BinaryHeap};
 
 /// Positions that are looked at together: one for each bit of a number.
 const GROUP: i64 = 64;
-/// Positions ahead whose changes have a place of their own; changes further on wait in a heap.
-const REACH: i64 = GROUP * 256;
+/// Positions ahead whose changes have a slot of their own; changes further on wait in a heap.
+const WINDOW: i64 = GROUP * 256;
 /// The memory of a count.
-pub(super) const BYTES: usize = REACH as usize * size_of::<i64>();
+pub(super) const BYTES: usize = WINDOW as usize * size_of::<i64>();
 /// The mark of a start or end at its position, above the change of the depth, which is in the lower half.
 const EVENT: i64 = 1 << 32;
 
-/// A stretch with the number of intervals over it.
+/// An interval with the number of intervals over it.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(super) struct Run {
     pub(super) start: i64,
@@ -30,19 +30,19 @@ pub(super) struct Runs {
     depth: i64,
     /// The changes before this position are counted.
     at: i64,
-    /// The events at the next positions, those of position `p` at `p % REACH`.
+    /// The events at the next positions, those of position `p` at `p % WINDOW`.
     near: Vec<i64>,
     /// For each group of positions, a bit for every one that has events.
     has_events: Vec<u64>,
     /// The last position with a change in `near`.
     near_end: i64,
-    /// The changes behind those positions.
+    /// The changes after those positions.
     far: BinaryHeap<Reverse<(i64, i64)>>,
 }
 
 impl Runs {
     pub(super) fn new(at_each_end: bool) -> Self {
-        let (near, has_events) = (vec![0; REACH as usize], vec![0; (REACH / GROUP) as usize]);
+        let (near, has_events) = (vec![0; WINDOW as usize], vec![0; (WINDOW / GROUP) as usize]);
         let far = BinaryHeap::new();
         Self { at_each_end, start: 0, depth: 0, at: 0, near, has_events, near_end: -1, far }
     }
@@ -58,16 +58,16 @@ impl Runs {
 
     /// Prepares for intervals that start at a position or later. Runs come many at a time, when there is no more room.
     pub(super) fn make_room(&mut self, start: i64, run: &mut impl FnMut(Run)) {
-        if start.saturating_sub(self.at) > REACH / 2 {
+        if start.saturating_sub(self.at) > WINDOW / 2 {
             self.advance(start, run);
         }
     }
 
-    /// Goes on to a position before which everything is known. Stretches without an interval are no runs.
+    /// Goes on to a position before which everything is known. Intervals without an interval are no runs.
     pub(super) fn advance(&mut self, to: i64, run: &mut impl FnMut(Run)) {
         while self.at < to {
             while let Some(&Reverse((position, by))) = self.far.peek()
-                && position < self.reach()
+                && position < self.window_end()
             {
                 self.far.pop();
                 self.change(position, by);
@@ -87,19 +87,19 @@ impl Runs {
         (self.start, self.at, self.near_end) = (0, 0, -1);
     }
 
-    /// The first position that has no place in `near`.
-    fn reach(&self) -> i64 {
-        (self.at & !(GROUP - 1)).saturating_add(REACH)
+    /// The first position that has no slot in `near`.
+    fn window_end(&self) -> i64 {
+        (self.at & !(GROUP - 1)).saturating_add(WINDOW)
     }
 
     #[inline]
     fn change(&mut self, position: i64, by: i64) {
-        if position >= self.reach() {
+        if position >= self.window_end() {
             return self.put_off(position, by);
         }
-        let place = (position & (REACH - 1)) as usize;
-        let has_events = self.has_events.get_mut(place / GROUP as usize);
-        if let (Some(events), Some(has_events)) = (self.near.get_mut(place), has_events) {
+        let slot = (position & (WINDOW - 1)) as usize;
+        let has_events = self.has_events.get_mut(slot / GROUP as usize);
+        if let (Some(events), Some(has_events)) = (self.near.get_mut(slot), has_events) {
             *events += by;
             *has_events |= 1 << (position & (GROUP - 1));
             self.near_end = self.near_end.max(position);
@@ -116,15 +116,15 @@ impl Runs {
         while self.at < to {
             let first = self.at & !(GROUP - 1);
             let end = to.min(first + GROUP);
-            let place = (first & (REACH - 1)) as usize;
+            let slot = (first & (WINDOW - 1)) as usize;
             let empty =
-                self.has_events.iter().skip(place / GROUP as usize).take_while(|bits| **bits == 0).count();
+                self.has_events.iter().skip(slot / GROUP as usize).take_while(|bits| **bits == 0).count();
             if empty > 0 {
                 self.at = to.min(first.saturating_add(empty as i64 * GROUP));
                 continue;
             }
-            let events = self.near.get_mut(place..place + GROUP as usize).unwrap_or_default();
-            let Some(has_events) = self.has_events.get_mut(place / GROUP as usize) else { return };
+            let events = self.near.get_mut(slot..slot + GROUP as usize).unwrap_or_default();
+            let Some(has_events) = self.has_events.get_mut(slot / GROUP as usize) else { return };
             let mut left = *has_events & (u64::MAX >> (first + GROUP - end));
             *has_events &= !left;
             while left != 0 {

@@ -8,10 +8,10 @@ use arrow::{
     datatypes::{Float64Type, SchemaRef},
 };
 use datafusion::{common::Result, execution::memory_pool::MemoryReservation};
-use genomdb_planner::table_functions::PLACE_COLUMNS;
+use genomdb_planner::table_functions::COORDINATE_COLUMNS;
 
 use super::{
-    places::{Places, text, value},
+    interval_columns::{IntervalColumns, text, value},
     sweep::{Finished, Sweep},
     targets::Targets,
 };
@@ -47,13 +47,13 @@ impl Signal {
         regions: &[RecordBatch],
         memory: MemoryReservation,
     ) -> Result<Self> {
-        Self::of(
+        Self::from_layout(
             Layout { regions: Arc::new(Targets::new(regions, memory.new_empty())?), bins, schema },
             memory,
         )
     }
 
-    fn of(layout: Layout, memory: MemoryReservation) -> Result<Self> {
+    fn from_layout(layout: Layout, memory: MemoryReservation) -> Result<Self> {
         let count = layout.regions.intervals.len() * layout.bins();
         memory.try_grow(count * size_of::<Sums>())?;
         let sums = vec![Sums { bases: 0, sum: 0.0, min: f64::INFINITY, max: f64::NEG_INFINITY }; count];
@@ -61,14 +61,16 @@ impl Signal {
     }
 
     fn add(&mut self, batch: &RecordBatch) -> Result<()> {
-        let (places, values) =
-            (Places::of(batch)?, batch.column(PLACE_COLUMNS.len()).as_primitive::<Float64Type>());
+        let (coordinates, values) = (
+            IntervalColumns::from_batch(batch)?,
+            batch.column(COORDINATE_COLUMNS.len()).as_primitive::<Float64Type>(),
+        );
         let (layout, bins) = (&self.layout, self.layout.bins());
-        for (contig, rows) in places.contigs().filter(|(contig, _)| contig.is_some()) {
+        for (contig, rows) in coordinates.contigs().filter(|(contig, _)| contig.is_some()) {
             let mut search = layout.regions.lookup.on(contig);
             for row in rows {
                 let Some(value) = value(values, row).filter(|value| !value.is_nan()) else { continue };
-                let (start, end) = places.interval(row);
+                let (start, end) = coordinates.interval(row);
                 for region in search.find(start, end) {
                     let own = self.sums.get_mut(region * bins..(region + 1) * bins).unwrap_or_default();
                     for (bin, sums) in own.iter_mut().enumerate().skip(layout.first_bin(*region, start)) {
@@ -117,7 +119,7 @@ impl Layout {
     }
 
     fn rows(&self, regions: Range<usize>, sums: &[Sums]) -> Result<RecordBatch> {
-        let (strands, bins) = (text(&self.regions.rows, PLACE_COLUMNS.len())?, self.bins());
+        let (strands, bins) = (text(&self.regions.rows, COORDINATE_COLUMNS.len())?, self.bins());
         let rows = regions.flat_map(|region| {
             let is_reverse = value(&strands, region) == Some("-");
             (0..bins).map(move |number| (region, number, if is_reverse { bins - 1 - number } else { number }))
@@ -161,6 +163,6 @@ impl Sweep for Signal {
     }
 
     fn for_other_key(&self, memory: MemoryReservation) -> Result<Option<Box<dyn Sweep>>> {
-        Ok(Some(Box::new(Self::of(self.layout.clone(), memory)?)))
+        Ok(Some(Box::new(Self::from_layout(self.layout.clone(), memory)?)))
     }
 }

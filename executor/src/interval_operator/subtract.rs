@@ -2,7 +2,7 @@
 
 use arrow::{array::RecordBatch, datatypes::SchemaRef};
 use datafusion::{common::Result, execution::memory_pool::MemoryReservation};
-use genomdb_planner::table_functions::PLACE_COLUMNS;
+use genomdb_planner::table_functions::COORDINATE_COLUMNS;
 
 use super::{
     by_contig::{ByContig, Stranded},
@@ -10,7 +10,7 @@ use super::{
     sweep::{Finished, Sweep},
 };
 
-/// Stretches of one contig that are taken away: sorted, and none touches the next.
+/// Intervals of one contig that are taken away: sorted, and none touches the next.
 type Covered = Vec<(i64, i64)>;
 
 pub(super) struct Subtract {
@@ -30,9 +30,9 @@ impl Subtract {
         let mut covered = ByContig::<Covered>::new();
         for batch in other {
             memory.try_grow(batch.num_rows() * size_of::<(i64, i64)>())?;
-            let places = Stranded::of(batch, by_strand)?;
-            for (key, rows) in places.runs().filter_map(|(key, rows)| Some((key?, rows))) {
-                covered.change(key, |stretches| stretches.extend(rows.map(|row| places.interval(row))));
+            let coordinates = Stranded::from_batch(batch, by_strand)?;
+            for (key, rows) in coordinates.runs().filter_map(|(key, rows)| Some((key?, rows))) {
+                covered.change(key, |intervals| intervals.extend(rows.map(|row| coordinates.interval(row))));
             }
         }
         let covered = covered.map(joined);
@@ -40,51 +40,51 @@ impl Subtract {
     }
 }
 
-/// Sorts stretches, and joins those that touch.
-fn joined(mut stretches: Covered) -> Covered {
-    stretches.retain(|(start, end)| start < end);
-    stretches.sort_unstable();
-    stretches.dedup_by(|next, last| {
+/// Sorts intervals, and joins those that touch.
+fn joined(mut intervals: Covered) -> Covered {
+    intervals.retain(|(start, end)| start < end);
+    intervals.sort_unstable();
+    intervals.dedup_by(|next, last| {
         let touches = next.0 <= last.1;
         if touches {
             last.1 = last.1.max(next.1);
         }
         touches
     });
-    stretches
+    intervals
 }
 
 impl Sweep for Subtract {
     fn take(&mut self, batch: Option<RecordBatch>) -> Result<Finished> {
         let Some(batch) = batch else { return Ok(Box::new(std::iter::empty())) };
-        let (places, mut pieces) = (Stranded::of(&batch, self.by_strand)?, Pieces::default());
-        for (key, rows) in places.runs() {
+        let (coordinates, mut pieces) = (Stranded::from_batch(&batch, self.by_strand)?, Pieces::default());
+        for (key, rows) in coordinates.runs() {
             let Some(key) = key else {
                 rows.for_each(|row| pieces.push(row, None));
                 continue;
             };
             let covered = self.covered.get(key).map(Vec::as_slice).unwrap_or_default();
             rows.for_each(|row| {
-                left(places.interval(row), covered, &mut |piece| pieces.push(row, Some(piece)))
+                left(coordinates.interval(row), covered, &mut |piece| pieces.push(row, Some(piece)))
             });
         }
-        let own = PLACE_COLUMNS.len() + usize::from(self.by_strand);
+        let own = COORDINATE_COLUMNS.len() + usize::from(self.by_strand);
         Ok(Box::new(std::iter::once(pieces.finish(&batch, own, &self.schema))))
     }
 }
 
 /// Calls `piece` with what is left of an interval.
 fn left((start, end): (i64, i64), covered: &[(i64, i64)], piece: &mut impl FnMut((i64, i64))) {
-    let first = covered.partition_point(|stretch| stretch.1 <= start);
-    let over = covered.get(first..).unwrap_or_default().iter().take_while(|stretch| stretch.0 < end);
+    let first = covered.partition_point(|interval| interval.1 <= start);
+    let over = covered.get(first..).unwrap_or_default().iter().take_while(|interval| interval.0 < end);
     let mut from = start;
     let mut is_touched = false;
-    for stretch in over {
+    for interval in over {
         is_touched = true;
-        if from < stretch.0 {
-            piece((from, stretch.0));
+        if from < interval.0 {
+            piece((from, interval.0));
         }
-        from = stretch.1;
+        from = interval.1;
     }
     if from < end || !is_touched {
         piece((from, end));

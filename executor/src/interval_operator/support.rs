@@ -12,12 +12,12 @@ use datafusion::{
     common::{HashMap, Result},
     execution::memory_pool::MemoryReservation,
 };
-use genomdb_planner::{Warnings, functions::steps, table_functions::PLACE_COLUMNS};
+use genomdb_planner::{Warnings, functions::steps, table_functions::COORDINATE_COLUMNS};
 use xxhash_rust::xxh3::xxh3_64;
 
 use self::alleles::{Read, Seen, Variant, is_sequence};
 use super::{
-    places::{Places, text, value},
+    interval_columns::{IntervalColumns, text, value},
     sweep::{Finished, Sweep},
     targets::Targets,
 };
@@ -61,9 +61,9 @@ impl Support {
         let shared = memory.new_empty();
         shared.try_grow(rows.iter().map(|batch| 160 * batch.num_rows()).sum())?;
         let targets = Targets::new(rows, shared)?;
-        let references = text(&targets.rows, PLACE_COLUMNS.len())?;
+        let references = text(&targets.rows, COORDINATE_COLUMNS.len())?;
         let (mut all, mut counts) = (Vec::new(), 0);
-        let lists = targets.rows.column(PLACE_COLUMNS.len() + 1).as_list::<i32>().iter();
+        let lists = targets.rows.column(COORDINATE_COLUMNS.len() + 1).as_list::<i32>().iter();
         for ((reference, others), (start, _)) in references.iter().zip(lists).zip(&targets.intervals) {
             let others = others.iter().flat_map(|others| others.as_string::<i32>());
             let alleles = std::iter::once(reference)
@@ -79,10 +79,10 @@ impl Support {
             all.iter().filter(|(variant, _)| !variant.is_left_aligned()).count() as u64,
             Some("give it normalize(variants, reference => …)"),
         )?;
-        Self::of(Arc::new(Variants { targets, all, counts, quality_min, schema }), memory)
+        Self::from_variants(Arc::new(Variants { targets, all, counts, quality_min, schema }), memory)
     }
 
-    fn of(variants: Arc<Variants>, memory: MemoryReservation) -> Result<Self> {
+    fn from_variants(variants: Arc<Variants>, memory: MemoryReservation) -> Result<Self> {
         memory.try_grow(variants.counts * size_of::<u32>())?;
         Ok(Self {
             counts: vec![0; variants.counts],
@@ -94,20 +94,21 @@ impl Support {
     }
 
     fn add(&mut self, batch: &RecordBatch) -> Result<()> {
-        let (places, own) = (Places::of(batch)?, |index| PLACE_COLUMNS.len() + index);
+        let (coordinates, own) =
+            (IntervalColumns::from_batch(batch)?, |index| COORDINATE_COLUMNS.len() + index);
         let (cigars, seqs, quals, names) =
             (text(batch, own(0))?, text(batch, own(1))?, text(batch, own(2))?, text(batch, own(3))?);
         let mate_starts = batch.column(own(4)).as_primitive::<Int64Type>();
         let [reversed, counted] = [5, 6].map(|index| batch.column(own(index)).as_boolean());
         let (variants, mut alignment) = (Arc::clone(&self.variants), Vec::new());
-        for (contig, rows) in places.contigs().filter(|(contig, _)| contig.is_some()) {
+        for (contig, rows) in coordinates.contigs().filter(|(contig, _)| contig.is_some()) {
             if self.contig.as_deref() != contig {
                 self.settle(i64::MAX);
                 self.contig = contig.map(str::to_owned);
             }
             let mut search = variants.targets.lookup.on(contig);
             for row in rows.clone() {
-                let (start, end) = places.interval(row);
+                let (start, end) = coordinates.interval(row);
                 alignment.clear();
                 for (index, (variant, _)) in
                     search.find(start, end).filter_map(|index| Some((*index, variants.all.get(*index)?)))
@@ -137,7 +138,7 @@ impl Support {
                     }
                 }
             }
-            self.settle(places.interval(rows.end - 1).0);
+            self.settle(coordinates.interval(rows.end - 1).0);
         }
         Ok(())
     }
@@ -238,6 +239,6 @@ impl Sweep for Support {
     }
 
     fn for_other_key(&self, memory: MemoryReservation) -> Result<Option<Box<dyn Sweep>>> {
-        Ok(Some(Box::new(Self::of(Arc::clone(&self.variants), memory)?)))
+        Ok(Some(Box::new(Self::from_variants(Arc::clone(&self.variants), memory)?)))
     }
 }

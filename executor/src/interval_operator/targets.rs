@@ -1,4 +1,4 @@
-//! The rows of a second table that lie under those of the first.
+//! The rows of a second table that overlap those of the first.
 
 use std::{collections::HashMap, ops::Range, sync::Arc};
 
@@ -15,7 +15,7 @@ use datafusion::{
 use genomdb_layout::block::Field;
 use genomdb_planner::table_functions::{Computation, OperatorSpec};
 
-use super::places::{Places, join_stretches};
+use super::interval_columns::{IntervalColumns, merge_intervals};
 use crate::{
     columns::Origin,
     interval_join::IntervalIndex,
@@ -50,7 +50,7 @@ impl<T> Lookup<T> {
     /// Begins searches on a contig, which are quick if each is near the last.
     pub(super) fn on(&self, contig: Option<&str>) -> Search<'_, T> {
         let group = contig.and_then(|contig| self.index.group(contig.as_bytes())).unwrap_or_default();
-        Search { lookup: self, near: group.start, group, found: Vec::new(), starts: 0..0, ends: 0..0 }
+        Search { lookup: self, near: group.start, group, hits: Vec::new(), starts: 0..0, ends: 0..0 }
     }
 }
 
@@ -58,7 +58,7 @@ pub(super) struct Search<'a, T> {
     lookup: &'a Lookup<T>,
     group: Range<usize>,
     near: usize,
-    found: Vec<u32>,
+    hits: Vec<u32>,
     /// The starts and the ends of the intervals for which the same is found.
     starts: Range<i64>,
     ends: Range<i64>,
@@ -71,17 +71,17 @@ impl<T> Search<'_, T> {
         if !self.starts.contains(&start) || !self.ends.contains(&end) {
             self.search(start, end);
         }
-        self.found.iter().filter_map(|place| self.lookup.values.get(*place as usize))
+        self.hits.iter().filter_map(|place| self.lookup.values.get(*place as usize))
     }
 
     fn search(&mut self, start: i64, end: i64) {
         let index = &self.lookup.index;
-        self.found.clear();
+        self.hits.clear();
         self.near = index.begun(&self.group, end, self.near);
-        index.reaching(&self.group, self.near, start, &mut self.found, usize::MAX);
+        index.overlapping_back(&self.group, self.near, start, &mut self.hits, usize::MAX);
         let bounds = |place: usize| index.interval(place).filter(|_| self.group.contains(&place));
         let first_end =
-            self.found.iter().filter_map(|place| bounds(*place as usize)).map(|(_, high)| high).min();
+            self.hits.iter().filter_map(|place| bounds(*place as usize)).map(|(_, high)| high).min();
         let [before, next] = [self.near.wrapping_sub(1), self.near]
             .map(|place| bounds(place).map(|(low, _)| low.saturating_add(1)));
         self.starts = start..first_end.unwrap_or(i64::MAX);
@@ -103,12 +103,13 @@ impl Targets {
         let Some(first) = batches.first() else { return internal_err!("a second table has a batch") };
         let rows = concat_batches(first.schema_ref(), batches)?;
         memory.try_grow(rows.get_array_memory_size() + rows.num_rows() * (16 + Lookup::<usize>::BYTES))?;
-        let (places, mut intervals) = (Places::of(&rows)?, vec![(0, 0); rows.num_rows()]);
+        let (coordinates, mut intervals) =
+            (IntervalColumns::from_batch(&rows)?, vec![(0, 0); rows.num_rows()]);
         let mut contigs = HashMap::<String, Vec<_>>::new();
-        for (contig, own) in places.contigs().filter_map(|(contig, rows)| Some((contig?, rows))) {
+        for (contig, own) in coordinates.contigs().filter_map(|(contig, rows)| Some((contig?, rows))) {
             let placed = contigs.entry(contig.to_owned()).or_default();
             for (row, interval) in own.clone().zip(intervals.get_mut(own).unwrap_or_default()) {
-                *interval = places.interval(row);
+                *interval = coordinates.interval(row);
                 placed.extend((interval.0 < interval.1).then_some((interval.0, interval.1, row)));
             }
         }
@@ -147,17 +148,17 @@ pub(super) fn narrowed(
 
 /// Returns, by contig, the ascending and disjoint intervals that some rows cover.
 pub(crate) fn positions(batches: &[RecordBatch]) -> Result<HashMap<String, Vec<(i64, i64)>>> {
-    let mut found = HashMap::<String, Vec<_>>::new();
+    let mut hits = HashMap::<String, Vec<_>>::new();
     for batch in batches {
-        let places = Places::of(batch)?;
-        for (contig, rows) in places.contigs().filter_map(|(contig, rows)| Some((contig?, rows))) {
+        let coordinates = IntervalColumns::from_batch(batch)?;
+        for (contig, rows) in coordinates.contigs().filter_map(|(contig, rows)| Some((contig?, rows))) {
             let intervals = rows
-                .map(|row| places.interval(row))
+                .map(|row| coordinates.interval(row))
                 .filter(|(_, end)| *end > 0)
                 .map(|(start, end)| (start.max(0), end));
-            found.entry(contig.to_owned()).or_default().extend(intervals);
+            hits.entry(contig.to_owned()).or_default().extend(intervals);
         }
     }
-    found.values_mut().for_each(|intervals| join_stretches(intervals, 0));
-    Ok(found)
+    hits.values_mut().for_each(|intervals| merge_intervals(intervals, 0));
+    Ok(hits)
 }

@@ -17,7 +17,7 @@ use indexmap::IndexMap;
 
 use super::{
     annotation::{Feature, features, inherited},
-    places::join_stretches,
+    interval_columns::merge_intervals,
     sweep::{Finished, Sweep},
 };
 
@@ -78,8 +78,8 @@ impl Transcripts {
             own.gene = own.gene.take().or_else(|| from_parents("gene_id"));
             own.gene_name = own.gene_name.take().or_else(|| from_parents("gene_name"));
             own.exons.extend(own.whole.filter(|_| own.exons.is_empty()));
-            join_stretches(&mut own.exons, 0);
-            join_stretches(&mut own.coding, 0);
+            merge_intervals(&mut own.exons, 0);
+            merge_intervals(&mut own.coding, 0);
         }
         let numbers = |of: &dyn Fn(&Transcript, bool) -> Option<i64>| -> ArrayRef {
             Arc::new(all.iter().map(|(key, own)| of(own, key.2 == Some(true))).collect::<Int64Array>())

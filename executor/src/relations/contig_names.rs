@@ -1,4 +1,4 @@
-//! The contigs of a table with their other names, which stand in the headers of its sources.
+//! The contigs of a table with their other names, which appear in the headers of its sources.
 
 use std::sync::Arc;
 
@@ -8,7 +8,7 @@ use datafusion::{
     logical_expr::{LogicalPlan, TableSource},
 };
 use genomdb_layout::catalog::{SourceEntry, SourceSummary, TableEntry};
-use genomdb_planner::{ContigNames, Warnings, check_contig_equality, know_contigs_and_warn, needs_contigs};
+use genomdb_planner::{ContigNames, Warnings, bind_contigs_and_warn, check_contig_equality, needs_contigs};
 
 use crate::{
     cache::index::read,
@@ -17,7 +17,7 @@ use crate::{
 };
 
 /// The contigs of a table, whose other names are in its headers and in that of its reference; headers are read when
-/// a name asks for it.
+/// a name needs it.
 pub(crate) fn contig_names(
     table: &Arc<TableEntry>,
     reference: Option<Arc<TableEntry>>,
@@ -63,7 +63,7 @@ pub(crate) async fn with_contigs(plan: LogicalPlan, warnings: Warnings) -> Resul
     }
     // The first query with another name of a contig reads headers.
     let known = SpawnedTask::spawn_blocking(move || {
-        check_contig_equality(know_contigs_and_warn(plan, &of_source, &warnings)?, &of_source, &warnings)
+        check_contig_equality(bind_contigs_and_warn(plan, &of_source, &warnings)?, &of_source, &warnings)
     });
     known.await.map_err(|error| exec_datafusion_err!("{error}"))?
 }

@@ -24,7 +24,7 @@ use crate::{
     cache::index::IndexReader,
     columns::{Columns, View},
     relations::{contig_names::contig_names, files::FileTable, samples::Samples},
-    scan::{ReadColumns, Wanted},
+    scan::{NameSelection, ReadColumns},
     store::Store,
 };
 
@@ -49,7 +49,7 @@ pub(crate) struct Dataset {
     /// The names that bigBed sources give their own columns.
     column_names: OnceLock<BTreeMap<usize, Vec<String>>>,
     metadata: OnceLock<TableMetadata>,
-    /// The files, if the rows are not stored but read where they lie.
+    /// The files, if the rows are not stored but read directly.
     pub(crate) files: Option<Arc<dyn FileTable>>,
 }
 
@@ -78,9 +78,9 @@ impl Dataset {
         let sources = StringArray::from_iter_values(entry.sources.iter().map(|source| &source.name));
         Self {
             columns: if files.is_some() {
-                Columns::of_files(&entry, view)
+                Columns::for_files(&entry, view)
             } else {
-                Columns::of(&entry, view)
+                Columns::new(&entry, view)
             },
             view,
             contig_names: Arc::new(contigs),
@@ -187,12 +187,12 @@ impl Dataset {
         &self,
         block: &BlockGet,
         fields: &BTreeSet<Field>,
-        samples: &Wanted,
+        samples: &NameSelection,
     ) -> Vec<Field> {
         let wanted: Option<BTreeSet<u16>> = match (block.part, samples) {
             _ if !fields.iter().any(|field| matches!(field, Field::Named(_, None))) => None,
             (Some(part), _) => Some(BTreeSet::from([part])),
-            (None, Wanted::All) => None,
+            (None, NameSelection::All) => None,
             (None, samples) => self.source(block.source).map(|source| {
                 let found = source.samples.iter().enumerate().filter(|(_, name)| samples.has(name));
                 let parts = self.parts(block);
@@ -218,8 +218,8 @@ impl Dataset {
         const VALUE_BYTES: usize = 4;
         let samples = self.source(block.source).map_or(0, |source| source.samples.len());
         let calls = match &columns.calls.samples {
-            Wanted::All => samples,
-            Wanted::These(names) => names.names().len().min(samples),
+            NameSelection::All => samples,
+            NameSelection::These(names) => names.names().len().min(samples),
         };
         let of_rows =
             if block.part.is_some() { columns.columns.len() + columns.struct_fields.len() } else { 0 };
@@ -237,7 +237,7 @@ impl Dataset {
 
     /// Returns the samples of a source.
     pub(crate) fn samples(&self, source: usize) -> Arc<Samples> {
-        let collected = || Arc::new(Samples::of(self.source(source)));
+        let collected = || Arc::new(Samples::from_source(self.source(source)));
         Arc::clone(self.samples.lock().entry(source).or_insert_with(collected))
     }
 
@@ -250,7 +250,7 @@ impl Dataset {
         self.entry.sources.get(index)
     }
 
-    /// Describes blocks of a file that is read where it lies, as an index page would.
+    /// Describes blocks of a file that is read directly, as an index page would.
     pub(crate) fn gets_of(&self, source: usize, blocks: Vec<BlockEntry>) -> Vec<BlockGet> {
         let pages = blocks.into_iter().map(|entry| Arc::new(IndexPage::new(vec![entry])));
         let gets = pages.flat_map(|page| Pruning::default().blocks(&page, source));

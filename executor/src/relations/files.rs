@@ -1,4 +1,4 @@
-//! Files that a query reads where they lie. The crates above open them; a scan treats them as any table.
+//! Files that a query reads directly. The crates above open them; a scan treats them as any table.
 
 use std::{
     collections::{BTreeMap, BTreeSet},
@@ -56,12 +56,12 @@ pub trait Sequences: fmt::Debug + Send + Sync {
     /// Returns the name of a sequence, if there is one of this name.
     fn named(&self, name: &str) -> Option<&str>;
 
-    /// Returns the letters of a sequence in a stretch, as far as it goes.
+    /// Returns the bases of a sequence in an interval, as far as it goes.
     ///
     /// # Errors
     ///
     /// If there is no such sequence, or the file cannot be read.
-    fn letters(&self, name: &str, stretch: Interval) -> Result<String>;
+    fn letters(&self, name: &str, interval: Interval) -> Result<String>;
 }
 
 /// A function that makes the rows of a part of a file, on any thread.
@@ -113,7 +113,7 @@ pub trait FileTable: fmt::Debug + Send + Sync {
         false
     }
 
-    /// Reads the rows that may lie in `regions`, or all. Those with coordinates have the `fields` only.
+    /// Reads the rows that may be in `regions`, or all. Those with coordinates have the `fields` only.
     fn read(&self, fields: &BTreeSet<Field>, regions: Option<&RegionSet>) -> FileParts;
 
     /// Reads as [`FileTable::read`] does, and reports where the files depart from their specification. Row groups
@@ -261,7 +261,7 @@ impl<'a> QueryFiles<'a> {
     /// Finds the tags of the alignments whose tags a query reads; returns whether it must be planned anew. `plan` is
     /// its optimised plan, if the guessed tags allow one.
     ///
-    /// `has_raw_tags` tells that all tags are read as they stand in the file, whatever they are. With `assumed`, the
+    /// `has_raw_tags` tells that all tags are read as they appear in the file, whatever they are. With `assumed`, the
     /// first alignments may stand for all.
     pub(crate) fn survey(
         &self,
@@ -362,11 +362,8 @@ fn implied_tags(plan: &LogicalPlan) -> Result<Vec<(String, TagKey)>> {
     let mut found = Vec::new();
     plan.apply_with_subqueries(|node| {
         let LogicalPlan::Extension(extension) = node else { return Ok(TreeNodeRecursion::Continue) };
-        let tags = extension
-            .node
-            .as_any()
-            .downcast_ref::<IntervalNode>()
-            .map_or(&[][..], |own| own.spec().tags);
+        let tags =
+            extension.node.as_any().downcast_ref::<IntervalNode>().map_or(&[][..], |own| own.spec().tags);
         let Some(reads) = node.inputs().first().copied().filter(|_| !tags.is_empty()) else {
             return Ok(TreeNodeRecursion::Continue);
         };

@@ -1,4 +1,4 @@
-//! Headers of files as tables, for a query that asks `read_groups(reads)`.
+//! Headers of files as tables, for a query that calls `read_groups(reads)`.
 
 use std::{borrow::Cow, sync::Arc};
 

@@ -38,16 +38,16 @@ fn batch(columns: Vec<(&str, ArrayRef)>) -> Rows {
     RecordBatch::try_new(Arc::new(Schema::new(fields)), arrays)
 }
 
-fn texts<'a>(texts: impl Iterator<Item = &'a str>) -> ArrayRef {
-    Arc::new(StringArray::from_iter_values(texts))
+fn strings<'a>(strings: impl Iterator<Item = &'a str>) -> ArrayRef {
+    Arc::new(StringArray::from_iter_values(strings))
 }
 
 fn schemata(catalog: &Catalog) -> Rows {
     let own = [SYSTEM_DATASET, DATASET].into_iter();
     let names: Vec<&str> = catalog.datasets.iter().map(String::as_str).chain(own).collect();
     batch(vec![
-        ("catalog_name", texts(names.iter().map(|_| CATALOG))),
-        ("schema_name", texts(names.iter().copied())),
+        ("catalog_name", strings(names.iter().map(|_| CATALOG))),
+        ("schema_name", strings(names.iter().copied())),
     ])
 }
 
@@ -58,10 +58,10 @@ fn tables(catalog: &Catalog, system: &[SystemTable]) -> Rows {
     let own = TABLES.into_iter().map(|name| (DATASET, name, "VIEW"));
     let all: Vec<_> = stored.chain(views).chain(system).chain(own).collect();
     batch(vec![
-        ("table_catalog", texts(all.iter().map(|_| CATALOG))),
-        ("table_schema", texts(all.iter().map(|table| table.0))),
-        ("table_name", texts(all.iter().map(|table| table.1))),
-        ("table_type", texts(all.iter().map(|table| table.2))),
+        ("table_catalog", strings(all.iter().map(|_| CATALOG))),
+        ("table_schema", strings(all.iter().map(|table| table.0))),
+        ("table_name", strings(all.iter().map(|table| table.1))),
+        ("table_type", strings(all.iter().map(|table| table.2))),
     ])
 }
 
@@ -83,12 +83,12 @@ fn columns(catalog: &Catalog, system: &[SystemTable]) -> Rows {
     let nullable = |is_nullable| if is_nullable { "YES" } else { "NO" };
     let types: Vec<String> = all.iter().map(|column| type_name(column.2.data_type())).collect();
     batch(vec![
-        ("table_catalog", texts(all.iter().map(|_| CATALOG))),
-        ("table_schema", texts(all.iter().map(|column| column.0.as_str()))),
-        ("table_name", texts(all.iter().map(|column| column.1.as_str()))),
-        ("column_name", texts(all.iter().map(|column| column.2.name().as_str()))),
+        ("table_catalog", strings(all.iter().map(|_| CATALOG))),
+        ("table_schema", strings(all.iter().map(|column| column.0.as_str()))),
+        ("table_name", strings(all.iter().map(|column| column.1.as_str()))),
+        ("column_name", strings(all.iter().map(|column| column.2.name().as_str()))),
         ("ordinal_position", Arc::new(Int32Array::from_iter_values(all.iter().map(|column| column.3)))),
-        ("is_nullable", texts(all.iter().map(|column| nullable(column.2.is_nullable())))),
-        ("data_type", texts(types.iter().map(String::as_str))),
+        ("is_nullable", strings(all.iter().map(|column| nullable(column.2.is_nullable())))),
+        ("data_type", strings(types.iter().map(String::as_str))),
     ])
 }

@@ -1,4 +1,4 @@
-//! Reads letters of references for the function `sequence`: only the pieces that hold them.
+//! Reads bases of references for the function `sequence`: only the pieces that hold them.
 
 use std::{fmt, sync::Arc};
 
@@ -8,7 +8,7 @@ use genomdb_layout::{
     block::{BlockReader, Field, RowRanges},
     catalog::TableKind,
 };
-use genomdb_planner::{BlockGet, Place, Pruning, References, Relation};
+use genomdb_planner::{BlockGet, Pruning, ReferenceLocus, References, Relation};
 use parking_lot::Mutex;
 
 use crate::{
@@ -29,16 +29,16 @@ pub(crate) struct SnapshotReferences {
     files: Arc<dyn Files>,
     /// The file that was opened last, by its address.
     file: Mutex<Option<(String, Arc<dyn Sequences>)>>,
-    /// The piece that was read last: neighbours are often asked for one after the other.
+    /// The piece that was read last: neighbours are often requested one after the other.
     last: Mutex<Option<Piece>>,
 }
 
-/// Letters of a reference that lie in one block.
+/// Bases of a reference that are in one block.
 struct Piece {
     dataset: Arc<Dataset>,
     contig: ContigId,
     start: u64,
-    letters: Arc<str>,
+    bases: Arc<str>,
 }
 
 impl fmt::Debug for SnapshotReferences {
@@ -48,35 +48,35 @@ impl fmt::Debug for SnapshotReferences {
 }
 
 impl References for SnapshotReferences {
-    fn letters(&self, reference: &str, place: Place<'_>) -> Result<String> {
+    fn letters(&self, reference: &str, locus: ReferenceLocus<'_>) -> Result<String> {
         if self.is_file(reference) {
             let file = off_the_reactor(|| self.open(reference))?;
             let region = |text: &str| {
                 let region = Region::read(text, |name| file.named(name));
                 region.or_else(|error| plan_err!("invalid region `{text}` for '{reference}': {error}"))
             };
-            let Some((contig, stretch)) = interval(place, region)? else { return Ok(String::new()) };
-            return off_the_reactor(|| file.letters(&contig, stretch));
+            let Some((contig, range)) = interval(locus, region)? else { return Ok(String::new()) };
+            return off_the_reactor(|| file.letters(&contig, range));
         }
         let dataset = self.dataset(reference)?;
-        match interval(place, |text| dataset.contigs.region(text))? {
-            Some((contig, stretch)) => self.read(&dataset, dataset.contigs.id(&contig)?, stretch),
+        match interval(locus, |text| dataset.contigs.region(text))? {
+            Some((contig, range)) => self.read(&dataset, dataset.contigs.id(&contig)?, range),
             None => Ok(String::new()),
         }
     }
 }
 
-/// Returns the sequence and the stretch of a place; `None` if it is empty.
+/// Returns the sequence and the interval of a locus; `None` if it is empty.
 fn interval(
-    place: Place<'_>,
+    locus: ReferenceLocus<'_>,
     region: impl FnOnce(&str) -> Result<Region>,
 ) -> Result<Option<(String, Interval)>> {
-    match place {
-        Place::Region(text) => match region(text)? {
+    match locus {
+        ReferenceLocus::Region(text) => match region(text)? {
             Region::Placed { contig, interval } => Ok(Some((contig, interval))),
             Region::Unplaced => plan_err!("`*` is not a region of a reference"),
         },
-        Place::Bases { chrom, start, end } => {
+        ReferenceLocus::Bases { chrom, start, end } => {
             let bounds = u64::try_from(start).ok().zip(u64::try_from(end).ok());
             let Some((start, end)) = bounds.filter(|(start, end)| start <= end) else {
                 return plan_err!("invalid sequence interval: {start} to {end}");
@@ -127,7 +127,7 @@ impl SnapshotReferences {
         }
     }
 
-    /// Reads the letters of a sequence in an interval, as far as it goes.
+    /// Reads the bases of a sequence in an interval, as far as it goes.
     fn read(&self, dataset: &Arc<Dataset>, contig: ContigId, wanted: Interval) -> Result<String> {
         let mut found = String::new();
         let mut last = self.last.lock();
@@ -151,10 +151,10 @@ impl SnapshotReferences {
                 blocks.extend(more);
             }
             for block in blocks {
-                let letters = bases(dataset, &block)?;
-                // A block of a reference begins with its first letter.
+                let bases = bases(dataset, &block)?;
+                // A block of a reference begins with its first base.
                 let start = u64::try_from(block.start).unwrap_or_default();
-                let piece = Piece { dataset: Arc::clone(dataset), contig, start, letters };
+                let piece = Piece { dataset: Arc::clone(dataset), contig, start, bases };
                 next = piece.put(next, wanted.end(), &mut found);
                 *last = Some(piece);
             }
@@ -164,20 +164,21 @@ impl SnapshotReferences {
 }
 
 impl Piece {
-    /// Appends the letters from `next` up to `end` that the piece has; returns the place behind them.
+    /// Appends the bases from `next` up to `end` that the piece has; returns the position after them.
     fn put(&self, next: u64, end: u64, out: &mut String) -> u64 {
-        let place = |place: u64| usize::try_from(place.saturating_sub(self.start)).unwrap_or(usize::MAX);
-        let own_end = self.start + self.letters.len() as u64;
+        let offset =
+            |position: u64| usize::try_from(position.saturating_sub(self.start)).unwrap_or(usize::MAX);
+        let own_end = self.start + self.bases.len() as u64;
         if next < self.start || own_end <= next {
             return next;
         }
         let end = end.min(own_end);
-        out.push_str(self.letters.get(place(next)..place(end)).unwrap_or_default());
+        out.push_str(self.bases.get(offset(next)..offset(end)).unwrap_or_default());
         end
     }
 }
 
-/// Reads the letters of a block.
+/// Reads the bases of a block.
 fn bases(dataset: &Dataset, block: &BlockGet) -> Result<Arc<str>, ExecutorError> {
     let found = block.entry().zip(dataset.source(block.source));
     let Some((entry, source)) = found else { return Ok("".into()) };

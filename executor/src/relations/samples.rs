@@ -21,7 +21,7 @@ pub(crate) struct Samples {
 }
 
 impl Samples {
-    pub(crate) fn of(source: Option<&SourceSummary>) -> Self {
+    pub(crate) fn from_source(source: Option<&SourceSummary>) -> Self {
         let (names, groups) = source.map(|own| (&*own.samples, &*own.read_groups)).unwrap_or_default();
         let (mut distinct, mut by_name) = (Vec::new(), HashMap::new());
         for name in names {

@@ -1,7 +1,7 @@
 //! A view whose reader may not read its tables (ACCESS-2).
 //!
 //! The view runs as a query of its own, with the default settings. To the reader's query it is a leaf, so no expression
-//! of the reader meets a hidden row, and no plan, warning or error shows what is behind it.
+//! of the reader meets a hidden row, and no plan, warning or error shows its definition.
 
 use std::{future::ready, sync::Arc};
 
@@ -75,10 +75,10 @@ impl SharedView {
         self.executor.optimize(&self.catalog, rows.project(columns)?.limit(0, limit)?.build()?)
     }
 
-    /// Returns the tables behind the view that a node scans, each with whether all of its genome is read; `None` if only
+    /// Returns the tables of the view that a node scans, each with whether all of its genome is read; `None` if only
     /// this process can run the view.
     #[cfg(feature = "distributed")]
-    pub(crate) fn tables_behind(
+    pub(crate) fn underlying_tables(
         node: &LogicalPlan,
     ) -> Option<Vec<(Arc<genomdb_layout::catalog::TableEntry>, bool)>> {
         let (mut tables, mut is_local) = (Vec::new(), false);

@@ -82,7 +82,7 @@ impl Snapshot {
         Arc::clone(dataset)
     }
 
-    /// Returns the dataset of files that are read where they lie.
+    /// Returns the dataset of files that are read directly.
     fn of_files(&self, OpenedFile { table, entry, .. }: OpenedFile, view: View) -> Arc<Dataset> {
         Arc::new(Dataset::new((entry, None), (self.store.clone(), Arc::default()), view, Some(table)))
     }
@@ -92,7 +92,7 @@ impl Snapshot {
 pub(crate) struct SnapshotTables<'a> {
     pub(crate) executor: &'a Executor,
     pub(crate) snapshot: Arc<Snapshot>,
-    /// Those that were planned; a query asks for each several times.
+    /// Those that were planned; a query requests each several times.
     pub(crate) shared_views: Mutex<HashMap<TableName, Arc<dyn TableSource>>>,
     pub(crate) system: &'a [SystemTable],
     pub(crate) temporary: &'a TemporaryTables,

@@ -18,7 +18,7 @@ use datafusion::{
 /// The dataset of these tables; no other has its name.
 pub const SYSTEM_DATASET: &str = "system";
 
-/// A function that makes the rows of a table, from the settings of the session that asks.
+/// A function that makes the rows of a table, from the settings of the querying session.
 type MakeBatch = dyn Fn(&ConfigOptions) -> Result<RecordBatch> + Send + Sync;
 
 /// A function that makes the rows of a table; it may leave out those for which a filter is false.

@@ -41,7 +41,7 @@ impl StoredTable {
         Self { dataset, pushdown }
     }
 
-    /// The address of the files that are read where they lie, if the rows are not stored.
+    /// The address of the files that are read directly, if the rows are not stored.
     pub(crate) fn files(&self) -> Option<(&str, &Self)> {
         self.dataset.is_direct().then(|| (self.dataset.entry.name.as_str(), self))
     }

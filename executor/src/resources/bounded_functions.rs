@@ -1,4 +1,4 @@
-//! Functions whose value can be far larger than their arguments, or can take very long: they ask for memory
+//! Functions whose value can be far larger than their arguments, or can take very long: they reserve memory
 //! first, and stop with their query.
 
 mod joined_text;
@@ -210,7 +210,7 @@ impl ScalarUDFImpl for Bounded {
             // DataFusion's `array_positions` would return one row.
             return Ok(ColumnarValue::Array(new_empty_array(args.return_type())));
         }
-        let sizes = args.args.iter().map(Sizes::of).collect::<Result<Vec<_>>>()?;
+        let sizes = args.args.iter().map(Sizes::measure).collect::<Result<Vec<_>>>()?;
         let run = RunOptions::usage(&args.config_options).map(Arc::clone);
         let bound = run.as_deref().map_or(PLANNING, slice);
         let all = (0..rows).try_fold(Work::default(), |sum, row| {

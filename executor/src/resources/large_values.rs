@@ -54,9 +54,9 @@ pub(crate) struct Bounds {
 }
 
 impl Bounds {
-    pub(crate) fn of(context: &TaskContext) -> Arc<Self> {
+    pub(crate) fn from_context(context: &TaskContext) -> Arc<Self> {
         let config = context.session_config();
-        let memory = usize::try_from(QueryOptions::of(config.options()).max_memory.0).ok();
+        let memory = usize::try_from(QueryOptions::from_config(config.options()).max_memory.0).ok();
         let memory = memory.filter(|bytes| (1..MEMORY_MAX).contains(bytes)).unwrap_or(MEMORY_MAX);
         Arc::new(Self {
             batch_rows: config.batch_size(),
@@ -176,7 +176,7 @@ fn is_join(node: &Plan) -> bool {
         || node.is::<SortMergeJoinExec>()
 }
 
-/// Returns the columns, beside some lists, whose values have any size and are copied for each repetition.
+/// Returns the columns, besides some lists, whose values have any size and are copied for each repetition.
 fn repeated_columns(plan: &Plan, lists: &[usize]) -> Vec<usize> {
     let schema = plan.schema();
     (0..schema.fields().len())

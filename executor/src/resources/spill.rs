@@ -36,11 +36,11 @@ pub(crate) fn files(
     SpillManager::new(context.runtime_env(), SpillMetrics::new(metrics, 0), schema)
 }
 
-/// The folder for spill files, created with the first of them.
+/// The directory for spill files, created with the first of them.
 #[derive(Debug)]
-pub(crate) struct SpillFolder(pub(crate) PathBuf);
+pub(crate) struct SpillDirectory(pub(crate) PathBuf);
 
-impl TempFileFactory for SpillFolder {
+impl TempFileFactory for SpillDirectory {
     fn create_temp_file(&self, _description: &str) -> Result<Arc<dyn SpillFile>> {
         let create = || {
             fs::create_dir_all(&self.0)?;

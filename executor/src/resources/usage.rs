@@ -125,7 +125,7 @@ impl Usage {
 
     pub(crate) fn note_reads_of(&self, plan: &Arc<dyn ExecutionPlan>) -> Result<()> {
         if self.reads.get().is_some() {
-            SourcesRead::of_plan(plan)?.into_iter().for_each(|read| self.note_read(read));
+            SourcesRead::from_plan(plan)?.into_iter().for_each(|read| self.note_read(read));
         }
         Ok(())
     }
@@ -245,7 +245,7 @@ impl Usage {
     }
 
     /// Returns the usage of the run to which a scan belongs.
-    pub(crate) fn of(context: &TaskContext) -> Arc<Self> {
+    pub(crate) fn from_context(context: &TaskContext) -> Arc<Self> {
         context.session_config().get_extension::<Self>().unwrap_or_default()
     }
 }

@@ -78,7 +78,7 @@ fn adapted_by_partition(
     Arc::new(AdapterExec { name, input, adapt: Arc::new(adapt), properties: None })
 }
 
-/// As [`adapted`], in place of an operator that adds columns and has these `properties`.
+/// As [`adapted`], instead of an operator that adds columns and has these `properties`.
 pub(crate) fn replacing(
     (name, properties): (&'static str, &Arc<PlanProperties>),
     input: Arc<dyn ExecutionPlan>,

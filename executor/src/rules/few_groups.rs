@@ -43,7 +43,7 @@ const RUN_ROWS_MIN: usize = 1024;
 /// The bytes of groups, for each row of a batch, beyond which a partition leaves all rows to DataFusion, which can spill.
 const BYTES_PER_BATCH_ROW: usize = 256;
 /// After so many batches in a row with too many keys, a partition looks at only one batch in so many.
-const PATIENCE: usize = 8;
+const MISSES_MAX: usize = 8;
 
 /// Returns a plan whose partial aggregates take this shortcut.
 pub(crate) fn apply(plan: Arc<dyn ExecutionPlan>) -> Result<Arc<dyn ExecutionPlan>> {
@@ -164,7 +164,7 @@ impl Groups {
     fn take(&mut self, batch: &RecordBatch) -> Result<bool> {
         self.misses += 1;
         if self.memory.size() > self.bytes_max
-            || self.misses > PATIENCE && !self.misses.is_multiple_of(PATIENCE)
+            || self.misses > MISSES_MAX && !self.misses.is_multiple_of(MISSES_MAX)
         {
             return Ok(false);
         }

@@ -2,7 +2,7 @@
 //! coordinates.
 //!
 //! A scan is planned as several streams, because aggregates and joins use them in parallel. Where nothing
-//! but filters, projections, limits and splits of variants stand above it, their interleaving would lose the order:
+//! but filters, projections, limits and splits of variants are above it, their interleaving would lose the order:
 //! there the scan becomes one stream, which reads ahead and decodes in parallel and leaves in order.
 
 use std::sync::Arc;

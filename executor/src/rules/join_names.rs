@@ -118,7 +118,7 @@ impl PhysicalOptimizerRule for JoinNamesRule {
     }
 }
 
-/// Returns the connected inputs of a join; `None` if it needs probe rows without a partner, or has no key of names.
+/// Returns the connected inputs of a join; `None` if it needs probe rows without a match, or has no key of names.
 fn inputs(join: &HashJoinExec) -> Result<Option<Vec<Arc<dyn ExecutionPlan>>>> {
     let skips_unmatched = matches!(
         join.join_type(),

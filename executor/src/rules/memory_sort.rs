@@ -92,7 +92,7 @@ impl Held {
         let order = SpawnedTask::spawn_blocking(move || order::of(&keys)).await;
         let order = order.map_err(|error| exec_datafusion_err!("{error}"))?;
         self.memory.shrink(key_bytes);
-        finish(match order.is_sorted_by_key(Entry::place) {
+        finish(match order.is_sorted_by_key(Entry::position) {
             true => stream::iter(self.into_batches()).boxed(),
             // Other tasks of the thread get their turn, such as the one that cancels the query.
             false => stream::iter(self.into_order(order, batch_rows)).then(after_yield).boxed(),
@@ -157,7 +157,7 @@ impl Held {
     fn take(&self, entries: &[Entry]) -> Result<RecordBatch, ArrowError> {
         // Some kernels take time for each array that they are given.
         let (mut used, mut indexes) = (Vec::new(), vec![None; self.batches.len()]);
-        let places = entries.iter().map(Entry::place).filter_map(|(batch, row)| {
+        let positions = entries.iter().map(Entry::position).filter_map(|(batch, row)| {
             let own = self.batches.get(batch)?;
             let index = indexes.get_mut(batch)?.get_or_insert_with(|| {
                 used.push(own);
@@ -166,7 +166,7 @@ impl Held {
             Some((*index, row))
         });
         let mut all = Vec::with_capacity(entries.len());
-        all.extend(places);
+        all.extend(positions);
         let first =
             used.first().ok_or_else(|| ArrowError::ComputeError("there are no rows to take".into()))?;
         let column = |index| take_values(&Vec::from_iter(used.iter().map(|own| &**own.column(index))), &all);
@@ -181,16 +181,16 @@ async fn after_yield<T>(value: T) -> T {
     value
 }
 
-/// Returns the values at some places of several arrays. A dictionary that all of them share stays as it is.
-fn take_values(arrays: &[&dyn Array], places: &[(usize, usize)]) -> Result<ArrayRef, ArrowError> {
+/// Returns the values at some indexes of several arrays. A dictionary that all of them share stays as it is.
+fn take_values(arrays: &[&dyn Array], positions: &[(usize, usize)]) -> Result<ArrayRef, ArrowError> {
     let dictionaries: Option<Vec<_>> = arrays.iter().map(|own| own.as_any_dictionary_opt()).collect();
     match dictionaries.as_deref() {
         Some(all @ [first, ..]) if all.iter().all(|own| Arc::ptr_eq(own.values(), first.values())) => {
-            let keys = interleave(&Vec::from_iter(all.iter().map(|own| own.keys())), places)?;
+            let keys = interleave(&Vec::from_iter(all.iter().map(|own| own.keys())), positions)?;
             let data = keys.into_data().into_builder().data_type(first.data_type().clone());
             Ok(make_array(data.add_child_data(first.values().to_data()).build()?))
         }
-        _ => interleave(arrays, places),
+        _ => interleave(arrays, positions),
     }
 }
 
@@ -227,7 +227,7 @@ mod tests {
         RecordBatch::try_from_iter_with_nullable(columns).unwrap()
     }
 
-    /// Runs a plan in a pool of so many bytes, and returns its columns as texts.
+    /// Runs a plan in a pool of so many bytes, and returns its columns as strings.
     fn run(plan: Arc<dyn ExecutionPlan>, bytes: Option<usize>) -> Vec<ArrayRef> {
         let mut runtime = datafusion::execution::runtime_env::RuntimeEnvBuilder::new();
         if let Some(bytes) = bytes {

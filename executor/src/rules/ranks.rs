@@ -70,7 +70,7 @@ fn ranks(window: &BoundedWindowAggExec) -> Option<Arc<dyn ExecutionPlan>> {
     let counters = window.window_expr().iter().map(|expr| {
         let function = expr.as_any().downcast_ref::<StandardWindowExpr>()?.get_standard_func_expr();
         let call = function.as_any().downcast_ref::<WindowUDFExpr>()?;
-        let lag = Lag::of(call);
+        let lag = Lag::from_call(call);
         let function =
             if lag.is_some() { 0 } else { FUNCTIONS.iter().position(|known| *known == call.fun().name())? };
         let order = expr.order_by().iter().filter(|_| function > 0).map(|key| Arc::clone(&key.expr));
@@ -147,7 +147,7 @@ struct Lag {
 }
 
 impl Lag {
-    fn of(call: &WindowUDFExpr) -> Option<Self> {
+    fn from_call(call: &WindowUDFExpr) -> Option<Self> {
         const FAR: usize = 1024;
         let ("lag", [argument] | [argument, _]) = (call.fun().name(), call.args()) else { return None };
         // With IGNORE NULLS, it needs all earlier rows; with a negative offset, later ones.

@@ -36,7 +36,7 @@ const PACED: &str = "PacedExec";
 const SLICE_TIME: Duration = Duration::from_millis(50);
 const SLICE_ROWS_MIN: usize = 16;
 
-/// Lets joins of all rows yield behind each batch, and hash joins with a further condition between their probe rows.
+/// Lets joins of all rows yield after each batch, and hash joins with a further condition between their probe rows.
 #[derive(Debug, Default)]
 pub(crate) struct YieldingRule;
 
@@ -46,7 +46,7 @@ impl PhysicalOptimizerRule for YieldingRule {
             if plan.is::<CrossJoinExec>() || plan.is::<NestedLoopJoinExec>() {
                 return Ok(Transformed::yes(Arc::new(CooperativeExec::new(plan)) as Arc<dyn ExecutionPlan>));
             }
-            // If the condition rejects most pairs, the join has no batch to yield behind.
+            // If the condition rejects most pairs, the join has no batch to yield after.
             let Some(join) = plan.downcast_ref::<HashJoinExec>().filter(|join| join.filter().is_some())
             else {
                 return Ok(Transformed::no(plan));

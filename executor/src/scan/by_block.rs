@@ -14,7 +14,7 @@ use super::{DynamicRegions, TableScanExec, properties, stream};
 use crate::columns::Origin;
 
 /// Starts and ends by the name of their contig.
-type Stretches = HashMap<String, Vec<(i64, i64)>>;
+type ContigIntervals = HashMap<String, Vec<(i64, i64)>>;
 
 impl TableScanExec {
     /// Whether the blocks come in the order of their first starts, and the fourth column is the end of their rows.
@@ -26,14 +26,14 @@ impl TableScanExec {
             && self.origin(3) == Some(&Origin::Stored(Field::End))
     }
 
-    /// Returns, by contig, stretches of which every row that passes some filters overlaps one; `None` if they allow any row.
-    pub(crate) fn stretches_of(&self, filters: &[Expr]) -> Result<Option<Stretches>> {
+    /// Returns, by contig, intervals of which every row that passes some filters overlaps one; `None` if they allow any row.
+    pub(crate) fn intervals_of(&self, filters: &[Expr]) -> Result<Option<ContigIntervals>> {
         let position = |position: u64| i64::try_from(position).unwrap_or(i64::MAX);
         Ok(self.dataset.pruning(filters)?.regions.map(|regions| {
             let named = regions.contigs().filter_map(|(contig, intervals)| {
-                let stretches =
+                let by_contig =
                     intervals.iter().map(|interval| (position(interval.start()), position(interval.end())));
-                Some((self.dataset.entry.contigs.get(contig)?.name.to_string(), stretches.collect()))
+                Some((self.dataset.entry.contigs.get(contig)?.name.to_string(), by_contig.collect()))
             });
             named.collect()
         }))

@@ -31,14 +31,14 @@ pub(super) struct SharedGenotypes(Mutex<VecDeque<(BlockGet, Arc<SharedBlock>)>>)
 impl SharedGenotypes {
     /// Lets the reader of a part of a block have what those of its other parts have.
     pub(super) fn share(&self, block: &BlockGet, reader: &mut BlockReader) -> Arc<SharedBlock> {
-        const KEPT: usize = 4;
+        const CACHED_MAX: usize = 4;
         let mut last = self.0.lock();
         let known = last
             .iter()
             .find(|(known, _)| Arc::ptr_eq(&known.page, &block.page) && known.index == block.index);
         let shared = known.map(|(_, shared)| Arc::clone(shared)).unwrap_or_else(|| {
             let shared = Arc::default();
-            last.truncate(KEPT - 1);
+            last.truncate(CACHED_MAX - 1);
             last.push_front((block.clone(), Arc::clone(&shared)));
             shared
         });
@@ -47,27 +47,27 @@ impl SharedGenotypes {
     }
 }
 
-/// Returns the variants to which rows of calls belong, and the place of each row's variant among them; `None` if each
+/// Returns the variants to which rows of calls belong, and the index of each row's variant among them; `None` if each
 /// variant has one call.
 pub(super) fn variants(rows: &RowRanges, width: usize) -> (RowRanges, Option<UInt32Array>) {
     if width <= 1 {
         return (rows.clone(), None);
     }
-    let (mut ranges, mut places) = (Vec::new(), Vec::with_capacity(rows.len()));
+    let (mut ranges, mut indexes) = (Vec::new(), Vec::with_capacity(rows.len()));
     let mut last = None;
     for variant in rows.iter().map(|row| row / width) {
         if last.replace(variant) != Some(variant) {
             ranges.push(variant..variant + 1);
         }
-        places.push(ranges.len() as u32 - 1);
+        indexes.push(ranges.len() as u32 - 1);
     }
-    (RowRanges::from_ranges(rows.total() / width, ranges), Some(places.into()))
+    (RowRanges::from_ranges(rows.total() / width, ranges), Some(indexes.into()))
 }
 
 /// Returns an array of one value for each variant as one of a value for each call.
-pub(super) fn repeated(of_variants: ArrayRef, places: Option<&UInt32Array>) -> Result<ArrayRef> {
-    Ok(match places {
-        Some(places) => arrow::compute::take(&of_variants, places, None)?,
+pub(super) fn repeated(of_variants: ArrayRef, indexes: Option<&UInt32Array>) -> Result<ArrayRef> {
+    Ok(match indexes {
+        Some(indexes) => arrow::compute::take(&of_variants, indexes, None)?,
         None => of_variants,
     })
 }

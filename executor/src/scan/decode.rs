@@ -19,7 +19,7 @@ use genomdb_layout::{
 use super::feature;
 use crate::{columns::Origin, relations::dataset::Dataset};
 
-/// Decodes a column that has a value for each record, by its place, for the rows that are wanted.
+/// Decodes a column that has a value for each record, by its index, for the rows that are wanted.
 pub(super) fn column(
     dataset: &Dataset,
     source: usize,
@@ -60,17 +60,23 @@ pub(super) fn column(
             let samples = dataset.samples(source);
             return dictionary(samples.of_groups(&reader.read_group(rows)?), &samples.names);
         }
-        Some(Origin::Typed(place)) => {
+        Some(Origin::Typed(column_index)) => {
             let data_type = dataset.columns.schema.field(index).data_type();
-            return Ok(reader.typed(StoredColumn::Value(*place), data_type, rows)?);
+            return Ok(reader.typed(StoredColumn::Value(*column_index), data_type, rows)?);
         }
-        Some(Origin::Text(place)) => return Ok(Arc::new(feature::text(&reader.text(*place, rows)?))),
-        Some(Origin::Number(place)) => return Ok(Arc::new(feature::number(&reader.text(*place, rows)?))),
-        Some(Origin::Phase(place)) => return Ok(Arc::new(feature::phase(&reader.text(*place, rows)?))),
-        Some(Origin::Letters(place)) => return Ok(Arc::new(reader.letters(*place, rows)?)),
-        Some(Origin::Attributes(place)) => {
+        Some(Origin::Text(column_index)) => {
+            return Ok(Arc::new(feature::text(&reader.text(*column_index, rows)?)));
+        }
+        Some(Origin::Number(column_index)) => {
+            return Ok(Arc::new(feature::number(&reader.text(*column_index, rows)?)));
+        }
+        Some(Origin::Phase(column_index)) => {
+            return Ok(Arc::new(feature::phase(&reader.text(*column_index, rows)?)));
+        }
+        Some(Origin::Bases(column_index)) => return Ok(Arc::new(reader.letters(*column_index, rows)?)),
+        Some(Origin::Attributes(column_index)) => {
             let format = dataset.source(source).map_or("", |source| &source.format);
-            let texts = reader.text(*place, rows)?;
+            let texts = reader.text(*column_index, rows)?;
             let names = if format == "BED" && !texts.value_data().is_empty() {
                 dataset.column_names(source)?
             } else {
@@ -82,7 +88,7 @@ pub(super) fn column(
             return Ok(internal_err!("column {index} is not a record column")?);
         }
     };
-    let numbers = |decode: &Decode<'_>| kept((dataset, source, stored), (reader, rows), decode);
+    let numbers = |decode: &Decode<'_>| cached((dataset, source, stored), (reader, rows), decode);
     Ok(match stored {
         Field::Qname => Arc::new(reader.qname(rows)?),
         Field::Flag => numbers(&|rows| Ok(Arc::new(reader.flag(rows)?)))?,
@@ -104,7 +110,9 @@ pub(super) fn column(
         Field::Named(..) | Field::Alleles | Field::Calls => {
             return Ok(internal_err!("a variant field is not a column")?);
         }
-        Field::Value(place) => reader.value(place, dataset.columns.schema.field(index), rows)?,
+        Field::Value(column_index) => {
+            reader.value(column_index, dataset.columns.schema.field(index), rows)?
+        }
     })
 }
 
@@ -112,12 +120,12 @@ pub(super) fn column(
 type Decode<'a> = dyn Fn(&RowRanges) -> Result<ArrayRef, ColumnError> + 'a;
 
 /// Returns a column of numbers as the cache has it, or else decodes it.
-fn kept(
+fn cached(
     (dataset, source, field): (&Dataset, usize, Field),
     (reader, rows): (&BlockReader, &RowRanges),
     decode: &Decode<'_>,
 ) -> Result<ArrayRef, ColumnError> {
-    // Files that are read where they lie may change.
+    // Files that are read directly may change.
     let source = dataset.source(source).filter(|_| dataset.files.is_none());
     let Some(name) = source.map(|source| (source.id, reader.entry().number, field)) else {
         return decode(rows);
@@ -132,7 +140,7 @@ fn kept(
     }
     let column = decode(rows)?;
     if rows.is_all() {
-        cache.offer(name, &column);
+        cache.admit(name, &column);
     }
     Ok(column)
 }

@@ -16,7 +16,7 @@ pub(crate) struct DynamicRegions(Arc<Mutex<Option<Arc<Pairs>>>>);
 
 impl DynamicRegions {
     /// Returns regions that are set already.
-    pub(crate) fn of(pairs: Pairs) -> Self {
+    pub(crate) fn new(pairs: Pairs) -> Self {
         Self(Arc::new(Mutex::new(Some(Arc::new(pairs)))))
     }
 
@@ -32,7 +32,7 @@ impl DynamicRegions {
         Some(
             named
                 .flat_map(|(contig, pairs)| {
-                    pairs.iter().filter_map(move |&pair| Some((contig, stretch(pair)?)))
+                    pairs.iter().filter_map(move |&pair| Some((contig, covered_interval(pair)?)))
                 })
                 .collect(),
         )
@@ -43,7 +43,7 @@ impl DynamicRegions {
 ///
 /// If `high <= low`, a wanted row starts before `high` and ends after `high`, and so covers the base before
 /// `high`.
-fn stretch((low, high): (i64, i64)) -> Option<Interval> {
+fn covered_interval((low, high): (i64, i64)) -> Option<Interval> {
     let low = low.min(high.saturating_sub(1)).max(0);
     Interval::new(u64::try_from(low).ok()?, u64::try_from(high).ok()?)
         .ok()

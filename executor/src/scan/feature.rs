@@ -1,4 +1,4 @@
-//! The columns of features, which are stored as the texts of their files.
+//! The columns of features, which are stored as the strings of their files.
 
 use arrow::{
     array::{Float64Array, MapArray, MapBuilder, StringArray, StringBuilder, UInt8Array},

@@ -1,4 +1,4 @@
-//! The scan of files that lie outside of the store: one thread reads their records, others filter them, and the rows
+//! The scan of files that are outside of the store: one thread reads their records, others filter them, and the rows
 //! leave in the order of the files.
 
 use std::sync::Arc;
@@ -45,19 +45,20 @@ pub(super) fn execute(
     context: &Arc<TaskContext>,
 ) -> Result<SendableRecordBatchStream> {
     let mut plan = scan.read_plan()?;
-    // Records of an unsorted file are filtered in the order of their places.
+    // Records of an unsorted file are filtered in coordinate order.
     plan.keys = (scan.ordered && scan.has_coordinates()).then_some(Field::Ordinal);
     let plan = Arc::new(plan);
-    let metrics = ReadMetrics::new(&scan.metrics, partition, Usage::of(context));
+    let metrics = ReadMetrics::new(&scan.metrics, partition, Usage::from_context(context));
     let baseline = BaselineMetrics::new(&scan.metrics, partition);
     let memory = MemoryConsumer::new("scan").register(context.memory_pool());
     let memory = Arc::new(memory);
     let partitions = scan.properties.output_partitioning().partition_count();
     let depth = if scan.limit.is_some() { 1 } else { scan.target_partitions / partitions + 1 };
     let own = TableScanExec { selection: scan.selection.files_of(partition, partitions), ..scan.clone() };
-    let parts = futures::stream::once(begin(own, Arc::clone(files), Usage::of(context).warnings().clone()))
-        .map_ok(parts)
-        .try_flatten();
+    let parts =
+        futures::stream::once(begin(own, Arc::clone(files), Usage::from_context(context).warnings().clone()))
+            .map_ok(parts)
+            .try_flatten();
     let units = parts.map(move |part| {
         let (plan, metrics, memory) = (Arc::clone(&plan), metrics.clone(), memory.new_empty());
         async move {
@@ -123,7 +124,7 @@ fn parts(
     })
 }
 
-/// Joins the rows of a part, and puts them into the order in which they stand in the file.
+/// Joins the rows of a part, and puts them into the order in which they appear in the file.
 fn in_file_order(blocks: Vec<BlockRows>) -> Result<Vec<BlockRows>> {
     let ordinals: Vec<&dyn Array> =
         blocks.iter().filter_map(|block| Some(block.keys.as_ref()? as &dyn Array)).collect();

@@ -25,18 +25,18 @@ use crate::columns::{Columns, Origin};
 
 /// Names of which some or all are wanted.
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub(crate) enum Wanted {
+pub(crate) enum NameSelection {
     These(SampleSet),
     All,
 }
 
-impl Default for Wanted {
+impl Default for NameSelection {
     fn default() -> Self {
         Self::These(SampleSet::default())
     }
 }
 
-impl Wanted {
+impl NameSelection {
     pub(crate) fn add(&mut self, more: &Self) {
         match (&mut *self, more) {
             (Self::These(names), Self::These(more)) => *names = names.or(more),
@@ -54,15 +54,16 @@ impl Wanted {
 
 /// The calls that expressions read.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
-pub(crate) struct WantedCalls {
-    pub(crate) samples: Wanted,
-    pub(crate) fields: Wanted,
+pub(crate) struct CallSelection {
+    pub(crate) samples: NameSelection,
+    pub(crate) fields: NameSelection,
     /// Whether a map is wanted, however few its samples.
     is_map: bool,
 }
 
-impl WantedCalls {
-    pub(crate) const ALL: Self = Self { samples: Wanted::All, fields: Wanted::All, is_map: true };
+impl CallSelection {
+    pub(crate) const ALL: Self =
+        Self { samples: NameSelection::All, fields: NameSelection::All, is_map: true };
 
     pub(crate) fn add(&mut self, more: &Self) {
         self.samples.add(&more.samples);
@@ -72,14 +73,14 @@ impl WantedCalls {
 
     /// Tells whether all calls that are read are of one sample: then a row has a struct of its fields, and no map.
     pub(crate) fn are_of_one(&self) -> bool {
-        !self.is_map && matches!(&self.samples, Wanted::These(names) if names.names().len() == 1)
+        !self.is_map && matches!(&self.samples, NameSelection::These(names) if names.names().len() == 1)
     }
 
-    /// Reads `genotypes['NA12878'].GT`, or the genotypes of some samples: the place of the column, and the calls that
+    /// Reads `genotypes['NA12878'].GT`, or the genotypes of some samples: the index of the column, and the calls that
     /// are read.
-    pub(crate) fn of(expr: &Arc<dyn PhysicalExpr>, table: &Columns) -> Option<(usize, Self)> {
-        if let Some((index, samples @ Wanted::These(_))) = genotypes_of(expr, table) {
-            return Some((index, Self { samples, fields: Wanted::All, is_map: true }));
+    pub(crate) fn from_expr(expr: &Arc<dyn PhysicalExpr>, table: &Columns) -> Option<(usize, Self)> {
+        if let Some((index, samples @ NameSelection::These(_))) = genotypes_of(expr, table) {
+            return Some((index, Self { samples, fields: NameSelection::All, is_map: true }));
         }
         let call =
             expr.downcast_ref::<ScalarFunctionExpr>().filter(|call| call.fun().name() == "get_field")?;
@@ -90,10 +91,10 @@ impl WantedCalls {
         }
         let one = |name: &Arc<dyn PhysicalExpr>| {
             let name = name.downcast_ref::<Literal>()?.value().try_as_str()??;
-            Some(Wanted::These(SampleSet::from_iter([name])))
+            Some(NameSelection::These(SampleSet::from_iter([name])))
         };
         let samples = one(names.first()?)?;
-        let fields = names.get(1).map_or(Some(Wanted::All), one)?;
+        let fields = names.get(1).map_or(Some(NameSelection::All), one)?;
         Some((index, Self { samples, fields, is_map: false }))
     }
 
@@ -136,11 +137,11 @@ fn map_of(entries: &Field, fields: Fields) -> DataType {
 }
 
 /// Decodes the calls of some samples of a source whose samples are `names`, in the type that
-/// [`WantedCalls::narrowed`] returned.
+/// [`CallSelection::narrowed`] returned.
 pub(super) fn genotypes(
     reader: &BlockReader,
     names: &[String],
-    samples: &Wanted,
+    samples: &NameSelection,
     data_type: &DataType,
     rows: &RowRanges,
 ) -> Result<ArrayRef, ColumnError> {
@@ -156,9 +157,9 @@ pub(super) fn genotypes(
     let Some((_, fields)) = parts_of(data_type) else { return Err(no_map()) };
     let mut values: Vec<ArrayRef> = Vec::with_capacity(fields.len());
     for field in fields {
-        let of_part = |(part, places): &(usize, Vec<usize>)| {
+        let of_part = |(part, indexes): &(usize, Vec<usize>)| {
             let width = parts.samples(*part).len();
-            reader.typed(column(field, *part), field.data_type(), &calls_of(places, width, rows))
+            reader.typed(column(field, *part), field.data_type(), &calls_of(indexes, width, rows))
         };
         let of_parts = read.iter().map(of_part).collect::<Result<Vec<ArrayRef>, _>>()?;
         values.push(match of_parts.as_slice() {
@@ -180,18 +181,18 @@ pub(super) fn genotypes(
     Ok(Arc::new(MapArray::try_new(Arc::clone(entries), offsets, entry, None, false)?))
 }
 
-/// Returns the parts in which wanted samples lie, with their places there.
+/// Returns the parts in which wanted samples are, with their indexes there.
 pub(super) fn parts_of_samples(
     parts: SampleParts,
     names: &[String],
-    samples: &Wanted,
+    samples: &NameSelection,
 ) -> Vec<(usize, Vec<usize>)> {
     let mut found: Vec<(usize, Vec<usize>)> = Vec::new();
     for (sample, _) in names.iter().enumerate().filter(|(_, name)| samples.has(name)) {
-        let (part, place) = parts.of(sample);
+        let (part, index) = parts.of(sample);
         match found.last_mut() {
-            Some((last, places)) if *last == part => places.push(place),
-            _ => found.push((part, vec![place])),
+            Some((last, indexes)) if *last == part => indexes.push(index),
+            _ => found.push((part, vec![index])),
         }
     }
     found
@@ -205,9 +206,9 @@ pub(super) fn column(field: &Field, part: usize) -> StoredColumn {
     })
 }
 
-/// Returns the rows of a stored column with the calls of samples: `width` calls of each record lie in it.
-pub(super) fn calls_of(places: &[usize], width: usize, records: &RowRanges) -> RowRanges {
-    if places.len() == width {
+/// Returns the rows of a stored column with the calls of samples: `width` calls of each record are in it.
+pub(super) fn calls_of(indexes: &[usize], width: usize, records: &RowRanges) -> RowRanges {
+    if indexes.len() == width {
         return RowRanges::from_ranges(
             records.total() * width,
             records.ranges().iter().map(|rows| rows.start * width..rows.end * width),
@@ -215,21 +216,21 @@ pub(super) fn calls_of(places: &[usize], width: usize, records: &RowRanges) -> R
     }
     let call = |start: usize| start..start + 1;
     let firsts = records.iter().map(|record| record * width);
-    let calls = firsts.flat_map(|first| places.iter().map(move |place| call(first + place)));
+    let calls = firsts.flat_map(|first| indexes.iter().map(move |index| call(first + index)));
     RowRanges::from_ranges(records.total() * width, calls)
 }
 
-/// Decodes the calls of one sample, by its part and its place there; NULL if the source does not have it.
+/// Decodes the calls of one sample, by its part and its index there; NULL if the source does not have it.
 fn calls_of_one(
     reader: &BlockReader,
     (parts, sample): (SampleParts, Option<(usize, usize)>),
     fields: &Fields,
     rows: &RowRanges,
 ) -> Result<ArrayRef, ColumnError> {
-    let Some((part, place)) = sample else {
+    let Some((part, index)) = sample else {
         return Ok(new_null_array(&DataType::Struct(fields.clone()), rows.len()));
     };
-    let calls = calls_of(&[place], parts.samples(part).len(), rows);
+    let calls = calls_of(&[index], parts.samples(part).len(), rows);
     let values = fields.iter().map(|field| reader.typed(column(field, part), field.data_type(), &calls));
     let values = values.collect::<Result<Vec<ArrayRef>, _>>()?;
     Ok(Arc::new(StructArray::try_new_with_length(fields.clone(), values, None, rows.len())?))
@@ -239,14 +240,14 @@ fn no_map() -> ColumnError {
     ColumnError::Other(internal_datafusion_err!("genotypes are not a map"))
 }
 
-/// Returns the places of the calls in the order of the records, where the calls of each part follow those of the
+/// Returns the indexes of the calls in the order of the records, where the calls of each part follow those of the
 /// part before.
 fn by_record(records: usize, read: &[(usize, Vec<usize>)]) -> UInt32Array {
     let mut before = 0;
     let mut samples = Vec::new();
-    for (_, places) in read {
-        samples.extend((before..).take(places.len()).map(|first| (first, places.len())));
-        before += places.len() * records;
+    for (_, indexes) in read {
+        samples.extend((before..).take(indexes.len()).map(|first| (first, indexes.len())));
+        before += indexes.len() * records;
     }
     let of_record = |record| samples.iter().map(move |(first, width)| (first + record * width) as u32);
     (0..records).flat_map(of_record).collect::<UInt32Array>()

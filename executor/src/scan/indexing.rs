@@ -35,10 +35,10 @@ const UNIT_BLOCKS: usize = 32;
 ///
 /// Only strings that are stored in blocks can be indexed: nothing changes them while their source exists.
 pub(crate) fn indexed_values(columns: &Columns, index: &ValueIndex) -> Result<Option<&'static str>> {
-    let Some((place, column)) = columns.schema.column_with_name(&index.column) else {
+    let Some((position, column)) = columns.schema.column_with_name(&index.column) else {
         return plan_err!("unknown column `{}`", index.column);
     };
-    let (getter, data_type) = match (columns.origin(place), column.data_type(), &index.field) {
+    let (getter, data_type) = match (columns.origin(position), column.data_type(), &index.field) {
         // A query warns if it meets a later value of a repeated attribute, so it must read those blocks too.
         (Some(Origin::Attributes(_)), _, Some(_)) => return Ok(Some("attribute_values")),
         (Some(Origin::Struct(_)), DataType::Struct(fields), Some(name)) => match fields.find(name) {
@@ -78,10 +78,10 @@ impl Executor {
     ///
     /// With the reason.
     pub fn check_index(table: &TableEntry, index: &ValueIndex) -> Result<()> {
-        indexed_values(&Columns::of(table, View::Records), index).map(drop)
+        indexed_values(&Columns::new(table, View::Records), index).map(drop)
     }
 
-    /// Builds the index of the source at a place of a table; `write` gets the keys and values, and is called often. Blocks.
+    /// Builds the index of the source at a position in a table; `write` gets the keys and values, and is called often. Blocks.
     ///
     /// # Errors
     ///

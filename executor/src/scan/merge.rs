@@ -33,12 +33,12 @@ struct Pending {
     next: usize,
 }
 
-/// A place on the genome: records without a contig come last, those without a position first.
-type Place = (bool, Option<ContigId>, i64);
+/// A position on the genome: records without a contig come last, those without a position first.
+type SortKey = (bool, Option<ContigId>, i64);
 
 /// Merges units whose blocks come in order of their first starts; `limit` is the most rows that are wanted.
 ///
-/// Rows of equal places come in order of their sources, and as they stand in them. If the waiting rows take
+/// Rows of equal positions come in order of their sources, and as they appear in them. If the waiting rows take
 /// too much of the query's memory, they and all later rows are sorted instead, by way of the disk.
 pub(super) fn merged(
     schema: SchemaRef,
@@ -111,7 +111,7 @@ impl Merging {
                 self.came = 0;
                 // The bound is the start of the block, not of its first row, which a filter may have left:
                 // the next block may begin there.
-                left.extend(self.flush(Some((place(block.contig, block.start), block.source)))?);
+                left.extend(self.flush(Some((sort_key(block.contig, block.start), block.source)))?);
             }
             self.came += block.batch.num_rows();
             self.pending.extend(hold(block, &mut unit.memory).map(|rows| Pending { rows, next: 0 }));
@@ -119,7 +119,7 @@ impl Merging {
         Ok(left)
     }
 
-    fn flush(&mut self, bound: Option<(Place, usize)>) -> Result<Vec<RecordBatch>> {
+    fn flush(&mut self, bound: Option<(SortKey, usize)>) -> Result<Vec<RecordBatch>> {
         Ok(flush(&mut self.pending, bound, &self.schema)?.into_iter().collect())
     }
 
@@ -138,7 +138,7 @@ impl Merging {
     }
 }
 
-fn place(contig: Option<ContigId>, start: i64) -> Place {
+fn sort_key(contig: Option<ContigId>, start: i64) -> SortKey {
     (contig.is_none(), contig, start)
 }
 
@@ -157,18 +157,18 @@ fn hold(block: BlockRows, memory: &mut MemoryReservation) -> Option<Rows> {
 /// bound.
 fn flush(
     pending: &mut Vec<Pending>,
-    bound: Option<(Place, usize)>,
+    bound: Option<(SortKey, usize)>,
     schema: &SchemaRef,
 ) -> Result<Option<RecordBatch>> {
-    let mut rows: Vec<((Place, usize), usize, usize)> = Vec::new();
+    let mut rows: Vec<((SortKey, usize), usize, usize)> = Vec::new();
     for (number, Pending { rows: block, next }) in pending.iter_mut().enumerate() {
         while *next < block.starts.len() {
-            let place = (place(block.contig, start(&block.starts, *next)), block.source);
-            // At the same place in the same source, the earlier block comes first.
-            if bound.is_some_and(|bound| bound < place) {
+            let sort_key = (sort_key(block.contig, start(&block.starts, *next)), block.source);
+            // At the same position in the same source, the earlier block comes first.
+            if bound.is_some_and(|bound| bound < sort_key) {
                 break;
             }
-            rows.push((place, number, *next));
+            rows.push((sort_key, number, *next));
             *next += 1;
         }
     }
@@ -176,22 +176,24 @@ fn flush(
         return Ok(None);
     }
     // The sort is stable: rows of one block are in order already.
-    rows.sort_by_key(|&(place, number, _)| (place, number));
+    rows.sort_by_key(|&(sort_key, number, _)| (sort_key, number));
     let merged = if schema.fields().is_empty() {
         let options = arrow::array::RecordBatchOptions::new().with_row_count(Some(rows.len()));
         RecordBatch::try_new_with_options(Arc::clone(schema), Vec::new(), &options)?
     } else {
         // Of many blocks few may have rows that leave.
-        let mut places: Vec<Option<usize>> = vec![None; pending.len()];
+        let mut positions: Vec<Option<usize>> = vec![None; pending.len()];
         let mut batches: Vec<&RecordBatch> = Vec::new();
         let mut indices = Vec::with_capacity(rows.len());
         for (_, number, row) in rows {
-            let (Some(place), Some(block)) = (places.get_mut(number), pending.get(number)) else { continue };
-            let place = *place.get_or_insert_with(|| {
+            let (Some(position), Some(block)) = (positions.get_mut(number), pending.get(number)) else {
+                continue;
+            };
+            let position = *position.get_or_insert_with(|| {
                 batches.push(&block.rows.batch);
                 batches.len() - 1
             });
-            indices.push((place, row));
+            indices.push((position, row));
         }
         interleave_record_batch(&batches, &indices)?
     };

@@ -27,18 +27,18 @@ pub(super) struct NamedRows {
     pub(super) column: Stage,
     names: JoinNames,
     tested: AtomicUsize,
-    kept: AtomicUsize,
+    retained: AtomicUsize,
 }
 
 impl NamedRows {
     pub(super) fn new(column: Stage, names: JoinNames) -> Self {
-        Self { column, names, tested: AtomicUsize::new(0), kept: AtomicUsize::new(0) }
+        Self { column, names, tested: AtomicUsize::new(0), retained: AtomicUsize::new(0) }
     }
 
     /// Returns the names, if they are known and worth a test.
     pub(super) fn names(&self) -> Option<Arc<Names>> {
-        let [tested, kept] = [&self.tested, &self.kept].map(|count| count.load(Ordering::Relaxed));
-        self.names.get().filter(|_| tested < TRIAL_ROWS || kept < tested / 2)
+        let [tested, retained] = [&self.tested, &self.retained].map(|count| count.load(Ordering::Relaxed));
+        self.names.get().filter(|_| tested < TRIAL_ROWS || retained < tested / 2)
     }
 
     /// Tells which values are among the `names`.
@@ -47,7 +47,7 @@ impl NamedRows {
         let is_named = |value: Option<&str>| value.is_some_and(|value| names.contains(value));
         let mask = BooleanArray::new(values.as_string::<i32>().iter().map(is_named).collect(), None);
         self.tested.fetch_add(mask.len(), Ordering::Relaxed);
-        self.kept.fetch_add(mask.true_count(), Ordering::Relaxed);
+        self.retained.fetch_add(mask.true_count(), Ordering::Relaxed);
         Ok(mask)
     }
 }

@@ -22,7 +22,7 @@ const FETCH_AT_ONCE_BYTES_MAX: u64 = 16 << 20;
 
 impl TableScanExec {
     fn stage(&self, exprs: &[Arc<dyn PhysicalExpr>]) -> Result<Stage> {
-        let columns = ReadColumns::of(exprs, &self.dataset.columns)?;
+        let columns = ReadColumns::from_exprs(exprs, &self.dataset.columns)?;
         let exprs = exprs.iter().map(|expr| columns.rewrite(expr)).collect::<Result<_>>()?;
         Ok(Stage { columns, exprs })
     }
@@ -36,7 +36,7 @@ impl TableScanExec {
     fn carriers(&self) -> Result<Option<[Stage; 2]>> {
         let (table, mut of_variants, mut of_genotypes) = (&self.dataset.columns, Vec::new(), Vec::new());
         for (index, filter) in self.filters.iter().enumerate().filter(|_| self.dataset.has_calls()) {
-            let names = ReadColumns::of([filter], table)?.names(table);
+            let names = ReadColumns::from_exprs([filter], table)?.names(table);
             if names == ["format[GT]"] {
                 of_genotypes.push(Arc::clone(filter));
             } else if !names.iter().any(|name| name == "sample" || name.starts_with("format")) {
@@ -56,7 +56,8 @@ impl TableScanExec {
         let mut dear = Vec::new();
         let (safe, guarded) = self.filters.split_at(self.safe_filters);
         for filter in safe {
-            let ReadColumns { columns, counts, .. } = ReadColumns::of([filter], &self.dataset.columns)?;
+            let ReadColumns { columns, counts, .. } =
+                ReadColumns::from_exprs([filter], &self.dataset.columns)?;
             let is_cheap =
                 |column: &usize| self.dataset.columns.origin(*column).is_some_and(Origin::is_cheap);
             let is_cheap = counts.is_empty() && columns.iter().all(is_cheap);

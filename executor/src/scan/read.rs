@@ -35,7 +35,7 @@ use genomdb_planner::BlockGet;
 use super::{
     calls::{SharedBlock, SharedGenotypes, repeated, variants},
     decode::{self, ColumnError},
-    genotypes::{Wanted, genotypes},
+    genotypes::{NameSelection, genotypes},
     named_rows::NamedRows,
     read_columns::ReadColumns,
     read_metrics::ReadMetrics,
@@ -70,7 +70,7 @@ pub(super) struct ReadPlan {
     /// The estimated bytes of a block's values.
     pub(super) block_bytes: u64,
     /// The samples whose calls are read of `genotypes`.
-    pub(super) samples: Wanted,
+    pub(super) samples: NameSelection,
     /// The most rows that are wanted of all blocks.
     pub(super) limit: Option<usize>,
     /// The field by which the rows of several blocks are put in order, if they are: the start of each record, or its
@@ -91,7 +91,7 @@ pub(super) struct Stage {
 pub(super) struct BlockRows {
     pub(super) batch: RecordBatch,
     pub(super) contig: Option<ContigId>,
-    /// The place of its source in the table's list.
+    /// The index of its source in the table's list.
     pub(super) source: usize,
     /// The smallest start of the whole block, filtered or not: no later block has a smaller one.
     pub(super) start: i64,
@@ -115,7 +115,7 @@ struct Block<'a> {
     shared: Option<Arc<SharedBlock>>,
 }
 
-/// A column, or a field of one that is a struct, by its place.
+/// A column, or a field of one that is a struct, by its index.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Hash)]
 pub(super) enum Part {
     Column(usize),
@@ -138,7 +138,7 @@ impl ReadPlan {
         self.read_blocks(blocks, &get, regions, metrics)
     }
 
-    /// Reads rows that come from the file with this place in the table's list.
+    /// Reads rows that come from the file with this index in the table's list.
     pub(super) fn read_part(
         &self,
         source: usize,
@@ -166,7 +166,7 @@ impl ReadPlan {
         if let (Some(batch), [block]) = (batch, blocks.as_mut_slice()) {
             let columns = (0..).zip(batch.columns());
             block.columns =
-                columns.map(|(place, column)| (Part::Column(place), Arc::clone(column))).collect();
+                columns.map(|(position, column)| (Part::Column(position), Arc::clone(column))).collect();
         }
         let get = |keys: &[Bytes]| Ok(keys.iter().map(|key| values.get(&**key).cloned()).collect());
         self.read_blocks(blocks, &get, regions, metrics)
@@ -307,9 +307,9 @@ impl ReadPlan {
         for (&index, field) in columns.columns.iter().zip(columns.schema.fields()) {
             arrays.push(match (self.dataset.columns.origin(index), field.data_type()) {
                 (Some(Origin::Struct(_)), DataType::Struct(fields)) => {
-                    let places = columns.struct_fields.iter().filter(|(column, _)| *column == index);
-                    let places = places.map(|&(_, place)| self.field(block, index, place));
-                    let arrays = places.collect::<Result<Vec<_>>>()?;
+                    let positions = columns.struct_fields.iter().filter(|(column, _)| *column == index);
+                    let positions = positions.map(|&(_, position)| self.field(block, index, position));
+                    let arrays = positions.collect::<Result<Vec<_>>>()?;
                     Arc::new(StructArray::try_new_with_length(
                         fields.clone(),
                         arrays,
@@ -351,12 +351,12 @@ impl ReadPlan {
         Ok(array)
     }
 
-    fn field(&self, block: &mut Block<'_>, column: usize, place: usize) -> Result<ArrayRef> {
-        if let Some(array) = block.columns.get(&Part::Field(column, place)) {
+    fn field(&self, block: &mut Block<'_>, column: usize, position: usize) -> Result<ArrayRef> {
+        if let Some(array) = block.columns.get(&Part::Field(column, position)) {
             return Ok(Arc::clone(array));
         }
-        let (reader, part) = (&block.reader, Part::Field(column, place));
-        let array = match self.dataset.columns.field(column, place) {
+        let (reader, part) = (&block.reader, Part::Field(column, position));
+        let array = match self.dataset.columns.field(column, position) {
             Some((StructField::Tag(field), _)) => self.of_records(block, |rows| Ok(reader.tag(field, rows)?)),
             Some((StructField::RawTags, _)) => {
                 self.of_records(block, |rows| Ok(Arc::new(reader.tags(rows)?)))
@@ -370,9 +370,9 @@ impl ReadPlan {
                 let decoded = reader.typed(StoredColumn::Named(column), data_type, &block.rows);
                 decoded.map_err(|error| self.damaged(block, error).into())
             }
-            None => internal_err!("column {column} has no field {place}"),
+            None => internal_err!("column {column} has no field {position}"),
         }?;
-        block.columns.insert(Part::Field(column, place), Arc::clone(&array));
+        block.columns.insert(Part::Field(column, position), Arc::clone(&array));
         Ok(array)
     }
 
@@ -385,8 +385,8 @@ impl ReadPlan {
         if block.get.part.is_none() {
             return decode(&block.rows).map_err(|error| self.failed(block, error));
         }
-        let (records, places) = variants(&block.rows, self.dataset.samples_of(block.get).len());
-        repeated(decode(&records).map_err(|error| self.failed(block, error))?, places.as_ref())
+        let (records, positions) = variants(&block.rows, self.dataset.samples_of(block.get).len());
+        repeated(decode(&records).map_err(|error| self.failed(block, error))?, positions.as_ref())
     }
 
     /// As [`ReadPlan::of_records`], once for all parts of the samples.

@@ -20,28 +20,28 @@ use datafusion::{
 use genomdb_layout::block::Field;
 
 use super::{
-    genotypes::{Wanted, WantedCalls, genotype_fields},
+    genotypes::{CallSelection, NameSelection, genotype_fields},
     packed::Rosters,
     samples::Counting,
 };
 use crate::columns::{Columns, Origin};
 
-/// Columns of a table; of structs and genotypes only the parts that are asked for.
+/// Columns of a table; of structs and genotypes only the parts that are requested.
 #[derive(Clone, Debug)]
 pub(crate) struct ReadColumns {
-    /// Places in the table's schema, ascending.
+    /// Indexes in the table's schema, ascending.
     pub(crate) columns: Vec<usize>,
-    /// The fields of structs that are read: the places of the column and of the field; ascending.
+    /// The fields of structs that are read: the indexes of the column and of the field; ascending.
     pub(crate) struct_fields: Vec<(usize, usize)>,
     /// The calls that are read of `genotypes`.
-    pub(crate) calls: WantedCalls,
+    pub(crate) calls: CallSelection,
     /// The samples of each source that those of `counts` keep which pack genotypes.
     pub(crate) rosters: Arc<Rosters>,
-    /// Expressions that count bases or samples, or pack genotypes, over the table's columns: their values stand behind
+    /// Expressions that count bases or samples, or pack genotypes, over the table's columns: their values follow
     /// the columns.
     pub(crate) counts: Vec<Arc<dyn PhysicalExpr>>,
     /// The samples of which these and `calls` read anything.
-    pub(crate) samples: Wanted,
+    pub(crate) samples: NameSelection,
     /// The schema of a batch of just these.
     pub(crate) schema: SchemaRef,
     /// The stored fields that these columns are made of.
@@ -52,18 +52,18 @@ pub(crate) struct ReadColumns {
 
 impl ReadColumns {
     /// Finds the columns that expressions over a table read.
-    pub(crate) fn of<'a>(
+    pub(crate) fn from_exprs<'a>(
         exprs: impl IntoIterator<Item = &'a Arc<dyn PhysicalExpr>>,
         table: &Columns,
     ) -> Result<Self> {
         let mut columns = BTreeSet::new();
         let mut struct_fields = BTreeSet::new();
-        let (mut calls, mut has_all_tags) = (WantedCalls::default(), false);
+        let (mut calls, mut has_all_tags) = (CallSelection::default(), false);
         let mut counts: Vec<Arc<dyn PhysicalExpr>> = Vec::new();
         let mut exprs: Vec<_> = exprs.into_iter().cloned().collect();
         while let Some(expr) = exprs.pop() {
             expr.apply(|node| {
-                let counting = Counting::of(node, table);
+                let counting = Counting::from_expr(node, table);
                 if counting.is_some() || is_seq_length(node, table) {
                     exprs.extend(counting.iter().flat_map(|counting| counting.outer).cloned());
                     if !counts.contains(node) {
@@ -71,12 +71,12 @@ impl ReadColumns {
                     }
                     return Ok(TreeNodeRecursion::Jump);
                 }
-                if let Some((index, place)) = struct_access(node, table) {
+                if let Some((index, position)) = struct_access(node, table) {
                     columns.insert(index);
-                    struct_fields.insert((index, place));
+                    struct_fields.insert((index, position));
                     return Ok(TreeNodeRecursion::Jump);
                 }
-                if let Some((index, wanted)) = WantedCalls::of(node, table) {
+                if let Some((index, wanted)) = CallSelection::from_expr(node, table) {
                     columns.insert(index);
                     calls.add(&wanted);
                     return Ok(TreeNodeRecursion::Jump);
@@ -84,10 +84,10 @@ impl ReadColumns {
                 if let Some(index) = node.downcast_ref::<Column>().map(Column::index) {
                     columns.insert(index);
                     has_all_tags |= table.schema.field(index).name() == "tags";
-                    let places = 0..table.fields(index).map_or(0, |fields| fields.len());
-                    struct_fields.extend(places.map(|place| (index, place)));
+                    let indexes = 0..table.fields(index).map_or(0, |fields| fields.len());
+                    struct_fields.extend(indexes.map(|position| (index, position)));
                     if let Some(Origin::Genotypes(_) | Origin::Line(_)) = table.origin(index) {
-                        calls.add(&WantedCalls::ALL);
+                        calls.add(&CallSelection::ALL);
                     }
                 }
                 Ok(TreeNodeRecursion::Continue)
@@ -101,12 +101,12 @@ impl ReadColumns {
         });
         let schema = Arc::new(Schema::new(schema.chain(of_counts).collect::<Vec<_>>()));
         let stored = columns.iter().filter_map(|&index| table.origin(index)?.field());
-        let of_structs = struct_fields.iter().filter_map(|&(column, place)| table.field(column, place));
+        let of_structs = struct_fields.iter().filter_map(|&(column, position)| table.field(column, position));
         let mut fields: BTreeSet<Field> =
             stored.chain(of_structs.map(|(origin, _)| origin.field())).collect();
         fields.extend(counts.iter().any(|count| is_seq_length(count, table)).then_some(Field::SEQ_LENGTH));
         let mut samples = calls.samples.clone();
-        for counting in counts.iter().filter_map(|count| Counting::of(count, table)) {
+        for counting in counts.iter().filter_map(|count| Counting::from_expr(count, table)) {
             if counting.fields().next().is_some() {
                 samples.add(&counting.samples);
             }
@@ -139,22 +139,22 @@ impl ReadColumns {
 
     /// Rewrites an expression over the table's columns to one over these.
     pub(crate) fn rewrite(&self, expr: &Arc<dyn PhysicalExpr>) -> Result<Arc<dyn PhysicalExpr>> {
-        let places: BTreeMap<usize, usize> =
-            self.columns.iter().enumerate().map(|(place, &index)| (index, place)).collect();
+        let indexes: BTreeMap<usize, usize> =
+            self.columns.iter().enumerate().map(|(position, &index)| (index, position)).collect();
         let rewritten = Arc::clone(expr).transform_down(|node| {
-            if let Some(place) = self.counts.iter().position(|count| count.eq(&node)) {
+            if let Some(position) = self.counts.iter().position(|count| count.eq(&node)) {
                 let count: Arc<dyn PhysicalExpr> =
-                    Arc::new(Column::new("samples", self.columns.len() + place));
+                    Arc::new(Column::new("samples", self.columns.len() + position));
                 return Ok(Transformed::new(count, true, TreeNodeRecursion::Jump));
             }
-            if let Some(call) = self.call_of_one(&node, &places)? {
+            if let Some(call) = self.call_of_one(&node, &indexes)? {
                 return Ok(Transformed::new(call, true, TreeNodeRecursion::Jump));
             }
-            let place =
-                node.downcast_ref::<Column>().map(|column| (column.name(), places.get(&column.index())));
-            Ok(match place {
-                Some((name, Some(&place))) => {
-                    let column: Arc<dyn PhysicalExpr> = Arc::new(Column::new(name, place));
+            let position =
+                node.downcast_ref::<Column>().map(|column| (column.name(), indexes.get(&column.index())));
+            Ok(match position {
+                Some((name, Some(&position))) => {
+                    let column: Arc<dyn PhysicalExpr> = Arc::new(Column::new(name, position));
                     Transformed::yes(column)
                 }
                 _ => Transformed::no(node),
@@ -167,18 +167,18 @@ impl ReadColumns {
     fn call_of_one(
         &self,
         expr: &Arc<dyn PhysicalExpr>,
-        places: &BTreeMap<usize, usize>,
+        indexes: &BTreeMap<usize, usize>,
     ) -> Result<Option<Arc<dyn PhysicalExpr>>> {
         let call = expr.downcast_ref::<ScalarFunctionExpr>().filter(|call| call.fun().name() == "get_field");
         let Some((base, [_, fields @ ..])) = call.and_then(|call| call.args().split_first()) else {
             return Ok(None);
         };
         let column = base.downcast_ref::<Column>().filter(|_| self.calls.are_of_one());
-        let place = column.and_then(|column| Some((column, *places.get(&column.index())?)));
-        let Some((column, place)) = place.filter(|(column, _)| column.name() == "genotypes") else {
+        let position = column.and_then(|column| Some((column, *indexes.get(&column.index())?)));
+        let Some((column, position)) = position.filter(|(column, _)| column.name() == "genotypes") else {
             return Ok(None);
         };
-        let column: Arc<dyn PhysicalExpr> = Arc::new(Column::new(column.name(), place));
+        let column: Arc<dyn PhysicalExpr> = Arc::new(Column::new(column.name(), position));
         Ok(Some(match fields {
             [] => column,
             fields => {
@@ -197,7 +197,7 @@ impl ReadColumns {
             }
             _ => vec![field.name().clone()],
         });
-        let of_calls = self.counts.iter().filter_map(|count| Counting::of(count, table));
+        let of_calls = self.counts.iter().filter_map(|count| Counting::from_expr(count, table));
         let lengths = self.counts.iter().filter(|count| is_seq_length(count, table));
         let all = all.chain(lengths.map(|_| "length(seq)".to_owned()));
         all.chain(of_calls.flat_map(|counting| counting.names()).collect::<BTreeSet<_>>()).collect()
@@ -217,13 +217,13 @@ fn narrowed(
     table: &Columns,
     index: usize,
     struct_fields: &[(usize, usize)],
-    calls: &WantedCalls,
+    calls: &CallSelection,
 ) -> ArrowField {
     let field = table.schema.field(index).clone();
     match (table.fields(index), table.origin(index)) {
         (Some(fields), _) => {
-            let places = struct_fields.iter().filter(|(column, _)| *column == index);
-            let wanted = places.filter_map(|(_, place)| fields.get(*place).cloned());
+            let indexes = struct_fields.iter().filter(|(column, _)| *column == index);
+            let wanted = indexes.filter_map(|(_, position)| fields.get(*position).cloned());
             field.with_data_type(DataType::Struct(wanted.collect::<ArrowFields>()))
         }
         (None, Some(Origin::Genotypes(_))) => calls.narrowed(&field),
@@ -231,7 +231,7 @@ fn narrowed(
     }
 }
 
-/// `get_field(tags, 'NM')`: the column's place, and that of the field in it.
+/// `get_field(tags, 'NM')`: the column's index, and that of the field in it.
 fn struct_access(expr: &Arc<dyn PhysicalExpr>, table: &Columns) -> Option<(usize, usize)> {
     let call = expr.downcast_ref::<ScalarFunctionExpr>().filter(|call| call.fun().name() == "get_field")?;
     let (base, name) = (call.args().first()?, call.args().get(1)?);

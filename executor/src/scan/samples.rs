@@ -29,7 +29,7 @@ use genomdb_planner::{
 
 use super::{
     decode::ColumnError,
-    genotypes::{Wanted, calls_of, column, parts_of_samples},
+    genotypes::{NameSelection, calls_of, column, parts_of_samples},
     packed,
     read_columns::{ReadColumns, is_seq_length},
 };
@@ -40,31 +40,36 @@ pub(crate) struct Counting<'e> {
     condition: Option<&'e CountSamples>,
     pack: Option<&'e PackCalls>,
     /// The samples whose fields the condition reads.
-    pub(super) samples: Wanted,
+    pub(super) samples: NameSelection,
     /// The values of the records that it reads.
     pub(super) outer: &'e [Arc<dyn PhysicalExpr>],
 }
 
 impl<'e> Counting<'e> {
     /// Reads an expression; `None` if it is no such one.
-    pub(super) fn of(expr: &'e Arc<dyn PhysicalExpr>, table: &Columns) -> Option<Self> {
+    pub(super) fn from_expr(expr: &'e Arc<dyn PhysicalExpr>, table: &Columns) -> Option<Self> {
         let call = expr.downcast_ref::<ScalarFunctionExpr>()?;
         let (pack, count) =
             (call.fun().inner().downcast_ref::<PackCalls>(), call.fun().inner().downcast_ref());
         let (genotypes, outer) = call.args().split_first().filter(|_| pack.is_some() || count.is_some())?;
         let samples = match (genotypes_of(genotypes, table)?.1, pack) {
             (samples, None) => samples,
-            (Wanted::These(_), Some(_)) => return None,
-            (Wanted::All, Some(pack)) => pack.samples().cloned().map_or(Wanted::All, Wanted::These),
+            (NameSelection::These(_), Some(_)) => return None,
+            (NameSelection::All, Some(pack)) => {
+                pack.samples().cloned().map_or(NameSelection::All, NameSelection::These)
+            }
         };
         Some(Self { condition: count.or_else(|| Some(pack?.condition()?.0)), pack, samples, outer })
     }
 
     /// Returns the samples of which a source must have one for a row to pass a filter: that any of them does something.
-    pub(crate) fn needed_samples(filter: &'e Arc<dyn PhysicalExpr>, table: &Columns) -> Option<Wanted> {
+    pub(crate) fn needed_samples(
+        filter: &'e Arc<dyn PhysicalExpr>,
+        table: &Columns,
+    ) -> Option<NameSelection> {
         let test = filter.downcast_ref::<BinaryExpr>().filter(|test| *test.op() == Operator::Gt)?;
         test.right().downcast_ref::<Literal>().filter(|zero| *zero.value() == ScalarValue::Int64(Some(0)))?;
-        Some(Self::of(test.left(), table)?.samples).filter(|samples| *samples != Wanted::All)
+        Some(Self::from_expr(test.left(), table)?.samples).filter(|samples| *samples != NameSelection::All)
     }
 
     /// Returns the names of the fields of a call that the condition reads.
@@ -96,39 +101,39 @@ impl<'e> Counting<'e> {
         mut take_part: impl FnMut(&[usize], BooleanBuffer),
     ) -> Result<(), ColumnError> {
         let (Some(condition), parts) = (self.condition, reader.parts(names.len())) else { return Ok(()) };
-        for (part, places) in parts_of_samples(parts, names, &self.samples) {
+        for (part, indexes) in parts_of_samples(parts, names, &self.samples) {
             let all = parts.samples(part);
             let mut columns: Vec<ArrayRef> = Vec::with_capacity(condition.fields().len() + outer.len() + 1);
             let mut calls = None;
             for field in condition.fields() {
-                let calls = calls.get_or_insert_with(|| calls_of(&places, all.len(), rows));
+                let calls = calls.get_or_insert_with(|| calls_of(&indexes, all.len(), rows));
                 columns.push(reader.typed(column(field, part), field.data_type(), calls)?);
             }
             if !outer.is_empty() {
-                let repeated = (0..rows.len() as u32).flat_map(|row| std::iter::repeat_n(row, places.len()));
+                let repeated = (0..rows.len() as u32).flat_map(|row| std::iter::repeat_n(row, indexes.len()));
                 let repeated = repeated.collect::<UInt32Array>();
                 for values in outer {
                     columns.push(take(values, &repeated, None)?);
                 }
             }
-            let samples: Vec<usize> = places.iter().map(|place| all.start + place).collect();
+            let samples: Vec<usize> = indexes.iter().map(|index| all.start + index).collect();
             if condition.reads_names() {
                 let known = samples.iter().map(|sample| names.get(*sample));
                 columns.push(Arc::new(
                     std::iter::repeat_n(known, rows.len()).flatten().collect::<StringArray>(),
                 ));
             }
-            take_part(&samples, condition.passed(columns, places.len() * rows.len())?);
+            take_part(&samples, condition.passed(columns, indexes.len() * rows.len())?);
         }
         Ok(())
     }
 }
 
-/// Returns the place of the column `genotypes` in an expression that shows it, or only some samples of it.
-pub(super) fn genotypes_of(expr: &Arc<dyn PhysicalExpr>, table: &Columns) -> Option<(usize, Wanted)> {
+/// Returns the index of the column `genotypes` in an expression that shows it, or only some samples of it.
+pub(super) fn genotypes_of(expr: &Arc<dyn PhysicalExpr>, table: &Columns) -> Option<(usize, NameSelection)> {
     let (column, samples) = match picked(expr) {
-        Some((genotypes, samples)) => (genotypes, Wanted::These(samples.clone())),
-        None => (expr, Wanted::All),
+        Some((genotypes, samples)) => (genotypes, NameSelection::These(samples.clone())),
+        None => (expr, NameSelection::All),
     };
     let index = column.downcast_ref::<Column>()?.index();
     matches!(table.origin(index)?, Origin::Genotypes(_)).then_some((index, samples))
@@ -193,7 +198,7 @@ pub(super) fn counts_of_samples(
             values.push(Arc::new(block.reader.seq_length(block.rows)?));
             continue;
         }
-        let Some(counting) = Counting::of(count, table) else {
+        let Some(counting) = Counting::from_expr(count, table) else {
             return Err(ColumnError::Other(internal_datafusion_err!("`{count}` is not a sample count")));
         };
         let outer =

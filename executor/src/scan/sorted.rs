@@ -21,7 +21,7 @@ use futures::{StreamExt as _, TryStreamExt as _, stream::BoxStream};
 use genomdb_genome::ContigId;
 use parking_lot::Mutex;
 
-/// The columns by which rows are sorted; they stand behind the rows' own columns.
+/// The columns by which rows are sorted; they follow the rows' own columns.
 const KEYS: [(&str, DataType); 4] = [
     ("contig", DataType::UInt32),
     ("start", DataType::Int64),
@@ -40,7 +40,7 @@ pub(super) struct Rows {
     pub(super) memory: MemoryReservation,
 }
 
-/// Sorts rows by place; those of equal places by their sources, and then as they come.
+/// Sorts rows by position; those of equal positions by their sources, and then as they come.
 pub(super) fn sorted(
     schema: &SchemaRef,
     rows: BoxStream<'static, Result<Rows>>,

@@ -12,7 +12,7 @@ use datafusion::{
 use genomdb_layout::catalog::TableEntry;
 use genomdb_planner::alleles::CopiedRecords;
 
-use super::{ReadColumns, TableScanExec, Wanted};
+use super::{NameSelection, ReadColumns, TableScanExec};
 
 /// The part of a table that one scan may read.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -23,14 +23,14 @@ pub struct SourcesRead {
     /// The samples whose rows pass the filters, if not all.
     rows: Option<Arc<HashSet<String>>>,
     /// The samples whose calls are columns.
-    calls: Wanted,
+    calls: NameSelection,
 }
 
 impl SourcesRead {
     /// Returns all of the source with a name.
     pub fn whole(table: &TableEntry, source: &str) -> Self {
         let sources = table.sources.iter().position(|own| own.name == source).into_iter().collect();
-        Self { table: Arc::new(table.clone()), sources, rows: None, calls: Wanted::All }
+        Self { table: Arc::new(table.clone()), sources, rows: None, calls: NameSelection::All }
     }
 
     /// Returns all of a table.
@@ -40,7 +40,7 @@ impl SourcesRead {
             table: Arc::clone(table),
             sources: (0..table.sources.len()).collect(),
             rows: None,
-            calls: Wanted::All,
+            calls: NameSelection::All,
         }
     }
 
@@ -58,12 +58,12 @@ impl SourcesRead {
         loaded.chain(CopiedRecords::listed_samples(&self.table))
     }
 
-    pub(crate) fn of_plan(plan: &Arc<dyn ExecutionPlan>) -> Result<Vec<Self>> {
+    pub(crate) fn from_plan(plan: &Arc<dyn ExecutionPlan>) -> Result<Vec<Self>> {
         let mut all = Vec::new();
         plan.apply(|node| {
             if let Some(scan) = node.downcast_ref::<TableScanExec>() {
                 let expressions = scan.filters.iter().chain(scan.output.iter().map(|output| &output.expr));
-                let calls = ReadColumns::of(expressions, &scan.dataset.columns)?.samples;
+                let calls = ReadColumns::from_exprs(expressions, &scan.dataset.columns)?.samples;
                 let (sources, rows) = scan.selection.names();
                 all.push(Self { table: Arc::clone(&scan.dataset.entry), sources, rows, calls });
             }

@@ -79,7 +79,7 @@ pub(super) fn read(
     context: &Arc<TaskContext>,
 ) -> Result<BoxStream<'static, Result<UnitRows>>> {
     let plan = Arc::new(scan.read_plan()?);
-    let metrics = ReadMetrics::new(&scan.metrics, partition, Usage::of(context));
+    let metrics = ReadMetrics::new(&scan.metrics, partition, Usage::from_context(context));
     let memory = MemoryConsumer::new("scan").register(context.memory_pool());
     let depth = if scan.ordered { scan.target_partitions + 1 } else { 2 };
     // A limit is met by the first blocks as a rule: nothing is read ahead for it.
@@ -166,7 +166,7 @@ async fn units(
     Ok(units.try_flatten())
 }
 
-/// Reads the index off the reactor, as far as blocks are asked for.
+/// Reads the index off the reactor, as far as blocks are requested.
 fn streamed(cursor: BlockCursor, memory: MemoryReservation) -> Blocks {
     let blocks = futures::stream::try_unfold((cursor, memory), |(mut cursor, memory)| async move {
         let next = SpawnedTask::spawn_blocking(move || (cursor.next_blocks(), cursor)).await;
@@ -177,7 +177,7 @@ fn streamed(cursor: BlockCursor, memory: MemoryReservation) -> Blocks {
     blocks.boxed()
 }
 
-/// The blocks of a partition: a stretch of the genome with about as many records as any other's.
+/// The blocks of a partition: an interval of the genome with about as many records as any other's.
 fn share(blocks: &[BlockGet], partition: usize, partitions: usize) -> Range<usize> {
     let total: u64 = blocks.iter().map(|block| u64::from(block.records)).sum();
     let bound = |part: usize| total * part as u64 / partitions as u64;

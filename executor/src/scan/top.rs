@@ -51,7 +51,12 @@ pub(super) struct Top {
 
 impl Top {
     /// Takes the keys of some `rows` of a block; returns which of these may be among the first.
-    pub(super) fn offer(&self, keys: &[ArrayRef], block: BlockId, rows: &RowRanges) -> Result<BooleanArray> {
+    pub(super) fn add_candidates(
+        &self,
+        keys: &[ArrayRef],
+        block: BlockId,
+        rows: &RowRanges,
+    ) -> Result<BooleanArray> {
         let candidates = self.candidates(keys, rows.len())?;
         let mut mask = BooleanBufferBuilder::new(rows.len());
         mask.append_n(rows.len(), false);
@@ -86,7 +91,7 @@ impl Top {
         Ok(keys.into_iter().next().filter(|key| key.is_valid(0)))
     }
 
-    /// Leaves out the blocks whose zones are behind the first rows so far.
+    /// Leaves out the blocks whose zones are after the first rows so far.
     pub(super) fn retain(&self, blocks: &mut Vec<&BlockGet>) -> Result<()> {
         if let Some(field) = self.zoned
             && let Some(bound) = self.bound()?
@@ -129,7 +134,7 @@ impl TableScanExec {
             .iter()
             .map(|key| Ok(SortField::new_with_options(key.expr.data_type(&self.schema())?, key.options)));
         let fields = fields.collect::<Result<Vec<_>>>()?;
-        let tested = ReadColumns::of(self.filters.iter().chain(&keys), &self.dataset.columns)?;
+        let tested = ReadColumns::from_exprs(self.filters.iter().chain(&keys), &self.dataset.columns)?;
         if self.read_columns()?.fields.is_subset(&tested.fields) || !RowConverter::supports_fields(&fields) {
             return Ok(None);
         }

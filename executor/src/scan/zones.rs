@@ -61,7 +61,7 @@ pub(crate) fn zone_predicate(
     Ok(Some(predicate).filter(|predicate| !predicate.always_true()))
 }
 
-/// The zones of some blocks, as DataFusion asks for them.
+/// The zones of some blocks, as DataFusion requests them.
 struct Zones<'a> {
     schema: &'a SchemaRef,
     zones: &'a [ColumnZones],
@@ -71,8 +71,8 @@ struct Zones<'a> {
 
 impl Zones<'_> {
     fn of(&self, column: &Column) -> Option<&ColumnZones> {
-        let place = self.schema.index_of(&column.name).ok()?;
-        self.zones.iter().find(|zones| usize::from(zones.column) == place)
+        let index = self.schema.index_of(&column.name).ok()?;
+        self.zones.iter().find(|zones| usize::from(zones.column) == index)
     }
 }
 

@@ -27,16 +27,16 @@ pub(crate) enum Test {
 
 impl Test {
     /// Returns the part of some filters that zones can decide, if there is one.
-    pub(super) fn of<'a>(
+    pub(super) fn from_filters<'a>(
         filters: impl IntoIterator<Item = &'a Arc<dyn PhysicalExpr>>,
         columns: &Columns,
     ) -> Option<Self> {
         let tests: Vec<Self> =
-            filters.into_iter().filter_map(|filter| Self::of_one(filter, columns)).collect();
+            filters.into_iter().filter_map(|filter| Self::from_filter(filter, columns)).collect();
         (!tests.is_empty()).then_some(Self::All(tests))
     }
 
-    fn of_one(filter: &Arc<dyn PhysicalExpr>, columns: &Columns) -> Option<Self> {
+    fn from_filter(filter: &Arc<dyn PhysicalExpr>, columns: &Columns) -> Option<Self> {
         let compare = |value, operator, constant: &Arc<dyn PhysicalExpr>| {
             let constant = number(constant.downcast_ref::<Literal>()?.value())?;
             Some(Self::Compare(zoned_field(value, columns)?, operator, constant))
@@ -48,9 +48,9 @@ impl Test {
         let binary = filter.downcast_ref::<BinaryExpr>()?;
         let (left, right) = (binary.left(), binary.right());
         match *binary.op() {
-            Operator::And => Self::of([left, right], columns),
+            Operator::And => Self::from_filters([left, right], columns),
             Operator::Or => {
-                Some(Self::Any(vec![Self::of_one(left, columns)?, Self::of_one(right, columns)?]))
+                Some(Self::Any(vec![Self::from_filter(left, columns)?, Self::from_filter(right, columns)?]))
             }
             operator @ (Operator::Eq | Operator::Lt | Operator::LtEq | Operator::Gt | Operator::GtEq) => {
                 compare(left, operator, right).or_else(|| compare(right, operator.swap()?, left))

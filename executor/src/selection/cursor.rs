@@ -57,7 +57,7 @@ pub(crate) struct Seen {
 
 #[derive(Debug, Default)]
 struct Source {
-    place: usize,
+    source_index: usize,
     entries: VecDeque<BlockGet>,
     /// The number of the first block that was not looked at; `None` at the end.
     next: Option<u32>,
@@ -66,7 +66,7 @@ struct Source {
 }
 
 /// A page to read, and the numbers of its blocks.
-type Wanted<'r> = (Option<&'r IndexLine>, Range<u32>);
+type PageRequest<'r> = (Option<&'r IndexLine>, Range<u32>);
 
 impl BlockCursor {
     /// Returns the blocks of one partition of some, source by source.
@@ -80,12 +80,13 @@ impl BlockCursor {
     }
 
     fn new(selection: Selection, is_ordered: bool, partition: (usize, usize)) -> Self {
-        let queue = selection.sources.iter().map(|&place| {
-            let first = selection.dataset.index_of(place).filter(|_| is_ordered).map(|index| index.first);
-            let key = first.map_or((false, None, i64::MIN, place), |(contig, start)| {
-                (contig.is_none(), contig, start, place)
+        let queue = selection.sources.iter().map(|&source_index| {
+            let first =
+                selection.dataset.index_of(source_index).filter(|_| is_ordered).map(|index| index.first);
+            let key = first.map_or((false, None, i64::MIN, source_index), |(contig, start)| {
+                (contig.is_none(), contig, start, source_index)
             });
-            (key, Source { place, next: Some(0), ..Source::default() })
+            (key, Source { source_index, next: Some(0), ..Source::default() })
         });
         Self {
             queue: queue.collect(),
@@ -117,7 +118,7 @@ impl BlockCursor {
     pub(crate) fn next_blocks(&mut self) -> Result<Option<Vec<BlockGet>>> {
         let mut blocks = Vec::new();
         while let Some((key, mut source)) = self.queue.pop_first() {
-            let rows = self.selection.dataset.rows_of(source.place);
+            let rows = self.selection.dataset.rows_of(source.source_index);
             self.counts.rows_passed += (rows as f64 * std::mem::take(&mut source.share)) as u64;
             let bound = self.queue.first_key_value().map(|(bound, _)| *bound).filter(|_| self.is_ordered);
             let mut key = key;
@@ -155,7 +156,7 @@ impl BlockCursor {
         dataset.calls(block).filter(is_wanted).collect()
     }
 
-    /// Reads more entries for the first source, and for some behind it that have none, in two gets.
+    /// Reads more entries for the first source, and for some after it that have none, in two gets.
     fn read(&mut self) -> Result<()> {
         let waiting = if self.is_ordered { self.queue.len() } else { self.queue.len().min(SOURCES_MAX) };
         let quota = (ENTRIES_MAX / waiting.max(1)).max(ENTRIES_MIN).min(64 * self.appetite);
@@ -169,7 +170,7 @@ impl BlockCursor {
             .take(window)
             .filter(|source| source.entries.is_empty() && source.next.is_some());
         let mut sources: Vec<(&mut Source, &SourceSummary)> = empty
-            .filter_map(|source| dataset.source(source.place).map(|summary| (source, summary)))
+            .filter_map(|source| dataset.source(source.source_index).map(|summary| (source, summary)))
             .collect();
         let index = dataset.index(self.is_caching);
         let roots = match dataset.has_coordinates() {
@@ -178,15 +179,16 @@ impl BlockCursor {
         };
         let mut wanted = Vec::new();
         for ((source, _), root) in sources.iter_mut().zip(&roots) {
-            if let Some(root) =
-                root.as_ref().filter(|_| source.next == Some(0) && dataset.index_of(source.place).is_none())
+            if let Some(root) = root
+                .as_ref()
+                .filter(|_| source.next == Some(0) && dataset.index_of(source.source_index).is_none())
             {
                 counts.pages_unsummarized += root.lines.len();
                 counts.blocks_unsummarized += root.blocks();
             }
             wanted.push(source.pages(selection, root.as_deref(), partition, quota));
         }
-        let of_source = |((_, summary), wanted): (&(_, _), &Vec<Wanted<'_>>)| {
+        let of_source = |((_, summary), wanted): (&(_, _), &Vec<PageRequest<'_>>)| {
             wanted.iter().map(|(line, _)| (*summary, line.copied())).collect::<Vec<_>>()
         };
         let mut pages = index.pages(sources.iter().zip(&wanted).flat_map(of_source))?.into_iter();
@@ -194,7 +196,7 @@ impl BlockCursor {
             for ((line, numbers), page) in wanted.into_iter().zip(&mut pages) {
                 counts.index_pages +=
                     usize::from(line.is_some_and(|line| numbers.len() == line.blocks as usize));
-                if line.is_none() && dataset.index_of(source.place).is_none() {
+                if line.is_none() && dataset.index_of(source.source_index).is_none() {
                     counts.blocks_unsummarized += page.len() as u64;
                 }
                 source.take(selection, &page, numbers, (partition, quota))?;
@@ -210,14 +212,14 @@ fn is_own((partition, partitions): (usize, usize), source: usize, block: u32) ->
 }
 
 impl Source {
-    /// Returns the next pages to read, with about `quota` blocks, and moves behind them.
+    /// Returns the next pages to read, with about `quota` blocks, and moves after them.
     fn pages<'r>(
         &mut self,
         selection: &Selection,
         root: Option<&'r IndexRoot>,
         partition: (usize, usize),
         quota: usize,
-    ) -> Vec<Wanted<'r>> {
+    ) -> Vec<PageRequest<'r>> {
         let from = self.next.take().unwrap_or_default();
         let Some(root) = root else {
             self.share = 1.0;
@@ -230,8 +232,8 @@ impl Source {
             end = numbers.end;
             let is_match = matching.next_if(|next| next.page == line.page).is_some()
                 && selection.share.as_ref().is_none_or(|share| share.may_have(line))
-                && selection.candidates.has_one(self.place, numbers.clone());
-            if !is_match || !numbers.clone().any(|block| is_own(partition, self.place, block)) {
+                && selection.candidates.has_one(self.source_index, numbers.clone());
+            if !is_match || !numbers.clone().any(|block| is_own(partition, self.source_index, block)) {
                 continue;
             }
             if blocks >= quota || wanted.len() == PAGES_MAX {
@@ -254,12 +256,12 @@ impl Source {
         numbers: Range<u32>,
         (partition, quota): ((usize, usize), usize),
     ) -> Result<()> {
-        let mut blocks = selection.pruning.blocks(page, self.place);
+        let mut blocks = selection.pruning.blocks(page, self.source_index);
         blocks.retain(|block| {
             let number = block.number();
             numbers.contains(&number)
-                && is_own(partition, self.place, number)
-                && selection.candidates.has_one(self.place, number..number.saturating_add(1))
+                && is_own(partition, self.source_index, number)
+                && selection.candidates.has_one(self.source_index, number..number.saturating_add(1))
         });
         blocks.retain(|block| selection.is_in_share(block));
         if let Some(test) = &selection.bounds {

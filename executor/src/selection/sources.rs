@@ -25,7 +25,7 @@ pub(crate) fn passing(dataset: &Dataset, filters: &[Arc<dyn PhysicalExpr>]) -> R
     let origin = |column: &usize| dataset.columns.origin(*column);
     let mut of_names = Vec::new();
     for filter in filters {
-        let read = ReadColumns::of([filter], &dataset.columns)?;
+        let read = ReadColumns::from_exprs([filter], &dataset.columns)?;
         let is_name =
             |column| matches!(origin(column), Some(Origin::Source | Origin::Sample | Origin::SampleOfCall));
         if !read.columns.is_empty() && read.counts.is_empty() && read.columns.iter().all(is_name) {
@@ -36,13 +36,13 @@ pub(crate) fn passing(dataset: &Dataset, filters: &[Arc<dyn PhysicalExpr>]) -> R
         return Ok(None);
     }
     let filter = conjunction(of_names);
-    let read = ReadColumns::of([&filter], &dataset.columns)?;
+    let read = ReadColumns::from_exprs([&filter], &dataset.columns)?;
     let pairs = || {
-        dataset.entry.sources.iter().enumerate().flat_map(|(place, source)| {
+        dataset.entry.sources.iter().enumerate().flat_map(|(source_index, source)| {
             // A read without a known read group has no sample, unless its source has just one.
             let none = (source.samples.len() != 1 && !dataset.has_calls()).then_some(None);
             let samples = source.samples.iter().map(|sample| Some(sample.as_str())).chain(none);
-            samples.map(move |sample| (place, source.name.as_str(), sample))
+            samples.map(move |sample| (source_index, source.name.as_str(), sample))
         })
     };
     let columns = read.columns.iter().zip(read.schema.fields()).map(|(column, field)| {
@@ -60,8 +60,8 @@ pub(crate) fn passing(dataset: &Dataset, filters: &[Arc<dyn PhysicalExpr>]) -> R
     let passed = read.rewrite(&filter)?.evaluate(&batch)?.into_array(batch.num_rows())?;
     let Some(passed) = passed.as_boolean_opt() else { return Ok(None) };
     let mut passing = Passing { sources: Vec::new(), samples: HashSet::new() };
-    for ((place, _, sample), _) in pairs().zip(passed).filter(|(_, passed)| *passed == Some(true)) {
-        passing.sources.push(place);
+    for ((source_index, _, sample), _) in pairs().zip(passed).filter(|(_, passed)| *passed == Some(true)) {
+        passing.sources.push(source_index);
         passing.samples.extend(sample.map(str::to_owned));
     }
     passing.sources.dedup();

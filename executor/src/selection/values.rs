@@ -56,31 +56,35 @@ impl Lookup {
         let corrupt = |key: &[u8], source| ExecutorError::Corrupt { key: HexKey(key.to_vec()), source };
         let mut found = BTreeMap::new();
         for sources in sources.chunks(KEYS_MAX) {
-            let root_key =
-                |place: &usize| Some((*place, self.index.root_key(dataset.source(*place)?.id).into()));
-            let (places, keys): (Vec<usize>, Vec<Bytes>) = sources.iter().filter_map(root_key).unzip();
+            let root_key = |source_index: &usize| {
+                Some((*source_index, self.index.root_key(dataset.source(*source_index)?.id).into()))
+            };
+            let (source_indexes, keys): (Vec<usize>, Vec<Bytes>) =
+                sources.iter().filter_map(root_key).unzip();
             let mut buckets = Vec::new();
             for (index, (key, root)) in keys.iter().zip(get(&keys)?).enumerate() {
-                if let (Some(root), Some(place)) = (root, places.get(index)) {
+                if let (Some(root), Some(source_index)) = (root, source_indexes.get(index)) {
                     let keys = value_index::bucket_keys((key, &root), &self.hashes);
                     buckets.extend(
-                        keys.map_err(|error| corrupt(key, error))?.into_iter().map(|key| (*place, key)),
+                        keys.map_err(|error| corrupt(key, error))?
+                            .into_iter()
+                            .map(|key| (*source_index, key)),
                     );
-                    found.insert(*place, Vec::new());
+                    found.insert(*source_index, Vec::new());
                 }
-                if buckets.len() < KEYS_MAX && index + 1 < places.len() {
+                if buckets.len() < KEYS_MAX && index + 1 < source_indexes.len() {
                     continue;
                 }
                 for buckets in std::mem::take(&mut buckets).chunks(KEYS_MAX) {
                     let keys: Vec<Bytes> = buckets.iter().map(|(_, key)| key.clone().into()).collect();
-                    for ((place, key), bucket) in buckets.iter().zip(get(&keys)?) {
-                        match (bucket, found.get_mut(place)) {
+                    for ((source_index, key), bucket) in buckets.iter().zip(get(&keys)?) {
+                        match (bucket, found.get_mut(source_index)) {
                             (Some(bucket), Some(blocks)) => blocks.extend(
                                 value_index::blocks(&bucket, &self.hashes)
                                     .map_err(|error| corrupt(key, error))?,
                             ),
                             // The index is being dropped.
-                            _ => _ = found.remove(place),
+                            _ => _ = found.remove(source_index),
                         }
                     }
                 }

@@ -38,11 +38,11 @@ impl ConfigExtension for QueryOptions {
 
 impl QueryOptions {
     /// The settings in `options`, or the defaults if they have none.
-    pub(crate) fn of(options: &ConfigOptions) -> Self {
+    pub(crate) fn from_config(options: &ConfigOptions) -> Self {
         options.extensions.get::<Self>().cloned().unwrap_or_default()
     }
 
-    /// Returns the name of the first setting that asks for more than `bounds` allow.
+    /// Returns the name of the first setting that requests more than `bounds` allow.
     pub fn beyond(&self, bounds: &Self) -> Option<&'static str> {
         // 0 is no limit, so the most.
         let more = |value: u64, bound: u64| bound != 0 && (value == 0 || value > bound);

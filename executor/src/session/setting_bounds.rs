@@ -1,4 +1,4 @@
-//! Bounds of the engine's settings: threads and buffers of one query cost all others, and some values make
+//! Bounds of DataFusion's settings: threads and buffers of one query cost all others, and some values make
 //! results wrong.
 
 use std::ops::RangeInclusive;

@@ -1,4 +1,4 @@
-//! Names of contigs: in region text wherever it comes from, beside numbers, and in the order of the header.
+//! Names of contigs: in region text wherever it comes from, compared with numbers, and in the order of the header.
 
 use datafusion::common::{ParamValues, ScalarValue};
 
@@ -6,21 +6,21 @@ use crate::store::{Read, Store};
 
 /// A store with a read on each contig, whose name is the contig's number.
 fn one_read_each(contigs: &[(&str, u64)], header: &[u8]) -> Store {
-    let reads = (0..contigs.len()).map(|number| Read::placed(&number.to_string(), 9, 20).on(number as u32));
+    let reads = (0..contigs.len()).map(|number| Read::mapped(&number.to_string(), 9, 20).on(number as u32));
     Store::with_contigs(contigs, header, vec![reads.collect()], 1)
 }
 
-/// The answer, or the error; with push-down and without it they are the same.
-async fn answer(store: &Store, text: &str) -> String {
-    let mut answers = Vec::new();
+/// The result, or the error; with push-down and without it they are the same.
+async fn outcome(store: &Store, text: &str) -> String {
+    let mut outcomes = Vec::new();
     for pushdown in [true, false] {
-        answers.push(match store.rows(text, pushdown).await {
+        outcomes.push(match store.rows(text, pushdown).await {
             Ok(rows) => rows.join(","),
             Err(error) => format!("error: {}", error.strip_backtrace()),
         });
     }
-    assert_eq!(answers[0], answers[1], "{text}");
-    answers.remove(0)
+    assert_eq!(outcomes[0], outcomes[1], "{text}");
+    outcomes.remove(0)
 }
 
 const HLA: &[(&str, u64)] = &[
@@ -53,10 +53,10 @@ async fn region_text_is_read_with_the_contigs_of_its_table() {
             "SELECT name FROM (SELECT r.qname AS name, r.chrom, r.start, r.end FROM reads r) AS v WHERE v.interval INTERSECTS '@'",
             "SELECT name FROM (SELECT qname AS name, intersects(interval, '@') AS found FROM reads) AS v WHERE found",
         ] {
-            assert_eq!(answer(&store, &query.replace('@', region)).await, expected, "{query}: {region}");
+            assert_eq!(outcome(&store, &query.replace('@', region)).await, expected, "{query}: {region}");
         }
         let counted = format!("SELECT sum(overlap_bp(interval, '{region}')) > 0 FROM reads");
-        assert_eq!(answer(&store, &counted).await, (!expected.is_empty()).to_string(), "{counted}");
+        assert_eq!(outcome(&store, &counted).await, (!expected.is_empty()).to_string(), "{counted}");
     }
 }
 
@@ -67,8 +67,8 @@ async fn an_ambiguous_region_is_an_error_wherever_it_comes_from() {
         "SELECT qname FROM reads WHERE interval INTERSECTS 'chr1:100-200'",
         "SELECT qname FROM reads JOIN (VALUES ('chr1:100-200')) AS t (place) ON interval INTERSECTS t.place",
     ] {
-        let answer = answer(&store, query).await;
-        assert!(answer.contains("{chr1:100-200}") && answer.contains("{chr1}:100-200"), "{answer}");
+        let outcome = outcome(&store, query).await;
+        assert!(outcome.contains("{chr1:100-200}") && outcome.contains("{chr1}:100-200"), "{outcome}");
     }
 }
 
@@ -86,8 +86,8 @@ async fn an_unknown_contig_is_an_error_wherever_it_comes_from() {
         "SELECT t.place FROM (VALUES ('chr7:1-100')) AS t (place) LEFT JOIN reads r ON r.interval WITHIN 5 OF t.place",
         "SELECT sum(overlap_bp(interval, place)) FROM reads, (VALUES ('chr7:1-100')) AS t (place)",
     ] {
-        let answer = answer(&store, query).await;
-        assert!(answer.contains("unknown contig `chr7` in region `chr7:1-100`"), "{query}: {answer}");
+        let outcome = outcome(&store, query).await;
+        assert!(outcome.contains("unknown contig `chr7` in region `chr7:1-100`"), "{query}: {outcome}");
     }
     let text = "SELECT qname FROM reads WHERE interval INTERSECTS $1";
     for pushdown in [true, false] {
@@ -99,7 +99,7 @@ async fn an_unknown_contig_is_an_error_wherever_it_comes_from() {
     }
 }
 
-/// A BED file of a whole genome beside reads of some contigs: intervals are joined, which is no mistake.
+/// A BED file of a whole genome next to reads of some contigs: intervals are joined, which is no mistake.
 #[tokio::test]
 async fn intervals_of_other_contigs_are_no_error() {
     let store = one_read_each(&[("chr1", 900), ("chr2", 900)], b"");
@@ -117,7 +117,7 @@ async fn intervals_of_other_contigs_are_no_error() {
         ),
     ] {
         let query = query.replace('@', bed);
-        assert_eq!(answer(&store, &query).await, expected, "{query}");
+        assert_eq!(outcome(&store, &query).await, expected, "{query}");
     }
     let plan = store
         .explain(
@@ -129,7 +129,7 @@ async fn intervals_of_other_contigs_are_no_error() {
 }
 
 #[tokio::test]
-async fn a_number_beside_a_contig_is_its_name() {
+async fn a_number_compared_with_a_contig_is_its_name() {
     let store = one_read_each(&[("7", 900), ("20", 900), ("21", 900), ("X", 900)], b"");
     for (query, expected) in [
         ("SELECT qname FROM reads WHERE chrom = 20", "1"),
@@ -156,7 +156,7 @@ async fn a_number_beside_a_contig_is_its_name() {
         ("SELECT CASE chrom WHEN 20 THEN 'yes' ELSE 'no' END FROM reads", "no,yes,no,no"),
         ("SELECT t.chrom FROM (VALUES ('20'), ('X')) AS t (chrom) WHERE t.chrom = 20", "20"),
     ] {
-        assert_eq!(answer(&store, query).await, expected, "{query}");
+        assert_eq!(outcome(&store, query).await, expected, "{query}");
     }
     let prepared = store.prepare("SELECT qname FROM reads WHERE chrom = $1", true).unwrap();
     let number = ParamValues::from(vec![ScalarValue::Int64(Some(20))]);
@@ -188,8 +188,8 @@ async fn contigs_can_have_the_order_of_the_header() {
         ("SELECT contig_order('elsewhere') FROM reads LIMIT 1", "NULL"),
     ] {
         let query = query.replace('@', genes);
-        assert_eq!(answer(&store, &query).await, expected, "{query}");
+        assert_eq!(outcome(&store, &query).await, expected, "{query}");
     }
-    let without = answer(&store, &format!("SELECT chrom FROM {genes} ORDER BY contig_order(chrom)")).await;
+    let without = outcome(&store, &format!("SELECT chrom FROM {genes} ORDER BY contig_order(chrom)")).await;
     assert!(without.contains("needs the `chrom` of a table of alignments"), "{without}");
 }

@@ -21,7 +21,7 @@ impl Store {
             false => executor.prepare(&self.catalog, &query, text)?,
         };
         let batches: Vec<_> = executor.run(&prepared, None).await?.stream.try_collect().await?;
-        let rows = batches.iter().flat_map(crate::texts).collect::<Vec<_>>().join("\n");
+        let rows = batches.iter().flat_map(crate::row_strings).collect::<Vec<_>>().join("\n");
         Ok(rows.lines().filter(|line| !analyze || line.contains("HashJoinExec")).collect())
     }
 }

@@ -1,10 +1,10 @@
-//! EXISTS and IN, wherever an expression may stand, with the answers true, false and unknown.
+//! EXISTS and IN, wherever an expression may appear, with the results true, false and unknown.
 
 use crate::store::{Read, Store};
 
 #[tokio::test]
-async fn questions_are_answered_wherever_they_stand() {
-    let store = Store::of(vec![vec![Read::placed("r", 0, 20)]], 1);
+async fn exists_and_in_work_in_every_clause() {
+    let store = Store::from_sources(vec![vec![Read::mapped("r", 0, 20)]], 1);
     let rows = "FROM (VALUES (1), (2), (NULL)) AS v (x)";
     for (query, expected) in [
         ("SELECT EXISTS (SELECT 1 FROM reads)", "true"),

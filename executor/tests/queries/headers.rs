@@ -8,9 +8,9 @@ async fn contigs_of_a_table() {
     let rows = store.rows("SELECT chrom, length FROM contigs(main.reads)", true).await.unwrap();
     assert_eq!(rows, CONTIGS.map(|(name, length)| format!("{name} {length}")));
     let joined = "SELECT count(*), max(length) FROM reads JOIN contigs(reads) USING (chrom)";
-    let placed =
+    let mapped =
         "SELECT count(*), (SELECT max(length) FROM contigs(reads)) FROM reads WHERE chrom IS NOT NULL";
-    assert_eq!(store.same(joined, true).await, store.same(placed, true).await);
+    assert_eq!(store.same(joined, true).await, store.same(mapped, true).await);
     for (text, said) in [
         ("SELECT * FROM contigs(nothing)", "unknown table `nothing`"),
         ("SELECT * FROM contigs(a.nothing)", "unknown table `a.nothing`"),

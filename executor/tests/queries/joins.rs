@@ -71,8 +71,8 @@ async fn a_join_reads_only_the_regions_of_its_smaller_side() {
 
 #[tokio::test]
 async fn a_region_within_another_hides_nothing_of_it() {
-    let reads = [("a", 150), ("b", 900)].map(|(name, start)| Read::placed(name, start, 50));
-    let store = Store::of(vec![reads.to_vec()], 1);
+    let reads = [("a", 150), ("b", 900)].map(|(name, start)| Read::mapped(name, start, 50));
+    let store = Store::from_sources(vec![reads.to_vec()], 1);
     let text = "SELECT t.name, r.qname FROM (VALUES ('wide', 'chr1', 100, 1000), ('within', 'chr1', 120, 160)) \
                 AS t (name, chrom, start, \"end\") JOIN reads r ON r.interval INTERSECTS t.interval ORDER BY 1, 2";
     assert_eq!(store.rows(text, true).await.unwrap(), ["wide a", "wide b", "within a"]);
@@ -81,7 +81,8 @@ async fn a_region_within_another_hides_nothing_of_it() {
 #[tokio::test]
 async fn each_round_of_a_recursive_query_reads_the_regions_of_its_own() {
     let reads = [("a", 100), ("b", 150), ("c", 240), ("far", 1000)];
-    let store = Store::of(vec![reads.map(|(name, start)| Read::placed(name, start, 100)).to_vec()], 1);
+    let store =
+        Store::from_sources(vec![reads.map(|(name, start)| Read::mapped(name, start, 100)).to_vec()], 1);
     let text = "WITH RECURSIVE walk (chrom, start, \"end\") AS ( \
                 SELECT CAST('chr1' AS VARCHAR), CAST(100 AS BIGINT), CAST(110 AS BIGINT) UNION ALL \
                 SELECT CAST(r.chrom AS VARCHAR), r.start, r.end FROM walk w \
@@ -92,8 +93,8 @@ async fn each_round_of_a_recursive_query_reads_the_regions_of_its_own() {
 
 #[tokio::test]
 async fn more_pairs_than_are_gathered_at_once_all_come() {
-    let reads = (0..1500).map(|number| Read::placed(&number.to_string(), 100, 50));
-    let store = Store::of(vec![reads.collect()], 500);
+    let reads = (0..1500).map(|number| Read::mapped(&number.to_string(), 100, 50));
+    let store = Store::from_sources(vec![reads.collect()], 500);
     for join in ["JOIN", "LEFT JOIN", "RIGHT JOIN"] {
         let text = format!(
             "SELECT count(*), count(a.qname) FROM reads a {join} reads b ON a.interval INTERSECTS b.interval"
@@ -136,7 +137,7 @@ async fn every_kind_of_join_agrees_with_the_hash_join() {
         let counts = [(); 2].map(|()| random.random_range(sized(15..20, 0..60)));
         let (a, b) = (intervals(&mut random, "a", counts[0]), intervals(&mut random, "b", counts[1]));
         for on in conditions.iter().step_by(sized(3, 1)) {
-            let mut texts = vec![
+            let mut row_strings = vec![
                 format!("SELECT a.name FROM {a} WHERE a.start > 30 OR EXISTS (SELECT 1 FROM {b} WHERE {on})"),
                 format!(
                     "SELECT a.chrom, a.start, count(b.start), count(*) FROM {a} LEFT JOIN {b} ON {on} GROUP BY 1, 2"
@@ -149,11 +150,11 @@ async fn every_kind_of_join_agrees_with_the_hash_join() {
                 format!("SELECT DISTINCT a.name FROM {a} JOIN {b} ON {on}"),
             ];
             for kind in ["", "LEFT", "RIGHT", "FULL"] {
-                texts.push(format!("SELECT * FROM {a} {kind} JOIN {b} ON {on}"));
-                texts.push(format!("SELECT count(*) FROM {a} {kind} JOIN {b} ON {on}"));
+                row_strings.push(format!("SELECT * FROM {a} {kind} JOIN {b} ON {on}"));
+                row_strings.push(format!("SELECT count(*) FROM {a} {kind} JOIN {b} ON {on}"));
             }
             for kind in ["LEFT SEMI", "LEFT ANTI", "RIGHT SEMI", "RIGHT ANTI"] {
-                texts.push(format!("SELECT * FROM {a} {kind} JOIN {b} ON {on}"));
+                row_strings.push(format!("SELECT * FROM {a} {kind} JOIN {b} ON {on}"));
             }
             let numbers = format!("SELECT a.name, (SELECT count(*) FROM {b} WHERE {on}) AS n FROM {a}");
             let groups = format!("SELECT a.name, count(b.name) FROM {a} LEFT JOIN {b} ON {on} GROUP BY 1");
@@ -162,7 +163,7 @@ async fn every_kind_of_join_agrees_with_the_hash_join() {
                 (store.rows(&numbers, true).await.unwrap(), store.same(&groups, false).await);
             numbers.sort();
             assert_eq!(numbers, groups);
-            for text in texts {
+            for text in row_strings {
                 println!("seed {seed}: {text}");
                 store.same(&text, false).await;
                 let plan = store.explain(&text, false).await;

@@ -15,12 +15,12 @@ impl Store {
         let prepared = executor.prepare(&self.catalog, &crate::query(text), text)?;
         let running = executor.run(&prepared, None).await?;
         let batches: Vec<_> = running.stream.try_collect().await?;
-        Ok(batches.iter().flat_map(crate::texts).collect())
+        Ok(batches.iter().flat_map(crate::row_strings).collect())
     }
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn functions_ask_for_the_memory_of_what_they_return() {
+async fn functions_reserve_the_memory_of_what_they_return() {
     let store = Store::empty();
     let long = "repeat('x', 1000000)";
     for call in [
@@ -47,7 +47,7 @@ async fn functions_ask_for_the_memory_of_what_they_return() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn functions_answer_as_ever_within_their_memory() {
+async fn functions_give_the_same_results_within_their_memory() {
     let store = Store::empty();
     // The query has more work than is done in one go, in rows of very different lengths.
     let text = "SELECT sum(length(repeat('ab', n))), sum(length(lpad('x', n))), max('a' || n), sum(cardinality(range(0, n)))
@@ -138,11 +138,11 @@ async fn many_sources_come_in_order_in_little_memory() {
         let planned = executor.physical(&prepared, None, Arc::clone(&usage)).await.unwrap();
         let (mut stream, mut rows) = (planned.start().unwrap().stream, Vec::new());
         while rows.len() < 170 * 100 {
-            rows.extend(crate::texts(&stream.try_next().await.unwrap().unwrap()));
+            rows.extend(crate::row_strings(&stream.try_next().await.unwrap().unwrap()));
         }
         // A merge reads only a few blocks ahead; a sort has read them all.
         assert_eq!(usage.now().rows_read == 170 * 400, sorts, "{:?}", usage.now());
-        rows.extend(stream.try_collect::<Vec<_>>().await.unwrap().iter().flat_map(crate::texts));
+        rows.extend(stream.try_collect::<Vec<_>>().await.unwrap().iter().flat_map(crate::row_strings));
         assert_eq!(rows.len(), 170 * 400);
         assert!(all.is_empty() || all == rows, "another order");
         all = rows;
@@ -151,7 +151,7 @@ async fn many_sources_come_in_order_in_little_memory() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn interval_joins_spill_and_answer_as_ever() {
+async fn interval_joins_spill_and_give_the_same_results() {
     let store = Store::empty();
     let side = |factor: u64| {
         format!(
@@ -172,7 +172,7 @@ async fn interval_joins_spill_and_answer_as_ever() {
         let request = ExplainRequest { analyze: true, ..ExplainRequest::default() };
         let explained = small.explain(&store.catalog, &crate::query(&text), &text, &request).unwrap();
         let batches: Vec<_> = small.run(&explained, None).await.unwrap().stream.try_collect().await.unwrap();
-        let plan = batches.iter().flat_map(crate::texts).collect::<Vec<_>>().join("\n");
+        let plan = batches.iter().flat_map(crate::row_strings).collect::<Vec<_>>().join("\n");
         let join = plan.lines().find(|line| line.contains("IntervalJoinExec")).unwrap();
         assert!(!join.contains("spill_count=0"), "{join}");
     }

@@ -42,7 +42,7 @@ impl Store {
     ) -> datafusion::common::Result<Vec<String>> {
         let running = self.executor.run(prepared, parameters).await?;
         let batches: Vec<RecordBatch> = running.stream.try_collect().await?;
-        Ok(batches.iter().flat_map(texts).collect())
+        Ok(batches.iter().flat_map(row_strings).collect())
     }
 
     async fn explain(&self, text: &str, analyze: bool) -> String {
@@ -51,7 +51,7 @@ impl Store {
         self.run(&prepared, None).await.unwrap().join("\n")
     }
 
-    /// Checks that a query has the same answer with push-down and without it, and returns the answer.
+    /// Checks that a query has the same result with push-down and without it, and returns the result.
     async fn same(&self, text: &str, in_order: bool) -> Vec<String> {
         let mut with = self.rows(text, true).await.unwrap_or_else(|error| panic!("{text}: {error}"));
         let mut without = self.rows(text, false).await.unwrap_or_else(|error| panic!("{text}: {error}"));
@@ -71,7 +71,7 @@ fn query(text: &str) -> genomdb_planner::Query {
     }
 }
 
-fn texts(batch: &RecordBatch) -> Vec<String> {
+fn row_strings(batch: &RecordBatch) -> Vec<String> {
     let options = FormatOptions::default().with_null("NULL");
     let columns: Vec<_> =
         batch.columns().iter().map(|column| ArrayFormatter::try_new(column, &options).unwrap()).collect();

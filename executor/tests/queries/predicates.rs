@@ -4,7 +4,7 @@ use rand::{Rng, SeedableRng, rngs::StdRng};
 
 use crate::store::{Read, Store};
 
-/// A position at, or beside, an end of some record: where mistakes of one base show.
+/// A position at, or next to, an end of some record: where mistakes of one base show.
 fn edge(random: &mut StdRng, store: &Store) -> i64 {
     let reads = &store.sources[random.random_range(0..store.sources.len())];
     let read = &reads[random.random_range(0..reads.len())];
@@ -72,7 +72,7 @@ fn predicate(random: &mut StdRng, store: &Store, depth: usize) -> String {
 
 /// PLAN-1: push-down may cost speed, never rows.
 #[tokio::test]
-async fn push_down_changes_no_answer() {
+async fn push_down_changes_no_result() {
     let columns = "qname, flag, chrom, start, end, mapq, tags['NM'] AS nm, sample, source";
     for seed in 0..genomdb_test_support::sized(3_u64, 8) {
         let store = Store::random(seed, 1 + seed as usize % 3, 80, 3);
@@ -90,11 +90,11 @@ async fn push_down_changes_no_answer() {
     }
 }
 
-/// An empty region lies between two bases; the query also compares `start`.
+/// An empty region is between two bases; the query also compares `start`.
 #[tokio::test]
 async fn an_empty_region_is_found_together_with_others() {
-    let reads = [("a", 100), ("b", 150), ("c", 400)].map(|(name, start)| Read::placed(name, start, 50));
-    let store = Store::of(vec![reads.to_vec()], 1);
+    let reads = [("a", 100), ("b", 150), ("c", 400)].map(|(name, start)| Read::mapped(name, start, 50));
+    let store = Store::from_sources(vec![reads.to_vec()], 1);
     for (region, expected) in
         [("chr1:[120,120)", &["a"][..]), ("chr1:[160,160)", &["b"]), ("chr1:[300,300)", &[])]
     {
@@ -107,10 +107,10 @@ async fn an_empty_region_is_found_together_with_others() {
 #[tokio::test]
 async fn the_mapping_quality_255_is_a_number() {
     let mapqs = [255, 255, 40, 10, 3, 255, 0, 254];
-    let read = |(number, mapq)| Read { mapq, ..Read::placed(&format!("r{number}"), 0, 20) };
+    let read = |(number, mapq)| Read { mapq, ..Read::mapped(&format!("r{number}"), 0, 20) };
     let reads: Vec<Read> = mapqs.into_iter().enumerate().map(read).collect();
     for block_records in [1, 2, 8] {
-        let store = Store::of(vec![reads.clone()], block_records);
+        let store = Store::from_sources(vec![reads.clone()], block_records);
         for (predicate, holds) in [
             ("mapq >= 30", (|mapq| mapq >= 30) as fn(u8) -> bool),
             ("mapq = 255", |mapq| mapq == 255),
@@ -136,7 +136,7 @@ async fn the_mapping_quality_255_is_a_number() {
 async fn contigs_compare_by_number_as_they_do_by_text() {
     for seed in 40..44_u64 {
         let store = Store::random(seed, 1 + seed as usize % 3, 120, 7);
-        for (numbers, texts) in [
+        for (numbers, row_strings) in [
             ("mate_chrom <> chrom", "mate_chrom || '' <> chrom || ''"),
             ("chrom = mate_chrom", "chrom || '' = mate_chrom || ''"),
             ("sample <> source", "sample || '' <> source || ''"),
@@ -144,7 +144,7 @@ async fn contigs_compare_by_number_as_they_do_by_text() {
             let select = |test| format!("SELECT count(*) FILTER (WHERE {test}), count({test}) FROM reads");
             let plan = store.explain(&select(numbers), false).await;
             assert!(plan.contains("_text("), "{plan}");
-            let plain = store.rows(&select(texts), true).await.unwrap();
+            let plain = store.rows(&select(row_strings), true).await.unwrap();
             assert_eq!(store.rows(&select(numbers), true).await.unwrap(), plain, "seed {seed}: {numbers}");
         }
     }

@@ -29,11 +29,11 @@ async fn rows_come_in_order_of_the_genome() {
     }
 }
 
-/// A table may have more reads without a place than fit into memory.
+/// A table may have more reads without coordinates than fit into memory.
 #[tokio::test]
-async fn reads_without_a_place_leave_in_their_order_before_all_are_read() {
+async fn unplaced_reads_leave_in_their_order_before_all_are_read() {
     let source = |source: usize| (0..1500).map(move |number| Read::unplaced(&format!("s{source}r{number}")));
-    let store = Store::of(vec![source(0).collect(), source(1).collect()], 1);
+    let store = Store::from_sources(vec![source(0).collect(), source(1).collect()], 1);
     let rows = store.rows("SELECT qname FROM reads", true).await.unwrap();
     assert_eq!(rows, store.in_order().iter().map(|read| read.name.clone()).collect::<Vec<_>>());
     let plan = store.explain("SELECT qname FROM reads WHERE chrom IS NULL LIMIT 1", true).await;

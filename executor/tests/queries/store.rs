@@ -32,7 +32,7 @@ pub(crate) struct Read {
 
 impl Read {
     /// A read of the first contig that covers so many bases.
-    pub(crate) fn placed(name: &str, start: i64, bases: usize) -> Self {
+    pub(crate) fn mapped(name: &str, start: i64, bases: usize) -> Self {
         let mut cigar = Vec::new();
         CigarOperation::parse_into(format!("4M{}N", bases - 4).as_bytes(), &mut cigar).unwrap();
         Self { name: name.to_owned(), flag: 0, contig: Some(0), start, mapq: 60, cigar, tags: Vec::new() }
@@ -43,9 +43,9 @@ impl Read {
         Self { contig: Some(contig), ..self }
     }
 
-    /// A read without a place.
+    /// A read without coordinates.
     pub(crate) fn unplaced(name: &str) -> Self {
-        Self { flag: 4, contig: None, start: -1, cigar: Vec::new(), ..Self::placed(name, 0, 5) }
+        Self { flag: 4, contig: None, start: -1, cigar: Vec::new(), ..Self::mapped(name, 0, 5) }
     }
 
     fn record(&self) -> Record<'_> {
@@ -67,7 +67,7 @@ impl Read {
     }
 }
 
-/// Makes a source's records, in order of their places; some long, some unmapped, some without a place.
+/// Makes a source's records, in coordinate order; some long, some unmapped, some without coordinates.
 pub(crate) fn reads(random: &mut StdRng, source: usize, count: usize) -> Vec<Read> {
     let mut reads: Vec<Read> = (0..count)
         .map(|number| {
@@ -101,9 +101,9 @@ pub(crate) fn reads(random: &mut StdRng, source: usize, count: usize) -> Vec<Rea
     reads
 }
 
-/// A store with one table `reads`, in a temporary folder.
+/// A store with one table `reads`, in a temporary directory.
 pub(crate) struct Store {
-    _folder: tempfile::TempDir,
+    _directory: tempfile::TempDir,
     pub(crate) storage: Storage,
     pub(crate) catalog: Arc<Catalog>,
     pub(crate) executor: Executor,
@@ -112,16 +112,16 @@ pub(crate) struct Store {
 
 impl Store {
     pub(crate) fn empty() -> Self {
-        Self::of(Vec::new(), 1)
+        Self::from_sources(Vec::new(), 1)
     }
 
     pub(crate) fn random(seed: u64, sources: usize, count: usize, block_records: usize) -> Self {
         let mut random = StdRng::seed_from_u64(seed);
         let sources = (0..sources).map(|source| reads(&mut random, source, count)).collect();
-        Self::of(sources, block_records)
+        Self::from_sources(sources, block_records)
     }
 
-    pub(crate) fn of(sources: Vec<Vec<Read>>, block_records: usize) -> Self {
+    pub(crate) fn from_sources(sources: Vec<Vec<Read>>, block_records: usize) -> Self {
         Self::with_contigs(&CONTIGS, b"", sources, block_records)
     }
 
@@ -132,8 +132,8 @@ impl Store {
         sources: Vec<Vec<Read>>,
         block_records: usize,
     ) -> Self {
-        let folder = tempfile::tempdir().unwrap();
-        let storage = Storage::open(folder.path(), genomdb_storage::Config::default()).unwrap();
+        let directory = tempfile::tempdir().unwrap();
+        let storage = Storage::open(directory.path(), genomdb_storage::Config::default()).unwrap();
         let mut catalog = Catalog::default();
         let table = catalog.add_table("main", "reads", TableKind::Alignments).id;
         for (number, reads) in sources.iter().enumerate() {
@@ -149,10 +149,10 @@ impl Store {
         }
         let config = Config { parallelism: 3, ..Config::default() };
         let executor = Executor::new(storage.clone(), config).unwrap();
-        Self { _folder: folder, storage, catalog: Arc::new(catalog), executor, sources }
+        Self { _directory: directory, storage, catalog: Arc::new(catalog), executor, sources }
     }
 
-    /// Every record in order of its place; of equal places, in order of the sources.
+    /// Every record in coordinate order; of equal positions, in order of the sources.
     pub(crate) fn in_order(&self) -> Vec<&Read> {
         let mut all: Vec<&Read> = self.sources.iter().flatten().collect();
         all.sort_by_key(|read| (read.contig.is_none(), read.contig, read.start));

@@ -8,7 +8,7 @@ use crate::store::{Read, Store};
 fn reads(prefix: &str, tags: &[&[u8]]) -> Vec<Read> {
     let read = |(number, tags): (usize, &&[u8])| {
         let name = format!("{prefix}{number}");
-        Read { tags: tags.to_vec(), ..Read::placed(&name, number as i64 * 10, 20) }
+        Read { tags: tags.to_vec(), ..Read::mapped(&name, number as i64 * 10, 20) }
     };
     tags.iter().enumerate().map(read).collect()
 }
@@ -30,7 +30,7 @@ async fn check(store: &Store, select: &str, expected: &str) {
 #[tokio::test]
 async fn a_score_and_a_strand_share_a_name() {
     for (sources, is_score_first) in [(vec![scores(), strands()], true), (vec![strands(), scores()], false)] {
-        let store = Store::of(sources, 2);
+        let store = Store::from_sources(sources, 2);
         for (predicate, expected) in [
             ("tags.XS >= 40", "b1, b2, b4"),
             ("40 <= tags.XS", "b1, b2, b4"),
@@ -69,8 +69,8 @@ async fn a_score_and_a_strand_share_a_name() {
 
 #[tokio::test]
 async fn a_new_file_changes_nothing_for_the_old_ones() {
-    let before = Store::of(vec![scores()], 2);
-    let after = Store::of(vec![scores(), strands()], 2);
+    let before = Store::from_sources(vec![scores()], 2);
+    let after = Store::from_sources(vec![scores(), strands()], 2);
     for select in [
         "SELECT max(tags.XS), sum(tags.XS), avg(tags.XS) FROM reads",
         "SELECT qname, tags.XS FROM reads WHERE source = 'source0.bam'",
@@ -83,8 +83,8 @@ async fn a_new_file_changes_nothing_for_the_old_ones() {
 }
 
 #[tokio::test]
-async fn a_parameter_asks_the_view_that_it_fits() {
-    let store = Store::of(vec![scores(), strands()], 2);
+async fn a_parameter_uses_the_view_that_it_fits() {
+    let store = Store::from_sources(vec![scores(), strands()], 2);
     let prepared = store.prepare("SELECT qname FROM reads WHERE tags.XS = $1", true).unwrap();
     for (value, expected) in [
         (ScalarValue::from("+"), &["s0", "s2"][..]),
@@ -98,14 +98,14 @@ async fn a_parameter_asks_the_view_that_it_fits() {
 }
 
 #[tokio::test]
-async fn floats_texts_and_arrays_have_views_too() {
+async fn floats_strings_and_arrays_have_views_too() {
     let numbers = reads("i", &[b"XXC\x05", b"XXs\xff\xff"]);
     let floats = reads("f", &[b"XXf\0\0\xc0\x40", b"XXf\0\0\0\x3f"]);
     let arrays = reads("a", &[b"XXBC\x02\0\0\0\x01\x02", b"XXBf\x01\0\0\0\0\0\0\x3f"]);
-    let texts = reads("t", &[b"XXZseven\0", b"XXH1AFF\0", b""]);
-    let store = Store::of(vec![numbers, floats, arrays, texts], 3);
+    let row_strings = reads("t", &[b"XXZseven\0", b"XXH1AFF\0", b""]);
+    let store = Store::from_sources(vec![numbers, floats, arrays, row_strings], 3);
     for (predicate, expected) in [
-        // 6.0 is more than 5, wherever it stands.
+        // 6.0 is more than 5, wherever it appears.
         ("tags.XX >= 5", "f0, i0"),
         ("tags.XX < 1", "f1, i1"),
         ("tags.XX = 'seven'", "t0"),
@@ -118,7 +118,7 @@ async fn floats_texts_and_arrays_have_views_too() {
     }
     let error = store.rows("SELECT tags['NM:i'] FROM reads", true).await.unwrap_err().to_string();
     assert!(error.contains("NM:i"), "{error}");
-    let store = Store::of(vec![strands()], 3);
+    let store = Store::from_sources(vec![strands()], 3);
     let error = store.rows("SELECT tags['XS:i'] FROM reads", true).await.unwrap_err().to_string();
     assert!(error.contains("no loaded file has a tag XS of type i; available: tags['XS'] (Utf8)"), "{error}");
 }
@@ -126,7 +126,7 @@ async fn floats_texts_and_arrays_have_views_too() {
 #[tokio::test]
 async fn what_sam_is_written_from_keeps_order_and_types() {
     let tags: [&[u8]; 3] = [b"XSA+NMC\x07NMs\x01\0", b"", b"MLBC\x02\0\0\0\xc8\x0aXXf\0\0\xc0\x7fXHH1A\0"];
-    let store = Store::of(vec![reads("r", &tags)], 2);
+    let store = Store::from_sources(vec![reads("r", &tags)], 2);
     let executor = store.executor.with_setting("genomdb.raw_tags", "true").unwrap();
     let text = "SELECT encode(tags.BAM, 'hex') FROM reads WHERE tags.NM IS NULL OR tags.NM = 7";
     let prepared = executor.prepare(&store.catalog, &crate::query(text), text).unwrap();

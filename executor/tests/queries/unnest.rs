@@ -3,7 +3,7 @@
 use crate::store::Store;
 
 #[tokio::test]
-async fn arrays_of_a_table_are_unnested_beside_its_columns() {
+async fn arrays_of_a_table_are_unnested_next_to_its_columns() {
     let store = Store::random(3, 1, 20, 10);
     let table = "(VALUES (1, [10, 20]), (2, []), (3, [30])) AS t (id, items)";
     for (text, rows) in [

@@ -34,7 +34,7 @@ pub(crate) type Values<'a> = dyn Fn(&LogicalPlan, usize) -> Option<Vec<Expr>> + 
 type Rules<'a> = dyn Fn(&str, &Field) -> Result<Option<FieldRules>> + 'a;
 
 /// Tells whether to reorder a column, given the ALT of its row and the column.
-type Wanted<'a> = dyn Fn(&Column, &Column) -> bool + 'a;
+type ColumnFilter<'a> = dyn Fn(&Column, &Column) -> bool + 'a;
 
 /// Returns a plan with more columns of some `names`: the `values` at the last projection on the way of a column that
 /// has them.
@@ -75,7 +75,7 @@ fn variant_of(named: &dyn Fn(&str) -> Option<Expr>) -> Option<[Expr; 4]> {
 }
 
 /// Returns the start, the end, REF and the described ALT of the table that a column of some rows belongs to.
-pub(crate) fn variant_beside(rows: &LogicalPlan, own: &Column) -> Option<Vec<Expr>> {
+pub(crate) fn variant_of_row(rows: &LogicalPlan, own: &Column) -> Option<Vec<Expr>> {
     let named = |name: &str| {
         let column = Column::new(own.relation.clone(), name);
         rows.schema().has_column(&column).then(|| Expr::Column(column))
@@ -93,14 +93,14 @@ fn input_column(node: &LogicalPlan, index: usize) -> Option<(&LogicalPlan, Colum
 /// Returns the variant whose ALT a projection shows.
 pub(crate) fn own_variant(node: &LogicalPlan, index: usize) -> Option<Vec<Expr>> {
     let (input, own) = input_column(node, index)?;
-    variant_beside(input, &own)
+    variant_of_row(input, &own)
 }
 
 /// Returns the variant whose `info` or `genotypes`, as `name` says, a projection shows.
 fn variant_of_dependent(node: &LogicalPlan, index: usize, name: &str) -> Option<Vec<Expr>> {
     let (input, own) = input_column(node, index).filter(|(_, own)| own.name == name)?;
     let alt = Column::new(own.relation.clone(), "alt");
-    variant_beside(input, &own).filter(|_| !are_joined(input, &alt, &own))
+    variant_of_row(input, &own).filter(|_| !are_joined(input, &alt, &own))
 }
 
 /// Whether two columns of a plan come from different sides of a join.
@@ -118,14 +118,14 @@ fn are_joined(rows: &LogicalPlan, one: &Column, other: &Column) -> bool {
 /// ALT nor their start and REF in common were not joined by their alleles, and their values stay.
 pub(crate) fn mapping() -> Internal {
     let function = Internal::new("matching_alleles", |batch| {
-        let (old, new) = (OldRecords::of(batch, 0)?, OldRecords::of(batch, READ.len())?);
+        let (old, new) = (OldRecords::from_batch(batch, 0)?, OldRecords::from_batch(batch, READ.len())?);
         let records = (0..batch.rows).map(|row| {
             let (old, new) = (old.get(row), new.get(row));
             let numbers = Renumbering::between(&old.alleles, &new.alleles).numbers().to_vec();
             let is_same_site = (old.site.start, old.site.reference) == (new.site.start, new.site.reference);
-            let differs =
-                (is_same_site || numbers.iter().flatten().count() > 1) && old.texts() != new.texts();
-            differs.then(|| old.rewritten((old.site.start, old.site.end), new.texts(), numbers))
+            let differs = (is_same_site || numbers.iter().flatten().count() > 1)
+                && old.allele_strings() != new.allele_strings();
+            differs.then(|| old.rewritten((old.site.start, old.site.end), new.allele_strings(), numbers))
         });
         NewRecord::column(&Vec::from_iter(records))
     });
@@ -145,7 +145,7 @@ struct Selection<'a> {
 }
 
 impl<'a> Selection<'a> {
-    fn of(node: &'a mut LogicalPlan) -> Option<Self> {
+    fn from_node(node: &'a mut LogicalPlan) -> Option<Self> {
         match node {
             LogicalPlan::Projection(own) => {
                 Some(Self { exprs: &mut own.expr, schema: &own.schema, input: &mut own.input })
@@ -182,7 +182,7 @@ impl<'a> Selection<'a> {
     }
 
     /// Reorders the joined columns within the values of `info` and `genotypes`; returns whether there were any.
-    fn follow(&mut self, is_wanted: &Wanted<'_>, rules: &Rules<'_>) -> Result<bool> {
+    fn follow(&mut self, is_wanted: &ColumnFilter<'_>, rules: &Rules<'_>) -> Result<bool> {
         let Some(row) = self.variant() else { return Ok(false) };
         let [.., alt] = &row;
         let alts = Vec::from_iter(
@@ -222,7 +222,7 @@ fn is_join(rows: &LogicalPlan) -> bool {
 }
 
 /// Whether a select list makes a record of values whose own alleles are out of reach, after all others are followed.
-fn has_unknown_alleles(selection: &Selection<'_>, is_wanted: &Wanted<'_>) -> bool {
+fn has_unknown_alleles(selection: &Selection<'_>, is_wanted: &ColumnFilter<'_>) -> bool {
     let Some([.., alt]) = selection.variant() else { return false };
     DEPENDENTS.into_iter().filter_map(|name| selection.named(name)).any(|(index, value)| {
         selection.schema.field(index).data_type().is_nested()
@@ -245,7 +245,7 @@ fn has_alt_of(read: &HashSet<Column>, own: &Column) -> bool {
     read.contains(&Column::new(own.relation.clone(), "alt"))
 }
 
-/// Whether a node reads `genotypes`, or passes on a whole `info`, beside the ALT of another record alone.
+/// Whether a node reads `genotypes`, or passes on a whole `info`, next to the ALT of another record alone.
 fn parts_values_from_alleles(node: &LogicalPlan) -> bool {
     let ([input], LogicalPlan::Projection(_) | LogicalPlan::Aggregate(_) | LogicalPlan::Distinct(_)) =
         (&node.inputs()[..], node)
@@ -291,7 +291,7 @@ fn follow_selection(mut selection: Selection<'_>, binder: &Binder) -> Result<boo
 /// Makes the joined values of every record that a query puts together follow its alleles.
 pub(crate) fn follow_joins(plan: LogicalPlan, binder: &Binder) -> Result<LogicalPlan> {
     let followed = plan.rewrite_up(|mut node| {
-        let selection = Selection::of(&mut node).filter(|selection| selection.variant().is_some());
+        let selection = Selection::from_node(&mut node).filter(|selection| selection.variant().is_some());
         let is_changed = selection.map_or(Ok(false), |selection| follow_selection(selection, binder))?;
         if !is_changed && parts_values_from_alleles(&node) {
             binder.warnings.watch(WarningCode::OtherAllele, "", None);

@@ -1,4 +1,4 @@
-//! Records of variants as far left as they can stand: what `normalize(t, reference => 'r')` makes of them.
+//! Records of variants left-aligned: what `normalize(t, reference => 'r')` makes of them.
 
 use std::sync::Arc;
 
@@ -13,7 +13,7 @@ use genomdb_genome::{
 
 use super::records::{NewRecord, OldRecord, OldRecords, record_type};
 use crate::{
-    Place, References,
+    ReferenceLocus, References,
     functions::internal::{Internal, value},
 };
 
@@ -30,9 +30,9 @@ pub(crate) fn function(
 ) -> Option<Arc<ScalarUDF>> {
     let references = if name == LEFT_ALIGNED { references()? } else { return None };
     let function = Internal::new(LEFT_ALIGNED, move |batch| {
-        let (names, contigs, old) = (batch.strings(0)?, batch.strings(1)?, OldRecords::of(batch, 2)?);
+        let (names, contigs, old) = (batch.strings(0)?, batch.strings(1)?, OldRecords::from_batch(batch, 2)?);
         let new = (0..batch.rows).map(|row| {
-            match value(&names, row).zip(value(&contigs, row)).filter(|_| old.is_placed(row)) {
+            match value(&names, row).zip(value(&contigs, row)).filter(|_| old.has_position(row)) {
                 Some((name, contig)) => {
                     aligned(&old.get(row), &Sequence { references: &*references, name, contig })
                 }
@@ -59,9 +59,9 @@ fn aligned(old: &OldRecord<'_>, sequence: &Sequence<'_>) -> Result<Option<NewRec
     if changes.peek().is_none() || !changes.all(|allele| allele.kind.has_bases()) {
         return Ok(None);
     }
-    let mut alleles = old.texts();
+    let mut alleles = old.allele_strings();
     let (interval, numbers) = (sequence.left_align(start, &mut alleles)?, (0..=old.alleles.len()).map(Some));
-    let is_new = interval != (start, old.site.end) || alleles != old.texts();
+    let is_new = interval != (start, old.site.end) || alleles != old.allele_strings();
     Ok(is_new.then(|| old.rewritten(interval, alleles, numbers.collect())))
 }
 
@@ -77,7 +77,7 @@ impl Sequence<'_> {
     pub(crate) fn bases(&self, start: i64, end: i64) -> Result<String> {
         Ok(self
             .references
-            .letters(self.name, Place::Bases { chrom: self.contig, start, end })?
+            .letters(self.name, ReferenceLocus::Bases { chrom: self.contig, start, end })?
             .to_ascii_uppercase())
     }
 

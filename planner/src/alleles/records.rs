@@ -47,7 +47,7 @@ pub(crate) struct OldRecords {
 
 impl OldRecords {
     /// Reads four arguments from the `first` on: the columns [`READ`].
-    pub(crate) fn of(batch: &Batch, first: usize) -> Result<Self> {
+    pub(crate) fn from_batch(batch: &Batch, first: usize) -> Result<Self> {
         let (starts, ends) = (batch.integers(first)?, batch.integers(first + 1)?);
         Ok(Self {
             starts,
@@ -58,7 +58,7 @@ impl OldRecords {
     }
 
     /// Whether a record has a position and a REF.
-    pub(crate) fn is_placed(&self, row: usize) -> bool {
+    pub(crate) fn has_position(&self, row: usize) -> bool {
         self.starts.is_valid(row) && self.references.is_valid(row)
     }
 
@@ -76,7 +76,7 @@ pub(crate) struct OldRecord<'a> {
 
 impl OldRecord<'_> {
     /// Returns REF and the ALTs.
-    pub(crate) fn texts(&self) -> Vec<String> {
+    pub(crate) fn allele_strings(&self) -> Vec<String> {
         [self.site.reference]
             .into_iter()
             .chain(self.alleles.iter().map(|allele| allele.text))
@@ -91,7 +91,8 @@ impl OldRecord<'_> {
         alleles: Vec<String>,
         numbers: Vec<Option<usize>>,
     ) -> NewRecord {
-        let renumbering = Renumbering::new(numbers, alleles.len()).with_alleles(self.texts(), alleles);
+        let renumbering =
+            Renumbering::new(numbers, alleles.len()).with_alleles(self.allele_strings(), alleles);
         NewRecord { start, end, old_end: self.site.end, renumbering }
     }
 }

@@ -21,7 +21,7 @@ fn lists_of(
     parts: impl Fn(&OldRecords, usize) -> Vec<NewRecord> + Send + Sync + 'static,
 ) -> Internal {
     let function = Internal::new(name, move |batch| {
-        let (old, mut new) = (OldRecords::of(batch, 0)?, Vec::with_capacity(batch.rows));
+        let (old, mut new) = (OldRecords::from_batch(batch, 0)?, Vec::with_capacity(batch.rows));
         let offsets = OffsetBuffer::from_lengths((0..batch.rows).map(|row| {
             let before = new.len();
             new.extend(parts(&old, row).into_iter().map(Some));
@@ -56,7 +56,7 @@ pub(crate) fn by_base() -> Internal {
         let old = records.get(row);
         let (start, reference) = (old.site.start, old.site.reference);
         let is_substitution = |allele: &Allele<'_>| matches!(allele.kind, AlleleKind::Snv | AlleleKind::Mnv);
-        if !records.is_placed(row) || reference.len() < 2 || !old.alleles.iter().any(is_substitution) {
+        if !records.has_position(row) || reference.len() < 2 || !old.alleles.iter().any(is_substitution) {
             return Vec::new();
         }
         let is_other = |allele: &Allele<'_>| allele.is_change() && !is_substitution(allele);

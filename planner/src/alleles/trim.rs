@@ -24,12 +24,12 @@ pub(super) enum Trimmed {
 
 impl Trimmed {
     /// Takes out the ALTs that `go`, by their numbers. One that stands for any other allele stays.
-    pub(super) fn of(old: &OldRecord<'_>, goes: impl Fn(usize) -> bool) -> Self {
+    pub(super) fn new(old: &OldRecord<'_>, goes: impl Fn(usize) -> bool) -> Self {
         let is_variant = |texts: &[String]| {
             RecordKind::of(texts.iter().skip(1).map(String::as_str), false) == RecordKind::Variant
         };
         let (mut left, mut numbers) = (Vec::new(), Vec::new());
-        for (number, text) in old.texts().into_iter().enumerate() {
+        for (number, text) in old.allele_strings().into_iter().enumerate() {
             let stays = number == 0 || matches!(&*text, "<NON_REF>" | "<*>" | ".") || !goes(number);
             numbers.push(stays.then_some(left.len()));
             left.extend(stays.then_some(text));
@@ -80,12 +80,12 @@ pub(super) fn allele_counts(
 /// Returns the function of the columns of a record and its genotypes that lists it anew, or not at all.
 pub(crate) fn by_calls() -> Internal {
     let function = Internal::new("trim_alleles", |batch| {
-        let (old, mut new) = (OldRecords::of(batch, 0)?, Vec::with_capacity(batch.rows));
+        let (old, mut new) = (OldRecords::from_batch(batch, 0)?, Vec::with_capacity(batch.rows));
         let counts = allele_counts(batch.column(4)?, |_| true)?;
         let offsets = OffsetBuffer::from_lengths(counts.iter().enumerate().map(|(row, counts)| {
             let is_absent =
                 |allele| counts.as_ref().and_then(|own| own.get(allele)).is_none_or(|count| *count == 0);
-            let record = match Trimmed::of(&old.get(row), is_absent) {
+            let record = match Trimmed::new(&old.get(row), is_absent) {
                 Trimmed::Same => None,
                 Trimmed::Changed(record) => Some(record),
                 Trimmed::Gone => return 0,

@@ -51,7 +51,7 @@ pub struct Withdrawn {
 type Counts = Vec<Option<Vec<u64>>>;
 
 impl CopiedRecords {
-    /// Returns `None` unless a table is plain, and has genotypes, or a column `sample` beside the contigs of records.
+    /// Returns `None` unless a table is plain, and has genotypes, or a column `sample` next to the contigs of records.
     pub fn of(table: &TableEntry) -> Option<Self> {
         let schema = Arc::clone(&table.schema);
         let has_contigs = schema
@@ -176,7 +176,8 @@ impl CopiedRecords {
         let or_null =
             |name| named(name).unwrap_or_else(|| arrow::array::new_null_array(&DataType::Null, rows));
         let Some(alt) = named("alt") else { return Ok(0) };
-        let old = OldRecords::of(&batch(vec![or_null("start"), or_null("end"), or_null("ref"), alt]), 0)?;
+        let old =
+            OldRecords::from_batch(&batch(vec![or_null("start"), or_null("end"), or_null("ref"), alt]), 0)?;
         let (mut new, mut removed) = (Vec::new(), 0);
         for (row, ((before, after), gone)) in before.iter().zip(after).zip(gone.iter_mut()).enumerate() {
             let has = |counts: &Option<Vec<u64>>, allele: usize| {
@@ -185,7 +186,7 @@ impl CopiedRecords {
             let (record, is_private) = (old.get(row), |allele| has(before, allele) && !has(after, allele));
             removed +=
                 (1..=record.alleles.len()).filter(|allele| is_private(*allele) && !*gone).count() as u64;
-            let trimmed = Trimmed::of(&record, is_private);
+            let trimmed = Trimmed::new(&record, is_private);
             *gone |= matches!(trimmed, Trimmed::Gone);
             new.push(if let Trimmed::Changed(record) = trimmed { Some(record) } else { None });
         }

@@ -168,7 +168,7 @@ impl Binder {
             self.add_quotient_columns(plan, &mut findings.quotients)?;
             findings.shared_ctes.extend(self.shared_ctes(plan)?);
         }
-        findings.spellings.extend(self.wanted_spellings(outcome.as_ref().err()));
+        findings.spellings.extend(self.candidate_spellings(outcome.as_ref().err()));
         if let Err(DataFusionError::SchemaError(error, _)) =
             outcome.as_ref().map_err(DataFusionError::find_root)
         {
@@ -184,13 +184,13 @@ impl Binder {
         Ok((findings != self.known).then_some(findings))
     }
 
-    /// Places the sorts of a plan, reorders joined values for their alleles, and removes the annotations from its
+    /// Moves the sorts of a plan, reorders joined values for their alleles, and removes the annotations from its
     /// leaves; type coercion derives all other schemas from these.
     pub(crate) fn finish(&self, plan: LogicalPlan) -> Result<LogicalPlan> {
         self.check_spellings(&plan)?;
         self.check_negated_fields(&plan)?;
         self.watch_single_alts(&plan)?;
-        let plan = crate::alleles::joined::follow_joins(super::order::place_sorts(plan)?, self)?;
+        let plan = crate::alleles::joined::follow_joins(super::order::move_sorts(plan)?, self)?;
         self.watch_ordered_attributes(&plan)?;
         self.check_outer_columns(&plan)?;
         self.check_depth_rows(&plan)?;

@@ -47,7 +47,7 @@ impl Binder {
     }
 
     /// Returns the column names with capital letters that an unquoted name of the query may mean.
-    pub(super) fn wanted_spellings(&self, error: Option<&DataFusionError>) -> Vec<String> {
+    pub(super) fn candidate_spellings(&self, error: Option<&DataFusionError>) -> Vec<String> {
         // Columns of subqueries are in no table; the error lists them.
         if let Some(DataFusionError::SchemaError(error, _)) = error.map(DataFusionError::find_root)
             && let SchemaError::FieldNotFound { valid_fields, .. } = error.as_ref()

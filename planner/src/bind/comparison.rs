@@ -1,8 +1,8 @@
 //! Comparisons by the meaning of values, where DataFusion would compare their representations.
 //!
 //! - Time intervals compare by their lengths, not field by field.
-//! - A string beside a time is parsed.
-//! - A constant beside a FLOAT is the FLOAT that prints like it.
+//! - A string compared with a time is parsed.
+//! - A constant compared with a FLOAT is the FLOAT that prints like it.
 
 pub(super) mod conversion;
 

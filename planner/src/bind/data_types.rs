@@ -74,13 +74,13 @@ pub(crate) fn keep_digits(statement: &mut sql::Statement) {
     });
 }
 
-/// Returns the number of digits behind the seconds.
+/// Returns the number of fractional digits of seconds.
 fn digits(text: &str) -> usize {
     let fraction = text.rsplit_once('.').map_or("", |(_, fraction)| fraction);
     fraction.bytes().take_while(u8::is_ascii_digit).count()
 }
 
-/// Returns the unit that holds this many digits behind the seconds. The default is six, as in PostgreSQL and
+/// Returns the unit that holds this many fractional digits of seconds. The default is six, as in PostgreSQL and
 /// DuckDB, so that every year of history fits.
 const fn unit(digits: Option<u64>) -> Option<TimeUnit> {
     match digits {

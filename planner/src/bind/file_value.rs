@@ -17,14 +17,14 @@ pub(super) struct FileValue<'a> {
 
 impl<'a> FileValue<'a> {
     /// Returns the value that an expression of `node` shows; `None` if it is computed.
-    pub(super) fn of(expr: &'a Expr, node: &'a LogicalPlan) -> Option<Self> {
+    pub(super) fn from_expr(expr: &'a Expr, node: &'a LogicalPlan) -> Option<Self> {
         match expr {
-            Expr::Alias(alias) => Self::of(&alias.expr, node),
-            Expr::Cast(cast) => Self::of(&cast.expr, node),
+            Expr::Alias(alias) => Self::from_expr(&alias.expr, node),
+            Expr::Cast(cast) => Self::from_expr(&cast.expr, node),
             Expr::LambdaVariable(call) => Some(Self { table: None, column: &call.name, path: Vec::new() }),
             Expr::ScalarFunction(call) if ["get_field", "array_element"].contains(&call.name()) => {
                 let (whole, keys) = call.args.split_first()?;
-                let mut value = Self::of(whole, node)?;
+                let mut value = Self::from_expr(whole, node)?;
                 value.path.extend(keys.iter().filter_map(string_literal));
                 Some(value)
             }
@@ -33,7 +33,9 @@ impl<'a> FileValue<'a> {
                     Some(descend(input, input.schema().maybe_index_of_column(column)?))
                 };
                 match node.inputs().into_iter().find_map(in_input)? {
-                    (node @ LogicalPlan::Projection(own), index, _) => Self::of(own.expr.get(index)?, node),
+                    (node @ LogicalPlan::Projection(own), index, _) => {
+                        Self::from_expr(own.expr.get(index)?, node)
+                    }
                     (table, index, _) => {
                         let column = table.schema().fields().get(index)?.name();
                         Some(Self { table: Some(table), column, path: Vec::new() })
@@ -50,7 +52,7 @@ impl<'a> FileValue<'a> {
     }
 
     /// Whether the table has a nested column of this name, as variants have `info`.
-    pub(super) fn is_beside(&self, nested: &str) -> bool {
+    pub(super) fn has_sibling(&self, nested: &str) -> bool {
         matches!(self.type_of(nested), Some(DataType::Struct(_) | DataType::Map(..)))
     }
 
@@ -67,11 +69,11 @@ impl<'a> FileValue<'a> {
     }
 
     /// Returns another column of its table.
-    pub(super) fn beside(&self, column: &str) -> Option<&'a Field> {
+    pub(super) fn sibling(&self, column: &str) -> Option<&'a Field> {
         self.table?.schema().inner().field_with_name(column).ok()
     }
 
     fn type_of(&self, column: &str) -> Option<&'a DataType> {
-        Some(self.beside(column)?.data_type())
+        Some(self.sibling(column)?.data_type())
     }
 }

@@ -22,7 +22,7 @@ pub(crate) fn check(statement: &mut sql::Statement, context: &dyn ContextProvide
     })
 }
 
-/// The most levels of a type that a text names; the engine reads them by recursion.
+/// The most levels of a type that a text names; DataFusion reads them by recursion.
 const TYPE_DEPTH_MAX: usize = 64;
 
 /// Refuses a type that nests without end, in the text that `arrow_cast` and its like take.
@@ -47,7 +47,7 @@ fn unread(call: &sql::Function, context: &dyn ContextProvider) -> Option<String>
         _ => (false, [].as_slice()),
     };
     let orders = clauses.iter().any(|clause| matches!(clause, sql::FunctionArgumentClause::OrderBy(_)));
-    let said = [
+    let given = [
         ("DISTINCT", is_distinct),
         ("ORDER BY", orders),
         ("WITHIN GROUP", !call.within_group.is_empty()),
@@ -55,11 +55,11 @@ fn unread(call: &sql::Function, context: &dyn ContextProvider) -> Option<String>
         ("OVER", call.over.is_some()),
         ("IGNORE NULLS", call.null_treatment.is_some() || clauses.len() > usize::from(orders)),
     ];
-    let said = |words: &[&str]| {
-        said.iter().find(|(word, is_said)| *is_said && words.contains(word)).map(|(word, _)| *word)
+    let given = |words: &[&str]| {
+        given.iter().find(|(word, is_given)| *is_given && words.contains(word)).map(|(word, _)| *word)
     };
     if is_scalar {
-        let word = said(&["DISTINCT", "ORDER BY", "WITHIN GROUP", "FILTER", "OVER", "IGNORE NULLS"])?;
+        let word = given(&["DISTINCT", "ORDER BY", "WITHIN GROUP", "FILTER", "OVER", "IGNORE NULLS"])?;
         return Some(format!(
             "{word} is for aggregate and window functions, but `{name}` is a scalar function"
         ));
@@ -68,7 +68,7 @@ fn unread(call: &sql::Function, context: &dyn ContextProvider) -> Option<String>
         if call.over.is_none() {
             return Some(format!("`{name}` needs OVER (…): it is a window function"));
         }
-        let word = said(&["DISTINCT", "ORDER BY", "WITHIN GROUP", "FILTER"])?;
+        let word = given(&["DISTINCT", "ORDER BY", "WITHIN GROUP", "FILTER"])?;
         return Some(format!("{word} is for aggregates, but `{name}` is not an aggregate"));
     }
     None

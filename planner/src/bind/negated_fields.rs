@@ -59,19 +59,19 @@ fn dropping_fields<'a>(condition: &'a Expr, node: &'a LogicalPlan) -> Result<Vec
     let mut tested = Vec::new();
     condition.apply(|expr| {
         if let Expr::IsNull(value) | Expr::IsNotNull(value) = expr {
-            tested.extend(FileValue::of(value, node));
+            tested.extend(FileValue::from_expr(value, node));
         }
         Ok(TreeNodeRecursion::Continue)
     })?;
     let mut compared = Vec::new();
     add_negated(condition, false, &mut compared);
-    let values = compared.into_iter().filter_map(|value| FileValue::of(value, node));
+    let values = compared.into_iter().filter_map(|value| FileValue::from_expr(value, node));
     let may_lack = |value: &FileValue<'_>| OPTIONAL.contains(&value.column) && !value.path.is_empty();
     let names = values.filter(|value| may_lack(value) && !tested.contains(value)).map(|value| value.name());
     Ok(BTreeSet::from_iter(names).into_iter().collect())
 }
 
-/// Adds the operands of the comparisons that stand under an odd number of NOTs.
+/// Adds the operands of the comparisons that are under an odd number of NOTs.
 fn add_negated<'a>(condition: &'a Expr, is_negated: bool, operands: &mut Vec<&'a Expr>) {
     match condition {
         Expr::Not(inner) => add_negated(inner, !is_negated, operands),

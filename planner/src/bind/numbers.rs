@@ -1,4 +1,4 @@
-//! The operands of arithmetic and comparisons: narrow integers widen, and attributes beside numbers are numbers.
+//! The operands of arithmetic and comparisons: narrow integers widen, and attributes compared with numbers are numbers.
 
 use std::collections::BTreeMap;
 

@@ -1,4 +1,4 @@
-//! Operators whose meaning depends on the types of their operands, where the engine lacks them: `//`, `DIV`, `XOR`,
+//! Operators whose meaning depends on the types of their operands, where DataFusion lacks them: `//`, `DIV`, `XOR`,
 //! `^@`, `&&`, multiples of intervals, subscripts of any whole number, and subscripts of strings.
 
 use datafusion::{
@@ -14,7 +14,7 @@ use datafusion::{
     sql::sqlparser::ast::BinaryOperator,
 };
 
-/// Plans the operators of this module and leaves all others to the engine.
+/// Plans the operators of this module and leaves all others to DataFusion.
 #[derive(Debug)]
 pub(crate) struct Operators;
 
@@ -52,7 +52,7 @@ impl ExprPlanner for Operators {
                 && types(|is| matches!(is, DataType::Time32(_) | DataType::Time64(_)))?
                 && left.get_type(schema)? != right.get_type(schema)? =>
             {
-                // The engine compares times of day of one precision alone.
+                // DataFusion compares times of day of one precision alone.
                 let finest = DataType::Time64(TimeUnit::Nanosecond);
                 let (left, right) = (cast(left, finest.clone()), cast(right, finest));
                 return Ok(PlannerResult::Original(RawBinaryExpr { op, left, right }));
@@ -66,7 +66,7 @@ impl ExprPlanner for Operators {
         expr: RawFieldAccessExpr,
         schema: &DFSchema,
     ) -> Result<PlannerResult<RawFieldAccessExpr>> {
-        // The engine counts elements in BIGINT. `cardinality` and most columns have other types, and a sum of
+        // DataFusion counts elements in BIGINT. `cardinality` and most columns have other types, and a sum of
         // both is a decimal.
         let index = |index: Box<Expr>| match index.get_type(schema) {
             Ok(known) if is_whole(&known) => Box::new(cast(*index, DataType::Int64)),

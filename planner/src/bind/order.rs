@@ -33,7 +33,7 @@ const ORDER_SENSITIVE: [&str; 9] = [
 ];
 
 /// Moves each sort of a plan to where its order is needed.
-pub(super) fn place_sorts(plan: LogicalPlan) -> Result<LogicalPlan> {
+pub(super) fn move_sorts(plan: LogicalPlan) -> Result<LogicalPlan> {
     if has_node(&plan, |node| matches!(node, LogicalPlan::Sort(_)))? {
         Sorts::default().sorted(plan)
     } else {

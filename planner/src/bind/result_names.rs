@@ -41,13 +41,13 @@ fn by_position(old: &[String], names: &[ColumnName]) -> Option<Vec<String>> {
     if names.is_empty() || names.len() > old.len() && !names.iter().any(is_star) {
         return None;
     }
-    let (before, behind) = match (names.iter().position(is_star), names.iter().rposition(is_star)) {
+    let (before, tail) = match (names.iter().position(is_star), names.iter().rposition(is_star)) {
         (Some(first), Some(last)) => (names.get(..first)?, names.get(last + 1..)?),
         // A struct that was unnested is several columns.
         _ if names.len() != old.len() => return None,
         _ => (names, [].as_slice()),
     };
-    let starts = [(0, before), (old.len().checked_sub(behind.len())?, behind)];
+    let starts = [(0, before), (old.len().checked_sub(tail.len())?, tail)];
     for (start, names) in starts {
         for (slot, name) in new.iter_mut().skip(start).zip(names) {
             // A column that was found in another case keeps its own.
@@ -62,7 +62,7 @@ fn by_position(old: &[String], names: &[ColumnName]) -> Option<Vec<String>> {
 }
 
 /// Gives every repeated name a number.
-pub fn distinguish(names: &mut [String]) {
+pub fn deduplicate_names(names: &mut [String]) {
     number(names, |_| false);
 }
 
@@ -110,7 +110,7 @@ mod tests {
     #[test]
     fn names_that_are_alike_are_numbered() {
         let mut names = ["a", "b", "a", "a_1", "a"].map(str::to_owned);
-        distinguish(&mut names);
+        deduplicate_names(&mut names);
         assert_eq!(names, ["a", "b", "a_2", "a_1", "a_3"]);
         let mut names = ["a", "a", "a"].map(str::to_owned);
         number(&mut names, |indexes| indexes == [0, 1]);

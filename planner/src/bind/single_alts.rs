@@ -12,14 +12,14 @@ use super::Binder;
 use crate::{WarningCode, functions::SINGLE_ALTS, traversal::has_node};
 
 impl Binder {
-    /// Sets the watch if each such call stands in a conjunction with `cardinality(alt) = 1`, or above that filter.
+    /// Sets the watch if each such call is in a conjunction with `cardinality(alt) = 1`, or above that filter.
     pub(super) fn watch_single_alts(&self, plan: &LogicalPlan) -> Result<()> {
         let is_guard =
             |node: &LogicalPlan| matches!(node, LogicalPlan::Filter(own) if needs_one_alt(&own.predicate));
         let mut are_guarded = Vec::new();
         plan.apply_with_subqueries(|node| {
             node.apply_expressions(|expr| {
-                if expr.exists(|part| Ok(asks_for_kind(part)))? {
+                if expr.exists(|part| Ok(reads_kind(part)))? {
                     are_guarded.push(is_guarded(expr)? || has_node(node, is_guard)?);
                 }
                 Ok(TreeNodeRecursion::Continue)
@@ -36,14 +36,14 @@ fn is_guarded(expr: &Expr) -> Result<bool> {
     let search = expr.apply(|part| {
         Ok(match part {
             _ if needs_one_alt(part) => TreeNodeRecursion::Jump,
-            _ if asks_for_kind(part) => TreeNodeRecursion::Stop,
+            _ if reads_kind(part) => TreeNodeRecursion::Stop,
             _ => TreeNodeRecursion::Continue,
         })
     })?;
     Ok(search != TreeNodeRecursion::Stop)
 }
 
-fn asks_for_kind(expr: &Expr) -> bool {
+fn reads_kind(expr: &Expr) -> bool {
     matches!(expr, Expr::ScalarFunction(call) if ["is_snv", "is_indel", "is_transition"].contains(&call.name()))
 }
 

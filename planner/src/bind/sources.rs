@@ -1,7 +1,7 @@
 //! The samples of a relation of variants follow its filters and joins on `source`.
 //!
 //! The rows cannot tell them: a file that has no record in a region still has its samples. So the plan is reduced to a
-//! *roster query*, which has a row for each source and sample in place of the variants, and only the conditions that it
+//! *roster query*, which has a row for each source and sample instead of the variants, and only the conditions that it
 //! can evaluate. One attempt to plan the statement requests that query, and the next has its result.
 
 use std::{collections::BTreeSet, sync::Arc};

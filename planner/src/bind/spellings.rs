@@ -51,8 +51,8 @@ impl Binder {
     /// GTF and GFF3 call their second column "source".
     fn of_source(&self, test: &Expr, node: &LogicalPlan) -> Option<Warning> {
         let (value, names) = compared_strings(test)?;
-        let value = FileValue::of(value, node).filter(|value| value.column == SOURCE)?;
-        let chrom = value.beside("feature_source").and(value.beside("chrom"))?;
+        let value = FileValue::from_expr(value, node).filter(|value| value.column == SOURCE)?;
+        let chrom = value.sibling("feature_source").and(value.sibling("chrom"))?;
         let metadata = self.metadata_of_field(chrom)?;
         // The rows of a copy or of a UNION may name other sources.
         let sources = &metadata.contigs().filter(|own| !own.is_copy() && value.is_scanned())?.table().sources;
@@ -81,7 +81,7 @@ fn subject(test: &Expr) -> Option<String> {
 }
 
 fn of_test(test: &Expr, node: &LogicalPlan) -> Option<Warning> {
-    let is_genotype = |side| FileValue::of(side, node).is_some_and(|value| value.name() == "GT");
+    let is_genotype = |side| FileValue::from_expr(side, node).is_some_and(|value| value.name() == "GT");
     if matches!(test, Expr::BinaryExpr(test) if is_genotype(&test.left) && is_genotype(&test.right)) {
         return Some(warning(
             "genotypes are compared as strings, so '0/1' equals neither '1/0' nor '0|1'",
@@ -89,14 +89,14 @@ fn of_test(test: &Expr, node: &LogicalPlan) -> Option<Warning> {
         ));
     }
     let (value, strings) = compared_strings(test)?;
-    let value = FileValue::of(value, node)?;
+    let value = FileValue::from_expr(value, node)?;
     match value.name() {
         "GT" => of_phase(&strings),
         "mate_chrom" if strings.contains(&"=") => Some(warning(
             "`mate_chrom` has the name of the contig, never the `=` of SAM",
             "compare it with chrom",
         )),
-        "filter" if is_negated(test) && strings == ["PASS"] && value.is_beside("info") => Some(warning(
+        "filter" if is_negated(test) && strings == ["PASS"] && value.has_sibling("info") => Some(warning(
             "`filter <> 'PASS'` also drops the records whose FILTER is `.`, because it is NULL",
             "write filter IS DISTINCT FROM 'PASS' to keep them, as bcftools does",
         )),
@@ -108,7 +108,7 @@ fn of_test(test: &Expr, node: &LogicalPlan) -> Option<Warning> {
 
 fn of_flag(test: &Expr, node: &LogicalPlan) -> Option<Warning> {
     let (Expr::IsNull(value) | Expr::IsNotNull(value)) = test else { return None };
-    let name = FileValue::of(value, node).filter(FileValue::is_flag)?.name();
+    let name = FileValue::from_expr(value, node).filter(FileValue::is_flag)?.name();
     Some(warning(
         format!("the flag `{name}` is false, not NULL, in a record that lacks it"),
         format!("write info.{name}, or NOT info.{name}"),
@@ -148,7 +148,7 @@ fn of_phase(genotypes: &[&str]) -> Option<Warning> {
 fn of_missing(value: &FileValue<'_>, strings: &[&str]) -> Option<Warning> {
     let name = value.column;
     let (sign, ..) = MISSING.iter().find(|(sign, columns, kind)| {
-        strings.contains(sign) && columns.contains(&name) && value.is_beside(kind)
+        strings.contains(sign) && columns.contains(&name) && value.has_sibling(kind)
     })?;
     Some(warning(format!("`{name}` is NULL where its file has `{sign}`"), format!("write {name} IS NULL")))
 }

@@ -2,14 +2,14 @@
 //!
 //! `tags.XS` is a score in the files of one tool and a strand in those of another. The plain name is the view of
 //! the type that the table met first (`genomdb_genome::schema::alignment`). Where it is compared with something of
-//! another type, the view of that type answers instead, so that each row is judged as if its type were the only
+//! another type, the view of that type is used instead, so that each row is judged as if its type were the only
 //! one:
 //!
 //! | a query says | and means |
 //! |---|---|
 //! | `tags.XS >= 40` | the numbers |
-//! | `tags.XS = '+'`, `tags.XS LIKE '+%'` | the texts |
-//! | `tags.XS = '40'`, `tags.XS = $1` | the numbers of numbers, the texts of texts |
+//! | `tags.XS = '+'`, `tags.XS LIKE '+%'` | the strings |
+//! | `tags.XS = '40'`, `tags.XS = $1` | the numbers of numbers, the strings of strings |
 //! | `tags['XS:A']` | that view, whatever it is called |
 
 use arrow::datatypes::{DataType, Field, Fields};
@@ -88,7 +88,7 @@ pub(crate) fn resolve(plan: LogicalPlan) -> Result<LogicalPlan> {
             return Ok(Transformed::no(node));
         }
         let schema = merge_schema(&node.inputs());
-        let node = rewrite_named(node, |expr| expr.rewrite_up(|expr| answered(expr, &schema)))?;
+        let node = rewrite_named(node, |expr| expr.rewrite_up(|expr| on_matching_view(expr, &schema)))?;
         if node.transformed { node.map_data(LogicalPlan::recompute_schema) } else { Ok(node) }
     })?;
     Ok(resolved.data)
@@ -105,12 +105,12 @@ fn has_views(schema: &DFSchema) -> bool {
 /// The views of a tag that can be compared.
 struct Views {
     numbers: Option<Expr>,
-    texts: Option<Expr>,
+    strings: Option<Expr>,
 }
 
 impl Views {
     /// The views of the tag that an expression names plainly; `None` where it has but one.
-    fn of(expr: &Expr, schema: &DFSchema) -> Option<Self> {
+    fn from_expr(expr: &Expr, schema: &DFSchema) -> Option<Self> {
         let Expr::ScalarFunction(call) = expr else { return None };
         let ("get_field", [tags, Expr::Literal(name, _)]) = (call.func.name(), call.args.as_slice()) else {
             return None;
@@ -135,14 +135,14 @@ impl Views {
             }
             (integer, float) => integer.or(float),
         };
-        Some(Self { numbers, texts: view("Z") })
+        Some(Self { numbers, strings: view("Z") })
     }
 
     /// The view that has values of one kind.
     fn one(self, kind: Kind) -> Option<Expr> {
         match kind {
             Kind::Number => self.numbers,
-            Kind::Text => self.texts,
+            Kind::Text => self.strings,
             Kind::Either => None,
         }
     }
@@ -156,14 +156,14 @@ impl Views {
         schema: &DFSchema,
         compare: impl Fn(Expr, &dyn Fn(&Expr) -> Expr) -> Expr,
     ) -> Option<Expr> {
-        match (Kind::of_all(operands, schema)?, self.numbers, self.texts) {
+        match (Kind::from_operands(operands, schema)?, self.numbers, self.strings) {
             (Kind::Number, Some(view), _)
             | (Kind::Text, _, Some(view))
             | (Kind::Either, Some(view), None) => Some(compare(view, &Expr::clone)),
             // A text that is no number equals none, and must not end the query.
-            (Kind::Either, Some(numbers), Some(texts)) => Some(coalesce(vec![
+            (Kind::Either, Some(numbers), Some(strings)) => Some(coalesce(vec![
                 compare(numbers, &|operand| try_cast(untyped(operand), DataType::Float64)),
-                compare(texts, &|operand| cast(untyped(operand), DataType::Utf8)),
+                compare(strings, &|operand| cast(untyped(operand), DataType::Utf8)),
             ])),
             _ => None,
         }
@@ -181,7 +181,7 @@ enum Kind {
 
 impl Kind {
     /// Returns the kind of an operand; `None` for arrays and the like.
-    fn of(operand: &Expr, schema: &DFSchema) -> Option<Self> {
+    fn from_expr(operand: &Expr, schema: &DFSchema) -> Option<Self> {
         let data_type = match operand {
             Expr::Placeholder(_) => return Some(Self::Either),
             Expr::Literal(value, _) => match value.try_as_str() {
@@ -190,20 +190,20 @@ impl Kind {
             },
             other => other.get_type(schema).ok()?,
         };
-        Self::of_type(&data_type)
+        Self::from_type(&data_type)
     }
 
-    fn of_type(data_type: &DataType) -> Option<Self> {
+    fn from_type(data_type: &DataType) -> Option<Self> {
         match data_type {
-            DataType::Dictionary(_, values) => Self::of_type(values),
+            DataType::Dictionary(_, values) => Self::from_type(values),
             other if other.is_numeric() => Some(Self::Number),
             other if other.is_string() || other.is_null() => Some(Self::Either),
             _ => None,
         }
     }
 
-    fn of_all<'e>(operands: impl IntoIterator<Item = &'e Expr>, schema: &DFSchema) -> Option<Self> {
-        let mut kinds = operands.into_iter().map(|operand| Self::of(operand, schema));
+    fn from_operands<'e>(operands: impl IntoIterator<Item = &'e Expr>, schema: &DFSchema) -> Option<Self> {
+        let mut kinds = operands.into_iter().map(|operand| Self::from_expr(operand, schema));
         let first = kinds.next()??;
         kinds.try_fold(first, |all, kind| Some(if kind? == all { all } else { Self::Either }))
     }
@@ -220,31 +220,38 @@ fn untyped(operand: &Expr) -> Expr {
 }
 
 /// Rewrites a comparison of a plain name that has several views.
-fn answered(expr: Expr, schema: &DFSchema) -> Result<Transformed<Expr>> {
+fn on_matching_view(expr: Expr, schema: &DFSchema) -> Result<Transformed<Expr>> {
     let rewritten = match &expr {
-        Expr::BinaryExpr(binary) => binary_answer(binary, schema),
-        Expr::InList(InList { expr, list, negated }) => Views::of(expr, schema).and_then(|views| {
+        Expr::BinaryExpr(binary) => binary_on_view(binary, schema),
+        Expr::InList(InList { expr, list, negated }) => Views::from_expr(expr, schema).and_then(|views| {
             views.compare(list, schema, |view, to| {
                 Expr::InList(InList::new(Box::new(view), list.iter().map(to).collect(), *negated))
             })
         }),
-        Expr::Between(Between { expr, negated, low, high }) => Views::of(expr, schema).and_then(|views| {
-            views.compare([low.as_ref(), high.as_ref()], schema, |view, to| {
-                Expr::Between(Between::new(Box::new(view), *negated, Box::new(to(low)), Box::new(to(high))))
+        Expr::Between(Between { expr, negated, low, high }) => {
+            Views::from_expr(expr, schema).and_then(|views| {
+                views.compare([low.as_ref(), high.as_ref()], schema, |view, to| {
+                    Expr::Between(Between::new(
+                        Box::new(view),
+                        *negated,
+                        Box::new(to(low)),
+                        Box::new(to(high)),
+                    ))
+                })
             })
-        }),
+        }
         Expr::Like(like) => text_of(like, schema).map(Expr::Like),
         Expr::SimilarTo(like) => text_of(like, schema).map(Expr::SimilarTo),
         Expr::InSubquery(InSubquery { expr, subquery, negated }) => {
             let column = subquery.subquery.schema().fields().first().map(|field| field.data_type().clone());
-            let kind = match column.as_ref().and_then(Kind::of_type) {
+            let kind = match column.as_ref().and_then(Kind::from_type) {
                 Some(Kind::Number) => Kind::Number,
                 _ => Kind::Text,
             };
-            let view = Views::of(expr, schema).and_then(|views| views.one(kind));
+            let view = Views::from_expr(expr, schema).and_then(|views| views.one(kind));
             view.map(|view| Expr::InSubquery(InSubquery::new(Box::new(view), subquery.clone(), *negated)))
         }
-        Expr::Case(case) => case_answer(case, schema).map(Expr::Case),
+        Expr::Case(case) => case_on_view(case, schema).map(Expr::Case),
         _ => None,
     };
     Ok(match rewritten {
@@ -253,14 +260,14 @@ fn answered(expr: Expr, schema: &DFSchema) -> Result<Transformed<Expr>> {
     })
 }
 
-fn binary_answer(binary: &BinaryExpr, schema: &DFSchema) -> Option<Expr> {
+fn binary_on_view(binary: &BinaryExpr, schema: &DFSchema) -> Option<Expr> {
     let BinaryExpr { left, op, right } = binary;
     let compare = |left: Expr, op: Operator, right: Expr| {
         Expr::BinaryExpr(BinaryExpr::new(Box::new(left), op, Box::new(right)))
     };
     match op {
         Operator::Eq | Operator::NotEq | Operator::Lt | Operator::LtEq | Operator::Gt | Operator::GtEq => {
-            let (tag, op, other) = match (Views::of(left, schema), Views::of(right, schema)) {
+            let (tag, op, other) = match (Views::from_expr(left, schema), Views::from_expr(right, schema)) {
                 (Some(tag), None) => (tag, *op, right),
                 (None, Some(tag)) => (tag, op.swap()?, left),
                 _ => return None,
@@ -275,27 +282,27 @@ fn binary_answer(binary: &BinaryExpr, schema: &DFSchema) -> Option<Expr> {
         | Operator::ILikeMatch
         | Operator::NotLikeMatch
         | Operator::NotILikeMatch => {
-            let text = Views::of(left, schema)?.one(Kind::Text)?;
+            let text = Views::from_expr(left, schema)?.one(Kind::Text)?;
             Some(compare(text, *op, right.as_ref().clone()))
         }
         Operator::IsDistinctFrom | Operator::IsNotDistinctFrom => {
-            let view = Views::of(left, schema)?.one(Kind::of(right, schema)?)?;
+            let view = Views::from_expr(left, schema)?.one(Kind::from_expr(right, schema)?)?;
             Some(compare(view, *op, right.as_ref().clone()))
         }
         _ => None,
     }
 }
 
-/// Returns a LIKE on the view of texts, as patterns match text.
+/// Returns a LIKE on the view of strings, as patterns match text.
 fn text_of(like: &Like, schema: &DFSchema) -> Option<Like> {
-    let text = Views::of(&like.expr, schema)?.one(Kind::Text)?;
+    let text = Views::from_expr(&like.expr, schema)?.one(Kind::Text)?;
     Some(Like { expr: Box::new(text), ..like.clone() })
 }
 
 /// `CASE tags.XS WHEN '+' THEN …`
-fn case_answer(case: &Case, schema: &DFSchema) -> Option<Case> {
-    let views = Views::of(case.expr.as_ref()?, schema)?;
+fn case_on_view(case: &Case, schema: &DFSchema) -> Option<Case> {
+    let views = Views::from_expr(case.expr.as_ref()?, schema)?;
     let values = case.when_then_expr.iter().map(|(when, _)| when.as_ref());
-    let view = views.one(Kind::of_all(values, schema)?)?;
+    let view = views.one(Kind::from_operands(values, schema)?)?;
     Some(Case { expr: Some(Box::new(view)), ..case.clone() })
 }

@@ -22,7 +22,7 @@ use datafusion::{
 use super::name_of_conversion;
 use crate::expressions::string_literal;
 
-/// The fields, a longer one before its beginning. Those in capitals are also read in small letters.
+/// The fields, a longer one before its beginning. Those in capitals are also read in lower case.
 const FIELDS: [(&str, &str); 24] = [
     ("YYYY", "%Y"),
     ("IYYY", "%G"),
@@ -152,7 +152,7 @@ fn translated(format: &str, parses: bool) -> Result<String> {
             };
             Some((*own, rest.strip_prefix(name).or_else(small)?))
         });
-        let (text, behind) = match field.or_else(|| rest.strip_prefix('"')?.split_once('"')) {
+        let (text, tail) = match field.or_else(|| rest.strip_prefix('"')?.split_once('"')) {
             Some(found) => found,
             None if next.is_ascii_alphabetic() && next != 'T' => {
                 return plan_err!(
@@ -162,7 +162,7 @@ fn translated(format: &str, parses: bool) -> Result<String> {
             None => rest.split_at(next.len_utf8()),
         };
         own.push_str(text);
-        rest = behind;
+        rest = tail;
     }
     Ok(own)
 }

@@ -43,7 +43,7 @@ impl Binder {
         let common =
             columns.iter().map(|own| Some(own.data_type.clone())).reduce(|a, b| common_type(&a?, &b?));
         let Some((metadata, common)) = metadata.zip(common.flatten()) else { return Ok(Vec::new()) };
-        let united = ColumnMetadata::of_union(&metadata)?;
+        let united = ColumnMetadata::from_union(&metadata)?;
         let annotation = format!("union {}", self.state.lock().columns.len());
         self.state.lock().columns.push((annotation.clone(), united));
         let function = |own: &&ScopeColumn| {

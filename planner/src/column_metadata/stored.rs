@@ -72,7 +72,7 @@ pub(super) fn parse(table: &TableEntry) -> TableMetadata {
         let circular = text("circular").into_iter().flat_map(|text| text.lines()).filter_map(|line| {
             line.split_once('\t').and_then(|(name, length)| Some((name.to_owned(), length.parse().ok()?)))
         });
-        let contigs = contigs.map(|entry| Arc::new(ContigNames::of_copy(entry, circular.collect())));
+        let contigs = contigs.map(|entry| Arc::new(ContigNames::from_copy(entry, circular.collect())));
         let definitions = text("numbers").map(|text| Definitions::Known(FieldNumbers::parse(text)));
         let names = |line: &str| line.split_terminator('\t').map(str::to_owned).collect();
         // A later INSERT may have added samples.

@@ -9,7 +9,7 @@ use crate::{
     CountSamples,
     table_functions::{
         CohortOptions, Computation, CountOptions, CoverMode, DepthOptions, Division, IntervalNode,
-        NearestOptions, OperatorSpec, ScoreOptions, Shown, StatsSection, Stretches, Trio, TrioTest,
+        NearestOptions, OperatorSpec, ScoreOptions, Shown, SortedIntervals, StatsSection, Trio, TrioTest,
         score_columns,
     },
 };
@@ -63,7 +63,7 @@ pub enum Operation {
         /// The least quality of a base that counts.
         quality_min: i64,
         /// The stretches outside of which nothing is returned; `None` for the whole genome.
-        within: Option<Stretches>,
+        within: Option<SortedIntervals>,
     },
     /// The numbers of reads by their flags.
     Flagstat,

@@ -1,4 +1,4 @@
-//! The columns and rows of subqueries, which the lowering of a query asks for.
+//! The columns and rows of subqueries, which the lowering of a query requests.
 
 use std::sync::Arc;
 
@@ -18,7 +18,10 @@ use crate::{
 impl KnownTables for Context<'_> {
     fn columns(&self, query: sql::Query) -> Result<Vec<ScopeColumn>> {
         let statement = sql::Statement::Query(Box::new(query));
-        Ok(ScopeColumn::of(self.sql_to_rel().sql_statement_to_plan(statement)?.schema(), &self.binder))
+        Ok(ScopeColumn::from_schema(
+            self.sql_to_rel().sql_statement_to_plan(statement)?.schema(),
+            &self.binder,
+        ))
     }
 
     fn rows(&self, query: sql::Query) -> Result<arrow::array::RecordBatch> {

@@ -55,7 +55,7 @@ pub fn check_contig_equality(
             if !is_named && tables.iter().all(Option::is_none) {
                 continue;
             }
-            let [of_left, of_right] = tables.map(|contigs| contigs.map(ColumnMetadata::of_contigs));
+            let [of_left, of_right] = tables.map(|contigs| contigs.map(ColumnMetadata::from_contigs));
             let sides =
                 [ContigColumn::new(of_left, left.clone()), ContigColumn::new(of_right, right.clone())];
             let keys = compare_contigs(sides, Aliases::Differ, warnings, None)?;

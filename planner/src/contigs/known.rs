@@ -2,8 +2,8 @@
 //!
 //! `HLA-A*01:01:01:01` is a contig in one table and nonsense in another, so region text is read with the contigs of
 //! the table that the call's `chrom` comes from. That is done last, when the values of parameters are known and views
-//! and subqueries are part of one plan. Text that stands in the query is read here, so that an unknown contig is an
-//! error wherever it stands; other text is read by the function, row by row.
+//! and subqueries are part of one plan. Text that appears in the query is read here, so that an unknown contig is an
+//! error wherever it appears; other text is read by the function, row by row.
 
 use std::sync::Arc;
 
@@ -30,7 +30,7 @@ pub type TableContigs<'a> = dyn Fn(&Arc<dyn TableSource>) -> Option<Arc<ContigNa
 /// The contigs for calls of one kind, by the expression that is their first argument.
 type Known = Vec<(Knowledge, Expr, Arc<ContigNames>)>;
 
-/// Tells whether a plan calls a function that [`know_contigs`] gives a table.
+/// Tells whether a plan calls a function that [`bind_contigs`] gives a table.
 ///
 /// # Errors
 ///
@@ -77,16 +77,16 @@ pub fn needs_parameter_types(plan: &LogicalPlan) -> Result<bool> {
 /// # Errors
 ///
 /// If a text is no region, can be read in two ways, or names a contig that its table does not have.
-pub fn know_contigs(plan: LogicalPlan, contigs: &TableContigs<'_>) -> Result<LogicalPlan> {
-    know_contigs_and_warn(plan, contigs, &Warnings::default())
+pub fn bind_contigs(plan: LogicalPlan, contigs: &TableContigs<'_>) -> Result<LogicalPlan> {
+    bind_contigs_and_warn(plan, contigs, &Warnings::default())
 }
 
-/// Does the same as [`know_contigs`], and reports regions that name a contig by an alias.
+/// Does the same as [`bind_contigs`], and reports regions that name a contig by an alias.
 ///
 /// # Errors
 ///
-/// As [`know_contigs`], or if the warning has the level `error`.
-pub fn know_contigs_and_warn(
+/// As [`bind_contigs`], or if the warning has the level `error`.
+pub fn bind_contigs_and_warn(
     plan: LogicalPlan,
     contigs: &TableContigs<'_>,
     warnings: &Warnings,

@@ -42,7 +42,7 @@ impl ContigNames {
         Self { table, read_headers, is_copy: false, others: OnceLock::new(), circular: OnceLock::new() }
     }
 
-    pub(crate) fn of_copy(table: TableEntry, circular: BTreeMap<String, i64>) -> Self {
+    pub(crate) fn from_copy(table: TableEntry, circular: BTreeMap<String, i64>) -> Self {
         Self {
             is_copy: true,
             circular: circular.into(),

@@ -91,7 +91,7 @@ fn of_column(plan: &LogicalPlan, column: usize) -> Option<&TableScan> {
             LogicalPlan::Window(window) => (&window.input, column),
             _ => return None,
         };
-        // Columns that a node adds stand behind those of its input.
+        // Columns that a node adds follow those of its input.
         if below >= input.schema().fields().len() {
             return None;
         }

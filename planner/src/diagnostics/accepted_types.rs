@@ -1,6 +1,6 @@
-//! The argument types that a function of the engine takes, found by trying them.
+//! The argument types that a function of DataFusion takes, found by trying them.
 //!
-//! The engine describes what a function takes in several ways, some of them code. So each kind of type is tried at each
+//! DataFusion describes what a function takes in several ways, some of them code. So each kind of type is tried at each
 //! position; that takes milliseconds, and is done for an error or a page of the manual.
 
 use std::sync::Arc;

@@ -57,7 +57,7 @@ pub enum PlanError {
     Mistake {
         /// The message.
         message: String,
-        /// The place in the text.
+        /// The span in the text.
         at: Span,
         /// A hint for the user.
         hint: Option<String>,

@@ -1,9 +1,9 @@
-//! Messages of the engine, in words that a query can use.
+//! Messages of DataFusion, in words that a query can use.
 
-/// The beginning and the end of the engine's request for a bug report.
+/// The beginning and the end of DataFusion's request for a bug report.
 const REPORT: (&str, &str) = ("This issue was likely caused by a bug in", "/issues");
 
-/// The engine's words before and behind two types that an operator does not take.
+/// DataFusion's words before and after two types that an operator does not take.
 const NO_OPERATION: [(&str, &str); 3] = [
     ("Cannot coerce arithmetic expression ", " to valid types"),
     ("Cannot infer common ", ""),
@@ -12,7 +12,7 @@ const NO_OPERATION: [(&str, &str); 3] = [
 
 const OPERATION: &str = "there is no operation ";
 
-/// Phrases of the engine about types and planning stages, each with the words of a user.
+/// Phrases of DataFusion about types and planning stages, each with the words of a user.
 const PHRASES: [(&str, &str); 8] = [
     (
         "unnest() can only be applied to array, struct and null",
@@ -27,7 +27,7 @@ const PHRASES: [(&str, &str); 8] = [
     ("coerce", "convert"),
 ];
 
-/// Replaces the engine's names of types by those that a query can write, and leaves out its request for a report. Text
+/// Replaces DataFusion's names of types by those that a query can write, and leaves out its request for a report. Text
 /// in quotes is the user's, and stays.
 pub fn in_plain_words(message: &str) -> String {
     let message = reworded(&operation(&without_report(message)));
@@ -53,20 +53,17 @@ fn quoted_length(text: &str) -> Option<usize> {
     text.match_indices(quote).skip(1).find(is_end).map(|(at, _)| at + 1)
 }
 
-/// Turns the engine's message for a missing operator into `there is no operation Utf8 + Boolean`.
+/// Turns DataFusion's message for a missing operator into `there is no operation Utf8 + Boolean`.
 fn operation(message: &str) -> String {
-    for (before, behind) in NO_OPERATION {
+    for (before, tail) in NO_OPERATION {
         let Some((context, rest)) = message.split_once(before).filter(|(context, _)| !context.contains('\''))
         else {
             continue;
         };
-        let rest = if behind.is_empty() {
-            rest.split_once(" operation ").map(|(_, types)| types)
-        } else {
-            Some(rest)
-        };
+        let rest =
+            if tail.is_empty() { rest.split_once(" operation ").map(|(_, types)| types) } else { Some(rest) };
         if let Some(types) = rest {
-            return format!("{context}{OPERATION}{}", types.trim_end_matches(behind));
+            return format!("{context}{OPERATION}{}", types.trim_end_matches(tail));
         }
     }
     message.to_owned()
@@ -75,9 +72,9 @@ fn operation(message: &str) -> String {
 fn without_report(message: &str) -> String {
     let mut rest = message;
     let mut kept = String::with_capacity(message.len());
-    while let Some((before, behind)) = rest.split_once(REPORT.0) {
+    while let Some((before, tail)) = rest.split_once(REPORT.0) {
         kept.push_str(before.trim_end().trim_end_matches('.'));
-        rest = behind.split_once(REPORT.1).map_or("", |(_, after)| after);
+        rest = tail.split_once(REPORT.1).map_or("", |(_, after)| after);
     }
     kept + rest
 }
@@ -86,22 +83,22 @@ fn reworded(message: &str) -> String {
     let mut written = String::with_capacity(message.len());
     let mut rest = message;
     while let Some(next) = rest.chars().next() {
-        // The engine names a column after its expression.
+        // DataFusion names a column after its expression.
         let is_own =
             |length: &usize| written.ends_with("on column ") && rest.split_at(*length).0.contains('(');
         if let Some(length) =
             quoted_length(rest).filter(|length| !written.ends_with(char::is_alphanumeric) && !is_own(length))
         {
-            let (quoted, behind) = rest.split_at(length);
+            let (quoted, tail) = rest.split_at(length);
             written.push_str(quoted);
-            rest = behind;
+            rest = tail;
             continue;
         }
-        if let Some((behind, plain)) =
-            PHRASES.iter().find_map(|(said, plain)| Some((rest.strip_prefix(said)?, plain)))
+        if let Some((tail, plain)) =
+            PHRASES.iter().find_map(|(text, plain)| Some((rest.strip_prefix(text)?, plain)))
         {
             written.push_str(plain);
-            rest = behind;
+            rest = tail;
             continue;
         }
         let word_length = rest.find(|c: char| !c.is_alphanumeric() && c != '_').unwrap_or(rest.len());
@@ -110,14 +107,14 @@ fn reworded(message: &str) -> String {
             rest = rest.split_at(next.len_utf8()).1;
             continue;
         }
-        let (word, behind) = rest.split_at(word_length);
-        rest = behind;
+        let (word, tail) = rest.split_at(word_length);
+        rest = tail;
         // Parentheses belong to the word only if it is a type.
         if named(word, Some("")).is_none() {
             written.push_str(word);
             continue;
         }
-        let (arguments, after) = parenthesised(behind);
+        let (arguments, after) = parenthesised(tail);
         match named(word, arguments) {
             Some((name, true)) => {
                 written.push_str(&name);
@@ -161,8 +158,8 @@ fn named(word: &str, arguments: Option<&str>) -> Option<(String, bool)> {
         let text = text.trim_start_matches("non-null ").trim_start_matches("nullable ");
         let text = text.split_once("data_type: ").map_or(text, |(_, data_type)| data_type);
         let end = text.find(|c: char| !c.is_alphanumeric()).unwrap_or(text.len());
-        let (name, behind) = text.split_at(end);
-        let (arguments, _) = parenthesised(behind);
+        let (name, tail) = text.split_at(end);
+        let (arguments, _) = parenthesised(tail);
         named(name, arguments).map_or_else(|| "ANY".to_owned(), |(name, _)| name)
     };
     match (word, arguments) {
@@ -247,7 +244,7 @@ mod tests {
 
     #[test]
     fn an_operator_names_the_types_that_it_does_not_take() {
-        for (said, plain) in [
+        for (text, plain) in [
             (
                 "Cannot coerce arithmetic expression Utf8 + Boolean to valid types",
                 "there is no operation TEXT + BOOLEAN",
@@ -266,14 +263,14 @@ mod tests {
             ),
             ("Cannot infer common sense", "Cannot infer common sense"),
         ] {
-            assert_eq!(in_plain_words(said), plain);
+            assert_eq!(in_plain_words(text), plain);
         }
     }
 
     #[test]
-    fn nobody_is_asked_to_report_the_engine() {
-        let said = "no such thing.\nThis issue was likely caused by a bug in DataFusion's code. Please help us to resolve \
+    fn no_message_requests_a_bug_report_to_datafusion() {
+        let text = "no such thing.\nThis issue was likely caused by a bug in DataFusion's code. Please help us to resolve \
                     this by filing a bug report in our issue tracker: https://github.com/apache/datafusion/issues, later";
-        assert_eq!(in_plain_words(said), "no such thing, later");
+        assert_eq!(in_plain_words(text), "no such thing, later");
     }
 }

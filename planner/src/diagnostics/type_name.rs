@@ -2,7 +2,7 @@
 
 use arrow::datatypes::DataType;
 
-/// Names a type as `CAST` reads it, without the encoding of texts.
+/// Names a type as `CAST` reads it, without the encoding of strings.
 pub fn type_name(data_type: &DataType) -> String {
     let name = match data_type {
         DataType::Null => "NULL",
@@ -39,7 +39,7 @@ pub fn type_name(data_type: &DataType) -> String {
         | DataType::FixedSizeList(item, _) => return format!("{}[]", type_name(item.data_type())),
         DataType::Struct(fields) => {
             let field = |field: &arrow::datatypes::FieldRef| {
-                format!("{} {}", crate::written(field.name()), type_name(field.data_type()))
+                format!("{} {}", crate::quote_identifier(field.name()), type_name(field.data_type()))
             };
             return format!("STRUCT({})", fields.iter().map(field).collect::<Vec<_>>().join(", "));
         }

@@ -16,7 +16,7 @@ use datafusion::common::{
 use genomdb_grammar::Span;
 use parking_lot::Mutex;
 
-/// The most warnings with one code that a statement reports, beside those with a count.
+/// The most warnings with one code that a statement reports, besides those with a count.
 const PER_CODE_MAX: usize = 5;
 
 /// The kind of a warning; `docs/reference/warnings.md` describes each.
@@ -65,7 +65,7 @@ pub enum WarningCode {
     PivotNulls,
     /// `length(alt)` counts alleles.
     AlleleCount,
-    /// `&` beside a shift, without parentheses.
+    /// `&` next to a shift, without parentheses.
     ShiftPrecedence,
     /// A random query in WITH runs once for each use.
     RepeatedRandom,

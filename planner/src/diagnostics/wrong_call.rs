@@ -1,4 +1,4 @@
-//! Errors of calls with wrong arguments: the right calls, in place of the engine's message.
+//! Errors of calls with wrong arguments: the right calls, instead of DataFusion's message.
 
 use datafusion::{common::DataFusionError, execution::SessionState};
 
@@ -8,12 +8,12 @@ use crate::{
     in_plain_words,
 };
 
-/// The engine's words around a call that it refuses: `argument types 'left(Boolean)'. You might …`.
+/// DataFusion's words around a call that it refuses: `argument types 'left(Boolean)'. You might …`.
 const CALL: (&str, &str) = ("argument types '", ")'.");
-/// The engine's message for `substr('x')`, which it reads as `SUBSTRING('x' FROM …)`.
+/// DataFusion's message for `substr('x')`, which it reads as `SUBSTRING('x' FROM …)`.
 const NO_START: &str = "Substring without for/from";
 
-/// Replaces the engine's error for a call with wrong arguments.
+/// Replaces DataFusion's error for a call with wrong arguments.
 pub fn explain_call(error: DataFusionError, state: &SessionState) -> DataFusionError {
     let text = match error.find_root() {
         DataFusionError::Plan(text) | DataFusionError::Execution(text) | DataFusionError::Internal(text) => {
@@ -35,12 +35,12 @@ pub fn explain_call(error: DataFusionError, state: &SessionState) -> DataFusionE
     PlanError::WrongArguments { function, given, usage }.into()
 }
 
-/// Returns the function and the arguments that the engine refuses; `None` for any other message.
+/// Returns the function and the arguments that DataFusion refuses; `None` for any other message.
 fn blamed(text: &str) -> Option<(&str, String)> {
     if text.starts_with(NO_START) {
         return Some(("substr", "one argument".to_owned()));
     }
-    let (_, behind) = text.split_once(CALL.0)?;
-    let (call, _) = behind.split_once(CALL.1)?;
+    let (_, tail) = text.split_once(CALL.0)?;
+    let (call, _) = tail.split_once(CALL.1)?;
     call.split_once('(').map(|(function, types)| (function, format!("({types})")))
 }

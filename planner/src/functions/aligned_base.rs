@@ -10,7 +10,7 @@ use datafusion::common::Result;
 
 use super::{Arguments, Function, Parameter, cigar::steps};
 
-/// The letter for a base of the contig that the read lacks.
+/// The character for a base of the contig that the read lacks.
 const DELETED: &str = "-";
 
 pub(super) const FUNCTIONS: &[Function] = &[
@@ -30,8 +30,8 @@ pub(super) const FUNCTIONS: &[Function] = &[
             let mut bases = StringBuilder::with_capacity(arguments.rows, arguments.rows);
             each(arguments, |found| {
                 bases.append_option(match found {
-                    Some(Found::Base(base)) => Some(base),
-                    Some(Found::Deletion) => Some(DELETED),
+                    Some(AlignedBase::Base(base)) => Some(base),
+                    Some(AlignedBase::Deletion) => Some(DELETED),
                     None => None,
                 });
             })?;
@@ -53,7 +53,9 @@ pub(super) const FUNCTIONS: &[Function] = &[
             let mut qualities = Int64Array::builder(arguments.rows);
             each(arguments, |found| {
                 qualities.append_option(match found {
-                    Some(Found::Base(letter)) => letter.bytes().next().map(|letter| i64::from(letter) - 33),
+                    Some(AlignedBase::Base(letter)) => {
+                        letter.bytes().next().map(|letter| i64::from(letter) - 33)
+                    }
                     _ => None,
                 });
             })?;
@@ -62,29 +64,27 @@ pub(super) const FUNCTIONS: &[Function] = &[
     },
 ];
 
-/// The letter of a read at a position of the contig.
-enum Found<'a> {
+/// The base of a read at a position of the contig.
+enum AlignedBase<'a> {
     Base(&'a str),
     Deletion,
 }
 
-/// Finds the letter of each row: of the read's start, CIGAR and letters, at the position that is the last argument.
-fn each(arguments: &Arguments<'_>, mut take: impl FnMut(Option<Found<'_>>)) -> Result<()> {
-    let (starts, cigars, letters) = (arguments.integers(0)?, arguments.text(1)?, arguments.text(2)?);
+/// Finds the base of each row: of the read's start, CIGAR and bases, at the position that is the last argument.
+fn each(arguments: &Arguments<'_>, mut take: impl FnMut(Option<AlignedBase<'_>>)) -> Result<()> {
+    let (starts, cigars, bases) = (arguments.integers(0)?, arguments.text(1)?, arguments.text(2)?);
     let positions = arguments.integers(3)?;
-    let reads = starts.iter().zip(&cigars).zip(&letters);
-    for (((start, cigar), letters), position) in reads.zip(&positions) {
-        take(match (start, cigar, letters, position) {
-            (Some(start), Some(cigar), Some(letters), Some(position)) => {
-                find((start, cigar, letters), position)?
-            }
+    let reads = starts.iter().zip(&cigars).zip(&bases);
+    for (((start, cigar), bases), position) in reads.zip(&positions) {
+        take(match (start, cigar, bases, position) {
+            (Some(start), Some(cigar), Some(bases), Some(position)) => find((start, cigar, bases), position)?,
             _ => None,
         });
     }
     Ok(())
 }
 
-fn find<'a>((start, cigar, letters): (i64, &str, &'a str), position: i64) -> Result<Option<Found<'a>>> {
+fn find<'a>((start, cigar, bases): (i64, &str, &'a str), position: i64) -> Result<Option<AlignedBase<'a>>> {
     for step in steps(cigar, start) {
         let step = step?;
         if position < step.start {
@@ -94,8 +94,8 @@ fn find<'a>((start, cigar, letters): (i64, &str, &'a str), position: i64) -> Res
             // No further than the length of an operation, which a `usize` holds.
             let offset = step.offset + (position - step.start) as usize;
             return Ok(match step.letter {
-                b'D' => Some(Found::Deletion),
-                _ if step.is_aligned() => letters.get(offset..offset + 1).map(Found::Base),
+                b'D' => Some(AlignedBase::Deletion),
+                _ if step.is_aligned() => bases.get(offset..offset + 1).map(AlignedBase::Base),
                 _ => None,
             });
         }

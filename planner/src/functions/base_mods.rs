@@ -10,7 +10,7 @@ use arrow::{
 };
 use datafusion::common::Result;
 
-use self::calls::{Call, Modifications, Wanted, calls};
+use self::calls::{Call, CallFilter, Modifications, calls};
 use super::{
     Arguments, Function, Parameter,
     cigar::steps,
@@ -66,10 +66,10 @@ struct Tags {
 }
 
 impl Tags {
-    fn of(tags: &StructArray) -> Result<Self> {
+    fn new(tags: &StructArray) -> Result<Self> {
         let mut calls = Vec::new();
         for (modifications, probabilities) in [("MM", "ML"), ("Mm", "Ml")] {
-            if let Some(modifications) = tags::texts(tags, modifications)? {
+            if let Some(modifications) = tags::strings(tags, modifications)? {
                 calls.push((modifications, tags::arrays(tags, probabilities)?));
             }
         }
@@ -100,7 +100,7 @@ impl Tags {
 fn base_mods(arguments: &Arguments<'_>) -> Result<ArrayRef> {
     let (flags, starts) = (arguments.integers(0)?, arguments.integers(1)?);
     let (cigars, seqs, tags) = (arguments.text(2)?, arguments.text(3)?, arguments.array(4)?);
-    let tags = Tags::of(tags.as_struct())?;
+    let tags = Tags::new(tags.as_struct())?;
     let codes = if arguments.count() > 5 { Some(arguments.text(5)?) } else { None };
     let least = if arguments.count() > 6 { Some(arguments.floats(6)?) } else { None };
     let (mut places, mut probabilities) = (Int64Array::builder(0), Float64Array::builder(0));
@@ -109,23 +109,23 @@ fn base_mods(arguments: &Arguments<'_>) -> Result<ArrayRef> {
     let mut found: Vec<Call<'_>> = Vec::new();
     for row in 0..arguments.rows {
         let given = |array: &dyn Array| array.is_valid(row);
-        let wanted = Wanted {
+        let wanted = CallFilter {
             code: codes.as_ref().map(|codes| codes.value(row)),
             least: least.as_ref().map(|least| least.value(row)),
         };
-        let is_asked = codes.as_ref().is_none_or(|codes| given(codes))
+        let is_requested = codes.as_ref().is_none_or(|codes| given(codes))
             && least.as_ref().is_none_or(|least| given(least));
         let is_reverse = given(&flags) && flags.value(row) & 0x10 != 0;
         let cigar = given(&cigars).then(|| cigars.value(row));
         found.clear();
-        let is_known = is_asked && given(&seqs) && {
+        let is_known = is_requested && given(&seqs) && {
             let seq = seqs.value(row);
             let read = tags.row(row, seq, cigar);
             read.is_some_and(|read| calls(&read, (seq.as_bytes(), is_reverse), &wanted, &mut found).is_some())
         };
         if is_known {
             let start = given(&starts).then(|| starts.value(row));
-            place(&found, start.zip(cigar), |place| places.append_option(place))?;
+            reference_positions(&found, start.zip(cigar), |place| places.append_option(place))?;
             for call in &found {
                 strands.append_value(if call.is_reverse { "-" } else { "+" });
                 modifications.append_value(call.modification);
@@ -143,8 +143,8 @@ fn base_mods(arguments: &Arguments<'_>) -> Result<ArrayRef> {
     lists.finish(&CALLS, columns.into())
 }
 
-/// Finds the place on the contig of each call, which are sorted by their place in SEQ.
-fn place(
+/// Finds the position on the contig of each call, which are sorted by their position in SEQ.
+fn reference_positions(
     calls: &[Call<'_>],
     alignment: Option<(i64, &str)>,
     mut take: impl FnMut(Option<i64>),

@@ -98,7 +98,7 @@ pub(super) static FUNCTIONS: LazyLock<Vec<Function>> = LazyLock::new(|| {
                     (Some(start), Some(cigar), Some(from), Some(to)) => {
                         touches(cigar, start, (from, to)).map(Some)
                     }
-                    // An unmapped read at the place of its mate.
+                    // An unmapped read at the position of its mate.
                     (Some(_), None, Some(_), Some(_)) => Ok(Some(false)),
                     _ => Ok(None),
                 });

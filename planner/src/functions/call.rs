@@ -138,7 +138,7 @@ impl Call {
         ScalarUDF::new_from_impl(Self { references: Some(references), ..Self::new(self.function) })
     }
 
-    /// Whether the function reads letters of a reference, which its first argument names.
+    /// Whether the function reads bases of a reference, which its first argument names.
     pub(crate) fn reads_references(&self) -> bool {
         self.takes(Parameter::Reference)
     }
@@ -160,7 +160,7 @@ impl Call {
         }
     }
 
-    /// The place of the first argument that is region text, in a call with so many arguments.
+    /// The index of the first argument that is region text, in a call with so many arguments.
     pub(crate) fn first_region(&self, arguments: usize) -> Option<usize> {
         let fits = |form: &&&[Parameter]| {
             form.len() == arguments || self.function.variadic && form.len() < arguments
@@ -234,10 +234,10 @@ impl ScalarUDFImpl for Call {
     }
 
     /// Leaves only the wanted fields of `tags`, so that a scan reads no others. Without any, the call stays as it is:
-    /// files that are read where they lie tell their tags only to a query that reads some.
+    /// files that are read directly tell their tags only to a query that reads some.
     fn simplify(&self, mut args: Vec<Expr>, info: &SimplifyContext) -> Result<ExprSimplifyResult> {
-        let wanted = self.function.wanted_tags(args.len());
-        let Some((tags, wanted)) = wanted.and_then(|(place, wanted)| Some((args.get_mut(place)?, wanted)))
+        let wanted = self.function.required_tags(args.len());
+        let Some((tags, wanted)) = wanted.and_then(|(index, wanted)| Some((args.get_mut(index)?, wanted)))
         else {
             return Ok(ExprSimplifyResult::Original(args));
         };

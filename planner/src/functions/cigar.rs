@@ -104,7 +104,7 @@ pub(super) const FUNCTIONS: &[Function] = &[
     Function {
         name: "cigar_has",
         aliases: &[],
-        forms: &[&[Parameter::Cigar, Parameter::Letters]],
+        forms: &[&[Parameter::Cigar, Parameter::CigarOperations]],
         variadic: false,
         returns: DataType::Boolean,
         purpose: "Whether the CIGAR contains any of the given operation codes.",
@@ -140,7 +140,7 @@ fn has(text: &str, letters: &[u8]) -> Result<bool> {
     operations(text).try_fold(false, |found, operation| Ok(found || letters.contains(&operation?.1)))
 }
 
-/// Sums the clips of one kind on either side; hard clips lie outside soft ones.
+/// Sums the clips of one kind on either side; hard clips are outside soft ones.
 fn clips(text: &str, kind: u8) -> Result<(i64, i64)> {
     let (mut left, mut right, mut inside) = (0, 0, false);
     for operation in operations(text) {
@@ -154,14 +154,14 @@ fn clips(text: &str, kind: u8) -> Result<(i64, i64)> {
     Ok((left, right))
 }
 
-/// An operation of a CIGAR, at its place on the contig and in the read.
+/// An operation of a CIGAR, at its position on the contig and in the read.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct Step {
-    /// The letter of the operation.
+    /// The code of the operation.
     pub letter: u8,
-    /// The place on the contig at which the operation begins, counted as the start of the read.
+    /// The position on the contig at which the operation begins, counted as the start of the read.
     pub start: i64,
-    /// The place behind it; equal to `start` where the operation takes no base of the contig.
+    /// The position after it; equal to `start` where the operation takes no base of the contig.
     pub end: i64,
     /// The first base of SEQ that the operation takes, counted from 0.
     pub offset: usize,
@@ -170,7 +170,7 @@ pub struct Step {
 }
 
 impl Step {
-    /// Whether bases of the read lie on bases of the contig.
+    /// Whether bases of the read are on bases of the contig.
     pub const fn is_aligned(&self) -> bool {
         matches!(self.letter, b'M' | b'=' | b'X')
     }

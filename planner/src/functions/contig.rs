@@ -46,12 +46,12 @@ pub(super) const FUNCTIONS: &[Function] = &[
 ];
 
 /// The name of the function that table functions sort by.
-pub const PLACE_OF_CONTIG: &str = "contig_place";
+pub const CONTIG_RANK: &str = "contig_place";
 
 /// The function that table functions sort by. It is none of the list: a query has `contig_order`, which refuses to
 /// guess.
-pub(super) static PLACE: Function = Function {
-    name: PLACE_OF_CONTIG,
+pub(super) static RANK: Function = Function {
+    name: CONTIG_RANK,
     aliases: &[],
     forms: &[&[Parameter::AnyContig]],
     variadic: false,

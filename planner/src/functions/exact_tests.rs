@@ -66,7 +66,7 @@ pub(super) const FUNCTIONS: &[Function] = &[Function {
 const COUNT_MAX: i64 = 10_000_000_000;
 
 fn hardy_weinberg([none, one, two]: [f64; 3]) -> f64 {
-    // Two heterozygotes take the place of one homozygote of each kind.
+    // Two heterozygotes replace one homozygote of each kind.
     let more = |step: f64| {
         4.0 * (none - step) * (two - step) / ((one + 2.0 * step + 1.0) * (one + 2.0 * step + 2.0))
     };

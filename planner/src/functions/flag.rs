@@ -56,7 +56,7 @@ pub fn flag_test(name: &str, flags: Option<&ScalarValue>) -> Option<FlagTest> {
     test_of_flags(name, flags.as_slice())
 }
 
-/// As [`flag_test`], with all arguments behind the first.
+/// As [`flag_test`], with all arguments after the first.
 pub(crate) fn test_of_flags(name: &str, flags: &[&ScalarValue]) -> Option<FlagTest> {
     if let Some(&(_, mask, value)) = TESTS.iter().find(|(test, ..)| *test == name) {
         return Some(FlagTest { mask, value, differs: false });

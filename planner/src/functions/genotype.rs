@@ -65,7 +65,7 @@ pub(super) const FUNCTIONS: &[Function] = &[
     exact_tests::HWE,
 ];
 
-/// Returns for each row the count of the allele that is asked for, and the count of all.
+/// Returns for each row the count of the allele that is requested, and the count of all.
 fn counts(arguments: &Arguments<'_>) -> Result<Vec<Option<(i64, i64)>>> {
     each_variant(arguments, |genotypes, wanted| {
         let (mut own, mut all) = (0, 0);

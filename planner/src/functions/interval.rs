@@ -227,7 +227,7 @@ fn intersects(arguments: &Arguments<'_>) -> Result<ArrayRef> {
 
 /// Tells which rows share a base with one of the regions that the arguments from `first` on name.
 ///
-/// `confirm` gets a row and the place of a region on its contig where their spans share a base.
+/// `confirm` gets a row and the index of a region on its contig where their spans share a base.
 pub(super) fn touching(
     arguments: &Arguments<'_>,
     first: usize,
@@ -365,7 +365,7 @@ fn region(arguments: &Arguments<'_>) -> Result<ArrayRef> {
     Ok(Arc::new((0..arguments.rows).map(text).collect::<StringArray>()))
 }
 
-/// Compares the interval of each row with another one, which `value` gets if it lies on the same contig.
+/// Compares the interval of each row with another one, which `value` gets if it is on the same contig.
 fn pairs<T>(
     arguments: &Arguments<'_>,
     value: impl Fn((i64, i64), Option<(i64, i64)>) -> Option<T>,

@@ -28,7 +28,7 @@ impl Lists {
         Self { bounds, nulls: NullBufferBuilder::new(rows) }
     }
 
-    /// Ends the list of a row behind the first `values` values of all columns; without `is_some` it is NULL.
+    /// Ends the list of a row after the first `values` values of all columns; without `is_some` it is NULL.
     pub(crate) fn end(&mut self, values: usize, is_some: bool) -> Result<()> {
         let Ok(values) = i32::try_from(values) else {
             return exec_err!("the lists in one batch are too long: query less data at a time");

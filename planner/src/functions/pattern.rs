@@ -1,7 +1,7 @@
-//! Patterns of LIKE and SIMILAR TO in the words of the engine: LIKE whose escape is a backslash, and regular
+//! Patterns of LIKE and SIMILAR TO in the dialect of DataFusion: LIKE whose escape is a backslash, and regular
 //! expressions.
 //!
-//! A pattern that stands in the query is rewritten when it is planned; one that comes from a column, by a function.
+//! A pattern that appears in the query is rewritten when it is planned; one that comes from a column, by a function.
 
 use std::{iter::Peekable, str::Chars, sync::Arc};
 
@@ -17,13 +17,13 @@ use datafusion::{
 
 /// Characters with a meaning in regular expressions and none in SIMILAR TO or after an escape.
 const REGEX_MARKS: &str = r"\.+*?()|[]{}^$#&-~";
-/// Letters that stand for a class behind an escape, as in PostgreSQL: `\d` is a digit.
+/// Letters that stand for a class after an escape, as in PostgreSQL: `\d` is a digit.
 const CLASSES: &str = "dDsSwW";
 
 /// A text that is no pattern.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, thiserror::Error)]
 pub enum PatternError {
-    /// Nothing stands behind the last escape.
+    /// Nothing follows the last escape.
     #[error("the pattern ends with its escape character")]
     EndsInEscape,
     /// An escape of more than one character.
@@ -135,7 +135,7 @@ fn escaped(written: &mut String, character: char) {
     }
 }
 
-/// Rewrites the rest of `[a-z]`, `[^[:alpha:]_]` or `[]x]`, behind the opening bracket. Regular expressions
+/// Rewrites the rest of `[a-z]`, `[^[:alpha:]_]` or `[]x]`, after the opening bracket. Regular expressions
 /// have operators there that SQL lacks: `&&`, `--`, `[`.
 fn bracket(
     written: &mut String,

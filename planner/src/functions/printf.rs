@@ -38,10 +38,10 @@ struct Conversion<'f> {
 /// Returns the conversions of a format, and the text after the last.
 fn parse(format: &str) -> Option<(Vec<Conversion<'_>>, String)> {
     let (mut conversions, mut before, mut rest) = (Vec::new(), String::new(), format);
-    while let Some((text, behind)) = rest.split_once('%') {
+    while let Some((text, tail)) = rest.split_once('%') {
         before.push_str(text);
-        let (options, behind) = behind.split_at(behind.find(|c: char| !"-+.0123456789".contains(c))?);
-        let mut letters = behind.trim_start_matches('l').chars();
+        let (options, tail) = tail.split_at(tail.find(|c: char| !"-+.0123456789".contains(c))?);
+        let mut letters = tail.trim_start_matches('l').chars();
         let letter = letters.next().filter(|letter| "%sdixXfeg".contains(*letter))?;
         rest = letters.as_str();
         if letter == '%' {

@@ -38,7 +38,7 @@ fn amino_acid(codon: &[u8; 3]) -> char {
     let [first, second, third] = codon.map(bases);
     let mut found = None;
     for (number, acid) in STANDARD.iter().enumerate() {
-        let has = |bases: u8, place: usize| bases >> (place & 3) & 1 == 1;
+        let has = |bases: u8, index: usize| bases >> (index & 3) & 1 == 1;
         if has(first, number >> 4) && has(second, number >> 2) && has(third, number) {
             if found.is_some_and(|found| found != acid) {
                 return 'X';

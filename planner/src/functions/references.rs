@@ -1,4 +1,4 @@
-//! The letters of references, as a function returns them; whoever has the store reads them.
+//! The bases of references, as a function returns them; whoever has the store reads them.
 
 use std::fmt;
 
@@ -14,26 +14,26 @@ pub(crate) const READERS: [&str; 3] = [LEFT_ALIGNED, WITH_REFERENCE, "sequence"]
 
 /// The references that a query may name.
 pub trait References: fmt::Debug + Send + Sync {
-    /// Returns the letters at a place, as far as the sequence goes; blocks on the store.
+    /// Returns the bases at a locus, as far as the sequence goes; blocks on the store.
     ///
     /// # Errors
     ///
-    /// If there is no such reference or sequence, the place is none, or the store fails.
-    fn letters(&self, reference: &str, place: Place<'_>) -> Result<String>;
+    /// If there is no such reference or sequence, the locus is invalid, or the store fails.
+    fn letters(&self, reference: &str, locus: ReferenceLocus<'_>) -> Result<String>;
 }
 
-/// A place in a reference.
+/// A locus in a reference.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub enum Place<'a> {
+pub enum ReferenceLocus<'a> {
     /// Region text.
     Region(&'a str),
-    /// A sequence, and the letters from a start up to an end, counted from 0.
+    /// A sequence, and the bases from a start up to an end, counted from 0.
     Bases {
         /// The name of the sequence.
         chrom: &'a str,
-        /// The first letter.
+        /// The first base.
         start: i64,
-        /// The letter behind the last.
+        /// The base after the last.
         end: i64,
     },
 }

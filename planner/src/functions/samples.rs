@@ -1,7 +1,7 @@
 //! Functions that look at the calls of a variant sample by sample: `any_sample`, `all_samples`, `count_samples` and
 //! `mask_calls`.
 //!
-//! Their last argument is a lambda of the sample's name and its call, which the engine plans. [`SampleRule`] then
+//! Their last argument is a lambda of the sample's name and its call, which DataFusion plans. [`SampleRule`] then
 //! makes a [`CountSamples`] of each call of such a function.
 //!
 //! [`SampleRule`]: crate::SampleRule

@@ -9,9 +9,9 @@ use arrow::{
 use datafusion::common::{Result, exec_err};
 
 use super::{Arguments, Function, Parameter};
-use crate::{Place, Warning, WarningCode};
+use crate::{ReferenceLocus, Warning, WarningCode};
 
-/// The error of a call outside a data folder.
+/// The error of a call outside a data directory.
 const NO_REFERENCES: &str = "references are not available here";
 
 pub(super) const FUNCTIONS: &[Function] = &[
@@ -56,8 +56,8 @@ pub(super) const FUNCTIONS: &[Function] = &[
     },
 ];
 
-/// Lists of texts.
-static TEXTS: LazyLock<DataType> =
+/// Lists of strings.
+static STRINGS: LazyLock<DataType> =
     LazyLock::new(|| DataType::List(Arc::new(Field::new("item", DataType::Utf8, true))));
 
 pub(super) static FUNCTIONS_OF_LISTS: LazyLock<Vec<Function>> = LazyLock::new(|| {
@@ -66,17 +66,17 @@ pub(super) static FUNCTIONS_OF_LISTS: LazyLock<Vec<Function>> = LazyLock::new(||
         aliases: &[],
         forms: &[&[Parameter::Seq, Parameter::Bases]],
         variadic: false,
-        returns: TEXTS.clone(),
+        returns: STRINGS.clone(),
         purpose: "Lists the overlapping k-mers of a sequence, in order.",
         example: ("kmers('ACGTA', 3)", "[ACG, CGT, GTA]"),
         evaluate: kmers,
     }]
 });
 
-/// The most letters that a call returns for the rows of one batch.
-const LETTERS_MAX: usize = 256 << 20;
+/// The most bases that a call returns for the rows of one batch.
+const BASES_MAX: usize = 256 << 20;
 
-/// Reads the letters of each row's place.
+/// Reads the bases of each row's locus.
 fn sequence(arguments: &Arguments<'_>) -> Result<ArrayRef> {
     let Some(references) = arguments.references else { return exec_err!("{NO_REFERENCES}") };
     let (names, chroms) = (arguments.text(0)?, arguments.text(1)?);
@@ -90,15 +90,15 @@ fn sequence(arguments: &Arguments<'_>) -> Result<ArrayRef> {
             (starts.is_valid(row) && ends.is_valid(row)).then(|| (starts.value(row), ends.value(row)))
         });
         letters.append_option(match (name.zip(chrom), bounds) {
-            (Some((name, region)), None) => Some(references.letters(name, Place::Region(region))?),
+            (Some((name, region)), None) => Some(references.letters(name, ReferenceLocus::Region(region))?),
             (Some((name, chrom)), Some(Some((start, end)))) => {
-                Some(references.letters(name, Place::Bases { chrom, start, end })?)
+                Some(references.letters(name, ReferenceLocus::Bases { chrom, start, end })?)
             }
             _ => None,
         });
-        if letters.values_slice().len() > LETTERS_MAX {
+        if letters.values_slice().len() > BASES_MAX {
             return exec_err!(
-                "`sequence` returns at most {LETTERS_MAX} bases per batch: query less data at a time"
+                "`sequence` returns at most {BASES_MAX} bases per batch: query less data at a time"
             );
         }
     }
@@ -155,7 +155,7 @@ fn gc_contents(arguments: &Arguments<'_>) -> Result<ArrayRef> {
 ///
 /// # Errors
 ///
-/// If a letter is no base.
+/// If a character is not a base.
 pub fn reverse_complement(seq: &str) -> Result<String> {
     /// The complement of each byte, in its case; 0 for one that is no base.
     static COMPLEMENTS: std::sync::LazyLock<[u8; 256]> = std::sync::LazyLock::new(|| {

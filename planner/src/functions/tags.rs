@@ -10,7 +10,7 @@ use arrow::{
 use datafusion::common::Result;
 
 /// Returns the values of a tag that are text.
-pub(super) fn texts(tags: &StructArray, key: &str) -> Result<Option<ArrayRef>> {
+pub(super) fn strings(tags: &StructArray, key: &str) -> Result<Option<ArrayRef>> {
     find(tags, key, DataType::is_string, &DataType::Utf8)
 }
 

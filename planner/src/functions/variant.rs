@@ -16,7 +16,7 @@ use genomdb_genome::{
 use super::{Arguments, Function, Parameter};
 use crate::{Warning, WarningCode};
 
-/// The watch of a query that asks for the kind of only those records that have one ALT.
+/// The watch of a query that reads the kind of only those records that have one ALT.
 pub(crate) const SINGLE_ALTS: &str = "single ALTs";
 
 const FORMS: &[&[Parameter]] = &[&[Parameter::Ref, Parameter::Alt]];
@@ -33,7 +33,7 @@ pub(super) const FUNCTIONS: &[Function] = &[
                   once.",
         example: ("variant_type('CA', ['C', 'TA'])", "deletion,snv"),
         evaluate: |arguments| {
-            let alleles = Alleles::of(arguments, 0)?;
+            let alleles = Alleles::new(arguments, 0)?;
             let types = alleles.rows().map(|row| row.map(|(reference, alleles)| types(reference, &alleles)));
             Ok(Arc::new(types.collect::<StringArray>()))
         },
@@ -105,18 +105,18 @@ pub(super) const FUNCTIONS: &[Function] = &[
 struct Alleles {
     references: StringArray,
     lists: ListArray,
-    texts: StringArray,
+    strings: StringArray,
 }
 
 impl Alleles {
-    /// Reads two neighbouring arguments: the reference, and the alleles beside it.
-    fn of(arguments: &Arguments<'_>, reference: usize) -> Result<Self> {
+    /// Reads two neighbouring arguments: the reference, and the alleles next to it.
+    fn new(arguments: &Arguments<'_>, reference: usize) -> Result<Self> {
         let lists = arguments.array(reference + 1)?;
         let Some(lists) = lists.as_list_opt::<i32>().cloned() else {
             return exec_err!("alleles must be a list");
         };
-        let texts = cast(lists.values(), &DataType::Utf8)?.as_string::<i32>().clone();
-        Ok(Self { references: arguments.text(reference)?, lists, texts })
+        let strings = cast(lists.values(), &DataType::Utf8)?.as_string::<i32>().clone();
+        Ok(Self { references: arguments.text(reference)?, lists, strings })
     }
 
     /// Returns the reference and the other alleles of a row; `None` if it has no others.
@@ -126,8 +126,8 @@ impl Alleles {
         }
         let bounds = self.lists.value_offsets().get(row..row + 2)?;
         let &[start, end] = bounds else { return None };
-        let places = (start as usize..end as usize).filter(|&place| self.texts.is_valid(place));
-        let alleles: Vec<&str> = places.map(|place| self.texts.value(place)).collect();
+        let places = (start as usize..end as usize).filter(|&place| self.strings.is_valid(place));
+        let alleles: Vec<&str> = places.map(|place| self.strings.value(place)).collect();
         (!alleles.is_empty()).then(|| (self.references.value(row), alleles))
     }
 
@@ -137,7 +137,7 @@ impl Alleles {
 }
 
 fn all(arguments: &Arguments<'_>, test: fn(&str, &str) -> bool) -> Result<ArrayRef> {
-    let (alleles, mut has_mixed) = (Alleles::of(arguments, 0)?, false);
+    let (alleles, mut has_mixed) = (Alleles::new(arguments, 0)?, false);
     let tested = alleles.rows().map(|row| {
         let (reference, alleles) = row?;
         // `<NON_REF>`, `<*>` and `*` stand for no change at this site.
@@ -198,8 +198,8 @@ fn is_transition(reference: &str, allele: &str) -> bool {
 fn normalized(arguments: &Arguments<'_>) -> Result<ArrayRef> {
     let (chroms, positions) = (arguments.text(0)?, arguments.integers(1)?);
     let (references, alleles) = (arguments.text(2)?, arguments.text(3)?);
-    let texts = chroms.iter().zip(&positions).zip(references.iter().zip(&alleles));
-    let texts = texts.map(|((chrom, position), (reference, allele))| {
+    let strings = chroms.iter().zip(&positions).zip(references.iter().zip(&alleles));
+    let strings = strings.map(|((chrom, position), (reference, allele))| {
         let (chrom, position, reference, allele) = (chrom?, position?, reference?, allele?);
         if !AlleleKind::of(reference, allele).has_bases() {
             return None;
@@ -209,11 +209,11 @@ fn normalized(arguments: &Arguments<'_>) -> Result<ArrayRef> {
         let [deleted, inserted] = [deleted, inserted].map(|bases| bases.to_ascii_uppercase());
         Some(format!("{chrom}:{start}:{}:{}", deleted.escape_ascii(), inserted.escape_ascii()))
     });
-    Ok(Arc::new(texts.collect::<StringArray>()))
+    Ok(Arc::new(strings.collect::<StringArray>()))
 }
 
 fn matches(arguments: &Arguments<'_>) -> Result<ArrayRef> {
-    let (left, right) = (Alleles::of(arguments, 2)?, Alleles::of(arguments, 6)?);
+    let (left, right) = (Alleles::new(arguments, 2)?, Alleles::new(arguments, 6)?);
     let places = [0, 1, 4, 5].map(|place| arguments.integers(place));
     let [left_starts, left_ends, right_starts, right_ends] = places;
     let left_places = left_starts?.iter().zip(&left_ends?).collect::<Vec<_>>();
@@ -227,7 +227,7 @@ fn matches(arguments: &Arguments<'_>) -> Result<ArrayRef> {
             (Site::new(other_start?, other_end?, other), &others),
         ];
         let [own, others] = sites
-            .map(|(site, texts)| site.alleles(texts.iter().copied()).filter(|allele| allele.is_change()));
+            .map(|(site, strings)| site.alleles(strings.iter().copied()).filter(|allele| allele.is_change()));
         let is_match = own.clone().any(|own| others.clone().any(|other| own.is_same(&other)));
         has_others |= is_match && own.count() + others.count() > 2;
         Some(is_match)

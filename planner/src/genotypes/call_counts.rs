@@ -53,8 +53,8 @@ pub struct CallCountsRule(pub VariantsOf);
 #[derive(Default)]
 struct Needs {
     reads: Reads,
-    /// The sheet that is joined by sample: that key, then its other columns.
-    sheet: Option<LogicalPlan>,
+    /// The sample sheet that is joined by sample: that key, then its other columns.
+    sample_sheet: Option<LogicalPlan>,
     /// The input at each node on the way up.
     path: Vec<usize>,
 }
@@ -116,37 +116,38 @@ impl CallCountsRule {
         Some(if let LogicalPlan::Projection(_) = plan { exprs.iter().map(of).collect() } else { columns })
     }
 
-    /// Follows a join of calls with a sheet, by the sample.
+    /// Follows a join of calls with a sample sheet, by the sample.
     fn follow_join(&self, join: &Join, needs: &mut Needs) -> Option<Vec<Reads>> {
         use JoinType::{Inner, Left, LeftAnti, LeftSemi, Right, RightAnti, RightSemi};
         let [(left_key, right_key)] = join.on.as_slice() else { return None };
         let (left, right) = ((&*join.left, left_key), (&*join.right, right_key));
-        let is_left = !self.is_sheet(left.0);
-        let ((calls, own_key), (sheet, key)) = if is_left { (left, right) } else { (right, left) };
+        let is_left = !self.is_sample_sheet(left.0);
+        let ((calls, own_key), (sample_sheet, key)) = if is_left { (left, right) } else { (right, left) };
         let keeps_calls =
             if is_left { [Inner, Left, LeftSemi, LeftAnti] } else { [Inner, Right, RightSemi, RightAnti] };
-        if !keeps_calls.contains(&join.join_type) || !self.is_sheet(sheet) || join.null_aware {
+        if !keeps_calls.contains(&join.join_type) || !self.is_sample_sheet(sample_sheet) || join.null_aware {
             return None;
         }
         let own = self.follow(calls, needs)?;
-        let key = sheet.schema().maybe_index_of_column(shown_column(key)?)?;
+        let key = sample_sheet.schema().maybe_index_of_column(shown_column(key)?)?;
         let own_key = calls.schema().maybe_index_of_column(shown_column(own_key)?)?;
         let is_text = |data_type: &arrow::datatypes::DataType| match data_type {
             arrow::datatypes::DataType::Dictionary(_, values) => values.is_string(),
             other => other.is_string(),
         };
-        if needs.sheet.is_some()
+        if needs.sample_sheet.is_some()
             || own.get(own_key) != Some(&SAMPLE)
-            || !is_text(sheet.schema().field(key).data_type())
+            || !is_text(sample_sheet.schema().field(key).data_type())
         {
             return None;
         }
-        let mut columns: Vec<Expr> = sheet.schema().columns().into_iter().map(Expr::Column).collect();
+        let mut columns: Vec<Expr> = sample_sheet.schema().columns().into_iter().map(Expr::Column).collect();
         columns.swap(0, key);
-        needs.sheet = Some(project(columns, sheet.clone()).ok()?);
+        needs.sample_sheet = Some(project(columns, sample_sheet.clone()).ok()?);
         needs.path.push(usize::from(!is_left));
-        let others =
-            (0..sheet.schema().fields().len()).map(|column| if column == key { SAMPLE } else { 0 }).collect();
+        let others = (0..sample_sheet.schema().fields().len())
+            .map(|column| if column == key { SAMPLE } else { 0 })
+            .collect();
         let both = if is_left { [own.clone(), others] } else { [others, own.clone()] }.concat();
         let schema = join.left.schema().join(join.right.schema()).ok()?;
         needs.reads |= join.filter.as_ref().map_or(0, |filter| reads(filter, &schema, &both));
@@ -154,7 +155,7 @@ impl CallCountsRule {
     }
 
     /// Whether a plan is cheap to run once more, and has the same rows then.
-    fn is_sheet(&self, plan: &LogicalPlan) -> bool {
+    fn is_sample_sheet(&self, plan: &LogicalPlan) -> bool {
         let is_stable = !plan.expressions().iter().any(is_unstable);
         is_stable
             && match plan {
@@ -162,7 +163,7 @@ impl CallCountsRule {
                     scan.source.schema().index_of("format").is_err() && scan.fetch.is_none()
                 }
                 LogicalPlan::Projection(_) | LogicalPlan::Filter(_) | LogicalPlan::SubqueryAlias(_) => {
-                    plan.inputs().iter().all(|input| self.is_sheet(input))
+                    plan.inputs().iter().all(|input| self.is_sample_sheet(input))
                 }
                 _ => false,
             }
@@ -236,7 +237,7 @@ fn counts(scan: &TableScan, variants: Arc<dyn TableSource>, needs: &Needs) -> Re
     let names = scan.projected_schema.fields().iter().map(|field| field.name().as_str());
     let of_variant: Vec<&str> = names.filter(|name| !matches!(*name, "sample" | "format")).collect();
     let is_coarse = of_variant.iter().all(|name| COARSE.contains(name));
-    let is_by_sample = needs.reads & SAMPLE != 0 || needs.sheet.is_some() && is_coarse;
+    let is_by_sample = needs.reads & SAMPLE != 0 || needs.sample_sheet.is_some() && is_coarse;
     let genotypes = variants.schema().field_with_name("genotypes")?.data_type().clone();
     // The catalog knows the number of all calls.
     let is_plain_count = scan.filters.is_empty() && scan.projected_schema.fields().is_empty();
@@ -260,13 +261,13 @@ fn counts(scan: &TableScan, variants: Arc<dyn TableSource>, needs: &Needs) -> Re
         .push(filter.clone());
     }
     let own = |name: &str| Expr::Column(Column::new(Some(table.clone()), name));
-    let (mut pack, mut outer) = (PackCalls::new(is_by_sample || needs.sheet.is_some()), Vec::new());
+    let (mut pack, mut outer) = (PackCalls::new(is_by_sample || needs.sample_sheet.is_some()), Vec::new());
     let has_parameter =
         |term: &Expr| term.exists(|expr| Ok(matches!(expr, Expr::Placeholder(_)))).unwrap_or(true);
     if on_calls.iter().chain(&on_genotypes).any(has_parameter) {
         return Ok(None);
     }
-    let plan = |condition| CountSamples::of_columns(&genotypes, condition, schema, ["sample", "format"]);
+    let plan = |condition| CountSamples::from_columns(&genotypes, condition, schema, ["sample", "format"]);
     let planned = [on_calls, on_genotypes].map(|terms| conjunction(terms).map(plan).transpose());
     let [Ok(on_calls), Ok(on_genotypes)] = planned else { return Ok(None) };
     if let Some((condition, values)) = on_calls {
@@ -277,14 +278,14 @@ fn counts(scan: &TableScan, variants: Arc<dyn TableSource>, needs: &Needs) -> Re
     let columns = std::iter::once(pack.call(&own("genotypes"), &outer).alias(PACKED))
         .chain(of_variant.iter().map(|name| own(name)));
     let mut inputs = vec![project(columns.collect(), rows)?];
-    inputs.extend(needs.sheet.clone().filter(|_| !is_by_sample));
-    let sheet_columns = inputs.get(1).map_or(0, |sheet| sheet.schema().fields().len());
+    inputs.extend(needs.sample_sheet.clone().filter(|_| !is_by_sample));
+    let sample_columns = inputs.get(1).map_or(0, |sample_sheet| sample_sheet.schema().fields().len());
     let spec = match is_by_sample {
         true => OperatorSpec::count_by_sample(
             on_genotypes.map(|(condition, _)| Arc::new(condition)),
             above.iter().map(reads).chain([needs.reads]).any(|reads| reads & GT != 0),
         ),
-        false => OperatorSpec::count_by_variant(sheet_columns),
+        false => OperatorSpec::count_by_variant(sample_columns),
     };
     let counted = IntervalNode::plan(spec, inputs)?;
     let [sample, gt, count] = COUNTED.map(col);

@@ -85,7 +85,7 @@ impl PackCalls {
     }
 
     /// Returns the call of an expression, if it packs.
-    pub(crate) fn of(expr: &Expr) -> Option<(&Self, &Expr, &[Expr])> {
+    pub(crate) fn from_expr(expr: &Expr) -> Option<(&Self, &Expr, &[Expr])> {
         let Expr::ScalarFunction(call) = expr else { return None };
         let (genotypes, outer) = call.args.split_first()?;
         Some((call.func.inner().downcast_ref()?, genotypes, outer))

@@ -106,7 +106,7 @@ impl Pushdown {
         let is_column = |expr: &Expr| matches!(expr, Expr::Column(_));
         for expr in node.expressions().iter().skip(done) {
             expr.apply(|expr| {
-                let is_plain = PackCalls::of(expr)
+                let is_plain = PackCalls::from_expr(expr)
                     .is_some_and(|(_, genotypes, outer)| is_column(genotypes) && outer.iter().all(is_column));
                 if is_plain && !added.iter().any(|(known, _)| known == expr) {
                     let name = format!("{PACKED}_{}", self.0.replace(self.0.get() + 1));
@@ -128,11 +128,13 @@ impl Pushdown {
 
     /// Returns a plan with one more column, `name`, which has the value of `pack`, a call on columns of the plan.
     fn provide(&self, plan: &LogicalPlan, pack: &Expr, name: &str) -> Result<LogicalPlan> {
-        let Some((function, genotypes, outer)) = PackCalls::of(pack) else { return beside(plan, pack, name) };
+        let Some((function, genotypes, outer)) = PackCalls::from_expr(pack) else {
+            return with_column(plan, pack, name);
+        };
         let index = |expr: &Expr| plan.schema().maybe_index_of_column(expr.try_as_col()?);
         let Some(indexes) = std::iter::once(genotypes).chain(outer).map(index).collect::<Option<Vec<_>>>()
         else {
-            return beside(plan, pack, name);
+            return with_column(plan, pack, name);
         };
         let call = |arguments: Vec<Expr>| match arguments.split_first() {
             Some((genotypes, outer)) => function.clone().call(genotypes, outer),
@@ -175,7 +177,7 @@ impl Pushdown {
                     && function.condition().is_none()
                     && genotypes.try_as_col().is_some_and(|column| column.name == "genotypes")
                 {
-                    return beside(plan, &call(vec![column_named(plan, PACKED)?]), name);
+                    return with_column(plan, &call(vec![column_named(plan, PACKED)?]), name);
                 }
             }
             _ => {
@@ -189,20 +191,20 @@ impl Pushdown {
                 }
             }
         }
-        beside(plan, pack, name)
+        with_column(plan, pack, name)
     }
 }
 
 /// Whether each expression of a projection either packs or has no packing in it.
 fn is_only_packing(node: &LogicalPlan) -> bool {
-    let is_pack = |expr: &Expr| PackCalls::of(expr).is_some();
+    let is_pack = |expr: &Expr| PackCalls::from_expr(expr).is_some();
     node.expressions()
         .into_iter()
         .map(Expr::unalias)
         .all(|expr| is_pack(&expr) || !expr.exists(|expr| Ok(is_pack(expr))).unwrap_or(true))
 }
 
-fn beside(plan: &LogicalPlan, expr: &Expr, name: &str) -> Result<LogicalPlan> {
+fn with_column(plan: &LogicalPlan, expr: &Expr, name: &str) -> Result<LogicalPlan> {
     let own = plan.schema().columns().into_iter().map(Expr::Column);
     project(own.chain([expr.clone().alias(name)]).collect(), plan.clone())
 }

@@ -54,7 +54,7 @@ impl SampleSet {
         self.index_of(name).is_some()
     }
 
-    /// Returns the place of a name among [`SampleSet::names`].
+    /// Returns the index of a name among [`SampleSet::names`].
     pub(crate) fn index_of(&self, wanted: &str) -> Option<usize> {
         let (Names { text, ends, indexes }, wanted) = (&*self.names, wanted.as_bytes());
         indexes.find(hash(wanted), |index| name(text, ends, *index) == wanted).map(|index| *index as usize)

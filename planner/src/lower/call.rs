@@ -29,8 +29,8 @@ const INTERVAL_FUNCTIONS: &[&str] = &[
     "distance",
 ];
 
-/// Functions whose arguments behind the first are places in an array.
-const FUNCTIONS_OF_PLACES: &[&str] =
+/// Functions whose arguments after the first are subscripts of an array.
+const FUNCTIONS_OF_SUBSCRIPTS: &[&str] =
     &["array_element", "array_extract", "array_slice", "list_element", "list_extract", "list_slice"];
 
 impl Lower<'_> {
@@ -159,9 +159,9 @@ impl Lower<'_> {
             }
         }
         if self.scope.is_some()
-            && FUNCTIONS_OF_PLACES.iter().any(|name| call.name.parts.iter().all(|part| part.is(name)))
+            && FUNCTIONS_OF_SUBSCRIPTS.iter().any(|name| call.name.parts.iter().all(|part| part.is(name)))
         {
-            arguments.iter_mut().skip(1).for_each(as_place);
+            arguments.iter_mut().skip(1).for_each(as_subscript);
         }
         Ok(arguments)
     }
@@ -303,14 +303,14 @@ impl Lower<'_> {
     }
 }
 
-/// Casts a place in an array to BIGINT, which the engine needs; `cardinality` and most columns have other
+/// Casts a subscript of an array to BIGINT, which DataFusion needs; `cardinality` and most columns have other
 /// types.
-fn as_place(argument: &mut sql::FunctionArg) {
+fn as_subscript(argument: &mut sql::FunctionArg) {
     if let sql::FunctionArg::Unnamed(sql::FunctionArgExpr::Expr(expr)) = argument
         && !matches!(expr, sql::Expr::Value(_))
     {
-        let place = std::mem::replace(expr, sql::Expr::Value(sql::Value::Null.into()));
-        *expr = cast(place, sql::DataType::BigInt(None));
+        let subscript = std::mem::replace(expr, sql::Expr::Value(sql::Value::Null.into()));
+        *expr = cast(subscript, sql::DataType::BigInt(None));
     }
 }
 
@@ -320,7 +320,7 @@ pub(super) fn cast(expr: sql::Expr, data_type: sql::DataType) -> sql::Expr {
 
 /// Returns the table whose row a call takes, as `r` in `base_at(r, 5000)`, and the columns that the function needs.
 ///
-/// No column can stand there, because no function takes a whole read as one value.
+/// No column can appear there, because no function takes a whole read as one value.
 pub(super) fn read_of(call: &FunctionCall) -> Option<(&[Ident], &'static [Parameter])> {
     let ([name], Some(first)) = (call.name.parts.as_slice(), call.arguments.first()) else { return None };
     let (None, ArgumentValue::Expr(Expr { kind: ExprKind::Column(table), .. })) = (&first.name, &first.value)

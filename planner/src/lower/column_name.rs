@@ -1,7 +1,7 @@
 //! The names of columns that the query leaves unnamed. In a result, a field keeps its own name: `tags.NM` is
-//! `NM`. Everything else keeps the engine's name, such as `sum(reads.mapq)`, by which programs know it.
+//! `NM`. Everything else keeps DataFusion's name, such as `sum(reads.mapq)`, by which programs know it.
 //!
-//! Within a query, such a column goes either by the engine's name or by its own text, `sum(mapq)`. The
+//! Within a query, such a column goes either by DataFusion's name or by its own text, `sum(mapq)`. The
 //! planner tries one [`Naming`] after the other.
 
 use std::collections::{HashMap, HashSet};
@@ -19,14 +19,14 @@ use crate::functions::takes_condition;
 /// The names by which a query refers to columns that have no name of their own.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) enum Naming {
-    /// Fields by their names, everything else by the engine's names.
+    /// Fields by their names, everything else by DataFusion's names.
     Fields,
     /// Columns of inner queries by their plain names.
     Inner,
-    /// Columns of the query itself by their plain names as well: in ORDER BY, and beside a star that has the
+    /// Columns of the query itself by their plain names as well: in ORDER BY, and next to a star that has the
     /// column.
     All,
-    /// All columns by the engine's names.
+    /// All columns by DataFusion's names.
     Engine,
 }
 
@@ -40,8 +40,8 @@ impl Naming {
 pub(crate) enum ColumnName {
     /// A name of its own.
     Named(String),
-    /// The engine's name.
-    Kept,
+    /// DataFusion's name.
+    Unchanged,
     /// The names in the tables, for the columns of a star.
     OfTables,
 }
@@ -72,7 +72,7 @@ impl Lower<'_> {
                 }
                 SelectItem::Expr(_, Some(alias)) => ColumnName::Named(alias.folded()),
                 SelectItem::Expr(expr, None) if is_field(expr) => ColumnName::Named(self.column_name(expr)),
-                SelectItem::Expr(..) => ColumnName::Kept,
+                SelectItem::Expr(..) => ColumnName::Unchanged,
                 SelectItem::Star(..) | SelectItem::QualifiedStar(..) => ColumnName::OfTables,
             })
             .collect()
@@ -138,14 +138,14 @@ impl Lower<'_> {
             let columns = self.columns_of(scope, all_columns(from), select.at.0)?;
             taken.aliases.extend(columns.into_iter().map(|column| column.name));
         }
-        let items = select.items.iter().enumerate().map(|(place, item)| {
+        let items = select.items.iter().enumerate().map(|(position, item)| {
             let SelectItem::Expr(expr, alias) = item else { return None };
             if scope.naming == Naming::Fields && alias.is_none() && !is_field(expr) {
                 return None;
             }
             let name = self.item_name(item)?;
-            // The place in the result of an item between two stars is not known.
-            let is_between = first_star < Some(place) && Some(place) < last_star;
+            // The index in the result of an item between two stars is not known.
+            let is_between = first_star < Some(position) && Some(position) < last_star;
             let keeps_name = is_result && !is_between && scope.naming != Naming::All;
             match (alias, &expr.kind) {
                 (Some(_), _) => taken.alias(&name, false),
@@ -168,7 +168,7 @@ pub(super) fn all_columns(from: &[sql::TableWithJoins]) -> sql::SetExpr {
     sql::SetExpr::Select(Box::new(select))
 }
 
-/// The names that the items of a SELECT have so far. The engine refuses two that are alike.
+/// The names that the items of a SELECT have so far. DataFusion refuses two that are alike.
 #[derive(Default)]
 struct Taken {
     aliases: HashSet<String>,
@@ -232,7 +232,7 @@ fn is_field(expr: &Expr) -> bool {
             _ => false,
         },
         ExprKind::Function(call) => match call.name.parts.as_slice() {
-            // The engine's name of a condition on samples would show how it is planned.
+            // DataFusion's name of a condition on samples would show how it is planned.
             [name] => name.is("get_field") || takes_condition(&name.folded()) || takes_read(call),
             _ => false,
         },
@@ -256,7 +256,7 @@ fn string(expr: &Expr) -> Option<&str> {
     }
 }
 
-/// Returns the text of an expression, the names of functions in small letters.
+/// Returns the text of an expression, the names of functions in lower case.
 fn text(expr: &Expr) -> String {
     let text = expr.to_string().replace(char::is_control, " ");
     let tokens = tokens(&text);

@@ -7,7 +7,7 @@ use genomdb_grammar::{Span, render_caret};
 
 use crate::functions::pattern::PatternError;
 
-/// A construct that cannot be lowered, with its place.
+/// A construct that cannot be lowered, with its span.
 #[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
 pub enum LowerError {
     /// A construct of the grammar that the planner lacks.
@@ -15,7 +15,7 @@ pub enum LowerError {
     Unsupported {
         /// The construct.
         what: String,
-        /// The place in the query.
+        /// The span in the query.
         span: Span,
     },
     /// A region predicate whose left side is no interval.
@@ -41,7 +41,7 @@ pub enum LowerError {
         name: String,
         /// A sample of nearly the same name.
         suggestion: Option<String>,
-        /// The place in the query.
+        /// The span in the query.
         span: Span,
     },
     /// A data type that is not known.
@@ -49,15 +49,15 @@ pub enum LowerError {
     UnknownDataType {
         /// The type.
         name: String,
-        /// The place in the query.
+        /// The span in the query.
         span: Span,
     },
     /// A number that a data type or a sample cannot have.
     #[error("invalid or out-of-range integer: `{text}`")]
     NotANumber {
-        /// The text in place of the number.
+        /// The text instead of the number.
         text: String,
-        /// The place in the query.
+        /// The span in the query.
         span: Span,
     },
     /// A pattern that nothing can match.
@@ -65,7 +65,7 @@ pub enum LowerError {
     Pattern {
         /// The mistake in the pattern.
         error: PatternError,
-        /// The place in the query.
+        /// The span in the query.
         span: Span,
     },
     /// A column that a star leaves out, replaces or renames, and that is not there.
@@ -73,13 +73,13 @@ pub enum LowerError {
     NotInStar {
         /// The column.
         name: String,
-        /// The place in the query.
+        /// The span in the query.
         span: Span,
     },
     /// A star of which nothing is left.
     #[error("`*` matches no column here")]
     EmptyStar {
-        /// The place in the query.
+        /// The span in the query.
         span: Span,
     },
     /// A window that the query does not define.
@@ -87,7 +87,7 @@ pub enum LowerError {
     UnknownWindow {
         /// Its name.
         name: String,
-        /// The place in the query.
+        /// The span in the query.
         span: Span,
     },
     /// A part of the query whose columns must be known cannot be planned.
@@ -95,7 +95,7 @@ pub enum LowerError {
     Unplanned {
         /// The planner's error.
         error: Unplanned,
-        /// The place in the query.
+        /// The span in the query.
         span: Span,
     },
 }
@@ -125,7 +125,7 @@ impl fmt::Display for Unplanned {
 }
 
 impl LowerError {
-    /// Returns the place of the construct.
+    /// Returns the span of the construct.
     pub fn span(&self) -> Span {
         match self {
             LowerError::Unsupported { span, .. }

@@ -170,7 +170,7 @@ impl Lower<'_> {
         };
         for access in path {
             chain.push(match access {
-                // The planner reads `.name` only behind a name.
+                // The planner reads `.name` only after a name.
                 Access::Field(name) => {
                     let name_text = if keeps_case(base) { name.value.clone() } else { name.folded() };
                     let index = sql::Expr::Value(self.text_value(&name_text, name.at.0));

@@ -1,7 +1,7 @@
 //! The one column that USING or NATURAL makes of the keys of a join.
 //!
 //! DataFusion takes the left table's column for its name, and for `*` that of the table whose name sorts first. In a row
-//! without a partner, either may be NULL. It also finds no type for the name, and so refuses `key = 1` as ambiguous.
+//! without a match, either may be NULL. It also finds no type for the name, and so refuses `key = 1` as ambiguous.
 
 use std::slice;
 
@@ -126,7 +126,7 @@ impl Lower<'_> {
         keys.iter().find(is_named).map(|key| key.value.clone())
     }
 
-    /// Returns the columns of `*` with their values: each key once, in the place of its first member.
+    /// Returns the columns of `*` with their values: each key once, in the position of its first member.
     pub(super) fn with_merged_keys(
         &self,
         columns: Vec<ScopeColumn>,

@@ -26,7 +26,7 @@ pub(crate) struct Names {
 
 impl Names {
     /// Collects the names of a query and of the queries in its WITH and FROM.
-    pub(super) fn of(query: &Query) -> Names {
+    pub(super) fn from_query(query: &Query) -> Names {
         let mut names = Names::default();
         names.query(query);
         names
@@ -114,7 +114,8 @@ impl Names {
                 self.tables.insert(name_of_file(&file.value));
             }
             TableKind::Function(name, arguments, _) => {
-                self.tables.extend(FileCall::of(name, arguments).map(|call| name_of_file(&call.address)));
+                self.tables
+                    .extend(FileCall::from_call(name, arguments).map(|call| name_of_file(&call.address)));
             }
             TableKind::Unnest(arrays, _) => {
                 let is_of_entries = |array: &Expr| matches!(&array.kind, ExprKind::Function(call) if call.name.parts.iter().all(|name| name.is(CONSEQUENCES)));

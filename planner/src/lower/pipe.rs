@@ -1,4 +1,4 @@
-//! `|> …`, the steps behind a query.
+//! `|> …`, the steps after a query.
 
 use datafusion::sql::sqlparser::ast as sql;
 use genomdb_grammar::{

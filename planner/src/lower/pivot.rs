@@ -29,19 +29,19 @@ use super::{
     text_of,
 };
 use crate::{
-    PlanError, Warning, WarningCode, bind::Site, distinguish, expressions::each_expression,
+    PlanError, Warning, WarningCode, bind::Site, deduplicate_names, expressions::each_expression,
     functions::pivot_cells::Spread,
 };
 
 /// The most columns of values that a PIVOT makes.
 const COLUMNS_MAX: usize = 10_000;
-/// Stands between the values of several keys.
+/// Goes between the values of several keys.
 const SEPARATOR: &str = "\u{1f}";
 
 impl Lower<'_> {
     pub(super) fn reshape(&self, Reshape { table, kind, .. }: &Reshape) -> Result<sql::Select> {
         let whole = all_of(self.sampled_factor(table)?);
-        // Without the columns, the names of the tables are all that is asked for.
+        // Without the columns, the names of the tables are all that is requested.
         let Some(scope) = &self.scope else { return Ok(whole) };
         let columns = self.columns_of(scope, all_columns(&whole.from), table.at.0)?;
         match kind {
@@ -121,9 +121,9 @@ impl Lower<'_> {
             ..all_of(derived(self.with_empty_cells(cells, groups.len() + 1, span), None))
         };
         let mut exprs = keys;
-        for (place, value) in values.iter().enumerate() {
+        for (position, value) in values.iter().enumerate() {
             for (index, item) in using.iter().enumerate() {
-                let field = sql::Expr::Value(sql::Value::Number((place + 1).to_string(), false).into());
+                let field = sql::Expr::Value(sql::Value::Number((position + 1).to_string(), false).into());
                 let cell = self.call(
                     "array_element",
                     vec![self.column_named(&format!("__row{index}"), span), field],
@@ -139,7 +139,7 @@ impl Lower<'_> {
                 PlanError::mistake(span, "PIVOT has no values to make columns of".into()).into(),
             ));
         }
-        distinguish(&mut names);
+        deduplicate_names(&mut names);
         let projection =
             exprs.into_iter().zip(&names).map(|(expr, name)| self.item(expr, name, span)).collect();
         Ok(sql::Select { projection, ..all_of(derived(rows, None)) })

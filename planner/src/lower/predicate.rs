@@ -160,7 +160,7 @@ impl Lower<'_> {
         })
     }
 
-    /// Returns a pattern in the engine's language; a pattern that is no literal is rewritten for each row.
+    /// Returns a pattern in DataFusion's language; a pattern that is no literal is rewritten for each row.
     fn written(&self, kind: Pattern, pattern: &Expr, escape: Option<&Literal>) -> Result<Box<sql::Expr>> {
         let escape = escape.and_then(text_of).unwrap_or("\\");
         let span = pattern.at.0;

@@ -47,7 +47,7 @@ impl Lower<'_> {
         Ok(sql::Query { with, ..lowered? })
     }
 
-    /// The WITH clause; what is lowered behind it may name its queries.
+    /// The WITH clause; what is lowered after it may name its queries.
     fn with(&self, query: &Query) -> Result<Option<sql::With>> {
         if query.ctes.is_empty() {
             return Ok(None);
@@ -161,7 +161,7 @@ impl Lower<'_> {
     fn order_by(&self, order_by: &OrderBy, body: &sql::SetExpr, span: Span) -> Result<sql::OrderBy> {
         let kind = match (order_by, &self.scope) {
             // ALL becomes the number of each column: the planner's own ALL orders by columns of tables, and
-            // not at all behind UNION.
+            // not at all after UNION.
             (OrderBy::All(options), Some(scope)) => {
                 let columns = self.columns_of(scope, body.clone(), span)?;
                 let items = (1..=columns.len()).map(|number| sql::OrderByExpr {

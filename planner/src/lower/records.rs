@@ -1,7 +1,7 @@
 //! Table functions that write the records of variants anew: `normalize(t, reference => 'r')`,
 //! `split_multiallelic(t)` and `trim_alleles(t)`.
 //!
-//! Each becomes a query on its table, so that it reads only the columns that are asked for:
+//! Each becomes a query on its table, so that it reads only the columns that are requested:
 //!
 //! `SELECT …, coalesce(r.alt, alt), follow_alleles(info, r) FROM (SELECT *, unnest(split_alleles(…)) AS r FROM t)`
 
@@ -66,7 +66,7 @@ impl Lower<'_> {
             return Err(LowerError::unsupported(usage, table.at.0));
         };
         let table = self.factor(&table)?;
-        // Without the columns, the names of the tables are all that is asked for.
+        // Without the columns, the names of the tables are all that is requested.
         let Some(scope) = &self.scope else {
             self.note_reference(rest.iter().find(|argument| is_named(argument, "reference")));
             return Ok(Some(table));

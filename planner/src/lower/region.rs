@@ -22,13 +22,13 @@ struct Predicate<'a> {
     operator: RegionOperator,
     distance: Option<&'a Expr>,
     /// The left side.
-    place: Place<'a>,
+    row_interval: RowInterval<'a>,
     span: Span,
 }
 
 /// The bases of a contig that a row of a table covers.
 #[derive(Clone, Copy)]
-struct Place<'a> {
+struct RowInterval<'a> {
     table: &'a [Ident],
     /// Whether introns are left out: `reads.aligned_blocks`, not `reads.interval`.
     is_blocks: bool,
@@ -49,13 +49,13 @@ impl Lower<'_> {
             RegionOperator::Contains => "CONTAINS",
             RegionOperator::Within => "WITHIN",
         };
-        let Some(place) = self.place_of(operand) else {
+        let Some(row_interval) = self.row_interval_of(operand) else {
             return Err(LowerError::NotAnInterval { operator: name, span: operand.at.0 });
         };
-        if place.is_blocks && operator != RegionOperator::Intersects {
+        if row_interval.is_blocks && operator != RegionOperator::Intersects {
             return Err(LowerError::unsupported(format!("{name} after aligned blocks"), operand.at.0));
         }
-        let predicate = Predicate { operator, distance, place, span };
+        let predicate = Predicate { operator, distance, row_interval, span };
         match target {
             RegionTarget::One(expr) => self.one(&predicate, expr),
             RegionTarget::List(quantifier, list) => self.list(&predicate, *quantifier, list),
@@ -76,9 +76,9 @@ impl Lower<'_> {
     }
 
     /// Returns the bases that an expression means: `t.interval`, or `t.aligned_blocks`, which is `aligned_blocks(t)`.
-    fn place_of<'e>(&self, expr: &'e Expr) -> Option<Place<'e>> {
+    fn row_interval_of<'e>(&self, expr: &'e Expr) -> Option<RowInterval<'e>> {
         if let Some(table) = self.interval_of(expr) {
-            return Some(Place { table, is_blocks: false });
+            return Some(RowInterval { table, is_blocks: false });
         }
         let table = match &expr.kind {
             ExprKind::Column(parts) => {
@@ -90,19 +90,19 @@ impl Lower<'_> {
             }
             _ => return None,
         };
-        Some(Place { table, is_blocks: true })
+        Some(RowInterval { table, is_blocks: true })
     }
 
     fn one(&self, predicate: &Predicate<'_>, target: &Expr) -> Result<sql::Expr> {
-        match self.place_of(target) {
+        match self.row_interval_of(target) {
             Some(other) if other.is_blocks => {
-                if predicate.operator != RegionOperator::Intersects || predicate.place.is_blocks {
+                if predicate.operator != RegionOperator::Intersects || predicate.row_interval.is_blocks {
                     let what = "aligned blocks here (only INTERSECTS takes them, and on one side)";
                     return Err(LowerError::unsupported(what, target.at.0));
                 }
                 // INTERSECTS means the same from either side.
-                let turned = Predicate { place: other, ..*predicate };
-                let mine = predicate.place.table;
+                let turned = Predicate { row_interval: other, ..*predicate };
+                let mine = predicate.row_interval.table;
                 self.two_intervals(&turned, |column| self.interval_column(mine, column, predicate.span))
             }
             Some(other) => {
@@ -119,7 +119,7 @@ impl Lower<'_> {
         predicate: &Predicate<'_>,
         right: impl Fn(&str) -> sql::Expr,
     ) -> Result<sql::Expr> {
-        let left = |column: &str| self.interval_column(predicate.place.table, column, predicate.span);
+        let left = |column: &str| self.interval_column(predicate.row_interval.table, column, predicate.span);
         let compare = |a, operator, b| binary(a, operator, b);
         let (lower, upper) = match (predicate.operator, predicate.distance) {
             (RegionOperator::Intersects, _) => (
@@ -147,13 +147,13 @@ impl Lower<'_> {
         let and = sql::BinaryOperator::And;
         let spans = binary(binary(same, and.clone(), lower), and.clone(), upper);
         let sides = [
-            self.interval_columns(predicate.place.table, predicate.span),
+            self.interval_columns(predicate.row_interval.table, predicate.span),
             ["chrom", "start", "end"].map(&right).into(),
         ];
-        if !predicate.place.is_blocks {
+        if !predicate.row_interval.is_blocks {
             return Ok(self.across_origin(predicate, nested(spans), sides));
         }
-        let cigar = self.read_column(predicate.place.table, "cigar", predicate.span);
+        let cigar = self.read_column(predicate.row_interval.table, "cigar", predicate.span);
         let arguments = vec![left("start"), cigar, right("start"), right("end")];
         let blocks = self.call("blocks_overlap", arguments, predicate.span);
         Ok(self.across_origin(predicate, nested(binary(spans, and, blocks)), sides))
@@ -169,7 +169,7 @@ impl Lower<'_> {
         let sides = match (predicate.operator, predicate.distance) {
             (RegionOperator::Contains, _) => left,
             (RegionOperator::Within, None) => right,
-            _ if predicate.place.is_blocks => right,
+            _ if predicate.row_interval.is_blocks => right,
             _ => [left, right].concat(),
         };
         self.mark_with(Site::Region, lowered, sides, predicate.span)
@@ -177,7 +177,7 @@ impl Lower<'_> {
 
     /// A call with the regions as its last arguments.
     fn region_call(&self, predicate: &Predicate<'_>, regions: Vec<sql::Expr>) -> Result<sql::Expr> {
-        let mut arguments = self.interval_columns(predicate.place.table, predicate.span);
+        let mut arguments = self.interval_columns(predicate.row_interval.table, predicate.span);
         let function = match (predicate.operator, predicate.distance) {
             (RegionOperator::Intersects, _) => "intersects",
             (RegionOperator::Contains, _) => "contains_region",
@@ -187,12 +187,12 @@ impl Lower<'_> {
                 "within_distance"
             }
         };
-        if !predicate.place.is_blocks {
+        if !predicate.row_interval.is_blocks {
             arguments.extend(regions);
-            let sides = [self.interval_columns(predicate.place.table, predicate.span), Vec::new()];
+            let sides = [self.interval_columns(predicate.row_interval.table, predicate.span), Vec::new()];
             return Ok(self.across_origin(predicate, self.call(function, arguments, predicate.span), sides));
         }
-        let cigar = self.read_column(predicate.place.table, "cigar", predicate.span);
+        let cigar = self.read_column(predicate.row_interval.table, "cigar", predicate.span);
         let blocks = arguments.iter().cloned().chain([cigar]).chain(regions.iter().cloned()).collect();
         arguments.extend(regions);
         // The index finds the spans.
@@ -202,11 +202,11 @@ impl Lower<'_> {
     }
 
     fn list(&self, predicate: &Predicate<'_>, quantifier: Quantifier, list: &[Expr]) -> Result<sql::Expr> {
-        let texts_only = list.iter().all(|expr| self.place_of(expr).is_none());
+        let strings_only = list.iter().all(|expr| self.row_interval_of(expr).is_none());
         if list.is_empty() {
             return Err(LowerError::unsupported("an empty list of regions", predicate.span));
         }
-        if predicate.operator == RegionOperator::Intersects && quantifier != Quantifier::All && texts_only {
+        if predicate.operator == RegionOperator::Intersects && quantifier != Quantifier::All && strings_only {
             return self.region_call(predicate, self.exprs(list)?);
         }
         let operator =
@@ -293,7 +293,7 @@ fn first_start(column: &impl Fn(&str) -> sql::Expr) -> sql::Expr {
     binary(column("start"), sql::BinaryOperator::Minus, is_empty(column))
 }
 
-/// The end of an interval; that of the base behind it if the interval has none.
+/// The end of an interval; that of the base after it if the interval has none.
 fn last_end(column: &impl Fn(&str) -> sql::Expr) -> sql::Expr {
     binary(column("end"), sql::BinaryOperator::Plus, is_empty(column))
 }

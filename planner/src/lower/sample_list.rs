@@ -46,7 +46,7 @@ impl Lower<'_> {
     ) -> Result<sql::TableFactor> {
         let (query, span) = (self.query(query)?, factor.at.0);
         let Some(scope) = &self.scope else {
-            // Without the columns, the names of the tables are all that is asked for.
+            // Without the columns, the names of the tables are all that is requested.
             let selection = Some(sql::Expr::Exists { subquery: Box::new(query), negated: false });
             return Ok(derived(sql::Select { selection, ..all_of(self.factor(table)?) }));
         };
@@ -156,7 +156,7 @@ fn derived(select: sql::Select) -> sql::TableFactor {
     sql::TableFactor::Derived { lateral: false, subquery, alias: None, sample: None }
 }
 
-/// Refuses a written name that the table does not have. A sheet may list more samples, and a copied table may have more
+/// Refuses a written name that the table does not have. A sample sheet may list more samples, and a copied table may have more
 /// than it knows, so these get a warning.
 fn check_names(
     Named { set, written, span }: &Named<'_>,

@@ -55,7 +55,7 @@ pub(crate) struct ScopeColumn {
 
 impl ScopeColumn {
     /// The columns of a plan.
-    pub(crate) fn of(schema: &DFSchema, binder: &Binder) -> Vec<Self> {
+    pub(crate) fn from_schema(schema: &DFSchema, binder: &Binder) -> Vec<Self> {
         schema
             .iter()
             .map(|(table, field)| Self {
@@ -83,7 +83,7 @@ pub(crate) struct Scope<'t> {
     pub(super) naming: Naming,
     /// The SELECT whose columns are those of the result.
     pub(super) first: Option<&'t Select>,
-    /// The WITH clauses around the place that is lowered, the outermost first.
+    /// The WITH clauses around the part that is lowered, the outermost first.
     withs: RefCell<Vec<sql::With>>,
 }
 
@@ -151,7 +151,7 @@ impl Lower<'_> {
     }
 }
 
-/// Returns the function that gives an error of planning its place.
+/// Returns the function that gives an error of planning its span.
 pub(super) fn unplanned(span: Span) -> impl Fn(DataFusionError) -> LowerError {
     move |error| LowerError::Unplanned { error: error.into(), span }
 }

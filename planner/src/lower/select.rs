@@ -100,7 +100,7 @@ impl Lower<'_> {
             lowered.flavor = sql::SelectFlavor::Standard;
         }
         lowered.selection = select.predicate.as_ref().map(|expr| self.expr(expr)).transpose()?;
-        // The engine itself finds aliases in the other clauses.
+        // DataFusion itself finds aliases in the other clauses.
         self.items.take();
         if let Some(group_by) = &select.group_by {
             lowered.group_by = self.group_by(group_by, select.at.0)?;
@@ -166,7 +166,7 @@ impl Lower<'_> {
                 _ => items.push(self.select_item(item)?),
             }
         }
-        // A star may stand for no column beside other items.
+        // A star may stand for no column next to other items.
         if items.is_empty() && !select.items.is_empty() {
             return Err(LowerError::EmptyStar { span: select.at.0 });
         }

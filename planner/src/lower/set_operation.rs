@@ -101,7 +101,7 @@ impl Lower<'_> {
         span: Span,
     ) -> Result<sql::SetExpr> {
         let columns = self.columns_of(scope, left.clone(), span)?;
-        let names: Vec<String> = (0..columns.len()).map(|place| format!("__{place}")).collect();
+        let names: Vec<String> = (0..columns.len()).map(|position| format!("__{position}")).collect();
         let column = |name: &String| sql::Expr::Identifier(self.made(name, span));
         let numbered = |rows: sql::SetExpr| {
             let mut number = self.call("row_number", Vec::new(), span);

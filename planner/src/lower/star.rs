@@ -60,11 +60,11 @@ impl Lower<'_> {
             Some(pattern) => ilike(&names, &StringArray::new_scalar(pattern.as_str())).ok(),
             None => None,
         };
-        let is_like = |place: usize| like.as_ref().is_none_or(|like| like.value(place));
+        let is_like = |position: usize| like.as_ref().is_none_or(|like| like.value(position));
         let kept = columns
             .iter()
             .enumerate()
-            .filter(|(place, (column, _))| is_like(*place) && !is_left_out(options, column));
+            .filter(|(position, (column, _))| is_like(*position) && !is_left_out(options, column));
         kept.map(|(_, column)| self.star_item(options, column, span)).collect()
     }
 

@@ -72,7 +72,7 @@ impl Lower<'_> {
         Ok(sql::Join { relation, global: false, join_operator: operator(constraint) })
     }
 
-    /// A table with its alias, and whatever stands between them, but without its sample.
+    /// A table with its alias, and whatever is between them, but without its sample.
     pub(super) fn factor(&self, factor: &TableFactor) -> Result<sql::TableFactor> {
         let own = if let TableKind::Table(name, _) | TableKind::AsOf(name, _) = &factor.kind {
             name.last()
@@ -119,7 +119,7 @@ impl Lower<'_> {
             }
             TableKind::Function(name, arguments, false) if FileCall::is_named(name) => {
                 let what = "anything but the name of a file, and options such as `header => false`, here";
-                let call = FileCall::of(name, arguments)
+                let call = FileCall::from_call(name, arguments)
                     .ok_or_else(|| LowerError::unsupported(what, factor.at.0))?;
                 self.file(&call, alias, factor.at.0)
             }

@@ -31,10 +31,10 @@ impl Lower<'_> {
         for code in [WarningCode::ContigAlias, WarningCode::ContigLengths] {
             self.watch(code, name.at.0);
         }
-        let args = arguments.iter().enumerate().map(|(place, argument)| {
+        let args = arguments.iter().enumerate().map(|(position, argument)| {
             let parameter = match &argument.name {
                 Some((name, _)) => function.parameters.iter().find(|parameter| name.is(parameter.name)),
-                None => function.parameters.get(place),
+                None => function.parameters.get(position),
             };
             if self.scope.is_none() && parameter.is_some_and(|parameter| parameter.name == "reference") {
                 self.note_reference(Some(argument));

@@ -27,7 +27,7 @@ impl Lower<'_> {
         Some(alias)
     }
 
-    /// `UNNEST(a, b) WITH ORDINALITY`, which the planner lacks: the arrays beside one that counts to the length of
+    /// `UNNEST(a, b) WITH ORDINALITY`, which the planner lacks: the arrays next to one that counts to the length of
     /// the longest.
     pub(super) fn numbered(
         &self,

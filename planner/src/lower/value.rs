@@ -9,7 +9,7 @@ use super::{Lower, Result};
 /// Columns whose fields keep their case: `tags.NM` is not `tags.nm`.
 pub(super) const FIELD_COLUMNS: &[&str] = &["tags", "info", "format", "genotypes", "attributes"];
 
-/// Whether fields behind an expression keep their case: GT in `genotypes['NA12878'].GT`.
+/// Whether fields after an expression keep their case: GT in `genotypes['NA12878'].GT`.
 pub(super) fn keeps_case(base: &Expr) -> bool {
     matches!(&base.kind, ExprKind::Column(parts) if has_fields(parts))
 }

@@ -75,14 +75,14 @@ impl Lower<'_> {
     /// alone, and of a window that extends another it reads the extension.
     pub(super) fn write_windows_out<V: sql::VisitMut>(
         &self,
-        place: &mut V,
+        position: &mut V,
         known: &[sql::NamedWindowDefinition],
         span: Span,
     ) -> Result<()> {
         if self.scope.is_none() {
             return Ok(());
         }
-        each_expression(place, |expr| {
+        each_expression(position, |expr| {
             if let sql::Expr::Function(function) = expr
                 && let Some(over) = function.over.take()
             {

@@ -36,7 +36,7 @@ impl FileCall {
             let TableKind::Function(function, arguments, _) = &select.from.first()?.table.kind else {
                 return None;
             };
-            Self::of(function, arguments).filter(|call| call.to_string() == name)
+            Self::from_call(function, arguments).filter(|call| call.to_string() == name)
         };
         let call = name.starts_with(PREFIX).then(call).flatten();
         call.unwrap_or_else(|| Self { address: name.to_owned(), options: Vec::new() })
@@ -48,7 +48,7 @@ impl FileCall {
     }
 
     /// Reads a call; `None` unless it has an address, and then named constants.
-    pub(crate) fn of(function: &Name, arguments: &[Argument]) -> Option<Self> {
+    pub(crate) fn from_call(function: &Name, arguments: &[Argument]) -> Option<Self> {
         let names = function.folded();
         let format = names.first()?.strip_prefix(PREFIX).filter(|_| Self::is_named(function))?;
         // DuckDB's `read_csv_auto` is its `read_csv`.
@@ -107,7 +107,7 @@ impl fmt::Display for FileCall {
         }
         write!(f, "{PREFIX}{ANY_FORMAT}({}", quoted(&self.address))?;
         for (name, value) in &self.options {
-            write!(f, ", {} => {}", crate::written(name), quoted(value))?;
+            write!(f, ", {} => {}", crate::quote_identifier(name), quoted(value))?;
         }
         f.write_str(")")
     }

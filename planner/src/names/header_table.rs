@@ -4,7 +4,7 @@ use genomdb_grammar::ast::{Argument, ArgumentValue, ExprKind, Ident, LiteralKind
 
 use crate::{CATALOG, DEFAULT_DATASET, FILES, TableName};
 
-/// A part of the headers of a table's files that a query can ask.
+/// A part of the headers of a table's files that a query can read.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Hash)]
 pub enum HeaderTable {
     /// The read groups (`@RG`).
@@ -27,17 +27,17 @@ impl HeaderTable {
         }
     }
 
-    /// Returns the catalog in which the headers of all tables lie, under the names of their tables: whoever looks for
+    /// Returns the catalog in which the headers of all tables are, under the names of their tables: whoever looks for
     /// the tables of a query finds the one whose headers it reads.
     pub(crate) fn catalog(self) -> String {
         format!("header:{}", self.name())
     }
 
-    pub(crate) fn of_catalog(name: &str) -> Option<Self> {
+    pub(crate) fn from_catalog(name: &str) -> Option<Self> {
         Self::ALL.into_iter().find(|table| table.catalog() == name)
     }
 
-    /// Returns the headers that a table function of this name asks for.
+    /// Returns the headers that a table function of this name returns.
     pub(crate) fn named(name: &Name) -> Option<Self> {
         let [function] = name.parts.as_slice() else { return None };
         Self::ALL.into_iter().find(|table| function.is(table.name()))

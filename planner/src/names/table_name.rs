@@ -18,10 +18,10 @@ pub const DEFAULT_DATASET: &str = "main";
 /// The one catalog, which tools write before a dataset.
 pub const CATALOG: &str = "genomdb";
 
-/// The dataset to which files belong that are read where they lie; their names are their addresses.
+/// The dataset to which files belong that are read directly; their names are their addresses.
 pub const FILES: &str = "file:";
 
-/// Stands between a dataset and a moment. The earlier version of a table is in the dataset of both.
+/// Goes between a dataset and a moment. The earlier version of a table is in the dataset of both.
 const AS_OF: &str = "\u{a0}AS OF ";
 
 /// Returns the name by which a query knows the columns of a file: `sample` for `runs/sample.sorted.bam`.
@@ -132,11 +132,11 @@ impl TableName {
 }
 
 /// Writes a name as a statement has to: in quotes if it would be another name without them.
-pub fn written(name: &str) -> String {
+pub fn quote_identifier(name: &str) -> String {
     Ident::exact(name).to_string()
 }
 
-/// Returns the hint for an unknown name that is close to this one, which is written as [`written`] has it.
+/// Returns the hint for an unknown name that is close to this one, which is written as [`quote_identifier`] has it.
 pub fn did_you_mean(written: &str) -> String {
     if written.contains('"') {
         format!("did you mean {written}? It needs quotes: unquoted names are converted to lowercase")
@@ -173,10 +173,10 @@ mod tests {
             ("order", "\"order\""),
             ("a\"b", "\"a\"\"b\""),
         ] {
-            assert_eq!(written(name), text);
+            assert_eq!(quote_identifier(name), text);
         }
         assert_eq!(did_you_mean("reads"), "did you mean `reads`?");
-        assert!(did_you_mean(&written("WGS")).starts_with("did you mean \"WGS\"? It needs quotes"));
+        assert!(did_you_mean(&quote_identifier("WGS")).starts_with("did you mean \"WGS\"? It needs quotes"));
         assert_eq!(TableName::new(Some("a"), "WGS").written(), "a.\"WGS\"");
     }
 

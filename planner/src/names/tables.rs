@@ -1,4 +1,4 @@
-//! The tables, views and files of a query, as the planner asks for them.
+//! The tables, views and files of a query, as the planner requests them.
 
 use std::{
     hash::{BuildHasher as _, RandomState},
@@ -24,7 +24,7 @@ pub enum Purpose {
     #[default]
     Rows,
     /// Its rows are inserted. The cells of its VALUES get the types of these columns, not a common type, in which
-    /// `'007'` beside `8` would be 7.
+    /// `'007'` with `8` would be 7.
     Insert(Vec<Option<FieldRef>>),
     /// Its rows become a table, with the metadata of their columns.
     Table,
@@ -82,7 +82,7 @@ pub trait Tables {
         None
     }
 
-    /// Returns the values that take the place of the parameters, as literals.
+    /// Returns the values that replace the parameters, as literals.
     fn literals(&self) -> Option<&Parameters> {
         None
     }

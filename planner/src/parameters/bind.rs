@@ -19,7 +19,7 @@ use datafusion::{
     },
 };
 
-use super::{Parameters, check_whole, place};
+use super::{Parameters, check_whole, value_index};
 use crate::traversal::Traversal as _;
 
 /// The most rows that can be bound to a query other than `VALUES`, whose plan repeats the query for each.
@@ -92,10 +92,12 @@ fn of_one_run(values: &Values, parameters: &Parameters) -> Option<LogicalPlan> {
     for row in &mut rows {
         for (cell, known) in row.iter_mut().zip(&mut types) {
             let bound = std::mem::take(cell).rewrite_up(|part| match &part {
-                Expr::Placeholder(placeholder) => match place(&placeholder.id).and_then(|at| given.get(at)) {
-                    Some(value) => Ok(Transformed::yes(lit(value.value.clone()))),
-                    None => plan_err!("parameter {} has no value", placeholder.id),
-                },
+                Expr::Placeholder(placeholder) => {
+                    match value_index(&placeholder.id).and_then(|at| given.get(at)) {
+                        Some(value) => Ok(Transformed::yes(lit(value.value.clone()))),
+                        None => plan_err!("parameter {} has no value", placeholder.id),
+                    }
+                }
                 _ => Ok(Transformed::no(part)),
             });
             *cell = bound.ok()?.data;
@@ -117,7 +119,7 @@ fn of_values(values: &Values, batches: &[RecordBatch]) -> Result<LogicalPlan, Da
             let value = value.clone().rewrite_up(|part| match &part {
                 Expr::Placeholder(placeholder) => {
                     let name = placeholder.id.trim_start_matches('$');
-                    let at = place(name).or_else(|| names.iter().position(|known| known == name));
+                    let at = value_index(name).or_else(|| names.iter().position(|known| known == name));
                     match at.filter(|at| *at < names.len()) {
                         Some(at) => Ok(Transformed::yes(col(column(at)))),
                         None => Err(DataFusionError::Plan(format!("parameter ${name} has no value"))),

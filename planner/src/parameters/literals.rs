@@ -48,13 +48,13 @@ impl Parameters {
 #[derive(Default)]
 pub(crate) struct Uses {
     /// For each parameter, the number of its uses that need no string.
-    beside_others: BTreeMap<String, isize>,
+    with_others: BTreeMap<String, isize>,
     /// The parameters that are columns, and have another type than their literals.
     columns: BTreeSet<String>,
 }
 
 impl Uses {
-    pub(crate) fn of(plan: &LogicalPlan, purpose: &Purpose) -> Result<Self> {
+    pub(crate) fn from_plan(plan: &LogicalPlan, purpose: &Purpose) -> Result<Self> {
         let mut uses = Self::default();
         plan.apply_with_subqueries(|node| {
             let schema = merge_schema(&node.inputs());
@@ -89,14 +89,14 @@ impl Uses {
 
     fn count(&mut self, expr: &Expr, change: isize) {
         if let Expr::Placeholder(parameter) = expr {
-            *self.beside_others.entry(parameter.id.clone()).or_default() += change;
+            *self.with_others.entry(parameter.id.clone()).or_default() += change;
         }
     }
 
-    /// Returns the literal of a parameter. A number that stands only where strings do is the string of its characters.
+    /// Returns the literal of a parameter. A number that appears only where strings do is the string of its characters.
     pub(crate) fn literal(&self, values: &Parameters, name: &str) -> Option<LiteralKind> {
         match values.literal(name).filter(|_| !self.columns.contains(name))? {
-            LiteralKind::Number(number) if self.beside_others.get(name) == Some(&0) => {
+            LiteralKind::Number(number) if self.with_others.get(name) == Some(&0) => {
                 Some(LiteralKind::String(number))
             }
             other => Some(other),

@@ -8,7 +8,7 @@ use genomdb_layout::{
     index::{IndexLine, IndexPage, IndexRoot, overlap},
 };
 
-use crate::{Pruning, ZoneMap, pruning::regions::Reach};
+use crate::{Pruning, ZoneMap, pruning::regions::RowExtent};
 
 /// A block that is read.
 #[derive(Clone, Debug)]
@@ -49,9 +49,9 @@ pub struct GetCounts {
 impl Pruning {
     /// Narrows to rows that also overlap `regions`.
     pub fn narrowed(&self, regions: RegionSet) -> Self {
-        let mine = self.regions.clone().map_or(Reach::Everything, Reach::Regions);
-        let regions = match mine.and(Reach::Regions(regions)) {
-            Reach::Regions(set) => Some(set),
+        let mine = self.regions.clone().map_or(RowExtent::Everything, RowExtent::Regions);
+        let regions = match mine.and(RowExtent::Regions(regions)) {
+            RowExtent::Regions(set) => Some(set),
             _ => None,
         };
         Self { regions, zone: self.zone.clone() }
@@ -109,7 +109,7 @@ impl Pruning {
 }
 
 /// Whether records up to this end have positions and no contig, as some writers leave them: a filter on
-/// positions alone may be true of them, though they lie in no region (PLAN-1).
+/// positions alone may be true of them, though they are in no region (PLAN-1).
 fn has_stray_positions(contig: Option<ContigId>, end: i64) -> bool {
     contig.is_none() && end > 0
 }
@@ -130,7 +130,7 @@ impl BlockGet {
         self.page.entry(self.index)
     }
 
-    /// Tells whether every record lies inside one of the regions.
+    /// Tells whether every record is inside one of the regions.
     pub fn is_inside(&self, regions: &RegionSet) -> bool {
         let positions = u64::try_from(self.start).ok().zip(u64::try_from(self.end).ok());
         let interval = positions.and_then(|(start, end)| Interval::new(start, end).ok());
@@ -138,7 +138,7 @@ impl BlockGet {
     }
 
     /// Returns the key that sorts blocks by position: contig, start, then source; records without a contig come
-    /// last. Blocks of one source stand in order already, which a stable sort keeps.
+    /// last. Blocks of one source are in order already, which a stable sort keeps.
     pub fn order(&self) -> (bool, Option<ContigId>, i64, usize) {
         (self.contig.is_none(), self.contig, self.start, self.source)
     }

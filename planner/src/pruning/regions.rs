@@ -1,31 +1,31 @@
 //! The reach of a filter: regions that every row on which the filter is true overlaps.
 //!
-//! The filter itself is evaluated on every row that is read; a [`Reach`] only tells which blocks need not
+//! The filter itself is evaluated on every row that is read; a [`RowExtent`] only tells which blocks need not
 //! be. It may reach too far, never too short (PLAN-1).
 
 use genomdb_genome::{ContigId, Contigs, Interval, RegionSet};
 
-/// Beyond this many pairs of stretches of one contig, `AND` keeps the shorter side as it is.
+/// Beyond this many pairs of intervals of one contig, `AND` keeps the shorter side as it is.
 const PAIRS_MAX: usize = 4096;
 
-/// Beyond this many stretches on all contigs together, one around all of them stands for those of a contig.
+/// Beyond this many intervals on all contigs together, one around all of them stands for those of a contig.
 const SPREAD_MAX: usize = 1 << 18;
 
-/// The positions where the rows on which a filter is true may lie.
+/// The positions where the rows on which a filter is true may be.
 ///
 /// A whole contig is [`Interval::ALL`]; it holds the contig's records without a position, too.
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub(crate) enum Reach {
+pub(crate) enum RowExtent {
     /// Anywhere, placed or not.
     Everything,
-    /// In these stretches of any contig; unplaced rows are not reached, unless they have positions all the same,
+    /// In these intervals of any contig; unplaced rows are not reached, unless they have positions all the same,
     /// whose blocks are always read.
     AnyContig(Vec<Interval>),
     /// In these regions.
     Regions(RegionSet),
 }
 
-impl Reach {
+impl RowExtent {
     /// Nothing at all.
     pub(crate) fn nothing() -> Self {
         Self::Regions(RegionSet::default())
@@ -44,13 +44,13 @@ impl Reach {
     }
 
     /// Returns the reach of many filters joined by OR.
-    pub(crate) fn any(reaches: Vec<Self>, contigs: &Contigs) -> Self {
-        if reaches.contains(&Self::Everything) {
+    pub(crate) fn any(extents: Vec<Self>, contigs: &Contigs) -> Self {
+        if extents.contains(&Self::Everything) {
             return Self::Everything;
         }
         let (mut anywhere, mut placed, mut unplaced) = (Vec::new(), Vec::new(), false);
-        for reach in reaches {
-            match reach {
+        for extent in extents {
+            match extent {
                 Self::AnyContig(list) => anywhere.extend(list),
                 Self::Regions(set) => {
                     unplaced |= set.unplaced;
@@ -73,11 +73,11 @@ impl Reach {
 
     /// Returns the reach of two filters joined by AND.
     ///
-    /// The result is not the intersection: a row may overlap two stretches that do not touch. The row then
+    /// The result is not the intersection: a row may overlap two intervals that do not touch. The row then
     /// covers the gap between them, and so the last base of the first.
     pub(crate) fn and(self, other: Self) -> Self {
         match (self, other) {
-            (Self::Everything, reach) | (reach, Self::Everything) => reach,
+            (Self::Everything, extent) | (extent, Self::Everything) => extent,
             (Self::AnyContig(mine), Self::AnyContig(theirs)) => {
                 Self::AnyContig(overlapping_both(&mine, &theirs))
             }
@@ -104,7 +104,7 @@ impl Reach {
     pub(crate) fn regions(self, contigs: &Contigs) -> Option<RegionSet> {
         match self {
             Self::Everything => None,
-            reach => Some(reach.spread(contigs)),
+            extent => Some(extent.spread(contigs)),
         }
     }
 
@@ -149,7 +149,7 @@ fn common_bases(left: Interval, right: Interval) -> Option<Interval> {
     let (start, end) = (left.start().max(right.start()), left.end().min(right.end()));
     match Interval::new(start, end) {
         Ok(shared) if shared.start() < shared.end() => Some(shared),
-        // `end` is the end of the first interval, whose last base lies one before.
+        // `end` is the end of the first interval, whose last base is one before.
         _ => Interval::new(end - 1, end).ok(),
     }
 }
@@ -165,22 +165,23 @@ mod tests {
     }
 
     #[test]
-    fn a_row_over_a_gap_is_reached() {
-        let reach =
-            Reach::AnyContig(vec![interval(5000, 9000)]).and(Reach::AnyContig(vec![interval(0, 2000)]));
-        let Reach::AnyContig(list) = reach else { panic!("both sides name no contig") };
+    fn a_row_over_a_gap_is_included() {
+        let extent = RowExtent::AnyContig(vec![interval(5000, 9000)])
+            .and(RowExtent::AnyContig(vec![interval(0, 2000)]));
+        let RowExtent::AnyContig(list) = extent else { panic!("both sides name no contig") };
         let row = interval(1500, 6000);
-        assert!(list.iter().any(|stretch| stretch.overlaps(row)), "{list:?}");
+        assert!(list.iter().any(|range| range.overlaps(row)), "{list:?}");
     }
 
     #[test]
-    fn many_stretches_on_many_contigs_become_few() {
+    fn many_intervals_on_many_contigs_become_few() {
         let contig = |number| Contig { name: format!("c{number}").into(), length: None, md5: None };
         let contigs = Contigs::new((0..1000).map(contig)).unwrap();
-        let stretches = |count| Reach::AnyContig((0..count).map(|n| interval(10 * n, 10 * n + 1)).collect());
-        let few = stretches(2).regions(&contigs).unwrap();
+        let intervals =
+            |count| RowExtent::AnyContig((0..count).map(|n| interval(10 * n, 10 * n + 1)).collect());
+        let few = intervals(2).regions(&contigs).unwrap();
         assert_eq!(few.intervals(ContigId(999)), [interval(0, 1), interval(10, 11)]);
-        let many = stretches(1000).regions(&contigs).unwrap();
+        let many = intervals(1000).regions(&contigs).unwrap();
         assert_eq!(many.intervals(ContigId(999)), [interval(0, 9991)]);
     }
 
@@ -191,7 +192,7 @@ mod tests {
             for right in all() {
                 let both = overlapping_both(&[left], &[right]);
                 for row in all().filter(|row| row.overlaps(left) && row.overlaps(right)) {
-                    assert!(both.iter().any(|stretch| stretch.overlaps(row)), "{left} {right} {row}");
+                    assert!(both.iter().any(|range| range.overlaps(row)), "{left} {right} {row}");
                 }
             }
         }

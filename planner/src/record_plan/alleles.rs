@@ -1,4 +1,4 @@
-//! The values that a VCF needs beside the columns of its query, so that no allele changes its meaning.
+//! The values that a VCF needs besides the columns of its query, so that no allele changes its meaning.
 
 use std::sync::Arc;
 
@@ -15,7 +15,7 @@ use crate::{
     Bound,
     alleles::{
         FieldRules, follow,
-        joined::{Values, carry, follow_in_result, mapping, own_variant, variant_beside},
+        joined::{Values, carry, follow_in_result, mapping, own_variant, variant_of_row},
         records::READ,
     },
     column_metadata::field_numbers::FieldNumbers,
@@ -24,7 +24,7 @@ use crate::{
 /// Returns the variant of whose INFO a projection shows a field.
 fn variant_of_field(node: &LogicalPlan, index: usize) -> Option<Vec<Expr>> {
     let ("get_field", [Expr::Column(info), _]) = call_of(node, index)? else { return None };
-    variant_beside(node.inputs().first()?, info)
+    variant_of_row(node.inputs().first()?, info)
 }
 
 /// Reorders an `info` or `genotypes` that a join takes from another record than ALT, for the alleles of each row.

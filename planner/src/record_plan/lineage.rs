@@ -102,7 +102,7 @@ pub(super) struct Trace<'a> {
 }
 
 impl<'a> Trace<'a> {
-    pub(super) fn of(node: &'a LogicalPlan, column: usize) -> Option<Self> {
+    pub(super) fn new(node: &'a LogicalPlan, column: usize) -> Option<Self> {
         let (LogicalPlan::TableScan(scan), column, path) = descend(node, column) else { return None };
         Some(Self { scan, path, name: scan.projected_schema.fields().get(column)?.name().clone() })
     }
@@ -114,7 +114,7 @@ impl<'a> Trace<'a> {
 
 /// Whether some columns of a plan are the columns of these names of one scan.
 pub(crate) fn is_loaded(plan: &LogicalPlan, names: &[&str]) -> bool {
-    let trace = |name: &&str| Trace::of(plan, plan.schema().index_of_column_by_name(None, name)?);
+    let trace = |name: &&str| Trace::new(plan, plan.schema().index_of_column_by_name(None, name)?);
     let Some(first) = names.first().and_then(trace) else { return false };
     names.iter().all(|name| trace(name).is_some_and(|own| own.is(&first.path, name)))
 }
@@ -149,7 +149,7 @@ pub(super) fn call_of(node: &LogicalPlan, column: usize) -> Option<(&str, &[Expr
 pub(super) fn info_field(mut node: &LogicalPlan, mut column: usize) -> Option<(&TableScan, &str)> {
     let mut id = None;
     loop {
-        if let Some((id, trace)) = id.and_then(|id| Some((id, Trace::of(node, column)?))) {
+        if let Some((id, trace)) = id.and_then(|id| Some((id, Trace::new(node, column)?))) {
             return (trace.name == "info").then_some((trace.scan, id));
         }
         let (input, from) = match (call_of(node, column), id) {
@@ -176,7 +176,7 @@ pub(super) fn selected(node: &LogicalPlan, path: &[usize], name: &str) -> Option
             Expr::BinaryExpr(test) => test.op == Operator::Eq,
             _ => false,
         };
-        let trace = Trace::of(below, below.schema().maybe_index_of_column(operand.try_as_col()?)?)?;
+        let trace = Trace::new(below, below.schema().maybe_index_of_column(operand.try_as_col()?)?)?;
         (is_equality && trace.is(rest, name)).then(|| values.into_iter().map(str::to_owned).collect())
     };
     split_conjunction(&filter.predicate).into_iter().find_map(of_term).or_else(|| selected(below, rest, name))

@@ -55,7 +55,7 @@ struct Below<'a> {
 }
 
 impl<'a> Below<'a> {
-    fn of(node: &'a LogicalPlan, column: usize) -> Option<Self> {
+    fn new(node: &'a LogicalPlan, column: usize) -> Option<Self> {
         let mut mappings = Vec::new();
         let LogicalPlan::Projection(projection) = node else {
             return Some(Self { origin: shown(node, column)?, mappings });
@@ -86,13 +86,13 @@ fn mappings(node: &LogicalPlan, column: usize, path: &[usize]) -> Option<usize> 
         let is_loaded = node.schema().fields().get(column)?.name() == "genotypes";
         return (is_loaded && matches!(node, LogicalPlan::TableScan(_))).then_some(0);
     };
-    let below = Below::of(node, column).filter(|below| below.origin.0 == *side)?;
+    let below = Below::new(node, column).filter(|below| below.origin.0 == *side)?;
     Some(below.mappings.len() + mappings(node.inputs().get(*side)?, below.origin.1, rest)?)
 }
 
 /// Returns a plan in which the carried lines pass through the same mappings as a column of calls.
 fn with_followed_lines(node: &LogicalPlan, column: usize) -> Result<LogicalPlan> {
-    let below = Below::of(node, column).and_then(|below| Some((*node.inputs().get(below.origin.0)?, below)));
+    let below = Below::new(node, column).and_then(|below| Some((*node.inputs().get(below.origin.0)?, below)));
     let Some((input, Below { origin: (side, column), mappings })) = below else { return Ok(node.clone()) };
     let input = with_followed_lines(input, column)?;
     let LogicalPlan::Projection(projection) = node else { return with_input(node.clone(), side, input) };

@@ -1,6 +1,6 @@
-//! `chrom = 20`: a number beside the name of a contig is a name.
+//! `chrom = 20`: a number compared with the name of a contig is a name.
 //!
-//! GRCh37 calls its contigs `1` to `22`, `X`, `Y` and `MT`. The engine would read them all as numbers, and fail at `X`.
+//! GRCh37 calls its contigs `1` to `22`, `X`, `Y` and `MT`. DataFusion would read them all as numbers, and fail at `X`.
 
 use arrow::datatypes::DataType;
 use datafusion::{
@@ -20,7 +20,7 @@ use crate::{
 
 /// Compares contigs and other names of alignments with whole numbers as text, in tests for equality.
 ///
-/// Other columns of text keep the meaning that the engine gives them: `'007' = 7`.
+/// Other columns of text keep the meaning that DataFusion gives them: `'007' = 7`.
 #[derive(Debug, Default)]
 pub struct ContigNumberRule;
 
@@ -94,7 +94,7 @@ fn compare(left: &mut Expr, right: &mut Expr, schema: &DFSchema) -> Result<bool>
     }
 }
 
-/// Whether an expression names something: a column of few distinct texts of a table of alignments, or a `chrom` of
+/// Whether an expression names something: a column of few distinct strings of a table of alignments, or a `chrom` of
 /// any table.
 fn is_name(expr: &Expr, schema: &DFSchema) -> bool {
     let (column, field) = match expr {

@@ -168,7 +168,7 @@ impl Hash for CountSamples {
     }
 }
 
-/// Returns the genotypes that a function with a condition gets, and the values of the variant behind them.
+/// Returns the genotypes that a function with a condition gets, and the values of the variant after them.
 pub(crate) fn arguments(call: &ScalarFunctionArgs) -> Result<(ArrayRef, Vec<ArrayRef>)> {
     let mut arrays = call.args.iter().map(|argument| argument.to_array(call.number_rows));
     let Some(genotypes) = arrays.next() else { return exec_err!("no genotypes") };
@@ -265,7 +265,8 @@ fn counted(function: &str, genotypes: &Expr, condition: &Lambda, schema: &DFSche
         Expr::LambdaVariable(variable) => params.iter().position(|name| *name == variable.name),
         _ => None,
     };
-    let (condition, outer) = CountSamples::of(&genotypes.get_type(schema)?, *body, schema, &parameter)?;
+    let (condition, outer) =
+        CountSamples::from_condition(&genotypes.get_type(schema)?, *body, schema, &parameter)?;
     let arguments = std::iter::once(genotypes.clone()).chain(outer).collect();
     Ok(match function {
         MASK_CALLS => ScalarUDF::from(MaskCalls::new(condition)).call(arguments),
@@ -281,21 +282,21 @@ const VARIANT: &str = "variant";
 const SAMPLE: &str = "sample";
 
 impl CountSamples {
-    /// As [`CountSamples::of`], for a condition that has the sample and the call as the columns of these `names`.
-    pub(crate) fn of_columns(
+    /// As [`CountSamples::from_condition`], for a condition that has the sample and the call as the columns of these `names`.
+    pub(crate) fn from_columns(
         genotypes: &DataType,
         condition: Expr,
         schema: &DFSchema,
         names: [&str; 2],
     ) -> Result<(Self, Vec<Expr>)> {
-        Self::of(genotypes, condition, schema, &|expr| {
+        Self::from_condition(genotypes, condition, schema, &|expr| {
             names.iter().position(|name| expr.try_as_col().is_some_and(|column| column.name == *name))
         })
     }
 
     /// Plans a condition; also returns the values of the variant that it reads. `parameter` returns 0 for the expression
     /// that is the sample, and 1 for the call.
-    fn of(
+    fn from_condition(
         genotypes: &DataType,
         condition: Expr,
         schema: &DFSchema,

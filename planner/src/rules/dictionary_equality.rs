@@ -1,7 +1,7 @@
 //! `mate_chrom <> chrom`: two dictionary columns of one table, compared by number instead of by text.
 //!
 //! Arrow compares dictionaries value by value, through two indirections a row. The columns of a scan share
-//! one dictionary of distinct values, so equal numbers are equal texts; where they do not share it, Arrow's
+//! one dictionary of distinct values, so equal numbers are equal strings; where they do not share it, Arrow's
 //! comparison is used after all.
 
 use std::sync::Arc;
@@ -24,7 +24,7 @@ use datafusion::{
 
 /// Rewrites `=` and `<>` between two dictionary columns of one table.
 ///
-/// The conditions of a join are left alone: the engine needs the plain equality there.
+/// The conditions of a join are left alone: DataFusion needs the plain equality there.
 #[derive(Debug, Default)]
 pub struct SameTextRule;
 

@@ -3,7 +3,7 @@
 //! An extension node can only name columns whose filters must stay above it. DataFusion pushes every other filter
 //! into its inputs, such as `random() < 0.1`, which would thin out the reads of `depth` instead of its rows. It does
 //! the same to aggregates, windows and UNNEST. And it copies a condition on a join key to the other input, where the
-//! condition may fail for a row that has no partner.
+//! condition may fail for a row that has no match.
 
 use std::sync::Arc;
 

@@ -1,6 +1,6 @@
 //! `FROM reads r, UNNEST(introns(r)) AS i`: arrays of the tables before them, a row for each element.
 //!
-//! The engine joins such a relation only where its WHERE alone names the other tables. But an UNNEST has no rows of its
+//! DataFusion joins such a relation only where its WHERE alone names the other tables. But an UNNEST has no rows of its
 //! own: what it does to one row without columns, it can do to the rows of the tables before it.
 
 use std::sync::Arc;
@@ -40,7 +40,7 @@ fn unnested(plan: LogicalPlan) -> Result<Transformed<LogicalPlan>> {
     if !is_plain || !unnests_columns_of(&join.left, &join.right)? {
         return Ok(Transformed::no(plan));
     }
-    let Some(rows) = beside(&join.left, &join.right)? else { return Ok(Transformed::no(plan)) };
+    let Some(rows) = applied_to(&join.left, &join.right)? else { return Ok(Transformed::no(plan)) };
     let rows = LogicalPlanBuilder::from(rows);
     let rows = match &join.filter {
         Some(filter) => rows.filter(filter.clone())?,
@@ -59,19 +59,19 @@ fn unnests_columns_of(left: &LogicalPlan, right: &LogicalPlan) -> Result<bool> {
 
 /// Applies the steps of a relation to the rows of `left`, whose columns stay before its own; `None` if the relation has
 /// rows of its own.
-fn beside(left: &Arc<LogicalPlan>, right: &LogicalPlan) -> Result<Option<LogicalPlan>> {
+fn applied_to(left: &Arc<LogicalPlan>, right: &LogicalPlan) -> Result<Option<LogicalPlan>> {
     let inner = match right {
         LogicalPlan::EmptyRelation(empty) if empty.produce_one_row => {
             return Ok(Some(left.as_ref().clone()));
         }
-        LogicalPlan::Subquery(subquery) => return beside(left, &subquery.subquery),
+        LogicalPlan::Subquery(subquery) => return applied_to(left, &subquery.subquery),
         LogicalPlan::SubqueryAlias(alias) => &alias.input,
         LogicalPlan::Projection(projection) => &projection.input,
         LogicalPlan::Filter(filter) => &filter.input,
         LogicalPlan::Unnest(unnest) => &unnest.input,
         _ => return Ok(None),
     };
-    let Some(rows) = beside(left, inner)? else { return Ok(None) };
+    let Some(rows) = applied_to(left, inner)? else { return Ok(None) };
     let width = left.schema().fields().len();
     let kept = left.schema().columns().into_iter().map(Expr::Column);
     let names = NamePreserver::new(right);

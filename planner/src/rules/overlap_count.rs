@@ -1,8 +1,8 @@
 //! `(SELECT count(*) FROM b WHERE b.interval INTERSECTS a.interval)`: the number of overlaps of each row.
 //!
-//! The engine has no plan for a count whose rows depend on comparisons with another table. It has one for the question
-//! whether there are such rows, and the interval join that answers it knows their number, too. So this rule asks that
-//! question, and marks the answer as one of which the number is wanted.
+//! DataFusion has no plan for a count whose rows depend on comparisons with another table. It has one for the test
+//! whether there are such rows, and the interval join that computes it knows their number, too. So this rule uses that
+//! test, and marks the result as one of which the number is wanted.
 
 use std::sync::Arc;
 
@@ -30,7 +30,7 @@ use crate::{
     traversal::Traversal as _,
 };
 
-/// The name of the function that marks an answer of which the number is wanted.
+/// The name of the function that marks a result of which the number is wanted.
 pub const OVERLAP_COUNT: &str = "overlap_count";
 
 /// The error for a count that is not one of overlaps.
@@ -144,7 +144,7 @@ fn is_plain_overlap(rows: &LogicalPlan) -> bool {
     has_key && has_below && has_above && !filter.input.exists(is_other).unwrap_or(true)
 }
 
-/// The function around an answer of which the number is wanted; the interval join puts the number in its place.
+/// The function around a result of which the number is wanted; the interval join puts the number there instead.
 #[derive(Debug, PartialEq, Eq, Hash)]
 struct OverlapCount {
     signature: Signature,

@@ -14,7 +14,7 @@ use genomdb_genome::{
     variant::{GenotypeClass, Section},
 };
 
-use super::{Computation, Division, OperatorSpec, PLACE_COLUMNS, Shown};
+use super::{COORDINATE_COLUMNS, Computation, Division, OperatorSpec, Shown};
 use crate::{
     CountSamples,
     alleles::FieldRules,
@@ -25,7 +25,7 @@ use crate::{
 /// The columns of counted calls: the sample, GT, and the number of calls.
 pub const COUNTED: [&str; 3] = ["__sample", "__gt", "__count"];
 
-/// The counts of `sample_qc` behind those of the [classes](GenotypeClass::NAMES).
+/// The counts of `sample_qc` after those of the [classes](GenotypeClass::NAMES).
 pub const ALLELE_COUNTS: [&str; 5] =
     ["singletons", "transitions", "transversions", "insertions", "deletions"];
 
@@ -36,7 +36,7 @@ pub struct CohortOptions {
     pub samples: Arc<[String]>,
     /// Whether a sample without a record has the reference allele; `None` if the query does not say.
     pub is_absent_reference: Option<bool>,
-    /// Whether the stretches that only reference blocks cover are rows, too.
+    /// Whether the intervals that only reference blocks cover are rows, too.
     pub has_blocks: bool,
     /// The definitions of the fields of INFO, and of those of FORMAT.
     pub definitions: [FieldDefinitions; 2],
@@ -111,7 +111,7 @@ impl OperatorSpec {
         let alleles = vec![("ref", Utf8), ("alt", DataType::new_list(Utf8, true)), (PACKED, packed_type())];
         let columns = [vec![("chrom", dictionary())], typed(&["start", "end", "pos"], &Int64), alleles];
         Self {
-            own_columns: [PLACE_COLUMNS.len() + 5, PLACE_COLUMNS.len()],
+            own_columns: [COORDINATE_COLUMNS.len() + 5, COORDINATE_COLUMNS.len()],
             shown: [Shown::Merged, Shown::No],
             division: Division::ByRegion,
             ..sorted("Cohort", Computation::Cohort(options), 0, &columns)
@@ -177,7 +177,10 @@ fn by_partition(
 
 /// Specifies an analysis whose rows begin with their coordinates, and are coordinate-sorted.
 fn sorted(name: &'static str, computation: Computation, own: usize, computed: &[Columns]) -> OperatorSpec {
-    OperatorSpec { needs_order: true, ..undivided(name, computation, PLACE_COLUMNS.len() + own, computed) }
+    OperatorSpec {
+        needs_order: true,
+        ..undivided(name, computation, COORDINATE_COLUMNS.len() + own, computed)
+    }
 }
 
 fn counted() -> [Columns; 1] {

@@ -13,9 +13,9 @@ use datafusion::{
 use genomdb_genome::schema::alignment::dictionary;
 
 use super::{
-    Arguments, Computation, Division, OperatorSpec, PLACE_COLUMNS, TableFunctionDef,
+    Arguments, COORDINATE_COLUMNS, Computation, Division, OperatorSpec, TableFunctionDef,
+    coordinates::{column, interval, optional, strand, with_coordinates_at},
     list::{BY, REFERENCE, table},
-    places::{column, interval, optional, placed_at, strand},
     reads::by_key,
     variants::named,
 };
@@ -23,7 +23,7 @@ use crate::{
     alleles::normalize::Sequence,
     bind::attribute::is_string_map,
     functions::{
-        FEATURE_CIGAR, call, contig_place,
+        FEATURE_CIGAR, call, contig_rank,
         internal::{Internal, value},
         list::list_of,
         references::WITH_REFERENCE,
@@ -31,7 +31,7 @@ use crate::{
     },
 };
 
-/// The number of columns behind the coordinates: strand, type, phase, `gene`, `name`, the blocks of a BED12 or the
+/// The number of columns after the coordinates: strand, type, phase, `gene`, `name`, the blocks of a BED12 or the
 /// `exons` as a CIGAR, and the attributes.
 pub(super) const FEATURE_COLUMNS: usize = 7;
 
@@ -57,7 +57,12 @@ pub(super) fn rows(table: LogicalPlan, interval: [Expr; 3], key: Option<Expr>) -
         ("blocks", blocks.transpose()?.unwrap_or_else(|| cast(Expr::default(), DataType::Utf8))),
         ("attributes", attributes.unwrap_or_else(|| lit(false))),
     ];
-    placed_at(table, interval, columns.into_iter().chain(key.map(|key| ("key", key))).collect(), false)
+    with_coordinates_at(
+        table,
+        interval,
+        columns.into_iter().chain(key.map(|key| ("key", key))).collect(),
+        false,
+    )
 }
 
 fn intervals() -> DataType {
@@ -107,7 +112,7 @@ fn transcripts(arguments: &mut Arguments) -> Result<LogicalPlan> {
     let spec = OperatorSpec::new(
         "Transcripts",
         Computation::Transcripts,
-        PLACE_COLUMNS.len() + FEATURE_COLUMNS,
+        COORDINATE_COLUMNS.len() + FEATURE_COLUMNS,
         columns,
     );
     let spec = OperatorSpec { division: Division::ByContig, ..spec };
@@ -115,7 +120,7 @@ fn transcripts(arguments: &mut Arguments) -> Result<LogicalPlan> {
     let key =
         found.schema().columns().into_iter().take(usize::from(arguments.key().is_some())).map(Expr::Column);
     let order = key
-        .chain([contig_place(named("chrom"))])
+        .chain([contig_rank(named("chrom"))])
         .chain(["chrom", "start", "end", "transcript", "strand"].map(named));
     let found = LogicalPlanBuilder::from(found).sort(order.map(|own| own.sort(true, false)))?.build()?;
     let Some(spliced) = spliced(arguments) else { return Ok(found) };

@@ -19,10 +19,10 @@ use genomdb_genome::Region;
 use genomdb_grammar::suggest;
 
 use super::{
-    ParameterDef, ParameterType, Stretches, TableFunctionDef,
+    ParameterDef, ParameterType, SortedIntervals, TableFunctionDef,
     contigs::ContigTable,
     contigs_of,
-    places::{column, interval, needed},
+    coordinates::{column, interval, needed},
     reads::check_samples,
     relation::BoundTableFunctions,
 };
@@ -73,8 +73,8 @@ impl Arguments {
     ) -> Result<Self> {
         let (tables, values, columns, mut keys) = (Vec::new(), Vec::new(), Vec::new(), Vec::new());
         let mut read = Self { function, tables, values, columns, planner, before };
-        for (place, argument) in arguments.into_iter().enumerate() {
-            let (parameter, value) = read.parameter(place, argument, context)?;
+        for (index, argument) in arguments.into_iter().enumerate() {
+            let (parameter, value) = read.parameter(index, argument, context)?;
             if read.gives(parameter.name) || keys.iter().any(|(name, _)| *name == parameter.name) {
                 return plan_err!("`{}` is given `{}` twice", function.name, parameter.name);
             }
@@ -133,7 +133,7 @@ impl Arguments {
 
     fn parameter(
         &self,
-        place: usize,
+        index: usize,
         argument: sql::FunctionArg,
         context: &dyn RelationPlannerContext,
     ) -> Result<(&'static ParameterDef, sql::Expr)> {
@@ -149,7 +149,7 @@ impl Arguments {
                 })?;
                 (parameter, arg)
             }
-            sql::FunctionArg::Unnamed(arg) => match function.parameters.get(place) {
+            sql::FunctionArg::Unnamed(arg) => match function.parameters.get(index) {
                 Some(parameter) => (parameter, arg),
                 None => return plan_err!("too many arguments: {}", function.usage()),
             },
@@ -206,7 +206,7 @@ impl Arguments {
     /// Takes a table that the call must give.
     pub(super) fn table(&mut self, name: &str) -> Result<LogicalPlan> {
         match self.tables.iter().position(|(known, _)| *known == name) {
-            Some(place) => Ok(self.tables.swap_remove(place).1),
+            Some(index) => Ok(self.tables.swap_remove(index).1),
             None => plan_err!("`{}` needs `{name}`", self.function.name),
         }
     }
@@ -316,7 +316,7 @@ impl Arguments {
         let name = format!("contigs({}.{})", contigs.table().dataset, contigs.table().name);
         let mut source = ContigTable::source(Arc::clone(&contigs))?;
         if let Some(binder) = &self.planner.binder {
-            source = binder.annotate(&name, source, &[Some(ColumnMetadata::of_contigs(contigs))]);
+            source = binder.annotate(&name, source, &[Some(ColumnMetadata::from_contigs(contigs))]);
         }
         LogicalPlanBuilder::scan("contigs", source, None)?.build()
     }
@@ -364,8 +364,13 @@ impl Arguments {
         }
     }
 
-    /// Returns the stretch of a region, read with the contigs of a table. With `zeros`, it ends with its contig.
-    pub(super) fn stretch(&self, plan: &LogicalPlan, region: &str, zeros: bool) -> Result<Stretches> {
+    /// Returns the interval of a region, read with the contigs of a table. With `zeros`, it ends with its contig.
+    pub(super) fn region_interval(
+        &self,
+        plan: &LogicalPlan,
+        region: &str,
+        zeros: bool,
+    ) -> Result<SortedIntervals> {
         let contigs = self.contigs(plan)?;
         match contigs.region(region)? {
             Region::Placed { contig, interval } => {
@@ -382,7 +387,7 @@ impl Arguments {
     }
 
     /// Returns the contigs of a table from end to end.
-    pub(super) fn whole_genome(&self, plan: &LogicalPlan) -> Result<Stretches> {
+    pub(super) fn whole_genome(&self, plan: &LogicalPlan) -> Result<SortedIntervals> {
         let contigs = self.contigs(plan)?;
         let whole = contigs.listed_contigs().map(|contig| {
             match contig.length.and_then(|length| i64::try_from(length).ok()) {

@@ -99,7 +99,7 @@ impl<Gene: Copy + PartialEq> Mate<Gene> {
     }
 }
 
-/// Stands before each gene; no name has it.
+/// Precedes each gene; no name has it.
 const SEPARATOR: char = '\0';
 
 impl<'a> Mate<&'a str> {

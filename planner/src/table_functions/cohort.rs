@@ -22,8 +22,8 @@ use genomdb_genome::{schema::alignment::dictionary, variant::RecordKind};
 use super::{
     Arguments, CohortOptions, Computation, Division, FieldDefinitions, IntervalNode, OperatorSpec,
     ParameterType, TableFunctionDef,
+    coordinates::column,
     list::{KARYOTYPE, parameter, table},
-    places::column,
     variants::{Variants, named},
 };
 use crate::{alleles::describe::described, bind::MERGED, record_plan::shown, traversal::Traversal as _};
@@ -51,14 +51,14 @@ pub(super) const FUNCTION: TableFunctionDef = TableFunctionDef {
 
 fn plan(arguments: &mut Arguments) -> Result<LogicalPlan> {
     const KIND: &str = "__kind";
-    let mut variants = Variants::of_files(arguments)?;
+    let mut variants = Variants::from_files(arguments)?;
     if arguments.text("absent") == Some("reference") || arguments.gives("karyotype") {
         variants = variants.with_karyotype(arguments)?;
     }
     let [reference, alternatives] = variants.alleles()?;
-    let place = [variants.typed("start", DataType::Int64)?, variants.typed("end", DataType::Int64)?];
+    let interval = [variants.typed("start", DataType::Int64)?, variants.typed("end", DataType::Int64)?];
     let kind = kind_of(
-        place.into_iter().chain([reference.clone(), alternatives.clone()]).map(Expr::unalias).collect(),
+        interval.into_iter().chain([reference.clone(), alternatives.clone()]).map(Expr::unalias).collect(),
     );
     let own = variants.plan.schema().columns().into_iter().map(Expr::Column);
     variants.plan =
@@ -117,7 +117,7 @@ fn kind_of(arguments: Vec<Expr>) -> Expr {
     create_udf(NAME, types, DataType::UInt8, Volatility::Immutable, Arc::new(kinds)).call(arguments)
 }
 
-/// Tells each cohort the conditions on its places that stand above it, so that it reads only what these sites need.
+/// Tells each cohort the conditions on its coordinates that are above it, so that it reads only what these sites need.
 ///
 /// # Errors
 ///
@@ -125,12 +125,12 @@ fn kind_of(arguments: Vec<Expr>) -> Expr {
 pub fn with_cohort_filters(plan: LogicalPlan) -> Result<LogicalPlan> {
     let plan = plan.rewrite_down(|node| match node {
         LogicalPlan::Filter(mut filter) => {
-            let is_of_place = |term: &&Expr| {
+            let is_of_coordinates = |term: &&Expr| {
                 !term.is_volatile()
-                    && term.column_refs().iter().all(|column| PLACE.contains(&column.name.as_str()))
+                    && term.column_refs().iter().all(|column| COORDINATES.contains(&column.name.as_str()))
             };
             let terms =
-                split_conjunction(&filter.predicate).into_iter().filter(is_of_place).cloned().collect();
+                split_conjunction(&filter.predicate).into_iter().filter(is_of_coordinates).cloned().collect();
             let input = filtered(&filter.input, terms)?;
             let is_changed = input.is_some();
             filter.input = input.map_or(filter.input, Arc::new);
@@ -141,9 +141,9 @@ pub fn with_cohort_filters(plan: LogicalPlan) -> Result<LogicalPlan> {
     Ok(plan.data)
 }
 
-const PLACE: [&str; 4] = ["chrom", "start", "end", "pos"];
+const COORDINATES: [&str; 4] = ["chrom", "start", "end", "pos"];
 
-/// Returns a plan that is a cohort, or shows the places of one, with more filters.
+/// Returns a plan that is a cohort, or shows the coordinates of one, with more filters.
 fn filtered(plan: &LogicalPlan, terms: Vec<Expr>) -> Result<Option<LogicalPlan>> {
     let input = match plan {
         LogicalPlan::Extension(extension) => {
@@ -163,7 +163,7 @@ fn filtered(plan: &LogicalPlan, terms: Vec<Expr>) -> Result<Option<LogicalPlan>>
         LogicalPlan::Projection(projection) => {
             let mut columns = projection.expr.iter().zip(projection.schema.fields());
             let is_renamed = |(expr, field): (&Expr, &arrow::datatypes::FieldRef)| {
-                PLACE.contains(&field.name().as_str())
+                COORDINATES.contains(&field.name().as_str())
                     && expr.clone().unalias().try_as_col().is_none_or(|column| column.name != *field.name())
             };
             if columns.any(is_renamed) {
@@ -197,7 +197,7 @@ pub(super) fn at_positions(plan: &LogicalPlan, positions: &LogicalPlan) -> Resul
                 .map(Some);
         }
         LogicalPlan::Filter(filter)
-            if filter.predicate.column_refs().iter().all(|own| PLACE.contains(&own.name.as_str())) =>
+            if filter.predicate.column_refs().iter().all(|own| COORDINATES.contains(&own.name.as_str())) =>
         {
             &filter.input
         }

@@ -1,4 +1,4 @@
-//! The computations behind table functions; the executor has a kernel for each.
+//! The computations of table functions; the executor has a kernel for each.
 
 use std::{
     hash::{DefaultHasher, Hash, Hasher},
@@ -6,8 +6,8 @@ use std::{
 };
 
 use super::{
-    CohortOptions, CountOptions, CoverMode, DepthOptions, NearestOptions, ScoreOptions, StatsSection,
-    Stretches, Trio, TrioTest,
+    CohortOptions, CountOptions, CoverMode, DepthOptions, NearestOptions, ScoreOptions, SortedIntervals,
+    StatsSection, Trio, TrioTest,
 };
 use crate::CountSamples;
 
@@ -75,13 +75,13 @@ pub enum Computation {
     },
     /// Intervals cut at every start and end, each piece once, with the number of intervals that cover it.
     Disjoin,
-    /// Stretches that at least `min` and at most `max` intervals cover.
+    /// Intervals that at least `min` and at most `max` intervals cover.
     Cover {
         /// The least intervals.
         min: i64,
         /// The most intervals.
         max: i64,
-        /// The stretch that is returned.
+        /// The interval that is returned.
         mode: CoverMode,
     },
     /// The number of reads, or of intervals, over each base.
@@ -93,14 +93,14 @@ pub enum Computation {
         /// Depths for which the bases with at least that depth are counted.
         thresholds: Vec<i64>,
     },
-    /// The nearest intervals of the second table, beside each row of the first.
+    /// The nearest intervals of the second table, joined to each row of the first.
     Nearest(NearestOptions),
     /// The bases that reads have at each position.
     Pileup {
         /// The least quality of a base that counts.
         quality_min: i64,
-        /// The stretches outside of which nothing is returned; `None` for the whole genome.
-        within: Option<Stretches>,
+        /// The intervals outside of which nothing is returned; `None` for the whole genome.
+        within: Option<SortedIntervals>,
     },
     /// The numbers of reads by their flags.
     Flagstat,
@@ -113,7 +113,7 @@ pub enum Computation {
     },
     /// The reads of each gene, in a partition.
     CountReads(CountOptions),
-    /// The counters behind the statistics of reads, in a partition.
+    /// The counters of the statistics of reads, in a partition.
     ReadCounters(StatsSection),
     /// The statistics that these counters give.
     ReadStats(StatsSection),

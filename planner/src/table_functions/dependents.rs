@@ -21,8 +21,8 @@ use genomdb_genome::{
 };
 
 use super::{
+    coordinates::{column, replaced},
     liftover::LIFTED,
-    places::{column, replaced},
     variants::named,
 };
 use crate::{
@@ -179,7 +179,7 @@ pub(super) struct Attributes {
 }
 
 impl Attributes {
-    pub(super) fn of(column: &ArrayRef) -> Result<Self> {
+    pub(super) fn new(column: &ArrayRef) -> Result<Self> {
         let maps = column.as_map().clone();
         let [keys, values] = [maps.keys(), maps.values()].map(|own| cast_array(own, &DataType::Utf8));
         Ok(Self { keys: keys?.as_string().clone(), values: values?.as_string().clone(), maps })
@@ -216,7 +216,7 @@ impl Attributes {
 }
 
 fn attributes(batch: &Batch, cause: Cause) -> Result<ArrayRef> {
-    let old = Attributes::of(batch.column(0)?)?;
+    let old = Attributes::new(batch.column(0)?)?;
     let new = changes(batch, cause.is_none())?.into_iter().enumerate().map(|(row, change)| {
         let Some((change, mut pairs)) = change.and_then(|change| Some((change, old.dependent(row)?))) else {
             return Ok(None);

@@ -10,8 +10,8 @@ use datafusion::{
 
 use super::{
     Arguments, ParameterType, TableFunctionDef,
+    coordinates::needed,
     list::{BY, parameter, table},
-    places::needed,
     reads::key_name,
 };
 use crate::functions::{

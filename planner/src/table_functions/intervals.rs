@@ -10,21 +10,21 @@ use super::{
     Shown::{self, Cut, No, Optional, Unchanged},
 };
 
-/// The columns that stand before all others in the rows of a node's tables: the place of the contig in its genome, its
+/// The columns that precede all others in the rows of a node's tables: the rank of the contig in its genome, its
 /// name, start and end.
-pub const PLACE_COLUMNS: [&str; 4] = ["__order", "__chrom", "__start", "__end"];
+pub const COORDINATE_COLUMNS: [&str; 4] = ["__order", "__chrom", "__start", "__end"];
 
 /// The numbers that a pileup has for each position.
 pub const PILEUP_COLUMNS: [&str; 10] =
     ["depth", "a", "c", "g", "t", "n", "deletions", "insertions", "forward", "reverse"];
 
-/// Stretches of contigs, each with its start and end, in genome order.
-pub type Stretches = Arc<Vec<(String, i64, i64)>>;
+/// Intervals of contigs, each with its start and end, in genome order.
+pub type SortedIntervals = Arc<Vec<(String, i64, i64)>>;
 
-/// The stretch that `cover` returns (GMQL's COVER and its variants).
+/// The interval that `cover` returns (GMQL's COVER and its variants).
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Hash)]
 pub enum CoverMode {
-    /// The stretch itself.
+    /// The interval itself.
     Cover,
     /// From the first start to the last end of the intervals that reach into it.
     Flat,
@@ -45,9 +45,9 @@ pub struct NearestOptions {
     pub ties: NearestTies,
     /// Whether neighbours may overlap the row.
     pub overlapping: bool,
-    /// Whether they may lie before it.
+    /// Whether they may be before it.
     pub before: bool,
-    /// Whether they may lie behind it.
+    /// Whether they may be after it.
     pub after: bool,
     /// Whether a row of the strand `-` has the two sides the other way round.
     pub turns: bool,
@@ -60,7 +60,7 @@ pub struct NearestOptions {
 }
 
 impl NearestOptions {
-    /// Whether the rows of an input have a strand behind their place.
+    /// Whether the rows of an input have a strand after their coordinates.
     pub const fn has_strand(&self, input: usize) -> bool {
         self.by_strand || self.turns && input == 0
     }
@@ -88,14 +88,14 @@ pub struct DepthOptions {
     pub quality_min: i64,
     /// Whether a base that both mates of a pair cover counts once.
     pub mates_once: bool,
-    /// The stretches outside of which nothing is returned; `None` for the whole genome.
-    pub within: Option<Stretches>,
-    /// Whether bases without reads are returned, too; they lie within the stretches.
+    /// The intervals outside of which nothing is returned; `None` for the whole genome.
+    pub within: Option<SortedIntervals>,
+    /// Whether bases without reads are returned, too; they are within the intervals.
     pub zeros: bool,
 }
 
 impl DepthOptions {
-    /// The columns behind those of the place.
+    /// The columns after the coordinates.
     fn columns(&self) -> usize {
         usize::from(self.has_cigar) + usize::from(self.quality_min > 0) + if self.mates_once { 2 } else { 0 }
     }
@@ -152,7 +152,7 @@ impl OperatorSpec {
     }
 
     /// The kernel reads the CIGAR, the bases, their qualities and the strand.
-    pub(crate) fn pileup(quality_min: i64, within: Option<Stretches>) -> Self {
+    pub(crate) fn pileup(quality_min: i64, within: Option<SortedIntervals>) -> Self {
         let computation = Computation::Pileup { quality_min, within };
         sweep("Pileup", computation, [4; 2], [No; 2], PILEUP_COLUMNS.map(number).into())
     }
@@ -179,7 +179,7 @@ fn sweep(
 ) -> OperatorSpec {
     let interval = [("chrom".to_owned(), dictionary()), number("start"), number("end")];
     let computed = interval.into_iter().filter(|_| shown == [No; 2]).chain(computed);
-    let own_columns = more.map(|more| PLACE_COLUMNS.len() + more);
+    let own_columns = more.map(|more| COORDINATE_COLUMNS.len() + more);
     OperatorSpec {
         own_columns,
         shown,

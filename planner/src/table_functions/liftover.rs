@@ -18,9 +18,9 @@ use genomdb_genome::feature::{IntervalChange, attribute, set_attribute};
 
 use super::{
     Arguments, IntervalNode, ParameterDef, ParameterType, TableFunctionDef,
+    coordinates::{column, interval, replaced},
     dependents::{Attributes, typed, with_parts},
     list::{REFERENCE, parameter, table},
-    places::{column, interval, replaced},
 };
 use crate::{
     bind::attribute::is_string_map,
@@ -83,7 +83,7 @@ fn plan(arguments: &mut Arguments) -> Result<LogicalPlan> {
         function.returning(DataType::Struct(fields(data_type))).call(place.into_iter().chain(attributes))
     };
     if column(&table, "strand").is_some() {
-        let strand = super::places::strand(&table, "liftover")?;
+        let strand = super::coordinates::strand(&table, "liftover")?;
         let was = |sign: &str| field("is_reversed").and(strand.clone().eq(lit(sign)));
         new.push(("strand", when(was("+"), lit("-")).when(was("-"), lit("+")).otherwise(strand.clone())?));
     }
@@ -149,7 +149,7 @@ fn lifted(chains: &Chains, rows: &[Result<Mapped, &str>], values: ArrayRef) -> R
 fn lift_features(batch: &Batch, chains: &Chains, min_match: f64) -> Result<ArrayRef> {
     let (contigs, starts, ends) = (batch.strings(0)?, batch.integers(1)?, batch.integers(2)?);
     let (attributes, mut changed) =
-        (batch.columns.get(3).map(Attributes::of).transpose()?, vec![None; batch.rows]);
+        (batch.columns.get(3).map(Attributes::new).transpose()?, vec![None; batch.rows]);
     let rows = changed.iter_mut().enumerate().map(|(row, changed)| {
         let (contig, old) =
             value(&contigs, row).zip(value(&starts, row).zip(value(&ends, row))).ok_or("unplaced")?;

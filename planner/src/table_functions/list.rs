@@ -8,10 +8,9 @@ use datafusion::{
 use super::{
     Arguments, CoverMode, IntervalNode, OperatorSpec, ParameterDef, ParameterType, TableFunctionDef,
     annotation, calls, cohort,
+    coordinates::{column, interval, strand, with_coordinates, with_coordinates_at},
     dependents::{Resize, resized},
-    fragments, liftover, methylation, nearest,
-    places::{column, interval, placed, placed_at, strand},
-    read_counts, read_stats,
+    fragments, liftover, methylation, nearest, read_counts, read_stats,
     reads::{by_key, coverage, depth, pileup},
     resize, score, signal, statistics, support, trios,
 };
@@ -245,7 +244,7 @@ pub const FUNCTIONS: &[TableFunctionDef] = &[
             resized(arguments.table("table")?, ("tile", Resize::Cut), |table| {
                 IntervalNode::plan(
                     OperatorSpec::tile(size, step),
-                    vec![placed(table, "tile", Vec::new(), true)?],
+                    vec![with_coordinates(table, "tile", Vec::new(), true)?],
                 )
             })
         },
@@ -254,7 +253,7 @@ pub const FUNCTIONS: &[TableFunctionDef] = &[
     statistics::VARIANT_QC,
 ];
 
-/// An operation on the places of one table.
+/// An operation on the coordinates of one table.
 fn one_table(
     arguments: &mut Arguments,
     spec: OperatorSpec,
@@ -265,7 +264,7 @@ fn one_table(
     let strand = by_strand.then(|| strand(&table, arguments.function())).transpose()?;
     let others = [("strand", strand), ("key", arguments.key())].into_iter();
     let others = others.filter_map(|(name, column)| Some((name, column?))).collect();
-    by_key(arguments, spec, vec![placed(table, arguments.function(), others, shown)?])
+    by_key(arguments, spec, vec![with_coordinates(table, arguments.function(), others, shown)?])
 }
 
 fn subtract(arguments: &Arguments, table: LogicalPlan, other: LogicalPlan) -> Result<LogicalPlan> {
@@ -274,7 +273,12 @@ fn subtract(arguments: &Arguments, table: LogicalPlan, other: LogicalPlan) -> Re
         arguments.matched_intervals((&table, interval(&table, arguments.function())?), &other)?;
     let input = |plan: LogicalPlan, interval, shown| {
         let strand = by_strand.then(|| strand(&plan, arguments.function())).transpose()?;
-        placed_at(plan, interval, strand.map(|strand| ("strand", strand)).into_iter().collect(), shown)
+        with_coordinates_at(
+            plan,
+            interval,
+            strand.map(|strand| ("strand", strand)).into_iter().collect(),
+            shown,
+        )
     };
     IntervalNode::plan(
         OperatorSpec::subtract(by_strand),

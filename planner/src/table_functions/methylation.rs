@@ -16,13 +16,13 @@ use datafusion::{
 
 use super::{
     Arguments, ParameterType, TableFunctionDef,
+    coordinates::needed,
     list::{BY, FLAGS, MAPQ, REGION, parameter, table},
-    places::needed,
     reads::{counted, in_region, key_name},
     variants::{named, ratio},
 };
 use crate::functions::{
-    call, contig_place,
+    call, contig_rank,
     internal::{Batch, Internal, value},
     list::{Lists, list_of},
 };
@@ -98,7 +98,7 @@ fn plan(arguments: &mut Arguments) -> Result<LogicalPlan> {
         other,
     ];
     let order =
-        key.iter().cloned().chain([contig_place(named("chrom")), named("chrom")]).chain(site.map(named));
+        key.iter().cloned().chain([contig_rank(named("chrom")), named("chrom")]).chain(site.map(named));
     rows.sort(order.map(|own| own.sort(true, false)))?.project(key.into_iter().chain(values))?.build()
 }
 

@@ -1,4 +1,4 @@
-//! `nearest`, which stands beside the rows of other tables.
+//! `nearest`, which is joined laterally to the rows of other tables.
 
 use datafusion::{
     common::{Result, plan_err},
@@ -9,8 +9,8 @@ use super::{
     Arguments, IntervalNode, NEAREST, NearestOptions, NearestTies, OperatorSpec, ParameterType,
     TableFunctionDef,
     arguments::NOT_LATERAL,
+    coordinates::{interval, strand, with_coordinates_at},
     list::{parameter, table},
-    places::{interval, placed_at, strand},
 };
 
 pub(super) const FUNCTION: TableFunctionDef = TableFunctionDef {
@@ -76,8 +76,8 @@ fn plan(arguments: &mut Arguments) -> Result<LogicalPlan> {
 
     let table = LogicalPlanBuilder::from(table).alias(before.name)?.build()?;
     let [own, others] = arguments.matched_intervals((&before.plan, place), &table)?;
-    let rows = placed_at(before.plan, own, strands_before, true)?;
+    let rows = with_coordinates_at(before.plan, own, strands_before, true)?;
     let strands_of_table = strands(&table, 1)?;
-    let neighbours = placed_at(table, others, strands_of_table, true)?;
+    let neighbours = with_coordinates_at(table, others, strands_of_table, true)?;
     IntervalNode::plan(OperatorSpec::nearest(options), vec![rows, neighbours])
 }

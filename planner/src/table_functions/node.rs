@@ -65,7 +65,7 @@ impl IntervalNode {
         Ok(Self { schema: Arc::new(schema), released: (&spec).into(), spec, inputs })
     }
 
-    /// Returns the place of an input, and its column, that a column of the result shows; `None` for a computed one.
+    /// Returns the index of an input, and its column, that a column of the result shows; `None` for a computed one.
     fn shown(&self, column: usize) -> Option<(usize, usize)> {
         let mut before = 0;
         for (input, plan) in
@@ -120,7 +120,7 @@ impl IntervalNode {
     }
 }
 
-/// Plans have no order; the trait of a node asks for one.
+/// Plans have no order; the trait of a node requires one.
 impl PartialOrd for IntervalNode {
     fn partial_cmp(&self, other: &Self) -> Option<Ordering> {
         self.spec.partial_cmp(&other.spec).filter(|order| order.is_ne() || self == other)
@@ -159,7 +159,7 @@ impl UserDefinedLogicalNodeCore for IntervalNode {
         Ok(if extracts && self.changes_fields() { self.clone() } else { node })
     }
 
-    /// Columns that nobody asks for need not be read.
+    /// Columns that nobody reads need not be read.
     fn necessary_children_exprs(&self, output: &[usize]) -> Option<Vec<Vec<usize>>> {
         let shown: Vec<_> = output.iter().filter_map(|column| self.shown(*column)).collect();
         let needed = (0..self.inputs.len()).map(|input| {

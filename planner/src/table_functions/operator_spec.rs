@@ -66,7 +66,7 @@ pub enum Division {
     Summed,
     /// Each task takes regions of the genome, in the kernel's own way.
     ByRegion,
-    /// Each task takes rows of the second table, and reads what lies under them.
+    /// Each task takes rows of the second table, and reads what overlaps them.
     ByTarget,
 }
 
@@ -109,7 +109,7 @@ impl OperatorSpec {
         Self { own_columns: [first + 1, second], is_by_key: true, ..self }
     }
 
-    /// Whether each key of the first input gets rows, even if none of its rows lies under the second table.
+    /// Whether each key of the first input gets rows, even if none of its rows overlaps the second table.
     pub const fn needs_all_keys(&self) -> bool {
         self.is_by_key && !self.takes_keys
     }

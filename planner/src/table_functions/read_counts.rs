@@ -10,13 +10,13 @@ use datafusion::{
 };
 
 use super::{
-    Arguments, Computation, Division, IntervalNode, OperatorSpec, PLACE_COLUMNS, ParameterType,
+    Arguments, COORDINATE_COLUMNS, Computation, Division, IntervalNode, OperatorSpec, ParameterType,
     TableFunctionDef,
     annotation::{self, FEATURE_COLUMNS},
     assignment::{Assignment, Mate, Status},
+    coordinates::{column, coordinate_columns, integer_tag, interval, needed, optional, strand},
     list::{BY, MAPQ, parameter, table},
     operator_spec::Shown,
-    places::{column, integer_tag, interval, needed, optional, place_columns, strand},
     reads::{check_column, cigar, key_name, known_samples, template_name},
     variants::named,
 };
@@ -188,9 +188,9 @@ fn counted(
         columns.extend([cast(template_name(arguments, &reads)?, DataType::Utf8), integer_tag(&reads, "HI")]);
         columns.push(optional(&reads, "mate_start", DataType::Int64));
     }
-    let own_columns = [PLACE_COLUMNS.len() + columns.len(), PLACE_COLUMNS.len() + FEATURE_COLUMNS];
+    let own_columns = [COORDINATE_COLUMNS.len() + columns.len(), COORDINATE_COLUMNS.len() + FEATURE_COLUMNS];
     let columns = columns.into_iter().enumerate().map(|(index, own)| own.alias(format!("__own{index}")));
-    let columns = place_columns(&reads, own)?.into_iter().chain(columns);
+    let columns = coordinate_columns(&reads, own)?.into_iter().chain(columns);
     let columns = columns.chain(keys.iter().map(|(name, key)| key.clone().alias(*name)));
     let reads = LogicalPlanBuilder::from(reads).project(columns)?.build()?;
     use DataType::{Binary, Int64, Utf8};

@@ -9,9 +9,9 @@ use datafusion::{
 
 use super::{
     Arguments, Computation, Division, IntervalNode, OperatorSpec, ParameterType, TableFunctionDef,
+    coordinates::{integer_tag, needed},
     list::{BY, parameter, table},
     operator_spec::Shown,
-    places::{integer_tag, needed},
     reads::{by_key, check_column},
     variants::named,
 };

@@ -12,13 +12,13 @@ use genomdb_genome::feature::FeatureFormat;
 use genomdb_layout::catalog::TableKind;
 
 use super::{
-    Arguments, DepthOptions, IntervalNode, OperatorSpec, Stretches,
+    Arguments, DepthOptions, IntervalNode, OperatorSpec, SortedIntervals,
+    coordinates::{column, interval, needed, with_coordinates, with_coordinates_at},
     dependents::fitting_cigar,
-    places::{column, interval, needed, placed, placed_at},
 };
 use crate::{
-    Warning, WarningCode, distinguish, expressions::string_literal, functions::call, record_plan::is_loaded,
-    traversal::has_node,
+    Warning, WarningCode, deduplicate_names, expressions::string_literal, functions::call,
+    record_plan::is_loaded, traversal::has_node,
 };
 
 /// Plans an operation, for each value of the argument `by` if there is one. That value is then the first column.
@@ -38,7 +38,7 @@ pub(super) fn by_key(
     // The key keeps its name; a column of the intervals with that name, such as `source`, gets a number.
     let mut names: Vec<_> =
         std::iter::once(name).chain(columns.iter().skip(1).map(|column| column.name.clone())).collect();
-    distinguish(&mut names);
+    deduplicate_names(&mut names);
     let columns = columns.into_iter().zip(names).map(|(column, name)| match column.name == name {
         true => Expr::Column(column),
         false => Expr::Column(column).alias(name),
@@ -167,7 +167,7 @@ fn covering(
         ..DepthOptions::default()
     };
     let rows = counted(arguments, table)?;
-    Ok((placed_at(rows, interval, others, false)?, options))
+    Ok((with_coordinates_at(rows, interval, others, false)?, options))
 }
 
 /// Returns the CIGARs of a table, if it has any, so that they fit its intervals.
@@ -237,21 +237,21 @@ pub(super) fn depth(arguments: &mut Arguments) -> Result<LogicalPlan> {
     if !arguments.is("per_base") {
         return Ok(depth);
     }
-    let rows = placed(depth, "depth", Vec::new(), true)?;
+    let rows = with_coordinates(depth, "depth", Vec::new(), true)?;
     IntervalNode::plan(OperatorSpec::tile(1, 1), vec![rows])
 }
 
-/// Returns the rows that overlap the region of a call, and the stretch of that region.
+/// Returns the rows that overlap the region of a call, and the interval of that region.
 pub(super) fn in_region(
     arguments: &Arguments,
     table: LogicalPlan,
     zeros: bool,
-) -> Result<(LogicalPlan, Option<Stretches>)> {
+) -> Result<(LogicalPlan, Option<SortedIntervals>)> {
     let Some(region) = arguments.text("region") else { return Ok((table, None)) };
-    let stretch = arguments.stretch(&table, region, zeros)?;
+    let region_interval = arguments.region_interval(&table, region, zeros)?;
     let [chrom, start, end] = interval(&table, arguments.function())?;
     let overlaps = call("intersects", vec![chrom, start, end, lit(region)])?;
-    Ok((LogicalPlanBuilder::from(table).filter(overlaps)?.build()?, Some(stretch)))
+    Ok((LogicalPlanBuilder::from(table).filter(overlaps)?.build()?, Some(region_interval)))
 }
 
 /// Returns the condition of the arguments `exclude_flags` and `min_mapq`. Rows without flags are not excluded by them.
@@ -293,7 +293,7 @@ pub(super) fn pileup(arguments: &mut Arguments) -> Result<LogicalPlan> {
     ];
     let rows = counted(arguments, table)?;
     let spec = OperatorSpec::pileup(quality_min, within);
-    IntervalNode::plan(spec, vec![placed(rows, "pileup", others, false)?])
+    IntervalNode::plan(spec, vec![with_coordinates(rows, "pileup", others, false)?])
 }
 
 pub(super) fn coverage(arguments: &mut Arguments) -> Result<LogicalPlan> {
@@ -302,5 +302,5 @@ pub(super) fn coverage(arguments: &mut Arguments) -> Result<LogicalPlan> {
         arguments.matched_intervals((&table, interval(&table, arguments.function())?), &intervals)?;
     let (rows, depth) = covering(arguments, table, own)?;
     let spec = OperatorSpec::coverage(depth, arguments.numbers("thresholds")?);
-    by_key(arguments, spec, vec![rows, placed_at(intervals, targets, Vec::new(), true)?])
+    by_key(arguments, spec, vec![rows, with_coordinates_at(intervals, targets, Vec::new(), true)?])
 }

@@ -1,4 +1,4 @@
-//! Finds calls of table functions behind FROM, and plans them.
+//! Finds calls of table functions after FROM, and plans them.
 
 use std::sync::Arc;
 
@@ -42,7 +42,7 @@ impl RelationPlanner for BoundTableFunctions {
     ) -> Result<RelationPlanning> {
         let relation = match relation {
             TableFactor::NestedJoin { table_with_joins, alias: None } => {
-                match beside(*table_with_joins, context)? {
+                match lateral_call(*table_with_joins, context)? {
                     Ok((function, arguments, before)) => {
                         let mut arguments =
                             Arguments::read(function, arguments, context, self.clone(), Some(before))?;
@@ -73,13 +73,13 @@ impl RelationPlanner for BoundTableFunctions {
 }
 
 /// The call of a table function, and the tables before it.
-type Beside = (&'static TableFunctionDef, Vec<FunctionArg>, Before);
+type LateralCall = (&'static TableFunctionDef, Vec<FunctionArg>, Before);
 
 /// Plans the tables before a lateral call of `nearest`, which is the last of the joins; returns any other join as it is.
-fn beside(
+fn lateral_call(
     mut table: TableWithJoins,
     context: &mut dyn RelationPlannerContext,
-) -> Result<std::result::Result<Beside, TableWithJoins>> {
+) -> Result<std::result::Result<LateralCall, TableWithJoins>> {
     let is_call = |relation: &TableFactor| match relation {
         TableFactor::Function { lateral: true, name, .. } => {
             name.0.last().and_then(|part| part.as_ident()).is_some_and(|name| name.value == NEAREST)

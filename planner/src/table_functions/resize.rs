@@ -17,9 +17,9 @@ use genomdb_genome::alias_key;
 
 use super::{
     Arguments, ParameterDef, ParameterType, TableFunctionDef,
+    coordinates::{interval, replaced, strand},
     dependents::{Resize, resized},
     list::{parameter, table},
-    places::{interval, replaced, strand},
 };
 
 const PARAMETERS: &[ParameterDef] = &[

@@ -13,8 +13,8 @@ use genomdb_genome::variant::Inheritance;
 use super::{
     Arguments, Computation, IntervalNode, OperatorSpec, ParameterType, TableFunctionDef,
     cohort::at_positions,
+    coordinates::{column, coordinate_columns},
     list::{REFERENCE, parameter, table},
-    places::{column, place_columns},
     statistics::by_sample,
     variants::{Variants, named},
 };
@@ -137,7 +137,7 @@ impl Weights {
             .map(|function| function.call([&chrom, &start, &effect, &other].map(Expr::clone)));
         let own = [id, effect, other, bases.unwrap_or_else(|| null(DataType::Utf8)), weight, self.model()?];
         let own = own.into_iter().zip(["__id", "__effect", "__other", "__bases", "__weight", "__model"]);
-        let columns = place_columns(&self.0, [chrom, start, pos])?
+        let columns = coordinate_columns(&self.0, [chrom, start, pos])?
             .into_iter()
             .chain(own.map(|(expr, name)| expr.alias(name)));
         Ok((LogicalPlanBuilder::from(self.0).project(columns)?.build()?, is_by_position))
@@ -190,7 +190,7 @@ fn reference_bases(arguments: &Arguments) -> Option<Internal> {
 }
 
 fn plan(arguments: &mut Arguments) -> Result<LogicalPlan> {
-    let (variants, weights) = (Variants::of(arguments)?, Weights(arguments.table("weights")?));
+    let (variants, weights) = (Variants::from_arguments(arguments)?, Weights(arguments.table("weights")?));
     let (weights, is_by_position) = weights.rows(arguments, &variants)?;
     let needed: &[&str] = if is_by_position { &["chrom", "pos"] } else { &["id"] };
     needed.iter().try_for_each(|name| variants.column(name).map(drop))?;
@@ -199,7 +199,8 @@ fn plan(arguments: &mut Arguments) -> Result<LogicalPlan> {
     let is_loaded = |name| crate::record_plan::is_loaded(&variants.plan, &[name]);
     let interval = own("start").zip(own("end")).filter(|_| is_loaded("pos") == is_loaded("start"));
     let (start, end) = interval.unwrap_or_else(|| (pos.clone() - lit(1_i64), pos));
-    let coordinates = place_columns(&variants.plan, [own("chrom").unwrap_or_else(|| lit("")), start, end])?;
+    let coordinates =
+        coordinate_columns(&variants.plan, [own("chrom").unwrap_or_else(|| lit("")), start, end])?;
     let genotypes = variants.genotypes.get_type(variants.plan.schema())?;
     let has_dosages = matches!(calls_of(&genotypes).map(|call| call.data_type()), Some(DataType::Struct(fields)) if fields.find("DS").is_some());
     let dosages =

@@ -7,10 +7,10 @@ use datafusion::{
 };
 
 use super::{
-    Arguments, Computation, Division, OperatorSpec, PLACE_COLUMNS, ParameterType, TableFunctionDef,
+    Arguments, COORDINATE_COLUMNS, Computation, Division, OperatorSpec, ParameterType, TableFunctionDef,
+    coordinates::{interval, optional, strand, with_coordinates_at},
     list::{BY, parameter, table},
     operator_spec::Shown,
-    places::{interval, optional, placed_at, strand},
     reads::by_key,
 };
 use crate::bind::attribute::make_number;
@@ -58,7 +58,7 @@ fn plan(arguments: &mut Arguments) -> Result<LogicalPlan> {
     let columns = of_bins.chain(["covered"]).map(|name| (name, DataType::Int64));
     let columns = columns.chain(["mean", "min", "max", "sum"].map(|name| (name, DataType::Float64)));
     let spec = OperatorSpec {
-        own_columns: [PLACE_COLUMNS.len() + 1; 2],
+        own_columns: [COORDINATE_COLUMNS.len() + 1; 2],
         shown: [Shown::No, Shown::Unchanged],
         // The kernel takes any order, but only one order gives the same last digits of a sum in every run.
         needs_order: true,
@@ -66,8 +66,8 @@ fn plan(arguments: &mut Arguments) -> Result<LogicalPlan> {
         ..OperatorSpec::new("Signal", Computation::Signal { bins }, 0, columns)
     };
     let inputs = vec![
-        placed_at(signal, own, others, false)?,
-        placed_at(regions, targets, vec![("strand", strand)], true)?,
+        with_coordinates_at(signal, own, others, false)?,
+        with_coordinates_at(regions, targets, vec![("strand", strand)], true)?,
     ];
     by_key(arguments, spec, inputs)
 }

@@ -41,7 +41,7 @@ pub(super) const KINSHIP: TableFunctionDef = TableFunctionDef {
     example: "kinship(calls, min => 0.0884)",
     reads_genotypes: true,
     plan: |arguments| {
-        let mut variants = Variants::of(arguments)?.with_karyotype(arguments)?;
+        let mut variants = Variants::from_arguments(arguments)?.with_karyotype(arguments)?;
         let is_autosome = is_autosome(variants.karyotype.clone(), variants.column("chrom")?);
         variants.plan = LogicalPlanBuilder::from(variants.plan).filter(is_autosome)?.build()?;
         let spec = OperatorSpec::kinship(variants.samples()?, arguments.fraction("min")?.map(f64::to_bits));
@@ -61,7 +61,7 @@ pub(super) const LD: TableFunctionDef = TableFunctionDef {
     example: "ld(calls, distance => 50000, min_r2 => 0.8)",
     reads_genotypes: true,
     plan: |arguments| {
-        let variants = Variants::of(arguments)?;
+        let variants = Variants::from_arguments(arguments)?;
         let [reference, alternatives] = variants.alleles()?;
         let alternatives =
             cast(array_to_string(alternatives.unalias(), lit(",")), DataType::Utf8).alias("__alt");
@@ -80,7 +80,7 @@ pub(super) const SAMPLE_QC: TableFunctionDef = TableFunctionDef {
     example: "sample_qc(calls)",
     reads_genotypes: true,
     plan: |arguments| {
-        let variants = Variants::of(arguments)?;
+        let variants = Variants::from_arguments(arguments)?;
         let (alleles, counts) = (variants.alleles()?, [&GenotypeClass::NAMES[..], &ALLELE_COUNTS].concat());
         let totals = by_sample(variants.analysed(OperatorSpec::sample_qc(), alleles)?, &counts)?;
         let first = [named("sample"), total(named).alias("variants"), call_rate(named)?];
@@ -101,7 +101,7 @@ pub(super) const VARIANT_QC: TableFunctionDef = TableFunctionDef {
     example: "variant_qc(calls)",
     reads_genotypes: true,
     plan: |arguments| {
-        let variants = Variants::of(arguments)?;
+        let variants = Variants::from_arguments(arguments)?;
         let functions = [
             ("ac", "allele_count"),
             ("an", "allele_number"),
@@ -139,7 +139,7 @@ pub(super) fn by_sample(parts: LogicalPlan, columns: &[&str]) -> Result<LogicalP
 }
 
 fn case_control(arguments: &mut Arguments) -> Result<LogicalPlan> {
-    let (variants, binder) = (Variants::of(arguments)?, Arc::clone(arguments.binder()?));
+    let (variants, binder) = (Variants::from_arguments(arguments)?, Arc::clone(arguments.binder()?));
     let [cases, controls] = ["cases", "controls"].map(|name| arguments.samples(name, &variants.metadata));
     let (cases, controls): (SampleSet, SampleSet) = (cases?, controls?);
     if let Some(name) = cases.and(&controls).sorted().first() {

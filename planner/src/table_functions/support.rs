@@ -9,10 +9,10 @@ use datafusion::{
 };
 
 use super::{
-    Arguments, Computation, Division, OperatorSpec, PLACE_COLUMNS, ParameterType, TableFunctionDef,
+    Arguments, COORDINATE_COLUMNS, Computation, Division, OperatorSpec, ParameterType, TableFunctionDef,
+    coordinates::{column, coordinate_columns, interval, needed, with_coordinates_at},
     list::{FLAGS, MAPQ, parameter, table},
     operator_spec::Shown,
-    places::{column, interval, needed, place_columns, placed_at},
     reads::{KnownSamples, by_key, cigar, is_counted, known_samples, sample_key, template_name},
     variants::named,
 };
@@ -53,7 +53,8 @@ fn plan(arguments: &mut Arguments) -> Result<LogicalPlan> {
     let flag = read("flag")?;
     let [chrom, read_start, read_end] = interval(&reads, arguments.function())?;
     let [chrom, contig] = arguments.matched_contigs([(chrom, &reads), (variant("chrom")?, &variants)])?;
-    let own = place_columns(&variants, [contig, start.clone(), start + character_length(reference.clone())])?;
+    let own =
+        coordinate_columns(&variants, [contig, start.clone(), start + character_length(reference.clone())])?;
     let alleles = [
         reference.alias("__ref"),
         cast(alternatives, DataType::new_list(DataType::Utf8, true)).alias("__alt"),
@@ -75,11 +76,11 @@ fn plan(arguments: &mut Arguments) -> Result<LogicalPlan> {
         ("reverse", has("reverse")?),
         ("counted", is_counted(arguments, &reads)?.into_iter().fold(is_wanted, Expr::and)),
     ];
-    let own_columns = [PLACE_COLUMNS.len() + others.len(), PLACE_COLUMNS.len() + alleles.len()];
+    let own_columns = [COORDINATE_COLUMNS.len() + others.len(), COORDINATE_COLUMNS.len() + alleles.len()];
     let others = others.into_iter().chain(arguments.key().map(|key| ("key", key))).collect();
     let mapped = LogicalPlanBuilder::from(reads.clone()).filter(!has("unmap")?)?.build()?;
     let inputs = [
-        placed_at(mapped, [chrom, read_start, read_end], others, false)?,
+        with_coordinates_at(mapped, [chrom, read_start, read_end], others, false)?,
         LogicalPlanBuilder::from(variants.clone())
             .project(own.into_iter().chain(alleles).chain(shown))?
             .build()?,
@@ -88,7 +89,7 @@ fn plan(arguments: &mut Arguments) -> Result<LogicalPlan> {
     let (is_by_sample, inputs) = (keys.is_some(), inputs.into_iter().chain(keys).collect());
     let computation = Computation::Support { quality_min: arguments.number("min_baseq", 0)? };
     let rows = by_key(arguments, spec(computation, own_columns), inputs)?;
-    // Only reads near the variants are read, so it depends on their blocks which keys are seen beside the given ones.
+    // Only reads near the variants are read, so it depends on their blocks which keys are seen besides the given ones.
     let has_reads = named("reads").gt(lit(0_i64));
     let is_shown = match samples {
         Some(KnownSamples { unnamed: 0, .. }) => named("sample").is_not_null().or(has_reads),

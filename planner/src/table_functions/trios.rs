@@ -87,7 +87,7 @@ fn without_parent(plan: LogicalPlan) -> Result<LogicalPlan> {
 
 /// Returns the calls that a test finds in a table, which has the `needed` columns.
 fn tested(arguments: &mut Arguments, test: TrioTest, needed: &[&str]) -> Result<LogicalPlan> {
-    let mut variants = Variants::of(arguments)?.with_karyotype(arguments)?;
+    let mut variants = Variants::from_arguments(arguments)?.with_karyotype(arguments)?;
     needed.iter().try_for_each(|name| variants.column(name).map(drop))?;
     variants.mask_weak_calls(arguments, lit(true))?;
     let (samples, mut trios) =

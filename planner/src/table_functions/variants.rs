@@ -14,7 +14,7 @@ use genomdb_genome::{Contigs, Karyotype};
 
 use super::{
     Arguments, IntervalNode, OperatorSpec,
-    places::{column, place_columns},
+    coordinates::{column, coordinate_columns},
 };
 use crate::{
     ColumnMetadata, CountSamples,
@@ -34,7 +34,7 @@ pub(super) struct Variants {
 
 impl Variants {
     /// Takes the table of a call, whose rows may be those of separate files.
-    pub(super) fn of_files(arguments: &mut Arguments) -> Result<Self> {
+    pub(super) fn from_files(arguments: &mut Arguments) -> Result<Self> {
         let (plan, function) = (arguments.table("table")?, arguments.function());
         let plan = arguments.binder()?.with_chosen_samples(plan)?;
         let has_calls =
@@ -49,8 +49,8 @@ impl Variants {
     }
 
     /// Takes the table of a call, with a warning if no row has all of its samples.
-    pub(super) fn of(arguments: &mut Arguments) -> Result<Self> {
-        let variants = Self::of_files(arguments)?;
+    pub(super) fn from_arguments(arguments: &mut Arguments) -> Result<Self> {
+        let variants = Self::from_files(arguments)?;
         arguments.binder()?.check_cohort(variants.function, &variants.metadata, None)?;
         Ok(variants)
     }
@@ -69,7 +69,7 @@ impl Variants {
 
     /// Returns a column in a type; NULL if the table lacks it.
     pub(super) fn optional(&self, name: &str, data_type: DataType) -> Expr {
-        super::places::optional(&self.plan, name, data_type).alias(format!("__{name}"))
+        super::coordinates::optional(&self.plan, name, data_type).alias(format!("__{name}"))
     }
 
     /// Returns a column that the function needs.
@@ -139,7 +139,7 @@ impl Variants {
         let Some(strong) = strong.into_iter().reduce(Expr::and) else { return Ok(()) };
         let schema: &DFSchema = self.plan.schema();
         let (weak, outer) =
-            CountSamples::of_columns(&data_type, applies.and(strong.is_not_true()), schema, ["", CALL])?;
+            CountSamples::from_columns(&data_type, applies.and(strong.is_not_true()), schema, ["", CALL])?;
         let arguments = std::iter::once(self.genotypes.clone()).chain(outer).collect();
         self.genotypes = ScalarUDF::from(MaskCalls::new(weak)).call(arguments);
         Ok(())
@@ -153,7 +153,7 @@ impl Variants {
     ) -> Result<LogicalPlan> {
         let mut columns = Vec::new();
         if spec.needs_order {
-            columns.extend(place_columns(
+            columns.extend(coordinate_columns(
                 &self.plan,
                 [self.column("chrom")?, self.column("start")?, self.column("end")?],
             )?);

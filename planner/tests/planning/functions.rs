@@ -31,7 +31,7 @@ use genomdb_layout::{
     key::TableId,
 };
 use genomdb_planner::{
-    ContigNames, Place, References, SampleRule, TableName, Tables, functions, know_contigs, macros,
+    ContigNames, ReferenceLocus, References, SampleRule, TableName, Tables, bind_contigs, functions, macros,
     table_functions, usage_of,
 };
 
@@ -85,7 +85,7 @@ These are [macros](query-language.md#macros) that every database has.
 |---|---|
 ";
 
-/// Examples of functions for which the engine has none.
+/// Examples of functions for which DataFusion has none.
 const EXAMPLES: &[(&str, &str)] = &[
     ("arrow_cast", "arrow_cast(-5, 'Int8')"),
     ("arrow_metadata", "arrow_metadata(with_metadata(5, 'unit', 'ms'), 'unit')"),
@@ -132,7 +132,7 @@ const EXAMPLES: &[(&str, &str)] = &[
     ("with_metadata", "with_metadata(5, 'unit', 'ms')"),
 ];
 
-/// Descriptions of functions for which the engine has a wrong one.
+/// Descriptions of functions for which DataFusion has a wrong one.
 const MEANINGS: &[(&str, &str)] =
     &[("round", "Rounds a number to the nearest integer, or to `decimal_places` digits behind the point.")];
 
@@ -162,8 +162,8 @@ static STATE: LazyLock<SessionState> = LazyLock::new(|| {
 struct Examples;
 
 impl References for Examples {
-    fn letters(&self, reference: &str, place: Place<'_>) -> Result<String> {
-        assert_eq!((reference, place), ("grch38", Place::Region("chr1:10,001-10,010")));
+    fn letters(&self, reference: &str, locus: ReferenceLocus<'_>) -> Result<String> {
+        assert_eq!((reference, locus), ("grch38", ReferenceLocus::Region("chr1:10,001-10,010")));
         Ok("TAACCCTAAC".to_owned())
     }
 }
@@ -203,7 +203,7 @@ async fn value(text: &str) -> Result<Option<String>> {
     let mut table = TableEntry::new(TableId(1), "main", "reads", TableKind::Alignments);
     table.contigs = Contigs::new([Contig { name: "chr1".into(), length: None, md5: None }]).unwrap();
     let names = Arc::new(ContigNames::new(Arc::new(table), Box::new(|| Ok(Vec::new()))));
-    let plan = know_contigs(plan, &|_| Some(Arc::clone(&names)))?;
+    let plan = bind_contigs(plan, &|_| Some(Arc::clone(&names)))?;
     let plan = STATE.create_physical_plan(&plan).await?;
     let batches = collect(plan, STATE.task_ctx()).await?;
     let options = FormatOptions::default().with_null("NULL");
@@ -228,7 +228,7 @@ async fn examples_are_true() {
 }
 
 #[tokio::test]
-async fn the_page_is_what_the_code_says() {
+async fn the_page_matches_the_code() {
     let mut page = HEAD.to_owned();
     begin(&mut page, "Reads, regions and sequences");
     for function in functions::all() {
@@ -260,7 +260,7 @@ async fn the_page_is_what_the_code_says() {
             ],
         );
     }
-    for (section, functions) in of_the_engine() {
+    for (section, functions) in datafusion_functions() {
         begin(&mut page, &section);
         for (name, documentation, constant) in functions {
             let usage = usage_of(name, &STATE).unwrap();
@@ -279,8 +279,8 @@ async fn the_page_is_what_the_code_says() {
 /// A function's name, its documentation, and whether the same call always has the same value.
 type Documented = (&'static str, &'static Documentation, bool);
 
-/// The engine's functions by section.
-fn of_the_engine() -> BTreeMap<String, Vec<Documented>> {
+/// DataFusion's functions by section.
+fn datafusion_functions() -> BTreeMap<String, Vec<Documented>> {
     let mut all: BTreeMap<&str, (&Documentation, bool)> = BTreeMap::new();
     for function in STATE.scalar_functions().values() {
         let constant =
@@ -353,7 +353,7 @@ fn first_call(example: &str) -> Option<String> {
     let query = query.join(" ");
     let call = query.split(';').next()?.get("select ".len()..)?.trim();
     let call = call.split(" FROM ").next()?;
-    // The text behind the call names the column.
+    // The text after the call names the column.
     let call = call.get(..=call.rfind(')')?)?;
     let columns = [
         ("column_name", "x"),
@@ -365,7 +365,7 @@ fn first_call(example: &str) -> Option<String> {
     Some(columns.iter().fold(call.to_owned(), |call, (from, to)| call.replace(from, to)))
 }
 
-/// The other names of a function of the engine.
+/// The other names of a function of DataFusion.
 fn aliases(name: &str) -> &'static [String] {
     let scalar = STATE.scalar_functions().get(name).map(|function| function.aliases());
     let aggregate = || STATE.aggregate_functions().get(name).map(|function| function.aliases());

@@ -125,7 +125,7 @@ fn variants_and_their_samples() {
           |                                             ^^^^^
     "#]],
     );
-    // The names of the tables are all that can be said without their columns.
+    // The names of the tables are all that can be known without their columns.
     check(
         "SELECT 1 FROM split_multiallelic(normalize(v, reference => 'r')), w SAMPLES ('a')",
         expect!["SELECT 1 FROM v, w"],

@@ -38,7 +38,7 @@ fn call(name: &str, arguments: &[ArrayRef]) -> ArrayRef {
     value
 }
 
-fn texts(values: impl IntoIterator<Item = String>) -> ArrayRef {
+fn strings(values: impl IntoIterator<Item = String>) -> ArrayRef {
     Arc::new(values.into_iter().map(Some).collect::<StringArray>())
 }
 
@@ -116,12 +116,12 @@ fn intervals(lists: &ArrayRef) -> Vec<Vec<(i64, i64)>> {
 }
 
 #[test]
-fn reads_are_what_a_walk_base_by_base_says() {
+fn reads_match_a_walk_base_by_base() {
     println!("seed {SEED}");
     let mut random = StdRng::seed_from_u64(SEED);
     let reads: Vec<Read> = (0..READS).map(|_| read(&mut random)).collect();
-    let cigars = texts(reads.iter().map(|read| read.cigar.clone()));
-    let seqs = texts(reads.iter().map(|read| read.seq.clone()));
+    let cigars = strings(reads.iter().map(|read| read.cigar.clone()));
+    let seqs = strings(reads.iter().map(|read| read.seq.clone()));
     let starts = numbers(reads.iter().map(|_| START));
     let first = numbers(reads.iter().map(|_| START + 1));
 
@@ -152,9 +152,9 @@ fn reads_are_what_a_walk_base_by_base_says() {
             .collect();
         let (from, to) = (numbers(place.iter().map(|p| p.0)), numbers(place.iter().map(|p| p.1)));
         let overlaps = call("blocks_overlap", &[Arc::clone(&starts), Arc::clone(&cigars), from, to]);
-        let regions = texts(place.iter().map(|(from, to)| format!("chr1:{}-{to}", from + 1)));
+        let regions = strings(place.iter().map(|(from, to)| format!("chr1:{}-{to}", from + 1)));
         let ends = numbers(reads.iter().map(|read| START + read.along.len() as i64));
-        let chroms = texts(reads.iter().map(|_| "chr1".to_owned()));
+        let chroms = strings(reads.iter().map(|_| "chr1".to_owned()));
         let arguments = [chroms, Arc::clone(&starts), ends, Arc::clone(&cigars), regions];
         let intersect = call("blocks_intersect", &arguments);
         for (row, (read, (from, to))) in reads.iter().zip(&place).enumerate() {

@@ -78,7 +78,7 @@ fn session() -> SessionState {
 }
 
 /// Returns the message for a query that cannot be planned.
-fn said(text: &str, state: &SessionState) -> Option<String> {
+fn error_message(text: &str, state: &SessionState) -> Option<String> {
     let Ok(Some(query)) = parse_query(text) else { return None };
     let plan = genomdb_planner::plan(&query, text, state, &NoTables);
     let plan = plan.and_then(|plan| state.optimize(&plan).map_err(|error| explain_call(error, state)));
@@ -86,7 +86,7 @@ fn said(text: &str, state: &SessionState) -> Option<String> {
 }
 
 #[test]
-fn a_wrong_call_is_told_how_it_is_right() {
+fn a_wrong_call_gets_the_right_usage() {
     let state = session();
     let scalar = state.scalar_functions().keys().chain(state.higher_order_functions().keys());
     let scalar = scalar.map(|name| (name, ""));
@@ -98,9 +98,9 @@ fn a_wrong_call_is_told_how_it_is_right() {
     for (index, (name, over)) in functions.into_iter().enumerate() {
         for arguments in ARGUMENTS.iter().skip(index % step).step_by(step) {
             let query = format!("SELECT {name}({arguments}){over}");
-            let Some(said) = said(&query, &state) else { continue };
-            if let Some(word) = INTERNAL.iter().find(|word| said.contains(**word)) {
-                wrong.insert(format!("{query}: {word}: {said}"));
+            let Some(error_message) = error_message(&query, &state) else { continue };
+            if let Some(word) = INTERNAL.iter().find(|word| error_message.contains(**word)) {
+                wrong.insert(format!("{query}: {word}: {error_message}"));
             }
         }
     }
@@ -136,9 +136,12 @@ fn operators_name_types_that_a_query_can_write() {
         "SELECT ceil('x')",
         "SELECT floor(true)",
     ] {
-        let Some(said) = said(text, &state) else { continue };
+        let Some(error_message) = error_message(text, &state) else { continue };
         wrong.extend(
-            INTERNAL.iter().find(|word| said.contains(**word)).map(|word| (word, text, said.clone())),
+            INTERNAL
+                .iter()
+                .find(|word| error_message.contains(**word))
+                .map(|word| (word, text, error_message.clone())),
         );
     }
     assert!(wrong.is_empty(), "{wrong:#?}");

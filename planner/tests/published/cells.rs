@@ -12,11 +12,11 @@ use bigdecimal::BigDecimal;
 use datafusion::common::{Result, config::FormatOptions, exec_datafusion_err};
 use sqllogictest::ColumnType;
 
-/// A letter behind `query`.
+/// A letter after `query`.
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub(crate) struct Letter(char);
+pub(crate) struct TypeCode(char);
 
-impl ColumnType for Letter {
+impl ColumnType for TypeCode {
     fn from_char(value: char) -> Option<Self> {
         Some(Self(if "BDIPRT".contains(value) { value } else { '?' }))
     }
@@ -26,8 +26,8 @@ impl ColumnType for Letter {
     }
 }
 
-impl Letter {
-    pub(crate) fn of(data_type: &DataType) -> Self {
+impl TypeCode {
+    pub(crate) fn from_type(data_type: &DataType) -> Self {
         Self(match data_type {
             DataType::Boolean => 'B',
             other if other.is_integer() => 'I',

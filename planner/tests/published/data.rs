@@ -1,7 +1,7 @@
-//! The folder in which the files expect to run, with the data that they name.
+//! The directory in which the files expect to run, with the data that they name.
 //!
-//! Most of that data is published with DataFusion's repository alone. In its place stand rows made here, of the columns
-//! that the statements list: what matters is that both planners answer alike.
+//! Most of that data is published with DataFusion's repository alone. Instead, it has rows made here, of the columns
+//! that the statements list: what matters is that both planners give the same results.
 
 use std::{fs, os::unix::fs::symlink, path::Path};
 
@@ -17,7 +17,7 @@ const LISTED: &str = "CREATE EXTERNAL TABLE t (c1 VARCHAR, c2 INT, c3 INT, c4 IN
     LOCATION '../../testing/data/csv/aggregate_test_100.csv' OPTIONS ('format.has_header' 'true')";
 const ROWS: usize = 100;
 
-/// Makes the folder, and goes there.
+/// Makes the directory, and goes there.
 pub(crate) fn enter(crates: &Path, files: &str) -> TempDir {
     let root = tempfile::tempdir().unwrap();
     let here = root.path().join("datafusion/sqllogictest");

@@ -1,4 +1,4 @@
-//! One session of DataFusion, asked in SQL by its own planner, or in GQL by GenomDB's.
+//! One session of DataFusion, queried in SQL by its own planner, or in GQL by GenomDB's.
 
 use std::sync::Arc;
 
@@ -15,7 +15,7 @@ use genomdb_grammar::statement::{self, StatementKind};
 use genomdb_planner::{ContigNumberRule, ExistenceRule, SameTextRule, TableName, Tables, functions, plan};
 use sqllogictest::{AsyncDB, DBOutput};
 
-use crate::cells::{Letter, rows};
+use crate::cells::{TypeCode, rows};
 
 /// An error in the words that the files expect.
 #[derive(Debug, thiserror::Error)]
@@ -29,7 +29,7 @@ pub(crate) enum Planner {
     Gql,
 }
 
-/// A session, and the planner that it is asked through.
+/// A session, and the planner that it is queried through.
 pub(crate) struct Database {
     pub(crate) session: SessionContext,
     pub(crate) planner: Planner,
@@ -38,12 +38,12 @@ pub(crate) struct Database {
 /// Without `async_trait`, for the compile time: see `docs/internals/decisions/020-build-times.md`.
 impl AsyncDB for Database {
     type Error = Refusal;
-    type ColumnType = Letter;
+    type ColumnType = TypeCode;
 
     fn run<'own: 'run, 'text: 'run, 'run>(
         &'own mut self,
         text: &'text str,
-    ) -> BoxFuture<'run, Result<DBOutput<Letter>, Refusal>> {
+    ) -> BoxFuture<'run, Result<DBOutput<TypeCode>, Refusal>> {
         self.boxed_output(text)
     }
 
@@ -57,11 +57,11 @@ impl AsyncDB for Database {
 }
 
 impl Database {
-    fn boxed_output<'a>(&'a self, text: &'a str) -> BoxFuture<'a, Result<DBOutput<Letter>, Refusal>> {
+    fn boxed_output<'a>(&'a self, text: &'a str) -> BoxFuture<'a, Result<DBOutput<TypeCode>, Refusal>> {
         self.output(text).boxed()
     }
 
-    async fn output(&self, text: &str) -> Result<DBOutput<Letter>, Refusal> {
+    async fn output(&self, text: &str) -> Result<DBOutput<TypeCode>, Refusal> {
         let frame = match self.planner {
             Planner::DataFusion => self.session.sql(text).await?,
             Planner::Gql => {
@@ -73,7 +73,8 @@ impl Database {
         let context = Arc::new(frame.task_ctx());
         let plan = frame.create_physical_plan().await?;
         let schema = plan.schema();
-        let types: Vec<Letter> = schema.fields().iter().map(|field| Letter::of(field.data_type())).collect();
+        let types: Vec<TypeCode> =
+            schema.fields().iter().map(|field| TypeCode::from_type(field.data_type())).collect();
         let mut all = Vec::new();
         for batch in datafusion::physical_plan::common::collect(execute_stream(plan, context)?).await? {
             all.extend(rows(&batch)?);

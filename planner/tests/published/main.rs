@@ -2,10 +2,10 @@
 //!
 //! The `.slt` files come with the crate `datafusion-sqllogictest`, which Cargo's registry has once something asks for
 //! it; where it is missing, the test is skipped. One session runs each file: DataFusion runs every statement,
-//! and GQL answers each query again, on the same tables. What DataFusion answers, GQL must answer alike, but for the
+//! and GQL runs each query again, on the same tables. GQL must give DataFusion's results, but for the
 //! queries of `reasons.tsv`. `docs/reference/sql-coverage.md` has the numbers; `UPDATE_EXPECT=1` writes it anew.
 //!
-//! `SLT=window` runs only files whose path has that piece, also tells what DataFusion does not answer here, and leaves
+//! `SLT=window` runs only files whose path has that piece, also tells what DataFusion cannot run here, and leaves
 //! the page alone.
 
 #![allow(
@@ -40,7 +40,7 @@ const FILES: &str = "datafusion-sqllogictest-55.2.0";
 /// The fewest equal results of a full run, which has over 11,000: a share alone also holds for no queries.
 const SAME_MIN: usize = 10_000;
 
-/// Returns the folder of sources that Cargo fetched, and the files by their names; says so if it has none.
+/// Returns the directory of sources that Cargo fetched, and the files by their names; says so if it has none.
 fn published_files() -> Option<(PathBuf, BTreeMap<String, PathBuf>)> {
     let home = std::env::var_os("CARGO_HOME")
         .map(PathBuf::from)
@@ -73,7 +73,7 @@ fn slt_files(folder: &Path, found: &mut Vec<PathBuf>) {
 }
 
 #[test]
-fn gql_answers_what_datafusion_answers() {
+fn gql_gives_the_results_of_datafusion() {
     let Some((crates, files)) = published_files() else { return };
     let only = std::env::var("SLT").unwrap_or_default();
     let is_run =
@@ -122,7 +122,7 @@ fn gql_answers_what_datafusion_answers() {
     let same_min = if only.is_empty() { SAME_MIN } else { 1 };
     assert!(same >= same_min, "only {same} queries have the same result, expected at least {same_min}");
     assert!(different * 100 <= same + different, "GQL answers less than 99 % as DataFusion does");
-    // The page is not compared: a few answers depend on which stream is the first, and are counted or not.
+    // The page is not compared: a few results depend on which stream is the first, and are counted or not.
     if only.is_empty() && std::env::var_os("UPDATE_EXPECT").is_some() {
         let page = Path::new(env!("CARGO_MANIFEST_DIR")).join("../docs/reference/sql-coverage.md");
         fs::write(page, page::page(&outcomes)).unwrap();

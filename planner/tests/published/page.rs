@@ -4,7 +4,7 @@ use std::{collections::BTreeMap, fmt::Write};
 
 use crate::run::Outcome;
 
-/// Files or folders that are left out, with the reason.
+/// Files or directories that are left out, with the reason.
 const LEFT_OUT: [(&str, &str); 8] = [
     ("spark/", "functions of Spark, which are no part of DataFusion itself"),
     ("aggregate_memory_spill.slt", "takes minutes in a build without optimisation"),
@@ -21,13 +21,13 @@ pub(crate) fn left_out(file: &str) -> Option<&'static str> {
     LEFT_OUT.iter().find(|(start, _)| file.starts_with(start)).map(|(_, reason)| *reason)
 }
 
-/// The start of a file's path, a piece of the query, and why GQL answers otherwise.
+/// The start of a file's path, a piece of the query, and why GQL's result differs.
 fn reasons() -> impl Iterator<Item = [&'static str; 3]> {
     let lines = include_str!("reasons.tsv").lines().filter(|line| !line.starts_with('#'));
     lines.map(|line| line.split('\t').collect::<Vec<_>>().try_into().expect("three columns"))
 }
 
-/// Returns why GQL answers a query otherwise, if that is on purpose.
+/// Returns why GQL's result of a query differs, if that is on purpose.
 pub(crate) fn reason(file: &str, query: &str) -> Option<&'static str> {
     reasons()
         .find(|[start, piece, _]| file.starts_with(start) && query.contains(piece))

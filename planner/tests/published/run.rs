@@ -16,22 +16,22 @@ use sqllogictest::{
 };
 
 use crate::{
-    cells::Letter,
+    cells::TypeCode,
     data::make_rows,
     database::{Database, Planner, Refusal},
 };
 
 /// The time that DataFusion has for a statement.
 const LIMIT: Duration = Duration::from_secs(60);
-/// A mark in an expected answer that stands for anything.
+/// A mark in an expected result that stands for anything.
 const ANYTHING: &str = "<slt:ignore>";
 
 /// The outcome of a file.
 #[derive(Debug, Default)]
 pub(crate) struct Outcome {
-    /// Records that DataFusion itself does not answer here, with its errors.
+    /// Records that DataFusion itself cannot run here, with its errors.
     pub(crate) unanswered: Vec<String>,
-    /// Queries that GQL answers as DataFusion does.
+    /// Queries that GQL evaluates as DataFusion does.
     pub(crate) same: usize,
     /// Queries that it does not: the line, the text and the difference.
     pub(crate) different: Vec<(u32, String, String)>,
@@ -45,7 +45,7 @@ pub(crate) async fn run(path: &Path) -> Outcome {
     fs::create_dir_all(Path::new("test_files/scratch").join(path.file_stem().unwrap())).unwrap();
     let (mut control, mut gql) = (runner(&session, Planner::DataFusion), runner(&session, Planner::Gql));
     let mut outcome = Outcome::default();
-    for record in parse_file::<Letter>(path).unwrap() {
+    for record in parse_file::<TypeCode>(path).unwrap() {
         let (loc, sql) = match &record {
             Record::Halt { .. } => break,
             Record::Query { loc, sql, .. } | Record::Statement { loc, sql, .. } => (loc.clone(), sql.clone()),
@@ -57,7 +57,7 @@ pub(crate) async fn run(path: &Path) -> Outcome {
         };
         make_rows(&sql);
         let is_query = is_query(&sql, &session);
-        let given = tokio::time::timeout(LIMIT, answered(&mut control, record, is_query)).await;
+        let given = tokio::time::timeout(LIMIT, expected_record(&mut control, record, is_query)).await;
         match given.unwrap_or_else(|_| Err(format!("too slow: {sql}"))) {
             Ok(Some(record)) if is_query => {
                 let error = match tokio::time::timeout(3 * LIMIT, gql.run_async(record.clone())).await {
@@ -68,7 +68,7 @@ pub(crate) async fn run(path: &Path) -> Outcome {
                     Ok(Err(error)) => error.to_string(),
                     Err(_) => "too slow".to_owned(),
                 };
-                // An answer may depend on which stream was the first.
+                // A result may depend on which stream was the first.
                 match is_steady(&mut control, record).await {
                     true => outcome.different.push((loc.line(), sql, error)),
                     false => outcome.unanswered.push(format!("another answer each time: {sql}")),
@@ -81,15 +81,15 @@ pub(crate) async fn run(path: &Path) -> Outcome {
     outcome
 }
 
-/// Has DataFusion run a record. Returns the record as GQL has to answer it; `None` if it is not for DataFusion.
+/// Has DataFusion run a record. Returns the record as GQL has to reproduce it; `None` if it is not for DataFusion.
 ///
-/// The answer is that of the file. Where DataFusion gives another one to a query, because its data or its version
+/// The result is that of the file. Where DataFusion gives another one to a query, because its data or its version
 /// differ, that one counts if DataFusion gives it each time.
-async fn answered<M>(
+async fn expected_record<M>(
     control: &mut Runner<Database, M>,
-    mut record: Record<Letter>,
+    mut record: Record<TypeCode>,
     is_query: bool,
-) -> Result<Option<Record<Letter>>, String>
+) -> Result<Option<Record<TypeCode>>, String>
 where
     M: MakeConnection<Conn = Database, MakeFuture = Made>,
 {
@@ -122,8 +122,8 @@ where
     }
 }
 
-/// Whether DataFusion gives an answer again and again.
-async fn is_steady<M>(control: &mut Runner<Database, M>, record: Record<Letter>) -> bool
+/// Whether DataFusion gives a result again and again.
+async fn is_steady<M>(control: &mut Runner<Database, M>, record: Record<TypeCode>) -> bool
 where
     M: MakeConnection<Conn = Database, MakeFuture = Made>,
 {
@@ -136,7 +136,7 @@ where
 }
 
 /// Leaves the text of an error open: GQL says its own.
-fn in_own_words(mut record: Record<Letter>) -> Record<Letter> {
+fn in_own_words(mut record: Record<TypeCode>) -> Record<TypeCode> {
     match &mut record {
         Record::Query { expected: QueryExpect::Error(error), .. }
         | Record::Statement { expected: StatementExpect::Error(error), .. } => *error = ExpectedError::Empty,

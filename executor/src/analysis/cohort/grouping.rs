@@ -46,7 +46,7 @@ pub(super) struct Grouping<'a> {
 
 impl<'a> Grouping<'a> {
     /// Takes records in the order of their sources.
-    pub(super) fn of(records: &'a [Record]) -> Self {
+    pub(super) fn new(records: &'a [Record]) -> Self {
         let mut grouping = Self { records, ..Self::default() };
         for (index, record) in records.iter().enumerate() {
             let own = record

@@ -12,7 +12,7 @@ use genomdb_genome::variant::Inheritance;
 
 use super::{Cohort, ploidy::Ploidies};
 use crate::{
-    interval_operator::{Places, join_stretches},
+    interval_operator::{IntervalColumns, merge_intervals},
     scan::{DynamicRegions, TableScanExec},
 };
 
@@ -22,8 +22,8 @@ const AHEAD_BYTES_MAX: usize = 128 << 20;
 /// Batches, each in genome order. If one comes with a position, the later ones may start there, before its last row.
 type Rows = BoxStream<'static, Result<(RecordBatch, Option<i64>)>>;
 
-/// By contig, the ascending and disjoint stretches in which the wanted sites start.
-pub(super) type Wanted = HashMap<String, Vec<(i64, i64)>>;
+/// By contig, the ascending and disjoint intervals in which the wanted sites start.
+pub(super) type SiteIntervals = HashMap<String, Vec<(i64, i64)>>;
 
 pub(super) struct Input {
     rows: Rows,
@@ -38,23 +38,24 @@ pub(super) struct Input {
 impl Input {
     pub(super) async fn open(
         cohort: &Cohort,
-        positions: Option<&Wanted>,
+        positions: Option<&SiteIntervals>,
         context: &Arc<TaskContext>,
-    ) -> Result<(Self, Option<Wanted>)> {
+    ) -> Result<(Self, Option<SiteIntervals>)> {
         let scan = cohort
             .input
             .downcast_ref::<TableScanExec>()
             .filter(|scan| cohort.is_scanned && scan.has_blocks_in_order());
         // The rows of blocks depend on their neighbours.
         let regions = match scan.filter(|_| !cohort.options.has_blocks) {
-            Some(scan) => positions.cloned().or(scan.stretches_of(&cohort.options.filters)?),
+            Some(scan) => positions.cloned().or(scan.intervals_of(&cohort.options.filters)?),
             None => None,
         };
         let wanted = match scan.zip(regions) {
             Some((scan, regions)) => Some(with_earlier_starts(scan, regions, context).await?),
             None => None,
         };
-        let narrowed = scan.zip(wanted.clone()).map(|(scan, wanted)| scan.within(DynamicRegions::of(wanted)));
+        let narrowed =
+            scan.zip(wanted.clone()).map(|(scan, wanted)| scan.within(DynamicRegions::new(wanted)));
         let rows = match narrowed.as_ref().or(scan) {
             Some(scan) => {
                 scan.blocks_in_order(context)?.map_ok(|(batch, start)| (batch, Some(start))).boxed()
@@ -63,7 +64,7 @@ impl Input {
                 cohort.input.execute(0, Arc::clone(context))?.map_ok(|batch| (batch, None)).fuse().boxed()
             }
         };
-        let contigs = scan.and(positions).into_iter().flat_map(Wanted::keys).cloned().collect();
+        let contigs = scan.and(positions).into_iter().flat_map(SiteIntervals::keys).cloned().collect();
         let scan = scan.cloned().map(TableScanExec::without_share);
         Ok((Self { rows, ahead: VecDeque::new(), scan, context: Arc::clone(context), contigs }, wanted))
     }
@@ -79,8 +80,11 @@ impl Input {
         };
         let Some(ploidies) = ploidies else { return Ok(next) };
         if let Some((batch, _)) = &next {
-            self.contigs
-                .extend(Places::of(batch)?.contigs().filter_map(|(contig, _)| contig.map(str::to_owned)));
+            self.contigs.extend(
+                IntervalColumns::from_batch(batch)?
+                    .contigs()
+                    .filter_map(|(contig, _)| contig.map(str::to_owned)),
+            );
             if self.scan.is_none() {
                 ploidies.learn(batch)?;
             }
@@ -94,7 +98,7 @@ impl Input {
     /// Reads records until each sample has had a call. A scan reads them apart, so that no filter changes a ploidy.
     async fn search(&mut self, inheritance: Inheritance, ploidies: &mut Ploidies) -> Result<()> {
         if let Some(scan) = &self.scan {
-            let scan = scan.within(DynamicRegions::of(ploidies.regions(inheritance, scan.contigs())));
+            let scan = scan.within(DynamicRegions::new(ploidies.regions(inheritance, scan.contigs())));
             let mut rows = scan.with_first_columns(5)?.blocks_in_order(&self.context)?;
             while ploidies.lacks(inheritance)
                 && let Some((batch, _)) = rows.try_next().await?
@@ -119,26 +123,26 @@ impl Input {
 /// Adds the starts of the records that reach into regions from before: their sites need the other records there, too.
 async fn with_earlier_starts(
     scan: &TableScanExec,
-    mut regions: Wanted,
+    mut regions: SiteIntervals,
     context: &Arc<TaskContext>,
-) -> Result<Wanted> {
+) -> Result<SiteIntervals> {
     let first_bases = |regions: &Vec<(i64, i64)>| {
         regions.iter().filter(|(start, _)| *start > 0).map(|(start, _)| (*start, start + 1)).collect()
     };
     let first_bases =
         regions.iter().map(|(contig, regions)| (contig.clone(), first_bases(regions))).collect();
-    let mut places =
-        scan.within(DynamicRegions::of(first_bases)).with_first_columns(4)?.blocks_in_order(context)?;
-    while let Some((batch, _)) = places.try_next().await? {
-        let places = Places::of(&batch)?;
-        for (contig, rows) in places.contigs() {
-            let starts = rows.map(|row| places.interval(row).0).map(|start| (start, start + 1));
+    let mut coordinates =
+        scan.within(DynamicRegions::new(first_bases)).with_first_columns(4)?.blocks_in_order(context)?;
+    while let Some((batch, _)) = coordinates.try_next().await? {
+        let coordinates = IntervalColumns::from_batch(&batch)?;
+        for (contig, rows) in coordinates.contigs() {
+            let starts = rows.map(|row| coordinates.interval(row).0).map(|start| (start, start + 1));
             contig
                 .and_then(|contig| regions.get_mut(contig))
                 .into_iter()
                 .for_each(|regions| regions.extend(starts.clone()));
         }
     }
-    regions.values_mut().for_each(|stretches| join_stretches(stretches, 0));
+    regions.values_mut().for_each(|intervals| merge_intervals(intervals, 0));
     Ok(regions)
 }

@@ -17,11 +17,11 @@ use datafusion::{
 use genomdb_genome::variant::{Allele, Calls, RecordKind, Site};
 use genomdb_planner::genotypes::PackedArray;
 
-use super::{Cohort, input::Wanted};
+use super::{Cohort, input::SiteIntervals};
 use crate::{
     analysis::{alternatives, columns, rosters::Rosters},
     distributed::Pieces,
-    interval_operator::Places,
+    interval_operator::IntervalColumns,
 };
 
 /// A file with its samples.
@@ -50,7 +50,7 @@ pub(super) struct Part {
     _memory: MemoryReservation,
 }
 
-/// The place of a record.
+/// The position of a record.
 #[derive(Clone, Copy)]
 pub(super) struct Head {
     pub(super) start: i64,
@@ -58,7 +58,7 @@ pub(super) struct Head {
     pub(super) source: usize,
     pub(super) kind: RecordKind,
     /// Whether its site is returned; if not, it only reaches over others.
-    pub(super) is_wanted: bool,
+    pub(super) is_selected: bool,
 }
 
 /// A record, or neighbouring blocks with the same genotypes.
@@ -147,7 +147,7 @@ pub(super) struct Divider {
     genotypes: Option<usize>,
     /// Whether only the packed genotypes of blocks matter, so that equal neighbours are one.
     joins_blocks: bool,
-    wanted: Option<Wanted>,
+    site_intervals: Option<SiteIntervals>,
     pieces: Option<Pieces>,
     rosters: Rosters,
     /// The index of each source by its name and roster.
@@ -158,14 +158,18 @@ pub(super) struct Divider {
 
 /// The own columns of a batch.
 struct Input<'a> {
-    places: Places,
+    coordinates: IntervalColumns,
     packed: PackedArray,
     kinds: &'a [u8],
     sources: Vec<usize>,
 }
 
 impl Divider {
-    pub(super) fn new(cohort: &Cohort, wanted: Option<Wanted>, memory: MemoryReservation) -> Self {
+    pub(super) fn new(
+        cohort: &Cohort,
+        site_intervals: Option<SiteIntervals>,
+        memory: MemoryReservation,
+    ) -> Self {
         let (samples, genotypes) = (
             cohort.options.samples.iter().cloned().zip(0..).collect(),
             cohort.schema.index_of("genotypes").ok(),
@@ -173,7 +177,7 @@ impl Divider {
         let (joins_blocks, pieces) =
             (genotypes.is_none() && !cohort.options.has_blocks, cohort.pieces.clone());
         let (rosters, sources, parts) = Default::default();
-        Self { samples, genotypes, joins_blocks, wanted, pieces, rosters, sources, parts, memory }
+        Self { samples, genotypes, joins_blocks, site_intervals, pieces, rosters, sources, parts, memory }
     }
 
     /// Divides a batch, whose block begins at `start` if it is one of a scan; adds the `sources` that are new.
@@ -187,20 +191,20 @@ impl Divider {
         let packed = PackedArray::of(packed)?;
         let sources = self.sources_of(&packed, names, sources)?;
         let input = Input {
-            places: Places::of(batch)?,
+            coordinates: IntervalColumns::from_batch(batch)?,
             packed,
             kinds: kinds.as_primitive::<UInt8Type>().values(),
             sources,
         };
         let mut steps = Vec::new();
-        for (contig, rows) in input.places.contigs() {
+        for (contig, rows) in input.coordinates.contigs() {
             let Some(contig) = contig else {
                 return exec_err!(
                     "`cohort` cannot merge a record without a position, or with POS 0; leave it out with WHERE pos > 0"
                 );
             };
             let (complete, mut cursors) =
-                (start.unwrap_or_else(|| input.places.interval(rows.end - 1).0), Vec::new());
+                (start.unwrap_or_else(|| input.coordinates.interval(rows.end - 1).0), Vec::new());
             for (are_blocks, (heads, rows)) in [false, true].into_iter().zip(self.heads(&input, contig, rows))
             {
                 let Some(&Head { start, .. }) = heads.first() else { continue };
@@ -235,15 +239,18 @@ impl Divider {
 
     /// Returns the wanted variants among some rows, and the blocks: their heads, and their rows.
     fn heads(&self, input: &Input<'_>, contig: &str, rows: Range<usize>) -> [(Vec<Head>, Vec<u32>); 2] {
-        let wanted = self.wanted.as_ref().map(|wanted| wanted.get(contig).map_or(&[][..], Vec::as_slice));
+        let site_intervals = self
+            .site_intervals
+            .as_ref()
+            .map(|site_intervals| site_intervals.get(contig).map_or(&[][..], Vec::as_slice));
         let pieces = self.pieces.as_ref().map(|pieces| (pieces, pieces.contig(contig)));
-        let is_wanted = |start: i64| {
-            let is_within = |stretches: &[(i64, i64)]| {
-                stretches
-                    .get(stretches.partition_point(|(_, end)| *end <= start))
+        let is_selected = |start: i64| {
+            let is_within = |intervals: &[(i64, i64)]| {
+                intervals
+                    .get(intervals.partition_point(|(_, end)| *end <= start))
                     .is_some_and(|(first, _)| *first <= start)
             };
-            wanted.is_none_or(is_within)
+            site_intervals.is_none_or(is_within)
                 && pieces.is_none_or(|(pieces, contig)| pieces.is_own(pieces.of(contig, start)))
         };
         let (mut variants, mut blocks) = <((Vec<Head>, Vec<u32>), (Vec<Head>, Vec<u32>))>::default();
@@ -255,7 +262,7 @@ impl Divider {
                 .into_iter()
                 .find(|known| *known as u8 == *kind)
                 .unwrap_or(RecordKind::Variant);
-            let (start, end) = input.places.interval(row);
+            let (start, end) = input.coordinates.interval(row);
             let (heads, rows) = if kind == RecordKind::Block { &mut blocks } else { &mut variants };
             match heads.last_mut().zip(rows.last()).filter(|_| kind == RecordKind::Block && self.joins_blocks)
             {
@@ -265,10 +272,10 @@ impl Divider {
                 {
                     last.end = end
                 }
-                _ if kind != RecordKind::Block && end - start <= 1 && !is_wanted(start) => {}
+                _ if kind != RecordKind::Block && end - start <= 1 && !is_selected(start) => {}
                 _ => {
-                    let is_wanted = kind != RecordKind::Block && is_wanted(start);
-                    heads.push(Head { start, end, source: *source, kind, is_wanted });
+                    let is_selected = kind != RecordKind::Block && is_selected(start);
+                    heads.push(Head { start, end, source: *source, kind, is_selected });
                     rows.push(row as u32);
                 }
             }

@@ -10,10 +10,10 @@ use genomdb_genome::{
 };
 use genomdb_planner::genotypes::PackedArray;
 
-use super::{Cohort, input::Wanted};
+use super::{Cohort, input::SiteIntervals};
 use crate::{
     analysis::{columns, rosters::Rosters},
-    interval_operator::Places,
+    interval_operator::IntervalColumns,
 };
 
 /// The ploidies under one inheritance.
@@ -70,7 +70,7 @@ impl Ploidies {
     }
 
     /// Returns regions that have all positions of an inheritance.
-    pub(super) fn regions(&self, inheritance: Inheritance, contigs: &Contigs) -> Wanted {
+    pub(super) fn regions(&self, inheritance: Inheritance, contigs: &Contigs) -> SiteIntervals {
         let regions = contigs.iter().map(|contig| {
             let regions = match self.karyotype.of_contig(&contig.name) {
                 own if own == inheritance => &[(0, i64::MAX)],
@@ -84,14 +84,14 @@ impl Ploidies {
 
     pub(super) fn learn(&mut self, batch: &RecordBatch) -> Result<()> {
         let ([.., packed], _) = columns::<5>(batch)?;
-        let (packed, places) = (PackedArray::of(packed)?, Places::of(batch)?);
+        let (packed, coordinates) = (PackedArray::of(packed)?, IntervalColumns::from_batch(batch)?);
         let numbers = self.rosters.numbers(&packed);
         self.rosters
             .extend(&mut self.indexes, |names| names.map(|name| self.samples.get(name?).copied()).collect());
         for (contig, row) in
-            places.contigs().flat_map(|(contig, rows)| rows.filter_map(move |row| Some((contig?, row))))
+            coordinates.contigs().flat_map(|(contig, rows)| rows.filter_map(move |row| Some((contig?, row))))
         {
-            let known = self.known.get_mut(self.karyotype.at(contig, places.interval(row).0) as usize);
+            let known = self.known.get_mut(self.karyotype.at(contig, coordinates.interval(row).0) as usize);
             let Some((known, (key, calls))) = known.filter(|known| known.unknown > 0).zip(packed.get(row))
             else {
                 continue;

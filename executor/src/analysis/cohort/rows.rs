@@ -33,7 +33,7 @@ const SITES_MAX: usize = 4096;
 const CALLS_MAX: usize = 1 << 17;
 /// The most bytes of packed genotypes in a batch.
 const PACKED_BYTES_MAX: usize = 8 << 20;
-/// The columns behind the merged ones.
+/// The columns after the merged ones.
 const COMPUTED: usize = 7;
 
 /// The alleles of a site.

@@ -13,7 +13,7 @@ use genomdb_planner::{Warning, WarningCode, Warnings, table_functions::CohortOpt
 use super::{
     Cohort,
     grouping::{Grouping, Row},
-    input::Wanted,
+    input::SiteIntervals,
     parts::{Record, Source},
     ploidy::Ploidies,
     rows::{Alleles, Member, Rows},
@@ -33,7 +33,7 @@ pub(super) struct Sites {
     /// The ploidies, if absent samples have the reference allele.
     pub(super) ploidies: Option<Ploidies>,
     /// The positions that get a row in any case and have none yet, in descending order.
-    positions: Option<Wanted>,
+    positions: Option<SiteIntervals>,
     names_alleles: bool,
     /// The number of absent calls whose ploidy is in doubt.
     assumed: u64,
@@ -93,7 +93,11 @@ fn numbers(record: &Record, renumbering: &Renumbering, builder: &mut CallsBuilde
 }
 
 impl Sites {
-    pub(super) fn new(cohort: &Cohort, mut positions: Option<Wanted>, warnings: Warnings) -> Result<Self> {
+    pub(super) fn new(
+        cohort: &Cohort,
+        mut positions: Option<SiteIntervals>,
+        warnings: Warnings,
+    ) -> Result<Self> {
         let options = Arc::clone(&cohort.options);
         let (rows, calls) = (
             Rows::new(&options, Arc::clone(&cohort.schema), warnings.clone())?,
@@ -104,7 +108,7 @@ impl Sites {
             rows.names_alleles(),
         );
         positions.take_if(|_| options.has_blocks);
-        positions.iter_mut().flat_map(Wanted::values_mut).for_each(|intervals| intervals.reverse());
+        positions.iter_mut().flat_map(SiteIntervals::values_mut).for_each(|intervals| intervals.reverse());
         let (contig, sources, covers, spans, assumed, unwritten, builder, has_blocks, has_absent) =
             Default::default();
         Ok(Self {
@@ -161,7 +165,7 @@ impl Sites {
         self.add_blocks_before(start)?;
         self.covers.resize_with(self.sources.len(), Vec::new);
         self.spans.advance(start, records);
-        let has_site = records.iter().any(|record| record.head.is_wanted);
+        let has_site = records.iter().any(|record| record.head.is_selected);
         if has_site {
             self.next_position(start + 1);
             self.sort(records);
@@ -175,9 +179,9 @@ impl Sites {
                 covers.push(Cover { record: record.clone(), end, numbers: Vec::new() });
             }
         }
-        records.retain(|record| record.head.is_wanted);
+        records.retain(|record| record.head.is_selected);
         self.unwritten = start + i64::from(has_site);
-        let grouping = Grouping::of(records);
+        let grouping = Grouping::new(records);
         if let count @ 1.. = grouping.duplicates() {
             let warning = Warning::new(
                 WarningCode::AssumedInput,
@@ -232,7 +236,7 @@ impl Sites {
         ))
     }
 
-    /// Adds the rows of the stretches before a position that only blocks cover, if such are wanted.
+    /// Adds the rows of the intervals before a position that only blocks cover, if such are wanted.
     fn add_blocks_before(&mut self, position: i64) -> Result<()> {
         while self.options.has_blocks && self.unwritten < position {
             let start = self.unwritten;
@@ -276,7 +280,7 @@ impl Sites {
         Alleles { reference, alternatives, placeholder }
     }
 
-    /// Adds the row of some records, or without any, that of the blocks over a stretch.
+    /// Adds the row of some records, or without any, that of the blocks over an interval.
     fn add_site(&mut self, (start, end): (i64, i64), grouping: &Grouping<'_>, row: &Row) -> Result<()> {
         let (alleles, mut is_member) = (self.alleles(start, grouping, row), vec![false; self.sources.len()]);
         let renumbering =
@@ -401,7 +405,7 @@ impl Sites {
         self.rows.take(&self.contig, &self.sources)
     }
 
-    /// Warns if absent samples of plain VCFs were taken for no-calls, and the query has not said so.
+    /// Warns if absent samples of plain VCFs were taken for no-calls, and the query has not specified that.
     pub(super) fn finish(&self) -> Result<()> {
         if self.has_blocks || !self.has_absent || self.options.is_absent_reference.is_some() {
             return Ok(());

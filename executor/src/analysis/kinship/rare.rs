@@ -40,7 +40,7 @@ impl RareVariants {
 }
 
 impl IndexedVariants {
-    pub(super) fn of(RareVariants { calls, ends }: RareVariants, samples: usize) -> Self {
+    pub(super) fn new(RareVariants { calls, ends }: RareVariants, samples: usize) -> Self {
         let (mut of_samples, mut ends) = (vec![Vec::new(); samples], ends.into_iter().peekable());
         for (index, call) in (0..).zip(&calls) {
             ends.next_if_eq(&index);

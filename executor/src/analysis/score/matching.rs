@@ -69,7 +69,7 @@ pub(super) struct Record<'a> {
 }
 
 /// The way, the effect, and whether another way fits as well.
-type Found = (Way, Effect, bool);
+type AlleleMatch = (Way, Effect, bool);
 
 /// Whether two sequences are equal as far as both go.
 fn begin_alike(first: &str, second: &str) -> bool {
@@ -126,7 +126,7 @@ impl Record<'_> {
         found.map(|(_, number)| number)
     }
 
-    fn listed(&self, start: i64, effect: &str, other: Option<&str>) -> Option<Found> {
+    fn listed(&self, start: i64, effect: &str, other: Option<&str>) -> Option<AlleleMatch> {
         let bases = self.bases(start);
         // A record has further bases at the end of each allele for the sake of a longer one.
         let alone = |allele: &str| {
@@ -151,8 +151,8 @@ impl Record<'_> {
         &self,
         start: i64,
         (effect, other): (&str, Option<&str>),
-        listed: Option<&Found>,
-    ) -> Option<Found> {
+        listed: Option<&AlleleMatch>,
+    ) -> Option<AlleleMatch> {
         self.alleles.iter().find(|own| own.kind == AlleleKind::Mnv && own.alters(start))?;
         let offset = usize::try_from(start - self.site.start).ok()?;
         let with = |base: &str| {
@@ -185,7 +185,7 @@ impl Record<'_> {
         start: i64,
         (effect, other): (&str, Option<&str>),
         reference: Option<&str>,
-    ) -> Result<Found, Outcome> {
+    ) -> Result<AlleleMatch, Outcome> {
         let mut texts = self.alleles.iter().map(|allele| allele.text);
         let is_variant =
             RecordKind::of(texts.clone(), self.site.end - self.site.start > self.site.reference.len() as i64)

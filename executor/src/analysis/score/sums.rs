@@ -23,7 +23,7 @@ pub(super) struct Genotypes {
 }
 
 impl Genotypes {
-    pub(super) fn of(packed: &ArrayRef, maps: Option<&ArrayRef>) -> Result<Self> {
+    pub(super) fn new(packed: &ArrayRef, maps: Option<&ArrayRef>) -> Result<Self> {
         let dosages = maps.and_then(|maps| {
             let lists = cast(
                 maps.as_map().values().as_struct().column_by_name("DS")?,

@@ -79,7 +79,7 @@ pub(super) struct Weight<'a> {
 
 struct Columns {
     /// The contig, the ID, the effect allele, the other allele, and the bases of the reference.
-    texts: [StringArray; 5],
+    strings: [StringArray; 5],
     starts: Int64Array,
     values: Float64Array,
     models: UInt8Array,
@@ -123,7 +123,7 @@ fn first_of_hash(keys: &[(i64, u32)], hash: i64) -> usize {
 }
 
 impl Weights {
-    pub(super) fn of(
+    pub(super) fn from_batches(
         batches: &[RecordBatch],
         is_by_position: bool,
         memory: &MemoryReservation,
@@ -132,14 +132,14 @@ impl Weights {
         let rows = concat_batches(first.schema_ref(), batches)?;
         memory.try_grow(rows.get_array_memory_size() + 32 * rows.num_rows())?;
         let ([_, chrom, starts, _, id, effect, other, bases, values, models], _) = columns(&rows)?;
-        let texts = [&cast(chrom, &DataType::Utf8)?, id, effect, other, bases]
+        let strings = [&cast(chrom, &DataType::Utf8)?, id, effect, other, bases]
             .map(|column| column.as_string().clone());
         let (starts, values, models) =
             (starts.as_primitive().clone(), values.as_primitive().clone(), models.as_primitive().clone());
-        let own = Columns { texts, starts, values, models };
+        let own = Columns { strings, starts, values, models };
         let mut by_contig = HashMap::<&str, Vec<(i64, u32)>, Xxh3DefaultBuilder>::default();
         let outcomes = own.starts.iter().zip(&own.values).enumerate().map(|(row, (start, value))| {
-            let [contig, id, effect, ..] = own.texts.each_ref().map(|column| text(column, row));
+            let [contig, id, effect, ..] = own.strings.each_ref().map(|column| text(column, row));
             let key =
                 if is_by_position { contig.map(alias_key).zip(start) } else { id.map(|id| ("", hash(id))) };
             match key.filter(|_| effect.is_some() && value.is_some_and(f64::is_finite)) {
@@ -190,15 +190,15 @@ impl Weights {
         let parts = id.filter(|id| id.contains(';')).into_iter().flat_map(|id| id.split(';'));
         for (id, hash) in id.into_iter().chain(parts).map(|id| (id, hash(id))) {
             let is_equal =
-                |row: &usize| self.columns.as_ref().is_some_and(|own| own.texts[1].value(*row) == id);
+                |row: &usize| self.columns.as_ref().is_some_and(|own| own.strings[1].value(*row) == id);
             found.extend(rows(first_of_hash(keys, hash), hash).filter(is_equal));
         }
     }
 
     pub(super) fn get(&self, row: usize) -> Option<Weight<'_>> {
-        let Columns { texts, starts, values, models } = self.columns.as_ref()?;
+        let Columns { strings, starts, values, models } = self.columns.as_ref()?;
         let ([_, id, effect, other, bases], start) =
-            (texts.each_ref().map(|own| text(own, row)), starts.is_valid(row).then(|| starts.value(row)));
+            (strings.each_ref().map(|own| text(own, row)), starts.is_valid(row).then(|| starts.value(row)));
         Some(Weight {
             start,
             id,
@@ -212,12 +212,13 @@ impl Weights {
 
     /// Returns the position or the ID of a weight, for messages.
     pub(super) fn name(&self, row: usize) -> String {
-        let name = self.columns.as_ref().and_then(|Columns { texts: [contigs, ids, ..], starts, .. }| {
-            let contig = text(contigs, row).filter(|_| starts.is_valid(row));
-            contig
-                .map(|contig| format!("{contig}:{}", starts.value(row) + 1))
-                .or_else(|| text(ids, row).map(str::to_owned))
-        });
+        let name =
+            self.columns.as_ref().and_then(|Columns { strings: [contigs, ids, ..], starts, .. }| {
+                let contig = text(contigs, row).filter(|_| starts.is_valid(row));
+                contig
+                    .map(|contig| format!("{contig}:{}", starts.value(row) + 1))
+                    .or_else(|| text(ids, row).map(str::to_owned))
+            });
         name.unwrap_or_else(|| format!("row {}", row + 1))
     }
 

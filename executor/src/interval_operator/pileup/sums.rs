@@ -51,12 +51,12 @@ impl Sums {
         let mut sums: [_; PILEUP_COLUMNS.len()] = std::array::from_fn(|_| vec![0; starts.len()]);
         for rows in &shared {
             let mut all = starts.iter().enumerate();
-            let places =
+            let indexes =
                 numbers(rows, 1).iter().filter_map(|own| Some(all.find(|(_, start)| *start == own)?.0));
-            let places: Vec<usize> = places.collect();
+            let indexes: Vec<usize> = indexes.collect();
             for (sums, column) in sums.iter_mut().zip(3..) {
-                for (place, count) in places.iter().zip(numbers(rows, column)) {
-                    sums.get_mut(*place).into_iter().for_each(|sum| *sum += count);
+                for (index, count) in indexes.iter().zip(numbers(rows, column)) {
+                    sums.get_mut(*index).into_iter().for_each(|sum| *sum += count);
                 }
             }
         }

@@ -40,7 +40,7 @@ struct Collected {
 }
 
 impl Exons {
-    pub(in crate::interval_operator) async fn of(
+    pub(in crate::interval_operator) async fn read(
         mut rows: SendableRecordBatchStream,
         options: CountOptions,
         memory: MemoryReservation,

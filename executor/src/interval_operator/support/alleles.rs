@@ -7,7 +7,7 @@ use genomdb_planner::functions::Step;
 const MARGIN: usize = 5;
 /// One in so many bases of an indel's allele may be misread.
 const BASES_PER_ERROR: usize = 20;
-/// The least character of QUAL with which a base behind an allele ends its repeat: quality 10.
+/// The least character of QUAL with which a base after an allele ends its repeat: quality 10.
 const TRUSTED: u8 = b'+';
 
 /// The allele that a read has at a variant.
@@ -44,7 +44,7 @@ impl Read<'_> {
         self.steps.get(self.steps.partition_point(|step| step.end <= position)..).unwrap_or_default()
     }
 
-    /// Returns the offset and the position of the first aligned base that lies before neither of them.
+    /// Returns the offset and the position of the first aligned base that precedes neither of them.
     fn aligned_from(&self, offset: usize, position: i64) -> Option<(usize, i64)> {
         self.from(position).iter().filter(|step| step.is_aligned()).find_map(|step| {
             let skipped = offset.saturating_sub(step.offset).max((position - step.start).max(0) as usize);
@@ -52,7 +52,7 @@ impl Read<'_> {
         })
     }
 
-    /// Whether it has aligned bases well before and behind two offsets.
+    /// Whether it has aligned bases well before and after two offsets.
     fn has_margins(&self, first: usize, last: usize) -> bool {
         let mut aligned = self.steps.iter().filter(|step| step.is_aligned());
         aligned.clone().next().is_some_and(|step| step.offset + MARGIN <= first + 1)
@@ -94,8 +94,8 @@ impl Variant {
         let (reference, bases) = (self.reference(), read.seq.get(offset..)?);
         let sequences = || self.alleles.iter().enumerate().filter(|(_, allele)| is_sequence(allele));
         let indels = sequences().filter(|(_, allele)| allele.len() != reference.len());
-        // The bases that the read gains or loses up to the first one behind all repeats, or up to the last of the variant.
-        let repeats = indels.map(|(_, allele)| Repeat::of(reference, allele).end_in(bases)).max();
+        // The bases that the read gains or loses up to the first one after all repeats, or up to the last of the variant.
+        let repeats = indels.map(|(_, allele)| Repeat::new(reference, allele).end_in(bases)).max();
         let (last, position) =
             read.aligned_from(offset + repeats.unwrap_or(0), self.end() - i64::from(repeats.is_none()))?;
         let gained = (last - offset) as i64 - (position - self.start);
@@ -105,7 +105,7 @@ impl Variant {
         {
             return None;
         }
-        // Only a reference could tell whether the deleted bases behind REF belong to the repeat.
+        // Only a reference could tell whether the deleted bases after REF belong to the repeat.
         if steps().any(|step| step.letter == b'D' && step.end > self.end()) && gained != 0 {
             return Some(Seen::Other);
         }
@@ -122,7 +122,7 @@ impl Variant {
             // Up to the last inserted base, the allele goes on with its repeat.
             let length = inserted().last().filter(|_| gained > 0).unwrap_or(0);
             let wanted =
-                allele.iter().chain(Repeat::of(reference, allele).bases().take(length).skip(allele.len()));
+                allele.iter().chain(Repeat::new(reference, allele).bases().take(length).skip(allele.len()));
             let counts = |index: usize| {
                 index < allele.len() || read.qual.get(offset + index).is_none_or(|own| *own >= TRUSTED)
             };
@@ -150,7 +150,7 @@ struct Repeat<'a> {
 }
 
 impl<'a> Repeat<'a> {
-    fn of(reference: &'a [u8], allele: &'a [u8]) -> Self {
+    fn new(reference: &'a [u8], allele: &'a [u8]) -> Self {
         let (short, long) =
             if allele.len() < reference.len() { (allele, reference) } else { (reference, allele) };
         let suffix =
@@ -200,7 +200,7 @@ mod tests {
             ("6M2I11M", "GGCCGTGGACACAGGCCTT", Some(Other)),
             ("11M2I6M", "GGCCGTACACATTGGCCTT", Some(Other)),
             ("11M2I6M", "GGCCGTACACAttGGCCTT", Some(Allele(2))),
-            // These end within the repeat, or just behind it.
+            // These end within the repeat, or just after it.
             ("10M", "GGCCGTACAC", Some(Unclear)),
             ("11M4S", "GGCCGTACACACAGG", Some(Unclear)),
             ("13M", "GGCCGTACACAGG", Some(Unclear)),

@@ -18,7 +18,7 @@ use datafusion::{
     },
 };
 
-/// The operator `||` of text, computed by the engine.
+/// The operator `||` of text, computed by DataFusion.
 #[derive(Debug, PartialEq, Eq, Hash)]
 pub(super) struct JoinedText {
     signature: Signature,

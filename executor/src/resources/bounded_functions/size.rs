@@ -22,7 +22,7 @@ pub(super) struct Sizes {
 const NUMBER_BYTES: u64 = 8;
 
 impl Sizes {
-    pub(super) fn of(value: &ColumnarValue) -> Result<Self> {
+    pub(super) fn measure(value: &ColumnarValue) -> Result<Self> {
         let width = value.data_type().primitive_width().map(|width| NUMBER_BYTES.max(width as u64));
         let (one, each) = match value {
             ColumnarValue::Scalar(

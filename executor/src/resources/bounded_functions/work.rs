@@ -20,7 +20,7 @@ impl Work {
         self.bytes <= bound.bytes && self.steps <= bound.steps
     }
 
-    const fn of_bytes(bytes: u64) -> Self {
+    const fn from_bytes(bytes: u64) -> Self {
         Self { bytes, steps: bytes }
     }
 }
@@ -32,59 +32,59 @@ pub(super) type Estimate = fn(&[Sizes], usize) -> Work;
 pub(super) fn estimate(function: &str) -> Option<Estimate> {
     Some(match function {
         "repeat" | "kmers" => {
-            |sizes, row| Work::of_bytes(bytes(sizes, 0, row).saturating_mul(number(sizes, 1, row)))
+            |sizes, row| Work::from_bytes(bytes(sizes, 0, row).saturating_mul(number(sizes, 1, row)))
         }
         // Up to four bytes a character.
-        "lpad" | "rpad" => |sizes, row| Work::of_bytes(number(sizes, 1, row).saturating_mul(4)),
+        "lpad" | "rpad" => |sizes, row| Work::from_bytes(number(sizes, 1, row).saturating_mul(4)),
         "replace" | "regexp_replace" => |sizes, row| {
-            // A pattern may match behind every character, and a replacement may repeat the match.
+            // A pattern may match after every character, and a replacement may repeat the match.
             let (text, new) = (bytes(sizes, 0, row), bytes(sizes, 2, row));
             let found = if sizes.len() > 3 { 1 } else { bytes(sizes, 1, row).max(1) };
-            Work::of_bytes((text / found + 1).saturating_mul(new).saturating_add(text))
+            Work::from_bytes((text / found + 1).saturating_mul(new).saturating_add(text))
         },
-        // A letter of a format stands for at most this many characters.
-        "to_char" => |sizes, row| Work::of_bytes(bytes(sizes, 1, row).saturating_mul(16)),
+        // A character of a format stands for at most this many characters.
+        "to_char" => |sizes, row| Work::from_bytes(bytes(sizes, 1, row).saturating_mul(16)),
         "range" | "generate_series" => |sizes, row| {
             let at = |argument: usize| sizes.get(argument).map_or(0, |sizes| i128::from(sizes.number(row)));
             let (from, to) = if sizes.len() == 1 { (0, at(0)) } else { (at(0), at(1)) };
             let step = if sizes.len() > 2 { at(2).abs().max(1) } else { 1 };
             let elements = u64::try_from((to - from).abs() / step + 1).unwrap_or(u64::MAX);
-            Work::of_bytes(elements.saturating_mul(8))
+            Work::from_bytes(elements.saturating_mul(8))
         },
         "array_repeat" => repeated::<0>,
         "array_resize" => repeated::<2>,
         "array_to_string" => |sizes, row| {
             let more = bytes(sizes, 1, row).saturating_add(bytes(sizes, 2, row)).saturating_add(1);
             // An element takes a byte or more.
-            Work::of_bytes(bytes(sizes, 0, row).saturating_mul(more))
+            Work::from_bytes(bytes(sizes, 0, row).saturating_mul(more))
         },
         "levenshtein" => {
             |sizes, row| Work { bytes: 8, steps: bytes(sizes, 0, row).saturating_mul(bytes(sizes, 1, row)) }
         }
-        // A text names a region; its letters have a limit of their own.
+        // A text names a region; its bases have a limit of their own.
         "sequence" => {
-            |sizes, row| Work::of_bytes(number(sizes, 3, row).saturating_sub(number(sizes, 2, row)))
+            |sizes, row| Work::from_bytes(number(sizes, 3, row).saturating_sub(number(sizes, 2, row)))
         }
         // A call for each base of SEQ, at most, where a caller skipped the unmodified ones.
-        "base_mods" => |sizes, row| Work::of_bytes(bytes(sizes, 3, row).saturating_mul(26)),
+        "base_mods" => |sizes, row| Work::from_bytes(bytes(sizes, 3, row).saturating_mul(26)),
         "concat" | "make_array" | "array_concat" | "array_positions" => sum,
         "concat_ws" => |sizes, row| {
             let separators = bytes(sizes, 0, row).saturating_mul(sizes.len() as u64);
-            Work::of_bytes(separators).and(sum(sizes, row))
+            Work::from_bytes(separators).and(sum(sizes, row))
         },
         _ => return None,
     })
 }
 
-/// The work of a function that puts its arguments behind each other.
+/// The work of a function that puts its arguments one after the other.
 pub(super) fn sum(sizes: &[Sizes], row: usize) -> Work {
     let all = (0..sizes.len()).map(|argument| bytes(sizes, argument, row));
-    Work::of_bytes(all.fold(0, u64::saturating_add))
+    Work::from_bytes(all.fold(0, u64::saturating_add))
 }
 
 /// The work of a function that repeats its argument number `ELEMENT` as often as its second argument says.
 fn repeated<const ELEMENT: usize>(sizes: &[Sizes], row: usize) -> Work {
-    Work::of_bytes(bytes(sizes, ELEMENT, row).saturating_add(8).saturating_mul(number(sizes, 1, row)))
+    Work::from_bytes(bytes(sizes, ELEMENT, row).saturating_add(8).saturating_mul(number(sizes, 1, row)))
 }
 
 /// The bytes of an argument.
@@ -110,7 +110,7 @@ mod tests {
     use super::*;
 
     fn bytes_of(function: &str, arguments: &[ColumnarValue]) -> u64 {
-        let sizes: Vec<_> = arguments.iter().map(|argument| Sizes::of(argument).unwrap()).collect();
+        let sizes: Vec<_> = arguments.iter().map(|argument| Sizes::measure(argument).unwrap()).collect();
         estimate(function).unwrap()(&sizes, 1).bytes
     }
 

@@ -1,4 +1,4 @@
-//! Divides a side of a join into files, so that equal keys of both sides lie in files of the same number.
+//! Divides a side of a join into files, so that equal keys of both sides are in files of the same number.
 
 use std::sync::Arc;
 

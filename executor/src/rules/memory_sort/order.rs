@@ -17,7 +17,7 @@ pub(super) struct Entry {
 impl Entry {
     /// Returns the indexes of the batch and the row.
     #[inline]
-    pub(super) fn place(&self) -> (usize, usize) {
+    pub(super) fn position(&self) -> (usize, usize) {
         (self.batch as usize, self.row as usize)
     }
 }
@@ -55,7 +55,7 @@ pub(super) fn of(keys: &[BinaryArray]) -> Vec<Entry> {
 /// Returns the key of a row from a depth on.
 #[inline]
 fn rest<'k>(entry: &Entry, keys: &'k [BinaryArray], depth: usize) -> &'k [u8] {
-    let (batch, row) = entry.place();
+    let (batch, row) = entry.position();
     keys.get(batch).and_then(|keys| keys.value(row).get(depth..)).unwrap_or_default()
 }
 

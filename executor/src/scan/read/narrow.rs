@@ -20,7 +20,7 @@ use super::{Block, Part, ReadPlan};
 impl ReadPlan {
     /// Narrows the rows of a block to those on which every filter is true.
     pub(super) fn filter(&self, block: &mut Block<'_>, regions: Option<&RegionSet>) -> Result<()> {
-        self.skip_distant(block)?;
+        self.trim_to_regions(block)?;
         self.keep_carriers(block);
         if let Some(regions) = regions.filter(|regions| !block.get.is_inside(regions)) {
             let mask = self.in_regions(block, regions)?;
@@ -68,12 +68,12 @@ impl ReadPlan {
         let batch = self.batch(block, &keys.columns)?;
         let keys = keys.exprs.iter().map(|expr| expr.evaluate(&batch)?.into_array(batch.num_rows()));
         let id = (block.get.source, block.entry.number, block.get.part);
-        let mask = top.offer(&keys.collect::<Result<Vec<_>>>()?, id, &block.rows)?;
+        let mask = top.add_candidates(&keys.collect::<Result<Vec<_>>>()?, id, &block.rows)?;
         self.narrow(block, &mask)
     }
 
     /// Leaves out the first and the last rows of a block that reaches far beyond the regions of the filters (PLAN-1).
-    fn skip_distant(&self, block: &mut Block<'_>) -> Result<()> {
+    fn trim_to_regions(&self, block: &mut Block<'_>) -> Result<()> {
         let Some((regions, contig)) = self.regions.as_ref().zip(block.get.contig) else { return Ok(()) };
         let (intervals, position) =
             (regions.intervals(contig), |bases| i64::try_from(bases).unwrap_or(i64::MAX));
@@ -124,7 +124,7 @@ impl ReadPlan {
         let last = &self.output.columns;
         let wanted = |part: &Part| match part {
             Part::Column(index) => last.columns.contains(index),
-            Part::Field(column, place) => last.struct_fields.contains(&(*column, *place)),
+            Part::Field(column, position) => last.struct_fields.contains(&(*column, *position)),
         };
         let has_more_tests = self.stages.len() > 1 || self.top.is_some();
         block.columns.retain(|part, _| has_more_tests || wanted(part));

@@ -22,14 +22,14 @@ pub(super) struct Modifications<'a> {
     pub(super) probabilities: Option<&'a [i64]>,
 }
 
-/// The calls that are asked for.
-pub(super) struct Wanted<'a> {
+/// The calls that are requested.
+pub(super) struct CallFilter<'a> {
     /// The modification, by its letter or ChEBI number; `None` for all.
     pub(super) code: Option<&'a str>,
     pub(super) least: Option<f64>,
 }
 
-impl Wanted<'_> {
+impl CallFilter<'_> {
     fn has_code(&self, code: &str) -> bool {
         let Some(wanted) = self.code else { return true };
         let is_other = |(letter, number): &(&str, &str)| {
@@ -46,7 +46,7 @@ impl Wanted<'_> {
 /// A base that may be modified.
 #[derive(Clone, Copy, Debug, PartialEq)]
 pub(super) struct Call<'a> {
-    /// The place of the base in SEQ, from 0.
+    /// The position of the base in SEQ, from 0.
     pub(super) offset: usize,
     /// Whether the modified base is on the reverse strand of the contig.
     pub(super) is_reverse: bool,
@@ -54,12 +54,12 @@ pub(super) struct Call<'a> {
     pub(super) probability: Option<f64>,
 }
 
-/// One entry of MM: a base, the strand and codes of its modifications, and the places of the calls.
+/// One entry of MM: a base, the strand and codes of its modifications, and the positions of the calls.
 struct Entry<'a> {
     base: u8,
     is_opposite: bool,
     codes: &'a str,
-    /// Whether nothing is known of the bases that the places skip (`?`); otherwise they are unmodified.
+    /// Whether nothing is known of the bases that the positions skip (`?`); otherwise they are unmodified.
     is_explicit: bool,
     /// The number of bases that are skipped before each call.
     skips: &'a str,
@@ -95,21 +95,21 @@ impl<'a> Entry<'a> {
     }
 }
 
-/// Finds the wanted calls of a read, sorted by their places in SEQ; `None` where the tags do not fit it.
+/// Finds the wanted calls of a read, sorted by their positions in SEQ; `None` where the tags do not fit it.
 ///
 /// `is_reverse` tells that SEQ is the reverse complement of the bases that were read, which MM counts.
 pub(super) fn calls<'a>(
     read: &Modifications<'a>,
     (seq, is_reverse): (&[u8], bool),
-    wanted: &Wanted<'_>,
+    wanted: &CallFilter<'_>,
     found: &mut Vec<Call<'a>>,
 ) -> Option<()> {
-    let mut behind = 0;
+    let mut tail = 0;
     for text in read.text.split(';').filter(|text| !text.is_empty()) {
         let entry = Entry::parse(text)?;
         let codes = entry.modifications().count();
-        let own = behind..behind + entry.count() * codes;
-        behind = own.end;
+        let own = tail..tail + entry.count() * codes;
+        tail = own.end;
         let probabilities = match read.probabilities {
             Some(all) => Some(all.get(own)?),
             None => None,
@@ -134,7 +134,7 @@ pub(super) fn calls<'a>(
             })?;
         }
     }
-    if read.probabilities.is_some_and(|all| all.len() != behind) {
+    if read.probabilities.is_some_and(|all| all.len() != tail) {
         return None;
     }
     found.sort_by_key(|call| call.offset);
@@ -142,7 +142,7 @@ pub(super) fn calls<'a>(
 }
 
 impl Entry<'_> {
-    /// Calls `take` with the place in SEQ of each base that has a call, and the number of the call; without a number,
+    /// Calls `take` with the position in SEQ of each base that has a call, and the number of the call; without a number,
     /// with each base that is unmodified because it was skipped. Returns `None` if the read has too few bases.
     fn walk(
         &self,
@@ -159,7 +159,7 @@ impl Entry<'_> {
         }
     }
 
-    /// Counts along the places of the bases that the entry is about.
+    /// Counts along the positions of the bases that the entry is about.
     fn count_along(
         &self,
         mut bases: impl Iterator<Item = usize>,
@@ -201,11 +201,11 @@ const fn complement(base: u8) -> u8 {
 mod tests {
     use super::*;
 
-    /// Writes the calls with their place, strand, code and value of ML; `0` for a base that was skipped as unmodified.
+    /// Writes the calls with their position, strand, code and value of ML; `0` for a base that was skipped as unmodified.
     fn found(text: &str, ml: Option<&[i64]>, seq: (&str, bool), code: Option<&str>) -> String {
         let mut found = Vec::new();
         let read = Modifications { text, probabilities: ml };
-        let wanted = Wanted { code, least: None };
+        let wanted = CallFilter { code, least: None };
         if calls(&read, (seq.0.as_bytes(), seq.1), &wanted, &mut found).is_none() {
             return "none".to_owned();
         }
@@ -223,7 +223,7 @@ mod tests {
         let seq = ("ACCTCGC", false);
         let m = Some("m");
         assert_eq!(found("C+m?,1,0;", Some(&[200, 90]), seq, m), "2+m200 4+m90");
-        // Without `?`, the skipped bases are unmodified, also behind the last call.
+        // Without `?`, the skipped bases are unmodified, also after the last call.
         assert_eq!(found("C+m,1;", Some(&[200]), seq, m), "1+m0 2+m200 4+m0 6+m0");
         assert_eq!(found("C+m.;", Some(&[]), seq, m), "1+m0 2+m0 4+m0 6+m0");
         assert_eq!(found("C+m?;", Some(&[]), seq, m), "");

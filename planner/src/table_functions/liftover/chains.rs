@@ -14,7 +14,7 @@ struct Block {
     start: i64,
     end: i64,
     /// The largest end of this block and those before it.
-    reach: i64,
+    max_end: i64,
     /// The index of its chain.
     chain: usize,
     /// The start in the other assembly, on the forward strand.
@@ -70,13 +70,13 @@ impl Chains {
                 });
             let blocks =
                 chains.blocks.entry(alias_key(contigs.as_string::<i32>().value(row)).to_owned()).or_default();
-            blocks.push(Block { start, end, reach: end, chain, target_start });
+            blocks.push(Block { start, end, max_end: end, chain, target_start });
         }
         for blocks in chains.blocks.values_mut() {
             blocks.sort_unstable_by_key(|block| block.start);
-            blocks.iter_mut().fold(0, |reach, block| {
-                block.reach = block.end.max(reach);
-                block.reach
+            blocks.iter_mut().fold(0, |max_end, block| {
+                block.max_end = block.end.max(max_end);
+                block.max_end
             });
         }
         Some(chains)
@@ -100,7 +100,7 @@ impl Chains {
         let blocks = self.blocks.get(alias_key(contig)).map_or(&[][..], Vec::as_slice);
         let before = blocks.iter().take(blocks.partition_point(|block| block.start < end)).rev();
         let mut found: Vec<Mapped> = Vec::new();
-        for block in before.take_while(|block| block.reach > start).filter(|block| block.end > start) {
+        for block in before.take_while(|block| block.max_end > start).filter(|block| block.end > start) {
             let (first, last) = (start.max(block.start), end.min(block.end));
             let offset = if self.is_reversed(block.chain) { block.end - last } else { first - block.start };
             let (start, bases) = (block.target_start + offset, last - first);

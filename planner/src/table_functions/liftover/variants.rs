@@ -72,13 +72,13 @@ pub(super) fn plan<'t>(
     }
     let function = Internal::new(WITH_REFERENCE, move |batch| {
         let (contigs, old, mut rows, mut records) =
-            (batch.strings(0)?, OldRecords::of(batch, 1)?, Vec::new(), Vec::new());
+            (batch.strings(0)?, OldRecords::from_batch(batch, 1)?, Vec::new(), Vec::new());
         for row in 0..batch.rows {
             let lift = |contig| {
                 Lift { chains: &chains, contig, references: (&*references, &name) }.record(&old.get(row))
             };
             let new =
-                value(&contigs, row).filter(|_| old.is_placed(row)).map_or(Ok(Err("unplaced")), lift)?;
+                value(&contigs, row).filter(|_| old.has_position(row)).map_or(Ok(Err("unplaced")), lift)?;
             rows.push(
                 new.as_ref()
                     .map(|(mapped, own)| Mapped { start: own.start, end: own.end, ..*mapped })
@@ -128,7 +128,8 @@ impl Lift<'_> {
                 .filter(|_| allele != "-")
                 .map(|other| if is_reversed { other } else { allele }),
         };
-        let Some(mut alleles) = old.texts().into_iter().map(on_strand).collect::<Option<Vec<_>>>() else {
+        let Some(mut alleles) = old.allele_strings().into_iter().map(on_strand).collect::<Option<Vec<_>>>()
+        else {
             return Ok(Err("unknown bases"));
         };
         // The base after an indel shows whether the new assembly has the longer or the shorter allele.

@@ -1,4 +1,4 @@
-//! The places of the rows of a batch, as the planner puts them first.
+//! The coordinates of the rows of a batch, as the planner puts them first.
 
 use std::ops::Range;
 
@@ -10,44 +10,44 @@ use arrow::{
 use datafusion::common::{Result, exec_err, internal_datafusion_err};
 
 /// Contig, start and end of each row.
-pub(crate) struct Places {
+pub(crate) struct IntervalColumns {
     names: StringArray,
     keys: Int32Array,
     starts: Int64Array,
     ends: Int64Array,
 }
 
-impl Places {
-    /// Reads the places.
+impl IntervalColumns {
+    /// Reads the coordinates.
     ///
     /// # Errors
     ///
     /// If a row ends before it starts.
-    pub(crate) fn of(batch: &RecordBatch) -> Result<Self> {
+    pub(crate) fn from_batch(batch: &RecordBatch) -> Result<Self> {
         let [_, chrom, start, end, ..] = batch.columns() else {
             return Err(internal_datafusion_err!("rows have no coordinates"));
         };
         let chrom = chrom.as_dictionary::<Int32Type>();
-        let places = Self {
+        let coordinates = Self {
             names: cast(chrom.values(), &DataType::Utf8)?.as_string::<i32>().clone(),
             keys: chrom.keys().clone(),
             starts: start.as_primitive::<Int64Type>().clone(),
             ends: end.as_primitive::<Int64Type>().clone(),
         };
-        let mut pairs = places.starts.values().iter().zip(places.ends.values());
-        if places.is_whole() && pairs.all(|(start, end)| start <= end) {
-            return Ok(places);
+        let mut pairs = coordinates.starts.values().iter().zip(coordinates.ends.values());
+        if coordinates.is_whole() && pairs.all(|(start, end)| start <= end) {
+            return Ok(coordinates);
         }
-        let mut pairs = places.starts.iter().zip(&places.ends);
+        let mut pairs = coordinates.starts.iter().zip(&coordinates.ends);
         match pairs.find(|(start, end)| end < start && end.is_some()) {
             Some((Some(start), Some(end))) => {
                 exec_err!("an interval ends before it starts: from {start} to {end} (0-based)")
             }
-            _ => Ok(places),
+            _ => Ok(coordinates),
         }
     }
 
-    /// Returns neighbouring rows of one contig, contig by contig; the rows without a place have no name.
+    /// Returns neighbouring rows of one contig, contig by contig; the rows without coordinates have no name.
     pub(crate) fn contigs(&self) -> impl Iterator<Item = (Option<&str>, Range<usize>)> {
         let (mut from, is_whole) = (0, self.is_whole());
         std::iter::from_fn(move || {
@@ -70,18 +70,18 @@ impl Places {
         Some(self.names.value(usize::try_from(key?).ok()?))
     }
 
-    /// Whether every row has a place.
+    /// Whether every row has coordinates.
     fn is_whole(&self) -> bool {
         self.keys.null_count() + self.starts.null_count() + self.ends.null_count() == 0
     }
 
-    /// Returns the key of a row's contig; `None` behind the last row.
+    /// Returns the key of a row's contig; `None` after the last row.
     fn key(&self, row: usize) -> Option<Option<i32>> {
-        let has_place = || self.keys.is_valid(row) && self.starts.is_valid(row) && self.ends.is_valid(row);
-        (row < self.keys.len()).then(|| has_place().then(|| self.keys.value(row)))
+        let has_interval = || self.keys.is_valid(row) && self.starts.is_valid(row) && self.ends.is_valid(row);
+        (row < self.keys.len()).then(|| has_interval().then(|| self.keys.value(row)))
     }
 
-    /// Returns start and end of a row that has a place.
+    /// Returns start and end of a row that has coordinates.
     pub(crate) fn interval(&self, row: usize) -> (i64, i64) {
         (self.starts.value(row), self.ends.value(row))
     }
@@ -101,10 +101,10 @@ pub(super) fn text(batch: &RecordBatch, column: usize) -> Result<StringArray> {
     }
 }
 
-/// Sorts stretches, and joins those within `gap` bases of each other.
-pub(crate) fn join_stretches(stretches: &mut Vec<(i64, i64)>, gap: i64) {
-    stretches.sort_unstable();
-    stretches.dedup_by(|next, last| {
+/// Sorts intervals, and joins those within `gap` bases of each other.
+pub(crate) fn merge_intervals(intervals: &mut Vec<(i64, i64)>, gap: i64) {
+    intervals.sort_unstable();
+    intervals.dedup_by(|next, last| {
         let is_near = next.0.saturating_sub(gap) <= last.1;
         last.1 = if is_near { last.1.max(next.1) } else { last.1 };
         is_near
@@ -127,8 +127,9 @@ mod tests {
             let (chrom, numbers): (ArrayRef, ArrayRef) =
                 (Arc::new(chrom), Arc::new(Int64Array::from(vec![1; 4])));
             let columns = [&numbers, &chrom, &numbers, &numbers].map(|column| ("", Arc::clone(column)));
-            let places = Places::of(&RecordBatch::try_from_iter(columns).unwrap()).unwrap();
-            assert_eq!(Vec::from_iter(places.contigs()), [(Some("a"), 0..3), (last.map(|_| "b"), 3..4)]);
+            let coordinates =
+                IntervalColumns::from_batch(&RecordBatch::try_from_iter(columns).unwrap()).unwrap();
+            assert_eq!(Vec::from_iter(coordinates.contigs()), [(Some("a"), 0..3), (last.map(|_| "b"), 3..4)]);
         }
     }
 }

@@ -1,4 +1,4 @@
-//! The place of each row of a table, as columns that stand first.
+//! The coordinates of each row of a table, as columns that come first.
 
 use arrow::datatypes::DataType;
 use datafusion::{
@@ -8,7 +8,7 @@ use datafusion::{
 };
 use genomdb_genome::schema::alignment::dictionary;
 
-use super::PLACE_COLUMNS;
+use super::COORDINATE_COLUMNS;
 use crate::{contigs::matching::expect_names, functions};
 
 /// Returns a column of a plan by its name, if it has one of that name.
@@ -48,16 +48,16 @@ pub(super) fn needed(plan: &LogicalPlan, function: &str, name: &str) -> Result<E
     }
 }
 
-/// Puts the columns of the place before the `others` and, if they are `shown`, those of the table itself. Rows without a
-/// place are left out unless they are shown.
-pub(super) fn placed(
+/// Puts the coordinate columns before the `others` and, if they are `shown`, those of the table itself. Rows without
+/// coordinates are left out unless they are shown.
+pub(super) fn with_coordinates(
     plan: LogicalPlan,
     function: &str,
     others: Vec<(&str, Expr)>,
     shown: bool,
 ) -> Result<LogicalPlan> {
     let place = interval(&plan, function)?;
-    placed_at(plan, place, others, shown)
+    with_coordinates_at(plan, place, others, shown)
 }
 
 /// Returns the columns `chrom`, `start` and `end` of a plan.
@@ -68,15 +68,15 @@ pub(super) fn interval(plan: &LogicalPlan, function: &str) -> Result<[Expr; 3]> 
     Ok([chrom, of("start")?, of("end")?])
 }
 
-/// The same as [`placed`] for rows whose intervals are in other columns.
-pub(super) fn placed_at(
+/// The same as [`with_coordinates`] for rows whose intervals are in other columns.
+pub(super) fn with_coordinates_at(
     plan: LogicalPlan,
     [chrom, start, end]: [Expr; 3],
     others: Vec<(&str, Expr)>,
     shown: bool,
 ) -> Result<LogicalPlan> {
     let table_columns: Vec<Expr> = plan.schema().columns().into_iter().map(Expr::Column).collect();
-    let place = place_columns(&plan, [chrom.clone(), start.clone(), end.clone()])?;
+    let place = coordinate_columns(&plan, [chrom.clone(), start.clone(), end.clone()])?;
     let others = others.into_iter().map(|(name, expr)| expr.alias(format!("__{name}")));
     let shown_columns = if shown { table_columns } else { Vec::new() };
     let mut builder = LogicalPlanBuilder::from(plan);
@@ -86,16 +86,16 @@ pub(super) fn placed_at(
     builder.project(place.into_iter().chain(others).chain(shown_columns))?.build()
 }
 
-/// Returns the [`PLACE_COLUMNS`] of an interval.
-pub(super) fn place_columns(plan: &LogicalPlan, [chrom, start, end]: [Expr; 3]) -> Result<[Expr; 4]> {
+/// Returns the [`COORDINATE_COLUMNS`] of an interval.
+pub(super) fn coordinate_columns(plan: &LogicalPlan, [chrom, start, end]: [Expr; 3]) -> Result<[Expr; 4]> {
     let name = match chrom.get_type(plan.schema())? {
         known if known == dictionary() => chrom.clone(),
         DataType::Utf8 => cast(chrom.clone(), dictionary()),
         _ => cast(cast(chrom.clone(), DataType::Utf8), dictionary()),
     };
-    let [order_name, chrom_name, start_name, end_name] = PLACE_COLUMNS;
+    let [order_name, chrom_name, start_name, end_name] = COORDINATE_COLUMNS;
     Ok([
-        functions::contig_place(chrom).alias(order_name),
+        functions::contig_rank(chrom).alias(order_name),
         name.alias(chrom_name),
         cast(start, DataType::Int64).alias(start_name),
         cast(end, DataType::Int64).alias(end_name),
