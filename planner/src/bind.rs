@@ -5,7 +5,6 @@
 //! [`Binder`], which returns it checked or rewritten. No marker remains in the plan.
 
 mod annotation;
-pub(crate) mod attribute;
 mod calls;
 mod circular;
 mod collecting;
@@ -13,17 +12,20 @@ mod column_case;
 pub(crate) mod comparison;
 pub(crate) mod data_types;
 mod depth_rows;
+pub(crate) mod field_rules;
 mod fields;
 mod file_value;
+pub(crate) mod joined_alleles;
 mod meanings;
 pub(crate) mod modifiers;
 mod negated_fields;
-mod numbers;
+pub(crate) mod numbers;
 pub(crate) mod operators;
 mod order;
 mod outer_column;
 mod planned;
 pub(crate) mod result_names;
+pub(crate) mod scope_column;
 mod single_alts;
 mod sources;
 mod spellings;
@@ -59,12 +61,11 @@ use crate::{
     contigs::matching::{ContigColumn, match_contigs},
 };
 
-pub(crate) use annotation::{FORMAT, MERGED, SAMPLE, is_annotated, plain_schema, stepped, with_step};
+pub(crate) use annotation::plain_schema;
 pub use meanings::Meanings;
-pub(crate) use numbers::may_have_fraction;
 pub(crate) use planned::samples_in;
 pub(crate) use times::may_be_finer;
-pub(crate) use twins::{name_of_conversion, without_marks};
+pub(crate) use twins::without_marks;
 
 /// The name of markers: `__bind(site, expression, …)`.
 pub(crate) const MARKER: &str = "__bind";
@@ -136,7 +137,7 @@ pub(crate) struct Findings {
     /// Whether the query has a UNION, and variants of several tables.
     unites_variants: bool,
     /// The samples of each roster query, by its plan; `None` if a parameter lacks its value.
-    rosters: BTreeMap<String, Option<crate::genotypes::SampleSet>>,
+    rosters: BTreeMap<String, Option<crate::column_metadata::sample_set::SampleSet>>,
 }
 
 /// Binds the expressions of one attempt to plan a query.
@@ -167,7 +168,7 @@ struct State {
     functions: Vec<Arc<ScalarUDF>>,
     rows: Vec<arrow::array::RecordBatch>,
     /// The samples of each function that keeps some, by its name.
-    picks: HashMap<String, crate::genotypes::SampleSet>,
+    picks: HashMap<String, crate::column_metadata::sample_set::SampleSet>,
     ctes: volatile::Ctes,
     has_union: bool,
     /// The operators of the plans of all views.
@@ -326,7 +327,7 @@ impl ExprPlanner for Binder {
         access: RawFieldAccessExpr,
         schema: &DFSchema,
     ) -> Result<PlannerResult<RawFieldAccessExpr>> {
-        Ok(attribute::plan_access(access, schema))
+        Ok(crate::functions::attribute_access::plan_access(access, schema))
     }
 
     fn plan_aggregate(&self, call: RawAggregateExpr) -> Result<PlannerResult<RawAggregateExpr>> {

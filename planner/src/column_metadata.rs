@@ -4,7 +4,9 @@
 //! (`bind/annotation.rs`). The metadata therefore follows the column through views, CTEs, joins and aliases.
 //! `CREATE TABLE … AS` stores it with the new table's schema (`stored.rs`).
 
+pub(crate) mod field_keys;
 pub(crate) mod field_numbers;
+pub(crate) mod sample_set;
 mod stored;
 
 use std::{collections::BTreeSet, sync::Arc};
@@ -14,8 +16,8 @@ use datafusion::common::Result;
 use genomdb_genome::variant::{Number, Section};
 use genomdb_layout::catalog::TableKind;
 
-use self::field_numbers::FieldNumbers;
-use crate::{ContigNames, TableName, genotypes::SampleSet};
+use self::{field_numbers::FieldNumbers, sample_set::SampleSet};
+use crate::{ContigNames, TableName};
 
 pub use stored::stored_metadata;
 

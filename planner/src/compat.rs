@@ -10,8 +10,11 @@ use genomdb_grammar::ast::{Expr, Query};
 use crate::{
     TableContigs, TableName, Warnings,
     functions::CONTIG_RANK,
+    interval_node::{
+        analysis::FieldDefinitions,
+        intervals::{COORDINATE_COLUMNS, SortedIntervals},
+    },
     lower::{Lower, LowerError, names::Names},
-    table_functions::{COORDINATE_COLUMNS, FieldDefinitions, SortedIntervals},
 };
 
 pub use crate::ReferenceLocus as Place;

@@ -32,11 +32,12 @@ use crate::{
         data_types::{DataTypes, keep_digits},
         modifiers,
         operators::Operators,
-        result_names, tag_views,
+        result_names::{self, ColumnName},
+        tag_views,
     },
     explain_call,
     functions::{self, pattern},
-    lower::{ColumnName, LowerError, Naming, lower_columns, lower_to_plan, names_in},
+    lower::{LowerError, Naming, lower_columns, lower_to_plan, names_in},
     macros,
     parameters::literals::Uses,
     plan_size::{OPERATORS_MAX, too_large},
@@ -442,7 +443,7 @@ impl ContextProvider for Context<'_> {
         let Some(function) = self.state.table_functions().get(&name.to_lowercase()) else {
             return plan_err!(
                 "unknown table function `{name}`; {}",
-                crate::diagnostics::unknown_function::hint_of_table(name)
+                crate::call_errors::unknown_function::hint_of_table(name)
             );
         };
         // `range(1, 1 + 2)` and `range(DATE '2020-01-01', …)`: a function takes values alone.

@@ -9,7 +9,8 @@ use datafusion::{
         tree_node::{Transformed, TreeNode as _},
     },
     logical_expr::{
-        Expr, ExprSchemable as _, LogicalPlan, Operator, Subquery, expr_rewriter::NamePreserver,
+        Expr, ExprSchemable as _, Join, LogicalPlan, Operator, Subquery,
+        expr_rewriter::{NamePreserver, normalize_col},
         utils::merge_schema,
     },
     sql::sqlparser::ast as sql,
@@ -138,4 +139,23 @@ fn rewrite_named_by(
         Expr::GroupingSet(_) => expr.map_children(&mut named),
         _ => named(expr),
     })
+}
+
+/// The prefix of the columns in which the leaf pushdown of DataFusion extracts fields.
+pub(crate) const EXTRACTED: &str = "__datafusion_extracted";
+
+/// Qualifies the columns that the leaf pushdown of DataFusion leaves in join keys: a computed key is later found by its qualified text.
+pub(crate) fn qualify_keys(join: &mut Join) -> Result<()> {
+    for (key, input) in join.on.iter_mut().flat_map(|(a, b)| [(a, &join.left), (b, &join.right)]) {
+        *key = normalize_col(std::mem::take(key), input)?;
+    }
+    Ok(())
+}
+
+/// The character that tells a conversion, which the binder adds, from its operand.
+pub(crate) const CONVERSION_MARK: char = '\u{2060}';
+
+/// Returns the name of a conversion: for results that of its operand, for DataFusion another.
+pub(crate) fn name_of_conversion(arguments: &[Expr]) -> String {
+    format!("{}{CONVERSION_MARK}", name_of_first(arguments))
 }

@@ -1,10 +1,12 @@
 //! The query functions of GQL: one list, which the session registers and `SHOW FUNCTIONS` prints.
 
 mod aligned_base;
+pub(crate) mod attribute_access;
 mod attributes;
 mod base_mods;
 mod blocks;
-mod call;
+pub(crate) mod call;
+pub(crate) mod checked;
 mod cigar;
 pub(crate) mod consequences;
 mod contig;
@@ -48,9 +50,11 @@ use datafusion::{
     logical_expr::{AggregateUDF, Expr, ScalarUDF, expr::ScalarFunction},
 };
 
-use crate::genotypes::{counts_type, packed_type};
-use call::Arguments;
+use self::call::Arguments;
+use crate::packed_genotypes::{counts_type, packed_type};
 
+#[expect(deprecated)]
+pub use crate::compat::PLACE_OF_CONTIG;
 pub(crate) use call::{Call, Knowledge};
 pub use cigar::{Step, steps};
 pub use contig::CONTIG_RANK;
@@ -65,9 +69,6 @@ pub use samples::sample_functions;
 pub(crate) use samples::{MASK_CALLS, SampleFunction, takes_condition};
 pub use sequence::reverse_complement;
 pub(crate) use variant::SINGLE_ALTS;
-
-#[expect(deprecated)]
-pub use crate::compat::PLACE_OF_CONTIG;
 
 /// One query function: its names, parameters and purpose, with an example.
 #[derive(Debug)]
@@ -297,7 +298,9 @@ impl Parameter {
             // The lowering put the columns of the read there instead.
             Self::Read => None,
             Self::Tags(_) => matches!(given, DataType::Struct(_)).then(|| given.clone()),
-            Self::Attributes => crate::bind::attribute::is_string_map(given).then(|| given.clone()),
+            Self::Attributes => {
+                crate::functions::attribute_access::is_string_map(given).then(|| given.clone())
+            }
             Self::Modification | Self::Name => (text || integer).then_some(DataType::Utf8),
             Self::Probability => (given.is_numeric() || given.is_null()).then_some(DataType::Float64),
             // One allele is a list of one.

@@ -5,23 +5,11 @@
 //! same for aggregates over `_calls`.
 
 mod call_counts;
-mod count;
-mod mask;
-mod pack;
-mod packed;
 mod pushdown;
-mod sample_set;
 mod weighted;
 
+pub use crate::column_metadata::sample_set::SampleSet;
+pub use crate::genotype_functions::pack::{Effect, PackCalls};
+pub use crate::packed_genotypes::{PACKED, PackedArray, counts_of, gt_array};
 pub use call_counts::CallCountsRule;
-pub(crate) use count::CountGenotypes;
-pub(crate) use mask::MaskCalls;
-pub use pack::{Effect, PackCalls};
-pub use packed::{PackedArray, counts_of, gt_array};
-pub(crate) use packed::{counts_type, packed_type};
 pub use pushdown::PackRule;
-pub(crate) use pushdown::with_input;
-pub use sample_set::SampleSet;
-
-/// The name of a column of packed genotypes that an operator takes or returns.
-pub const PACKED: &str = "__calls";

@@ -7,7 +7,7 @@ use arrow::{
     datatypes::{DataType, Field},
 };
 use datafusion::{
-    common::{Column, DFSchema, Result},
+    common::{Column, Result},
     logical_expr::{Expr, LogicalPlan, LogicalPlanBuilder, cast, lit},
     scalar::ScalarValue,
 };
@@ -17,11 +17,7 @@ use genomdb_grammar::{
 };
 use genomdb_layout::catalog::{TableEntry, TableKind};
 
-use crate::{
-    PlanError, Purpose, Warning, WarningCode, Warnings,
-    bind::{may_be_finer, may_have_fraction},
-    did_you_mean, quote_identifier,
-};
+use crate::{PlanError, Purpose, Warnings, bind::numbers::cut_fraction, did_you_mean, quote_identifier};
 
 /// Refuses an `INSERT` into a table that rows cannot be added to.
 ///
@@ -54,23 +50,6 @@ impl Purpose {
             column_indexes(table, &insert.columns).unwrap_or_default().into_iter().map(cell).collect(),
         )
     }
-}
-
-/// Returns the warning for a value that may lose its fraction in a column.
-pub(crate) fn cut_fraction(value: &Expr, schema: &DFSchema, column: &Field) -> Option<Warning> {
-    if may_be_finer(value, schema, column.data_type()) {
-        let part =
-            if *column.data_type() == DataType::Date32 { "time of day" } else { "fraction of a second" };
-        let message = format!("the column `{}` drops the {part}", column.name());
-        return Some(
-            Warning::new(WarningCode::CastTruncates, message)
-                .with_hint("CAST the value to the type of the column"),
-        );
-    }
-    (column.data_type().is_integer() && may_have_fraction(value, schema)).then(|| {
-        let message = format!("the integer column `{}` drops the fraction: 1.9 becomes 1", column.name());
-        Warning::new(WarningCode::CastTruncates, message).with_hint("write round(x) to round, or trunc(x)")
-    })
 }
 
 /// Converts the rows of the query, which `plan` yields, to the columns of the table: their order and types, NULL

@@ -96,22 +96,23 @@ use std::{
     collections::HashSet,
 };
 
-use datafusion::sql::sqlparser::ast as sql;
-use datafusion::sql::sqlparser::tokenizer::{Location, Span as SqlSpan};
-use genomdb_grammar::ast::{ColumnDefinition, Expr, Ident, Name, Query};
-use genomdb_grammar::{LineIndex, Span};
+use datafusion::sql::sqlparser::{
+    ast as sql,
+    tokenizer::{Location, Span as SqlSpan},
+};
+use genomdb_grammar::{
+    LineIndex, Span,
+    ast::{ColumnDefinition, Expr, Ident, Name, Query},
+};
 
-pub(crate) use column_name::{ColumnName, Naming};
-use data_type::cast_to_text;
-pub use error::{LowerError, Unplanned};
-use names::Names;
-pub(crate) use predicate::text_of;
-use scope::Scope;
-pub(crate) use scope::{KnownTables, ScopeColumn};
+use self::{data_type::cast_to_text, names::Names, scope::Scope};
+use crate::{TableName, bind::result_names::ColumnName, stack::with_stack};
 
 #[expect(deprecated)]
 pub use crate::compat::lower_expression;
-use crate::{TableName, stack::with_stack};
+pub(crate) use column_name::Naming;
+pub use error::{LowerError, Unplanned};
+pub(crate) use scope::KnownTables;
 
 type Result<T> = std::result::Result<T, LowerError>;
 

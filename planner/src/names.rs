@@ -2,6 +2,4 @@
 
 pub(crate) mod file_call;
 pub(crate) mod header_table;
-pub(crate) mod relation;
 pub(crate) mod table_name;
-pub(crate) mod tables;

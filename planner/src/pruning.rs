@@ -16,6 +16,7 @@ use genomdb_genome::{Contigs, Interval, Region, RegionSet};
 use self::{regions::RowExtent, zone::Zone};
 use crate::{
     PlanError,
+    contig_names::suggest_contig,
     functions::{Call, FlagTest, parse_region, test_of_flags},
 };
 
@@ -255,19 +256,6 @@ impl FilteredTable<'_> {
         (column(flag)? == "flag").then_some(())?;
         test_of_flags(call.func.name(), &masks.iter().map(literal).collect::<Option<Vec<_>>>()?)
     }
-}
-
-/// Guesses which contig is meant: with or without `chr`, M or MT, else the nearest name.
-pub fn suggest_contig(name: &str, contigs: &Contigs) -> Option<String> {
-    let bare = name.strip_prefix("chr").unwrap_or(name);
-    let mitochondrion = if bare == "M" { "MT" } else { "M" };
-    let mut spellings = vec![bare.to_owned(), format!("chr{bare}")];
-    if matches!(bare, "M" | "MT") {
-        spellings.extend([mitochondrion.to_owned(), format!("chr{mitochondrion}")]);
-    }
-    let other = spellings.into_iter().find(|spelling| contigs.id(spelling).is_some());
-    let nearest = || genomdb_grammar::suggest(name, contigs.iter().map(|contig| &*contig.name));
-    other.or_else(|| nearest().map(str::to_owned))
 }
 
 /// The column that an expression names; a cast to a wider type or to another text type changes no order.

@@ -5,7 +5,7 @@
 
 mod alleles;
 mod calls;
-mod lineage;
+mod carried;
 mod packed;
 
 use std::{
@@ -17,26 +17,25 @@ use arrow::{
     array::{AsArray as _, UInt32Array},
     datatypes::{DataType, Schema, SchemaRef},
 };
-use datafusion::functions::core::expr_fn::{get_field, named_struct};
 use datafusion::{
     common::{Column, Result, plan_datafusion_err, tree_node::TreeNode as _, utils::take_function_args},
+    functions::core::expr_fn::{get_field, named_struct},
     functions_window::expr_fn::row_number,
     logical_expr::{
         ColumnarValue, Expr, LogicalPlan, LogicalPlanBuilder, SortExpr, TableSource, Volatility, cast,
         create_udf, lit,
     },
 };
-use genomdb_genome::schema::alignment::RAW_TAGS;
 use genomdb_genome::{
     Contigs,
-    schema::{LONG_COLUMNS, ROW_LENGTH, ROW_LINE, ROW_LONG_FIELDS, ROW_SOURCE},
+    schema::{LONG_COLUMNS, ROW_LENGTH, ROW_LINE, ROW_LONG_FIELDS, ROW_SOURCE, alignment::RAW_TAGS},
 };
 
-use crate::{Bound, ColumnMetadata, TableMetadata, TableName, functions::MASK_CALLS, genotypes::PackCalls};
-use lineage::{Carrier, ROW_RECORD, Trace};
-
-use crate::expressions::column_named as column;
-pub(crate) use lineage::{descend, is_loaded, shown};
+use self::carried::{Carrier, ROW_RECORD};
+use crate::{
+    Bound, ColumnMetadata, TableMetadata, TableName, expressions::column_named as column,
+    functions::MASK_CALLS, genotype_functions::pack::PackCalls, lineage::Trace,
+};
 
 /// The column whose values divide the rows among files.
 pub const PARTITION: &str = "__partition";
@@ -114,7 +113,7 @@ impl RecordPlan {
         };
         let schema = Arc::clone(plan.query.schema().inner());
         for (column, field) in schema.fields().iter().enumerate() {
-            if let Some((scan, id)) = lineage::info_field(&plan.query, column)
+            if let Some((scan, id)) = carried::info_field(&plan.query, column)
                 && let Some(table) = for_file(&scan.source)
             {
                 plan.info_fields.entry(table.name).or_default().push((field.name().clone(), id.to_owned()));
@@ -133,7 +132,7 @@ impl RecordPlan {
                 plan.unchanged =
                     schema.fields().iter().map(|field| field.name()).filter(is_unchanged).cloned().collect();
                 plan.pack_genotypes(&path)?;
-                plan.selected = ["source", "sample"].map(|name| lineage::selected(&plan.query, &path, name));
+                plan.selected = ["source", "sample"].map(|name| carried::selected(&plan.query, &path, name));
             }
             break;
         }
@@ -181,7 +180,7 @@ impl RecordPlan {
     /// Whether the rows are unchanged sites of one `cohort(…)`.
     pub fn is_cohort(&self) -> bool {
         let columns = self.schema().fields().iter().enumerate();
-        let paths = columns.map(|(column, field)| lineage::path_to_cohort(&self.query, column, field.name()));
+        let paths = columns.map(|(column, field)| carried::path_to_cohort(&self.query, column, field.name()));
         paths.collect::<Option<BTreeSet<_>>>().is_some_and(|paths| paths.len() == 1)
     }
 

@@ -2,13 +2,11 @@
 
 pub(crate) mod arithmetic;
 pub(crate) mod contig_numbers;
-pub(crate) mod count_samples;
 pub(crate) mod decorrelate;
 pub(crate) mod dictionary_equality;
 pub(crate) mod distinct_tuples;
 pub(crate) mod existence;
 pub(crate) mod filter_pushdown;
-pub(crate) mod guard;
 pub(crate) mod lateral_unnest;
 pub(crate) mod leaf_pushdown;
 pub(crate) mod overlap_count;

@@ -3,24 +3,18 @@
 //! One list, which the planner calls and the reference page prints. Each function checks its arguments, and puts an
 //! [`IntervalNode`] with its [`OperatorSpec`] over the rows of its tables; a kernel of the executor does the work.
 
-mod analysis;
 mod annotation;
 mod arguments;
 mod assignment;
 mod calls;
 mod cohort;
-mod computation;
-mod contigs;
 mod coordinates;
 mod dependents;
 mod fragments;
-mod intervals;
 mod liftover;
 mod list;
 mod methylation;
 mod nearest;
-mod node;
-mod operator_spec;
 mod read_counts;
 mod read_stats;
 mod reads;
@@ -35,28 +29,7 @@ mod variants;
 
 use datafusion::{common::Result, logical_expr::LogicalPlan};
 
-pub use analysis::{ALLELE_COUNTS, COUNTED, CohortOptions, FieldDefinitions, Trio, TrioTest};
-use arguments::Arguments;
-pub use assignment::{Assignment, Mate, Status};
-pub(crate) use calls::CALLS;
-pub(crate) use calls::UNNESTED_CALLS;
-pub use cohort::with_cohort_filters;
-pub use computation::Computation;
-pub(crate) use contigs::contigs_of;
-pub(crate) use dependents::with_parts;
-pub use intervals::{
-    COORDINATE_COLUMNS, CoverMode, DepthOptions, NearestOptions, NearestTies, PILEUP_COLUMNS, SortedIntervals,
-};
-pub(crate) use liftover::is_lifted;
-pub use list::FUNCTIONS;
-pub use node::IntervalNode;
-pub(crate) use operator_spec::Shown;
-pub use operator_spec::{Division, OperatorSpec};
-pub use read_counts::CountOptions;
-pub use read_stats::StatsSection;
-pub(crate) use relation::{BoundTableFunctions, ContigsOf};
-pub(crate) use score::score_columns;
-pub use score::{ScoreOptions, WeightModel};
+use self::arguments::Arguments;
 
 #[expect(deprecated)]
 pub use crate::compat::{
@@ -64,6 +37,26 @@ pub use crate::compat::{
     definitions::{ParameterKind, TableFunction, TableFunctionPlanner, TableParameter, all, find, usage},
     operations::{Analysis, Descriptor, Kernel, Operation},
 };
+pub use crate::interval_node::{
+    IntervalNode,
+    analysis::{ALLELE_COUNTS, COUNTED, CohortOptions, FieldDefinitions, Trio, TrioTest},
+    computation::Computation,
+    intervals::{
+        COORDINATE_COLUMNS, CoverMode, DepthOptions, NearestOptions, NearestTies, PILEUP_COLUMNS,
+        SortedIntervals,
+    },
+    operator_spec::{Division, OperatorSpec},
+    options::{CountOptions, ScoreOptions, StatsSection},
+};
+pub use assignment::{Assignment, Mate, Status};
+pub(crate) use calls::{CALLS, UNNESTED_CALLS};
+pub use cohort::with_cohort_filters;
+pub(crate) use dependents::with_parts;
+pub(crate) use liftover::is_lifted;
+pub use list::FUNCTIONS;
+pub(crate) use relation::{BoundTableFunctions, ContigsOf};
+pub use score::WeightModel;
+pub(crate) use score::score_columns;
 
 /// One table function: its name, parameters and purpose, with an example.
 #[derive(Debug)]

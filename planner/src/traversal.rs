@@ -48,3 +48,12 @@ pub(crate) fn has_node(plan: &LogicalPlan, test: fn(&LogicalPlan) -> bool) -> Re
     };
     Ok(plan.apply_with_subqueries(visit)? == TreeNodeRecursion::Stop)
 }
+
+/// Replaces one input of a node by a plan with other columns.
+pub(crate) fn with_input(node: LogicalPlan, side: usize, input: LogicalPlan) -> Result<LogicalPlan> {
+    let (mut input, mut sides) = (Some(input), 0..);
+    let node = node.map_children(|old| {
+        Ok(Transformed::yes(input.take_if(|_| sides.next() == Some(side)).unwrap_or(old)))
+    })?;
+    node.data.recompute_schema()
+}

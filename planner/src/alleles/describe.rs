@@ -17,8 +17,10 @@ use genomdb_genome::variant::{
     DESCRIBING_FIELDS, FieldMerger, FieldRule, MergedValue, Renumbering, Section, is_breakend,
 };
 
-use super::strings;
-use crate::functions::internal::{Batch, Internal};
+use crate::functions::{
+    internal::{Batch, Internal},
+    list::strings,
+};
 
 /// Returns the described ALT; `alt` itself if there is no column `info`, or that has none of the fields.
 pub(crate) fn described(alt: Expr, info: Option<Expr>, schema: &DFSchema) -> Expr {

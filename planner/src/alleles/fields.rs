@@ -17,9 +17,13 @@ use genomdb_genome::{
     variant::{FieldMerger, FieldRule, MergedValue, Renumbering, Section},
 };
 
-use super::{elements, strings};
 use crate::{
-    Warning, WarningCode, Warnings, column_metadata::field_numbers::FieldNumbers, functions::internal::value,
+    Warning, WarningCode, Warnings,
+    column_metadata::field_numbers::FieldNumbers,
+    functions::{
+        internal::value,
+        list::{elements, strings},
+    },
 };
 
 /// The rules of the fields of INFO or of FORMAT.

@@ -21,41 +21,20 @@ use genomdb_genome::{
     variant::{Calls, Genotype, Section},
 };
 
-use super::{FieldRules, Fields, Origin, elements, lines, records::NewRecord};
+use super::{FieldRules, Fields, Origin, lines, records::NewRecord};
 use crate::{
-    ColumnMetadata, Warnings,
-    bind::Binder,
+    Warnings,
     column_metadata::field_numbers::FieldNumbers,
     functions::{
         calls_of,
         internal::{Batch, Internal, value},
+        list::elements,
     },
-    genotypes::{PackedArray, packed_type},
+    packed_genotypes::{PackedArray, packed_type},
 };
 
 /// The function's name; no user sees it.
 pub(crate) const FOLLOW_ALLELES: &str = "follow_alleles";
-
-/// Returns the rules of a column that holds INFO or FORMAT; `None` for any other column.
-pub(crate) fn rules_of(
-    (name, data_type): (&str, &DataType),
-    metadata: Option<&ColumnMetadata>,
-    binder: &Binder,
-) -> Result<Option<FieldRules>> {
-    let origins = match metadata {
-        Some(metadata) if metadata.definitions.is_some() => vec![metadata.clone()],
-        // A UNION of several tables has the metadata of none of them.
-        _ if ["info", "format", "genotypes"].contains(&name) => binder.metadata_by_name(name),
-        _ => return Ok(None),
-    };
-    let mut declared = FieldNumbers::default();
-    for definitions in origins.iter().filter_map(|metadata| metadata.definitions.as_ref()) {
-        declared.merge(&definitions.numbers()?, &[]);
-    }
-    let is_info =
-        matches!(data_type, DataType::Struct(fields) if name != "format" && fields.find("GT").is_none());
-    Ok(Some(FieldRules { declared, section: if is_info { Section::Info } else { Section::Format } }))
-}
 
 pub(crate) fn function(rules: FieldRules) -> Internal {
     Internal::new(FOLLOW_ALLELES, move |batch| follow(batch, &rules))

@@ -14,11 +14,11 @@ use genomdb_genome::{
 use super::records::{NewRecord, OldRecord, OldRecords, record_type};
 use crate::{
     ReferenceLocus, References,
-    functions::internal::{Internal, value},
+    functions::{
+        internal::{Internal, value},
+        references::LEFT_ALIGNED,
+    },
 };
-
-/// The function's name; no user sees it.
-pub(crate) const LEFT_ALIGNED: &str = "left_aligned";
 
 /// The bases of a reference that are read at a time.
 const WINDOW: i64 = 256;

@@ -12,8 +12,10 @@ use arrow::{
 use datafusion::common::{Result, exec_err};
 use genomdb_genome::variant::{Allele, Renumbering, Site};
 
-use super::{elements, strings};
-use crate::functions::internal::{Batch, value};
+use crate::functions::{
+    internal::{Batch, value},
+    list::{elements, strings},
+};
 
 /// The columns of a variant that a new record replaces.
 pub(crate) const REPLACED: [&str; 5] = ["start", "end", "pos", "ref", "alt"];

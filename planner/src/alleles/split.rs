@@ -9,11 +9,8 @@ use arrow::{
 };
 use genomdb_genome::variant::{Allele, AlleleKind, Renumbering};
 
-use super::{
-    elements,
-    records::{NewRecord, OldRecord, OldRecords, record_type},
-};
-use crate::functions::internal::Internal;
+use super::records::{NewRecord, OldRecord, OldRecords, record_type};
+use crate::functions::{internal::Internal, list::elements};
 
 /// Makes a function that lists the `parts` of each record. One without parts stays.
 fn lists_of(

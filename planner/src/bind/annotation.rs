@@ -8,7 +8,6 @@ use arrow::datatypes::{DataType, Field, FieldRef, Metadata, Schema, SchemaRef};
 use datafusion::{
     common::{
         Constraints, DFSchema, DFSchemaRef, DataFusionError, Result, SchemaError,
-        metadata::FieldMetadata,
         tree_node::{Transformed, TreeNode, TreeNodeRecursion},
     },
     logical_expr::{Expr, ExprSchemable, LogicalPlan, MaterializedCtePlan, TableSource, expr::Placeholder},
@@ -16,12 +15,12 @@ use datafusion::{
 
 use super::{Binder, Findings, union::Conform};
 use crate::{
-    ColumnMetadata, FileCall, Purpose, TableMetadata, Tables, bind::attribute, expressions::input_schema,
+    ColumnMetadata, FileCall, Purpose, TableMetadata, Tables,
+    column_metadata::field_keys::{ATTRIBUTE_KEY, FORMAT, KEY, MERGED, SAMPLE, is_annotated},
+    expressions::input_schema,
+    functions::attribute_access,
     traversal::Traversal as _,
 };
-
-/// The key of an annotation. Its value names a column of a table; each further line is a step that changed its samples.
-pub(super) const KEY: &str = "genomdb.annotation";
 
 /// Functions that return one of their arguments, with the field metadata of the first.
 const CHOICES: [&str; 5] = ["coalesce", "nvl", "nvl2", "greatest", "least"];
@@ -52,28 +51,6 @@ fn original_source(source: &Arc<dyn TableSource>) -> &Arc<dyn TableSource> {
     any.downcast_ref::<Annotated>().map_or(source, |annotated| &annotated.original)
 }
 
-pub(crate) fn is_annotated(field: &Field) -> bool {
-    field.metadata().contains_key(KEY) || field.metadata().contains_key(attribute::KEY)
-}
-
-/// The step after which every row has all samples.
-pub(crate) const MERGED: &str = "merged";
-/// The steps that make these columns of calls out of genotypes.
-pub(crate) const SAMPLE: &str = "sample";
-pub(crate) const FORMAT: &str = "format";
-
-/// Returns the field metadata of genotypes after a step: one of those above, or the function of a SAMPLES.
-pub(crate) fn with_step(genotypes: &Field, step: &str) -> Metadata {
-    genotypes.metadata().get(KEY).map(|column| (KEY, format!("{column}\n{step}"))).into_iter().collect()
-}
-
-/// Returns a column of genotypes with the metadata that it has after a step.
-pub(crate) fn stepped(genotypes: Expr, schema: &DFSchema, step: &str) -> Result<Expr> {
-    let (_, field) = genotypes.to_field(schema)?;
-    let metadata = Field::clone(&field).with_metadata(with_step(&field, step));
-    Ok(genotypes.alias_with_metadata(field.name(), Some(FieldMetadata::from(&metadata))))
-}
-
 impl Binder {
     /// Returns a table with annotated fields; `name` identifies it within the query.
     pub(crate) fn annotate(
@@ -85,7 +62,8 @@ impl Binder {
         let schema = original.schema();
         let columns = &mut self.state.lock().columns;
         let fields = schema.fields().iter().enumerate().map(|(index, field)| {
-            let of_attributes = || attribute::is_string_map(field.data_type()).then(ColumnMetadata::default);
+            let of_attributes =
+                || attribute_access::is_string_map(field.data_type()).then(ColumnMetadata::default);
             let Some(column) = metadata.get(index).cloned().flatten().or_else(of_attributes) else {
                 return Arc::clone(field);
             };
@@ -190,7 +168,7 @@ impl Binder {
         self.check_spellings(&plan)?;
         self.check_negated_fields(&plan)?;
         self.watch_single_alts(&plan)?;
-        let plan = crate::alleles::joined::follow_joins(super::order::move_sorts(plan)?, self)?;
+        let plan = crate::bind::joined_alleles::follow_joins(super::order::move_sorts(plan)?, self)?;
         self.watch_ordered_attributes(&plan)?;
         self.check_outer_columns(&plan)?;
         self.check_depth_rows(&plan)?;
@@ -254,7 +232,7 @@ fn plain_field(field: &FieldRef) -> FieldRef {
     }
     let mut metadata = field.metadata().clone();
     metadata.remove(KEY);
-    metadata.remove(attribute::KEY);
+    metadata.remove(ATTRIBUTE_KEY);
     Arc::new(Field::clone(field).with_metadata(metadata))
 }
 

@@ -26,13 +26,12 @@ use datafusion::{
 };
 use genomdb_grammar::Span;
 
-use super::Binder;
+use super::{Binder, comparison};
 use crate::{
     Warning, WarningCode,
-    bind::{attribute, comparison},
     contigs::karyotype::{IS_AUTOSOME, is_autosome, karyotype_of},
     expressions::{compared_strings, value_type},
-    functions::{self, FEATURE_CIGAR, counts_alleles, takes_condition},
+    functions::{self, FEATURE_CIGAR, attribute_access, counts_alleles, takes_condition},
 };
 
 /// Functions whose arguments are real numbers.
@@ -59,14 +58,16 @@ pub(super) fn overload(mut call: RawScalarExpr, schema: &DFSchema) -> RawScalarE
             }
         }
         "contains" if first().is_list() => call.func = array_has_udf(),
-        "map_extract" if attribute::is_string_map(&first()) => call.func = attribute::map_extract(),
+        "map_extract" if attribute_access::is_string_map(&first()) => {
+            call.func = attribute_access::map_extract()
+        }
         "coalesce" | "nvl" | "nullif" | "least" | "greatest"
             if call.args.iter().any(|argument| value_type(argument, schema).is_numeric()) =>
         {
-            call.args.iter_mut().for_each(|argument| attribute::make_number(argument, schema));
+            call.args.iter_mut().for_each(|argument| attribute_access::make_number(argument, schema));
         }
         name if name == "abs" || OF_FRACTIONS.contains(&name) => {
-            call.args.iter_mut().for_each(|argument| attribute::make_float(argument, schema));
+            call.args.iter_mut().for_each(|argument| attribute_access::make_float(argument, schema));
         }
         _ => {}
     }

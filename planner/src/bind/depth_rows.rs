@@ -9,7 +9,7 @@ use datafusion::{
 use super::Binder;
 use crate::{
     Warning, WarningCode,
-    table_functions::{Computation, IntervalNode},
+    interval_node::{IntervalNode, computation::Computation},
 };
 
 /// Aggregates whose value does not depend on how often a row occurs.

@@ -14,9 +14,9 @@ use genomdb_grammar::{Span, suggest};
 use super::Binder;
 use crate::{
     ColumnMetadata, Warning, WarningCode,
-    bind::attribute,
+    column_metadata::sample_set::SampleSet,
     expressions::{compared_strings, is_ordering, string_literal, value_type},
-    genotypes::SampleSet,
+    functions::attribute_access,
 };
 
 const CALLS_HINT: &str = "cohort(table) has one row for each site, with all samples";
@@ -36,7 +36,7 @@ impl Binder {
             }
             let Some(key) = string_literal(key).filter(|_| call.name() == "get_field") else { continue };
             match value_type(base, schema) {
-                known if attribute::is_string_map(&known) => {
+                known if attribute_access::is_string_map(&known) => {
                     self.warnings.watch(WarningCode::RepeatedAttribute, key, span);
                     self.state.lock().attributes.insert(key.to_owned(), span);
                 }
@@ -166,7 +166,7 @@ impl Binder {
         plan.apply_with_subqueries(|node| {
             let schema = merge_schema(&node.inputs());
             let watch = |expr: &Expr| {
-                if let Some(name) = attribute::name(expr, &schema) {
+                if let Some(name) = attribute_access::name(expr, &schema) {
                     self.warnings.watch(
                         WarningCode::StringOrder,
                         &name,

@@ -3,7 +3,7 @@
 use arrow::datatypes::{DataType, Field};
 use datafusion::logical_expr::{Expr, LogicalPlan};
 
-use crate::{expressions::string_literal, record_plan::descend};
+use crate::{expressions::string_literal, lineage::descend};
 
 /// A column, or a part of it such as `info.AF[1]`.
 #[derive(Debug, PartialEq, Eq)]

@@ -16,13 +16,8 @@ use datafusion::{
 };
 use genomdb_grammar::Span;
 
-use super::Binder;
-use crate::{
-    PlanError, Warning, WarningCode,
-    bind::{attribute, comparison},
-    expressions::value_type,
-    insert::cut_fraction,
-};
+use super::{Binder, comparison, may_be_finer};
+use crate::{PlanError, Warning, WarningCode, expressions::value_type, functions::attribute_access};
 
 fn is_narrow(data_type: &DataType) -> bool {
     data_type.is_integer() && !matches!(data_type, DataType::Int64 | DataType::UInt64)
@@ -34,7 +29,7 @@ fn widen(expr: &mut Expr) {
 
 /// Returns the operand of a minus sign in a type that holds the result.
 pub(super) fn negatable(mut expr: Expr, schema: &DFSchema) -> Expr {
-    attribute::make_number(&mut expr, schema);
+    attribute_access::make_number(&mut expr, schema);
     let data_type = value_type(&expr, schema);
     if data_type.is_integer() && data_type != DataType::Int64 {
         widen(&mut expr);
@@ -44,7 +39,7 @@ pub(super) fn negatable(mut expr: Expr, schema: &DFSchema) -> Expr {
 
 /// Reads the argument of an aggregate of numbers as a number: TRUE is 1.
 pub(super) fn make_summable(expr: &mut Expr, schema: &DFSchema) {
-    attribute::make_number(expr, schema);
+    attribute_access::make_number(expr, schema);
     if value_type(expr, schema) == DataType::Boolean {
         widen(expr);
     }
@@ -54,7 +49,7 @@ pub(super) fn make_summable(expr: &mut Expr, schema: &DFSchema) {
 pub(super) fn compare_attribute(expr: &mut Expr, schema: &DFSchema) {
     let operands = comparison::operands(expr);
     if operands.iter().any(|operand| value_type(operand, schema).is_numeric()) {
-        operands.into_iter().for_each(|operand| attribute::make_float(operand, schema));
+        operands.into_iter().for_each(|operand| attribute_access::make_float(operand, schema));
     }
 }
 
@@ -86,15 +81,17 @@ impl Binder {
             | Op::Modulo
             | Op::DuckIntegerDivide
             | Op::MyIntegerDivide => {
-                [left, right].into_iter().for_each(|operand| attribute::make_number(operand, schema));
+                [left, right].into_iter().for_each(|operand| attribute_access::make_number(operand, schema));
             }
             Op::Divide => {
-                [left, right].into_iter().for_each(|operand| attribute::make_float(operand, schema))
+                [left, right].into_iter().for_each(|operand| attribute_access::make_float(operand, schema))
             }
             Op::Eq | Op::NotEq | Op::Lt | Op::LtEq | Op::Gt | Op::GtEq | Op::Spaceship => {
                 let compare = |operand: &mut Expr, other: &Expr| {
-                    if attribute::name(operand, schema).is_some() && value_type(other, schema).is_numeric() {
-                        attribute::make_float(operand, schema);
+                    if attribute_access::name(operand, schema).is_some()
+                        && value_type(other, schema).is_numeric()
+                    {
+                        attribute_access::make_float(operand, schema);
                     }
                 };
                 compare(left, right);
@@ -307,4 +304,21 @@ pub(crate) fn may_have_fraction(value: &Expr, schema: &DFSchema) -> bool {
         (_, DataType::Decimal128(_, scale) | DataType::Decimal256(_, scale)) => scale > 0,
         (_, known) => known.is_floating(),
     }
+}
+
+/// Returns the warning for a value that may lose its fraction in a column.
+pub(crate) fn cut_fraction(value: &Expr, schema: &DFSchema, column: &Field) -> Option<Warning> {
+    if may_be_finer(value, schema, column.data_type()) {
+        let part =
+            if *column.data_type() == DataType::Date32 { "time of day" } else { "fraction of a second" };
+        let message = format!("the column `{}` drops the {part}", column.name());
+        return Some(
+            Warning::new(WarningCode::CastTruncates, message)
+                .with_hint("CAST the value to the type of the column"),
+        );
+    }
+    (column.data_type().is_integer() && may_have_fraction(value, schema)).then(|| {
+        let message = format!("the integer column `{}` drops the fraction: 1.9 becomes 1", column.name());
+        Warning::new(WarningCode::CastTruncates, message).with_hint("write round(x) to round, or trunc(x)")
+    })
 }

@@ -17,7 +17,11 @@ use datafusion::{
 };
 
 use super::collecting;
-use crate::{expressions::column_named, genotypes::with_input, stack::with_stack, traversal::has_node};
+use crate::{
+    expressions::column_named,
+    stack::with_stack,
+    traversal::{has_node, with_input},
+};
 
 /// Aggregates and window functions whose result depends on the order of their rows.
 const ORDER_SENSITIVE: [&str; 9] = [

@@ -13,7 +13,7 @@ use datafusion::{
 };
 
 use super::Binder;
-use crate::{PickSamples, genotypes::SampleSet};
+use crate::{PickSamples, column_metadata::sample_set::SampleSet};
 
 const PREFIX: &str = "__function";
 

@@ -10,8 +10,6 @@ use datafusion::{
     logical_expr::{Expr, LogicalPlan, Projection},
 };
 
-use crate::lower::ColumnName;
-
 /// Renames the columns of a plan. The second `NM` is `NM_1`, as in DuckDB, so that no format that goes by names loses
 /// one. Columns of two tables may be alike, unless `unique` says that a query will name them.
 pub(crate) fn rename(plan: LogicalPlan, names: &[ColumnName], unique: bool) -> Result<LogicalPlan> {
@@ -87,6 +85,17 @@ fn number(names: &mut [String], may_be_alike: impl Fn([usize; 2]) -> bool) {
             }
         }
     }
+}
+
+/// The name of a column of a result, or of several.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub(crate) enum ColumnName {
+    /// A name of its own.
+    Named(String),
+    /// DataFusion's name.
+    Unchanged,
+    /// The names in the tables, for the columns of a star.
+    OfTables,
 }
 
 #[cfg(test)]

@@ -24,10 +24,14 @@ use datafusion::{
     },
 };
 
-use super::{Binder, Findings, samples_in, stepped};
+use super::{Binder, Findings, samples_in};
 use crate::{
-    Tables, Warning, WarningCode, column_metadata::Samples, expressions::subquery_of, record_plan::shown,
-    stack::with_stack, traversal::has_node,
+    Tables, Warning, WarningCode,
+    column_metadata::{Samples, field_keys::stepped},
+    expressions::subquery_of,
+    lineage::shown,
+    stack::with_stack,
+    traversal::has_node,
 };
 
 pub(super) const SOURCE: &str = "source";

@@ -19,8 +19,7 @@ use datafusion::{
     },
 };
 
-use super::name_of_conversion;
-use crate::expressions::string_literal;
+use crate::expressions::{name_of_conversion, string_literal};
 
 /// The fields, a longer one before its beginning. Those in capitals are also read in lower case.
 const FIELDS: [(&str, &str); 24] = [

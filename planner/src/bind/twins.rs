@@ -12,18 +12,10 @@ use datafusion::logical_expr::{
 };
 
 use super::Binder;
-use crate::expressions::name_of_first;
+use crate::expressions::CONVERSION_MARK;
 
 /// The character that a twin's name has once for each twin before it. It is invisible in plans and errors.
 const MARK: &str = "\u{2063}";
-
-/// The character that tells a conversion, which the binder adds, from its operand.
-const CONVERSION_MARK: char = '\u{2060}';
-
-/// Returns the name of a conversion: for results that of its operand, for DataFusion another.
-pub(crate) fn name_of_conversion(arguments: &[Expr]) -> String {
-    format!("{}{CONVERSION_MARK}", name_of_first(arguments))
-}
 
 /// Returns the name of a column as a result shows it.
 pub(crate) fn without_marks(name: &str) -> String {

@@ -15,8 +15,11 @@ use datafusion::{
     },
 };
 
-use super::{Binder, annotation::KEY, is_annotated};
-use crate::{ColumnMetadata, lower::ScopeColumn};
+use super::{Binder, scope_column::ScopeColumn};
+use crate::{
+    ColumnMetadata,
+    column_metadata::field_keys::{KEY, is_annotated},
+};
 
 impl Binder {
     /// Registers a UNION; returns whether its operands may be variants with different fields or samples.

@@ -7,11 +7,15 @@ use genomdb_genome::Karyotype;
 
 use crate::{
     CountSamples,
-    table_functions::{
-        CohortOptions, Computation, CountOptions, CoverMode, DepthOptions, Division, IntervalNode,
-        NearestOptions, OperatorSpec, ScoreOptions, Shown, SortedIntervals, StatsSection, Trio, TrioTest,
-        score_columns,
+    interval_node::{
+        IntervalNode,
+        analysis::{CohortOptions, Trio, TrioTest},
+        computation::Computation,
+        intervals::{CoverMode, DepthOptions, NearestOptions, SortedIntervals},
+        operator_spec::{Division, OperatorSpec, Shown},
+        options::{CountOptions, ScoreOptions, StatsSection},
     },
+    table_functions::score_columns,
 };
 
 /// An operation on tables of intervals.

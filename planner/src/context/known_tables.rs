@@ -11,8 +11,8 @@ use datafusion::{
 use super::Context;
 use crate::{
     PlanSize, Purpose,
-    bind::{Binder, data_types::keep_digits, modifiers, tag_views},
-    lower::{KnownTables, ScopeColumn},
+    bind::{Binder, data_types::keep_digits, modifiers, scope_column::ScopeColumn, tag_views},
+    lower::KnownTables,
 };
 
 impl KnownTables for Context<'_> {

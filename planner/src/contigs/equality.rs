@@ -13,15 +13,15 @@ use datafusion::{
     logical_expr::{Expr, LogicalPlan},
 };
 
+use super::{
+    matching::{ContigColumn, compare_contigs},
+    origin::{shown_column, table_of_contigs, table_of_expression},
+    table::contigs_of,
+};
 use crate::{
     ColumnMetadata, TableContigs, Warnings,
-    contigs::{
-        matching::{Aliases, ContigColumn, compare_contigs},
-        origin::{shown_column, table_of_contigs, table_of_expression},
-    },
-    expressions::compared_strings,
-    rules::leaf_pushdown::qualify_keys,
-    table_functions::contigs_of,
+    contig_names::Aliases,
+    expressions::{compared_strings, qualify_keys},
     traversal::Traversal as _,
 };
 

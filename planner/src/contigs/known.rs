@@ -15,12 +15,11 @@ use datafusion::{
     logical_expr::{Expr, LogicalPlan, TableSource, expr::ScalarFunction},
 };
 
+use super::{origin::table_of_contigs, table::contigs_of};
 use crate::{
     ContigNames, Warnings,
-    contigs::origin::table_of_contigs,
     expressions::rewrite_named,
     functions::{self, Call, Knowledge, parse_region},
-    table_functions::contigs_of,
     traversal::Traversal as _,
 };
 

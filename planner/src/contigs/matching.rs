@@ -24,7 +24,10 @@ use genomdb_genome::{alias_key, schema::dictionary};
 use genomdb_grammar::Span;
 use parking_lot::Mutex;
 
-use crate::{ColumnMetadata, ContigNames, Warning, WarningCode, Warnings, bind::name_of_conversion};
+use crate::{
+    ColumnMetadata, ContigNames, Warning, WarningCode, Warnings, contig_names::Aliases,
+    expressions::name_of_conversion,
+};
 
 /// The most names that are remembered of columns without a list of contigs, to word a warning.
 const SEEN_MAX: usize = 1 << 14;
@@ -58,15 +61,6 @@ impl ContigColumn {
     fn bytes(&self) -> u64 {
         self.contigs.iter().flat_map(|contigs| &contigs.table().sources).map(|source| source.bytes).sum()
     }
-}
-
-/// The treatment of two names of one contig.
-#[derive(Clone, Copy, Debug, PartialEq, Eq, Hash)]
-pub(crate) enum Aliases {
-    /// They are equal, as in genomic predicates and table functions.
-    Match,
-    /// They differ, as with `=`.
-    Differ,
 }
 
 impl Aliases {

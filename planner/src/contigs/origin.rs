@@ -5,7 +5,7 @@ use datafusion::{
     logical_expr::{Distinct, Expr, LogicalPlan, TableScan, utils::grouping_set_to_exprlist},
 };
 
-use crate::table_functions::IntervalNode;
+use crate::interval_node::IntervalNode;
 
 /// Aggregates that return one of the values that they were given.
 const CHOOSING: [&str; 4] = ["min", "max", "first_value", "last_value"];

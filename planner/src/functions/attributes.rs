@@ -4,8 +4,7 @@ use std::sync::LazyLock;
 
 use arrow::datatypes::DataType;
 
-use super::{Function, Parameter};
-use crate::bind::attribute::all_values;
+use super::{Function, Parameter, attribute_access::all_values};
 
 pub(super) static FUNCTIONS: LazyLock<Vec<Function>> = LazyLock::new(|| {
     vec![Function {

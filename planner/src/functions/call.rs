@@ -24,7 +24,7 @@ use datafusion::{
 use genomdb_genome::Region;
 
 use super::{Function, Parameter, forms_with_types, parse_region};
-use crate::{ContigNames, References, Warnings, contigs::matching::Aliases, type_name};
+use crate::{ContigNames, References, Warnings, contig_names::Aliases, type_name};
 
 /// Facts that a function needs of the table whose rows it looks at.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]

@@ -20,9 +20,9 @@ use datafusion::{
 };
 use genomdb_genome::variant::{ANNOTATION_FIELDS, Annotation, annotation_parts};
 
+use super::list::strings;
 use crate::{
-    ColumnMetadata, Warning, WarningCode, Warnings, alleles::strings, column_metadata::Definitions,
-    expressions::string_literal,
+    ColumnMetadata, Warning, WarningCode, Warnings, column_metadata::Definitions, expressions::string_literal,
 };
 
 pub(crate) mod narrow;

@@ -14,7 +14,7 @@ use genomdb_genome::{
 };
 
 use super::{Arguments, Function, Parameter};
-use crate::genotypes::PackedArray;
+use crate::packed_genotypes::PackedArray;
 
 /// The value that stands for a no-call until it becomes NULL.
 const NO_CALL: i8 = -1;

@@ -8,8 +8,7 @@ use std::{
 use arrow::{array::StringArray, datatypes::DataType};
 use datafusion::common::{Result, exec_datafusion_err};
 
-use super::{Function, Parameter};
-use crate::bind::attribute::Maps;
+use super::{Function, Parameter, attribute_access::Maps};
 
 /// The name of the function.
 pub(crate) const FEATURE_CIGAR: &str = "feature_cigar";

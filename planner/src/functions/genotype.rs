@@ -10,7 +10,7 @@ use datafusion::common::Result;
 use genomdb_genome::variant::{Calls, alleles};
 
 use super::{Arguments, Function, Parameter, dosages, exact_tests, genotype_counts};
-use crate::genotypes::counts_of;
+use crate::packed_genotypes::counts_of;
 
 const FORMS: &[&[Parameter]] = &[&[Parameter::Genotypes], &[Parameter::Genotypes, Parameter::Allele]];
 

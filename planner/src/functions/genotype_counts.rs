@@ -10,7 +10,7 @@ use datafusion::common::Result;
 use genomdb_genome::variant::{GenotypeClass, Roster, alleles};
 
 use super::{Arguments, Function, Parameter, genotype::each_variant};
-use crate::genotypes::PackedArray;
+use crate::packed_genotypes::PackedArray;
 
 pub(super) const CARRIERS: &str = "carriers";
 

@@ -1,9 +1,9 @@
 //! Values that are a list of structs for each row.
 
-use std::sync::Arc;
+use std::{ops::Range, sync::Arc};
 
 use arrow::{
-    array::{ArrayRef, ListArray, NullBufferBuilder, StructArray},
+    array::{Array as _, ArrayRef, AsArray as _, ListArray, NullBufferBuilder, StructArray},
     buffer::{OffsetBuffer, ScalarBuffer},
     datatypes::{DataType, Field, Fields},
 };
@@ -47,4 +47,22 @@ impl Lists {
         let lists = ListArray::try_new(Arc::clone(item), bounds, Arc::new(values), self.nulls.finish())?;
         Ok(Arc::new(lists))
     }
+}
+
+/// Returns the indexes of a row's elements; none for NULL.
+pub fn elements(lists: &ListArray, row: usize) -> Range<usize> {
+    match lists.value_offsets().get(row..row + 2) {
+        Some(&[start, end]) if lists.is_valid(row) => start as usize..end as usize,
+        _ => 0..0,
+    }
+}
+
+/// Returns the strings of a row, such as its ALTs; one that is missing is `.`.
+///
+/// # Panics
+///
+/// If the elements are not of the type `Utf8`.
+pub fn strings(lists: &ListArray, row: usize) -> impl ExactSizeIterator<Item = &str> + Clone {
+    let texts = lists.values().as_string::<i32>();
+    elements(lists, row).map(|index| if texts.is_valid(index) { texts.value(index) } else { "." })
 }

@@ -17,7 +17,7 @@ use datafusion::{
     },
 };
 
-use crate::genotypes::SampleSet;
+use crate::column_metadata::sample_set::SampleSet;
 
 /// The function that keeps the genotypes of some samples.
 #[derive(Debug, PartialEq, Eq, Hash)]
@@ -62,7 +62,9 @@ impl ScalarUDFImpl for PickSamples {
     fn return_field_from_args(&self, args: ReturnFieldArgs<'_>) -> Result<FieldRef> {
         let Some(genotypes) = args.arg_fields.first() else { return plan_err!("no genotypes") };
         let field = Field::new(&self.name, self.return_type(&[genotypes.data_type().clone()])?, true);
-        Ok(Arc::new(field.with_metadata(crate::bind::with_step(genotypes, &self.name))))
+        Ok(Arc::new(
+            field.with_metadata(crate::column_metadata::field_keys::with_step(genotypes, &self.name)),
+        ))
     }
 
     fn invoke_with_args(&self, args: ScalarFunctionArgs) -> Result<ColumnarValue> {

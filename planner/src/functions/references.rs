@@ -4,8 +4,6 @@ use std::fmt;
 
 use datafusion::{common::Result, logical_expr::Expr};
 
-use crate::alleles::normalize::LEFT_ALIGNED;
-
 /// The name of the functions by which table functions read a reference.
 pub(crate) const WITH_REFERENCE: &str = "with_reference";
 
@@ -51,3 +49,6 @@ pub fn may_read_fasta(expr: &Expr) -> bool {
     reads_reference(expr)
         && (call.name() == WITH_REFERENCE || name.is_none_or(|name| name.contains(['/', '.'])))
 }
+
+/// The function's name; no user sees it.
+pub(crate) const LEFT_ALIGNED: &str = "left_aligned";

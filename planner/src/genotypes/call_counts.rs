@@ -19,17 +19,16 @@ use datafusion::{
     optimizer::{ApplyOrder, OptimizerConfig, OptimizerRule},
 };
 
-use super::{
-    Effect, PACKED, PackCalls,
-    pushdown::{project, with_input},
-    weighted::weighted,
-};
+use super::{pushdown::project, weighted::weighted};
 use crate::{
     CountSamples, can_fail,
     contigs::origin::shown_column,
     expressions::{column_named, input_schema, string_literal, subquery_of},
     functions::has_genotypes,
-    table_functions::{COUNTED, IntervalNode, OperatorSpec},
+    genotype_functions::pack::{Effect, PackCalls},
+    interval_node::{IntervalNode, analysis::COUNTED, operator_spec::OperatorSpec},
+    packed_genotypes::PACKED,
+    traversal::with_input,
 };
 
 /// The dependencies of a value, as bits: GT, the sample, the variant, and the other fields of FORMAT.

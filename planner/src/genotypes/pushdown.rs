@@ -8,18 +8,22 @@ use datafusion::{
         config::ConfigOptions,
         tree_node::{Transformed, TreeNode as _, TreeNodeRecursion},
     },
-    logical_expr::{Expr, ExprSchemable as _, LogicalPlan, Projection, Union},
+    logical_expr::{Expr, ExprSchemable as _, LogicalPlan, Projection, ScalarUDF, Union},
     optimizer::AnalyzerRule,
 };
 
-use super::{PACKED, PackCalls, count};
 use crate::{
     CountSamples,
     expressions::{column_named, input_schema, rewrite_named, subquery_of},
     functions::{has_genotypes, reads_codes},
-    record_plan::shown,
-    table_functions::IntervalNode,
-    traversal::Traversal as _,
+    genotype_functions::{
+        count::CountGenotypes,
+        pack::{Effect, PackCalls},
+    },
+    interval_node::IntervalNode,
+    lineage::shown,
+    packed_genotypes::PACKED,
+    traversal::{Traversal as _, with_input},
 };
 
 /// Moves the packing of genotypes through projections, joins and the like, to the scan or the cohort.
@@ -75,7 +79,7 @@ fn packing(expr: &Expr, schema: &DFSchema) -> Result<Option<Expr>> {
         return Ok(None);
     };
     if let Some(count) = call.func.inner().downcast_ref() {
-        return count::of_packed(count, genotypes, rest);
+        return packed_count(count, genotypes, rest);
     }
     if let Some(pack) = call.func.inner().downcast_ref::<PackCalls>() {
         return Ok(Some(pack.clone().call(genotypes, rest)));
@@ -213,11 +217,10 @@ pub(super) fn project(exprs: Vec<Expr>, input: LogicalPlan) -> Result<LogicalPla
     Projection::try_new(exprs, Arc::new(input)).map(LogicalPlan::Projection)
 }
 
-/// Replaces one input of a node by a plan with other columns.
-pub(crate) fn with_input(node: LogicalPlan, side: usize, input: LogicalPlan) -> Result<LogicalPlan> {
-    let (mut input, mut sides) = (Some(input), 0..);
-    let node = node.map_children(|old| {
-        Ok(Transformed::yes(input.take_if(|_| sides.next() == Some(side)).unwrap_or(old)))
-    })?;
-    node.data.recompute_schema()
+/// Returns a count of samples as one of packed genotypes, if its condition has a term that reads only GT.
+fn packed_count(count: &CountSamples, genotypes: &Expr, outer: &[Expr]) -> Result<Option<Expr>> {
+    let Some((of_genotype, rest)) = count.split()? else { return Ok(None) };
+    let pack =
+        rest.into_iter().fold(PackCalls::new(false), |pack, rest| pack.with_condition(rest, Effect::Keep));
+    Ok(Some(ScalarUDF::from(CountGenotypes(of_genotype)).call(vec![pack.call(genotypes, outer)])))
 }

@@ -1,20 +1,20 @@
 //! Calls of functions, also of those with a syntax of their own.
 
 use datafusion::sql::sqlparser::ast as sql;
-use genomdb_grammar::Span;
-use genomdb_grammar::ast::{
-    Argument, ArgumentValue, Expr, ExprKind, FunctionCall, Ident, NullTreatment, OrderBy,
+use genomdb_grammar::{
+    Span,
+    ast::{Argument, ArgumentValue, Expr, ExprKind, FunctionCall, Ident, NullTreatment, OrderBy},
 };
 
-use super::{Lower, LowerError, Result};
 use super::{
-    expression::trim_side, marker::aggregated_number, query::plain_query, scope::unplanned, select::all_of,
-    table::table_named, text_of,
+    Lower, LowerError, Result, expression::trim_side, marker::aggregated_number, query::plain_query,
+    scope::unplanned, select::all_of, table::table_named,
 };
 use crate::{
     PlanError,
     bind::Site,
     functions::{self, Parameter},
+    names::file_call::text_of,
 };
 
 /// Functions that take an interval as three arguments, so that `f(t.interval)` can be written.
@@ -60,7 +60,7 @@ impl Lower<'_> {
         if let Some(ArgumentValue::Expr(name)) = argument.map(|argument| &argument.value)
             && let ExprKind::Literal(name) = &name.kind
         {
-            self.references.borrow_mut().extend(super::text_of(name).map(str::to_owned));
+            self.references.borrow_mut().extend(crate::names::file_call::text_of(name).map(str::to_owned));
         }
     }
 

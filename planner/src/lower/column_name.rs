@@ -7,14 +7,17 @@
 use std::collections::{HashMap, HashSet};
 
 use datafusion::sql::sqlparser::ast as sql;
-use genomdb_grammar::ast::{
-    Access, Argument, ArgumentValue, Expr, ExprKind, FunctionCall, Literal, LiteralKind, Query, QueryBody,
-    Select, SelectItem,
+use genomdb_grammar::{
+    TokenKind,
+    ast::{
+        Access, Argument, ArgumentValue, Expr, ExprKind, FunctionCall, Literal, LiteralKind, Query,
+        QueryBody, Select, SelectItem,
+    },
+    tokens,
 };
-use genomdb_grammar::{TokenKind, tokens};
 
 use super::{Lower, Result, call::read_of, select::empty_select, value::keeps_case};
-use crate::functions::takes_condition;
+use crate::{bind::result_names::ColumnName, functions::takes_condition};
 
 /// The names by which a query refers to columns that have no name of their own.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -33,17 +36,6 @@ pub(crate) enum Naming {
 impl Naming {
     /// All namings, in the order in which the planner tries them.
     pub(crate) const ALL: [Self; 4] = [Self::Fields, Self::Inner, Self::All, Self::Engine];
-}
-
-/// The name of a column of a result, or of several.
-#[derive(Clone, Debug, PartialEq, Eq)]
-pub(crate) enum ColumnName {
-    /// A name of its own.
-    Named(String),
-    /// DataFusion's name.
-    Unchanged,
-    /// The names in the tables, for the columns of a star.
-    OfTables,
 }
 
 /// The SELECT whose columns are those of the result.

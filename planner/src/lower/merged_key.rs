@@ -11,7 +11,8 @@ use genomdb_grammar::{
     ast::{Join, JoinKind},
 };
 
-use super::{Lower, LowerError, Result, ScopeColumn, column_name::all_columns, earlier_alias::folded};
+use super::{Lower, LowerError, Result, column_name::all_columns, earlier_alias::folded};
+use crate::bind::scope_column::ScopeColumn;
 
 #[derive(Clone)]
 pub(super) struct MergedKey {

@@ -20,17 +20,20 @@ use genomdb_grammar::{
 };
 
 use super::{
-    Lower, LowerError, Result, ScopeColumn, cast_to_text,
+    Lower, LowerError, Result, cast_to_text,
     column_name::all_columns,
     query::plain_query,
     records::derived,
     scope::{Scope, unplanned},
     select::all_of,
-    text_of,
 };
 use crate::{
-    PlanError, Warning, WarningCode, bind::Site, deduplicate_names, expressions::each_expression,
+    PlanError, Warning, WarningCode,
+    bind::{Site, scope_column::ScopeColumn},
+    deduplicate_names,
+    expressions::each_expression,
     functions::pivot_cells::Spread,
+    names::file_call::text_of,
 };
 
 /// The most columns of values that a PIVOT makes.

@@ -3,11 +3,11 @@
 use datafusion::sql::sqlparser::ast as sql;
 use genomdb_grammar::{
     Span,
-    ast::{Expr, ExprKind, LikeKind, Literal, LiteralKind, Quantifier, TruthTest},
+    ast::{Expr, ExprKind, LikeKind, Literal, Quantifier, TruthTest},
 };
 
 use super::{Lower, LowerError, Result, operator::binary_operator, region::nested};
-use crate::functions::pattern::Pattern;
+use crate::{functions::pattern::Pattern, names::file_call::text_of};
 
 /// The most values of an IN list: DataFusion plans some 50,000 a second, and a plan must take less than one.
 const IN_LIST_MAX: usize = 32_768;
@@ -182,16 +182,5 @@ fn not_if(negated: bool, expr: sql::Expr) -> sql::Expr {
         sql::Expr::UnaryOp { op: sql::UnaryOperator::Not, expr: Box::new(nested(expr)) }
     } else {
         expr
-    }
-}
-
-/// Returns the text of a string literal; `None` for any other literal.
-pub(crate) fn text_of(literal: &Literal) -> Option<&str> {
-    match &literal.kind {
-        LiteralKind::String(text)
-        | LiteralKind::EscapedString(text)
-        | LiteralKind::UnicodeString(text)
-        | LiteralKind::DollarString(_, text) => Some(text),
-        _ => None,
     }
 }

@@ -14,19 +14,17 @@ use genomdb_grammar::{
 };
 
 use super::{
-    Lower, LowerError, Result, ScopeColumn, column_name::all_columns, query::plain_query, scope::Scope,
-    select::all_of,
+    Lower, LowerError, Result, column_name::all_columns, query::plain_query, scope::Scope, select::all_of,
 };
 use crate::{
     WarningCode,
     alleles::{
         FieldRules, follow,
-        normalize::LEFT_ALIGNED,
         records::{READ, REPLACED},
         split, trim,
     },
-    bind::Site,
-    functions::internal::Internal,
+    bind::{Site, field_rules::rules_of, scope_column::ScopeColumn},
+    functions::{internal::Internal, references::LEFT_ALIGNED},
 };
 
 /// The column that the inner query adds: the new record.
@@ -103,8 +101,7 @@ impl Lower<'_> {
             ));
         }
         let with_rules = |column: ScopeColumn| {
-            let rules =
-                follow::rules_of((&column.name, &column.data_type), column.metadata.as_ref(), scope.binder());
+            let rules = rules_of((&column.name, &column.data_type), column.metadata.as_ref(), scope.binder());
             Ok((column, rules.map_err(|error| LowerError::Unplanned { error: error.into(), span })?))
         };
         columns.into_iter().map(with_rules).collect()

@@ -1,8 +1,11 @@
 //! Tables of some samples: `FROM t SAMPLES ('a', 'b')` and `FROM t SAMPLES (SELECT …)`.
 
 use datafusion::sql::sqlparser::ast as sql;
-use genomdb_grammar::ast::{Query, TableFactor, TableKind, Text};
-use genomdb_grammar::{Span, suggest};
+use genomdb_grammar::{
+    Span,
+    ast::{Query, TableFactor, TableKind, Text},
+    suggest,
+};
 
 use super::{
     Lower, LowerError, Result,
@@ -13,7 +16,7 @@ use super::{
     select::{all_of, empty_select},
     table::with_alias,
 };
-use crate::{ColumnMetadata, bind::samples_in, genotypes::SampleSet};
+use crate::{ColumnMetadata, bind::samples_in, column_metadata::sample_set::SampleSet};
 
 /// The most samples that a filter on the column `sample` lists as literals.
 const LISTED_MAX: usize = 64;

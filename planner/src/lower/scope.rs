@@ -3,20 +3,13 @@
 use std::cell::RefCell;
 
 use arrow::{array::RecordBatch, datatypes::DataType};
-use datafusion::{
-    common::{DFSchema, DataFusionError, TableReference},
-    sql::sqlparser::ast as sql,
-};
-
-use genomdb_grammar::{
-    Span,
-    ast::{Ident, Select},
-};
+use datafusion::{common::DataFusionError, sql::sqlparser::ast as sql};
+use genomdb_grammar::{Span, ast::Select};
 
 use super::{Lower, LowerError, Naming, Result, query::plain_query};
 use crate::{
-    ColumnMetadata, Purpose,
-    bind::{Binder, Site},
+    Purpose,
+    bind::{Binder, Site, scope_column::ScopeColumn},
 };
 
 type EngineResult<T> = std::result::Result<T, DataFusionError>;
@@ -40,41 +33,6 @@ pub(crate) trait KnownTables {
 
     /// Returns the use of the statement's query.
     fn purpose(&self) -> &Purpose;
-}
-
-/// A column of a table, or of another query.
-#[derive(Clone, Debug)]
-pub(crate) struct ScopeColumn {
-    /// The column's name.
-    pub(crate) name: String,
-    /// Its table, if that has a name.
-    pub(crate) table: Option<TableReference>,
-    pub(crate) metadata: Option<ColumnMetadata>,
-    pub(crate) data_type: DataType,
-}
-
-impl ScopeColumn {
-    /// The columns of a plan.
-    pub(crate) fn from_schema(schema: &DFSchema, binder: &Binder) -> Vec<Self> {
-        schema
-            .iter()
-            .map(|(table, field)| Self {
-                name: field.name().clone(),
-                table: table.cloned(),
-                metadata: binder.metadata_of_field(field),
-                data_type: field.data_type().clone(),
-            })
-            .collect()
-    }
-
-    /// Finds a column by its name. Without quotes the name may have another case, if only one column does.
-    pub(super) fn find<'c>(columns: &'c [Self], name: &Ident) -> Option<&'c Self> {
-        let folded = name.folded();
-        let mut others =
-            columns.iter().filter(|column| name.quote.is_none() && column.name.to_lowercase() == folded);
-        let exact = columns.iter().find(|column| column.name == folded);
-        exact.or_else(|| others.next().filter(|first| others.all(|other| other.name == first.name)))
-    }
 }
 
 /// The tables of a query, as far as their columns are known.

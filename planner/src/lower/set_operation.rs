@@ -3,15 +3,18 @@
 use std::collections::{BTreeMap, HashSet};
 
 use datafusion::sql::sqlparser::ast as sql;
-use genomdb_grammar::Span;
-use genomdb_grammar::ast::{SetOperator, SetOperatorKind};
+use genomdb_grammar::{
+    Span,
+    ast::{SetOperator, SetOperatorKind},
+};
 
 use super::{
-    Lower, LowerError, Result, ScopeColumn,
+    Lower, LowerError, Result,
     query::plain_query,
     scope::{Scope, unplanned},
     select::empty_select,
 };
+use crate::bind::scope_column::ScopeColumn;
 
 /// The number of a row among those that are equal.
 const NUMBER: &str = "__number";

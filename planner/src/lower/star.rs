@@ -2,10 +2,13 @@
 
 use arrow::{array::StringArray, compute::kernels::comparison::ilike};
 use datafusion::sql::sqlparser::ast as sql;
-use genomdb_grammar::Span;
-use genomdb_grammar::ast::{Ident, Name, StarOptions};
+use genomdb_grammar::{
+    Span,
+    ast::{Ident, Name, StarOptions},
+};
 
-use super::{Lower, LowerError, Result, ScopeColumn, scope::Scope, select::empty_select};
+use super::{Lower, LowerError, Result, scope::Scope, select::empty_select};
+use crate::bind::scope_column::ScopeColumn;
 
 impl Lower<'_> {
     /// The columns that a star stands for, in the order of their tables.

@@ -4,8 +4,8 @@ use arrow::datatypes::DataType;
 use datafusion::sql::sqlparser::ast as sql;
 use genomdb_grammar::Span;
 
-use super::{Lower, ScopeColumn, call::cast, pivot::array, records::derived, select::all_of};
-use crate::type_name;
+use super::{Lower, call::cast, pivot::array, records::derived, select::all_of};
+use crate::{bind::scope_column::ScopeColumn, type_name};
 
 const STATISTICS: [&str; 12] = [
     "column_name",

@@ -3,11 +3,8 @@
 use datafusion::sql::sqlparser::ast as sql;
 use genomdb_grammar::{Span, ast::Name};
 
-use super::{
-    Lower, LowerError, Result, ScopeColumn, column_name::all_columns, query::plain_query,
-    select::empty_select,
-};
-use crate::{Warning, WarningCode, contigs::equality::is_contig_column};
+use super::{Lower, LowerError, Result, column_name::all_columns, query::plain_query, select::empty_select};
+use crate::{Warning, WarningCode, bind::scope_column::ScopeColumn, contigs::equality::is_contig_column};
 
 impl Lower<'_> {
     /// Lowers the names of USING. The planner needs one spelling on both sides, so the right table takes the left's.

@@ -5,7 +5,8 @@
 use std::fmt;
 
 use genomdb_grammar::ast::{
-    Argument, ArgumentValue, BinaryOperator, Expr, ExprKind, LiteralKind, Name, QueryBody, TableKind,
+    Argument, ArgumentValue, BinaryOperator, Expr, ExprKind, Literal, LiteralKind, Name, QueryBody,
+    TableKind,
 };
 
 const PREFIX: &str = "read_";
@@ -94,7 +95,7 @@ fn constant(value: &Expr) -> Option<String> {
     let ExprKind::Literal(literal) = &value.kind else { return None };
     match &literal.kind {
         LiteralKind::Boolean(value) => Some(value.to_string()),
-        _ => crate::lower::text_of(literal).map(str::to_owned),
+        _ => crate::names::file_call::text_of(literal).map(str::to_owned),
     }
 }
 
@@ -110,6 +111,17 @@ impl fmt::Display for FileCall {
             write!(f, ", {} => {}", crate::quote_identifier(name), quoted(value))?;
         }
         f.write_str(")")
+    }
+}
+
+/// Returns the text of a string literal; `None` for any other literal.
+pub(crate) fn text_of(literal: &Literal) -> Option<&str> {
+    match &literal.kind {
+        LiteralKind::String(text)
+        | LiteralKind::EscapedString(text)
+        | LiteralKind::UnicodeString(text)
+        | LiteralKind::DollarString(_, text) => Some(text),
+        _ => None,
     }
 }
 

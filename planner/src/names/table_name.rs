@@ -1,16 +1,12 @@
 //! The full name of a table: a dataset, and a name in it; and how names are written.
 
-use std::collections::BTreeSet;
-
-use genomdb_layout::catalog::{Attachment, Catalog};
 use std::fmt;
 
 use genomdb_grammar::{
     At,
-    ast::{Ident, Moment, Name, Query, TableFactor, TableKind, Text},
+    ast::{Ident, Moment, Name, TableFactor, TableKind, Text},
 };
-
-use super::relation::{Relation, names_with_macros};
+use genomdb_layout::catalog::Attachment;
 
 /// The dataset that a name without one belongs to.
 pub const DEFAULT_DATASET: &str = "main";
@@ -105,29 +101,6 @@ impl TableName {
             None => TableKind::Table(name(self), false),
         };
         TableFactor::of(kind, At::default())
-    }
-
-    /// The tables and views that a query reads, without those that it defines itself; `text` is what it was parsed
-    /// from.
-    pub fn all_of(query: &Query, text: &str) -> Vec<Self> {
-        names_with_macros(query, text, &|_| None).0
-    }
-
-    /// Returns the tables that a query reads, also through views.
-    pub fn read_by(catalog: &Catalog, query: &Query, text: &str) -> BTreeSet<Self> {
-        Self::through_views(catalog, Self::named_by(catalog, query, text))
-    }
-
-    /// Returns the tables and views that a query names, also within its macros.
-    pub fn named_by(catalog: &Catalog, query: &Query, text: &str) -> Vec<Self> {
-        let stored = |name: Self| Some(catalog.view(&name.dataset, &name.name)?.text.clone());
-        names_with_macros(query, text, &stored).0
-    }
-
-    /// Replaces the names of views by those of the tables that they read.
-    pub fn through_views(catalog: &Catalog, names: Vec<Self>) -> BTreeSet<Self> {
-        let named = names.into_iter().map(|name| Relation::resolve(catalog, name));
-        Relation::closure(catalog, named).iter().filter_map(Relation::scanned_name).collect()
     }
 }
 

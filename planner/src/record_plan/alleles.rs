@@ -10,14 +10,11 @@ use datafusion::{
 };
 use genomdb_genome::{schema::ROW_LENGTH, variant::Section};
 
-use super::{RecordPlan, column, lineage::call_of};
+use super::{RecordPlan, carried::call_of, column};
 use crate::{
     Bound,
-    alleles::{
-        FieldRules, follow,
-        joined::{Values, carry, follow_in_result, mapping, own_variant, variant_of_row},
-        records::READ,
-    },
+    alleles::{FieldRules, follow, records::READ},
+    bind::joined_alleles::{Values, carry, follow_in_result, mapping, own_variant, variant_of_row},
     column_metadata::field_numbers::FieldNumbers,
 };
 

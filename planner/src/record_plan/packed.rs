@@ -9,7 +9,7 @@ use datafusion::{
 };
 use genomdb_genome::{schema::ROW_LINE, variant::Section};
 
-use super::{RecordPlan, lineage::shown};
+use super::RecordPlan;
 use crate::{
     PickSamples,
     alleles::{
@@ -18,7 +18,8 @@ use crate::{
         lines::can_follow,
     },
     functions::{MASK_CALLS, calls_of},
-    genotypes::with_input,
+    lineage::shown,
+    traversal::with_input,
 };
 
 impl RecordPlan {

@@ -2,7 +2,6 @@
 //!
 //! DataFusion wraps on overflow, and orders NaN before or after all numbers by its sign bit.
 
-mod checked;
 mod floats;
 mod range;
 mod sum;
@@ -21,10 +20,10 @@ use datafusion::{
 use crate::{
     bind::comparison::{sort_call_by_length, sort_node_by_length},
     expressions::{input_schema, is_ordering, rewrite_expressions},
+    functions::checked::Checked,
     traversal::Traversal as _,
 };
 
-pub(crate) use checked::Checked;
 pub use floats::FloatGuard;
 pub use range::RangeFrameRule;
 

@@ -20,9 +20,7 @@ use datafusion::{
 };
 
 use crate::{
-    can_fail,
-    functions::Call,
-    rules::{guard::guard_condition, leaf_pushdown::EXTRACTED},
+    can_fail, conditions::guard::guard_condition, expressions::EXTRACTED, functions::Call,
     traversal::Traversal as _,
 };
 

@@ -7,16 +7,11 @@ use datafusion::{
         Column, DFSchema, Result,
         tree_node::{Transformed, TreeNode, TreeNodeRecursion},
     },
-    logical_expr::{
-        Expr, ExpressionPlacement, Join, JoinType, LogicalPlan, Projection, expr_rewriter::normalize_col,
-    },
+    logical_expr::{Expr, ExpressionPlacement, Join, JoinType, LogicalPlan, Projection},
     optimizer::{OptimizerConfig, OptimizerRule},
 };
 
-use crate::traversal::Traversal as _;
-
-/// The prefix of the columns in which the rules extract fields.
-pub(crate) const EXTRACTED: &str = "__datafusion_extracted";
+use crate::{expressions::EXTRACTED, traversal::Traversal as _};
 
 /// One of these rules, which runs only on plans that it handles correctly.
 #[derive(Debug)]
@@ -81,12 +76,4 @@ fn in_order_of(schema: &DFSchema, plan: LogicalPlan) -> Result<LogicalPlan> {
     }
     Projection::try_new(old.into_iter().map(Expr::Column).collect(), Arc::new(plan))
         .map(LogicalPlan::Projection)
-}
-
-/// Qualifies the columns that the rules leave in join keys: a computed key is later found by its qualified text.
-pub(crate) fn qualify_keys(join: &mut Join) -> Result<()> {
-    for (key, input) in join.on.iter_mut().flat_map(|(a, b)| [(a, &join.left), (b, &join.right)]) {
-        *key = normalize_col(std::mem::take(key), input)?;
-    }
-    Ok(())
 }

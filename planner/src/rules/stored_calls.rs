@@ -8,7 +8,7 @@ use datafusion::{
     optimizer::AnalyzerRule,
 };
 
-use crate::{record_plan::shown, table_functions::UNNESTED_CALLS, traversal::Traversal};
+use crate::{lineage::shown, table_functions::UNNESTED_CALLS, traversal::Traversal};
 
 /// Returns the calls of a table, if it is one of variants.
 type CallsOf = fn(&Arc<dyn TableSource>) -> Option<Arc<dyn TableSource>>;

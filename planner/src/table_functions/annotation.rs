@@ -13,7 +13,7 @@ use datafusion::{
 use genomdb_genome::schema::alignment::dictionary;
 
 use super::{
-    Arguments, COORDINATE_COLUMNS, Computation, Division, OperatorSpec, TableFunctionDef,
+    Arguments, TableFunctionDef,
     coordinates::{column, interval, optional, strand, with_coordinates_at},
     list::{BY, REFERENCE, table},
     reads::by_key,
@@ -21,13 +21,19 @@ use super::{
 };
 use crate::{
     alleles::normalize::Sequence,
-    bind::attribute::is_string_map,
     functions::{
-        FEATURE_CIGAR, call, contig_rank,
+        FEATURE_CIGAR,
+        attribute_access::is_string_map,
+        call, contig_rank,
         internal::{Internal, value},
         list::list_of,
         references::WITH_REFERENCE,
         reverse_complement,
+    },
+    interval_node::{
+        computation::Computation,
+        intervals::COORDINATE_COLUMNS,
+        operator_spec::{Division, OperatorSpec},
     },
 };
 

@@ -19,9 +19,7 @@ use genomdb_genome::Region;
 use genomdb_grammar::suggest;
 
 use super::{
-    ParameterDef, ParameterType, SortedIntervals, TableFunctionDef,
-    contigs::ContigTable,
-    contigs_of,
+    ParameterDef, ParameterType, TableFunctionDef,
     coordinates::{column, interval, needed},
     reads::check_samples,
     relation::BoundTableFunctions,
@@ -29,11 +27,14 @@ use super::{
 use crate::{
     ColumnMetadata, ContigNames, References,
     bind::{Binder, samples_in},
+    column_metadata::sample_set::SampleSet,
+    contig_names::Aliases,
     contigs::{
-        matching::{Aliases, compare_contigs},
+        matching::compare_contigs,
         origin::table_of_expression,
+        table::{ContigTable, contigs_of},
     },
-    genotypes::SampleSet,
+    interval_node::intervals::SortedIntervals,
 };
 
 /// The error of a call that has no tables before it.

@@ -9,7 +9,7 @@ use datafusion::{
 use genomdb_genome::schema::alignment::dictionary;
 
 use super::{Arguments, TableFunctionDef, list::table};
-use crate::bind::{FORMAT, SAMPLE, with_step};
+use crate::column_metadata::field_keys::{FORMAT, SAMPLE, with_step};
 
 pub(crate) const CALLS: &str = "calls";
 /// The columns that its plan unnests.

@@ -20,13 +20,23 @@ use datafusion::{
 use genomdb_genome::{schema::alignment::dictionary, variant::RecordKind};
 
 use super::{
-    Arguments, CohortOptions, Computation, Division, FieldDefinitions, IntervalNode, OperatorSpec,
-    ParameterType, TableFunctionDef,
+    Arguments, ParameterType, TableFunctionDef,
     coordinates::column,
     list::{KARYOTYPE, parameter, table},
     variants::{Variants, named},
 };
-use crate::{alleles::describe::described, bind::MERGED, record_plan::shown, traversal::Traversal as _};
+use crate::{
+    alleles::describe::described,
+    column_metadata::field_keys::MERGED,
+    interval_node::{
+        IntervalNode,
+        analysis::{CohortOptions, FieldDefinitions},
+        computation::Computation,
+        operator_spec::{Division, OperatorSpec},
+    },
+    lineage::shown,
+    traversal::Traversal as _,
+};
 
 /// The columns whose values are merged if a query reads them.
 const MERGED_COLUMNS: [&str; 5] = ["id", "qual", "filter", "info", "genotypes"];
@@ -88,7 +98,7 @@ fn plan(arguments: &mut Arguments) -> Result<LogicalPlan> {
     )?;
     let names = ["chrom", "start", "end", "pos", "id", "ref", "alt", "qual", "filter", "info"];
     let shown = names.into_iter().filter_map(|name| column(&sites, name));
-    let genotypes = crate::bind::stepped(named("genotypes"), sites.schema(), MERGED)?;
+    let genotypes = crate::column_metadata::field_keys::stepped(named("genotypes"), sites.schema(), MERGED)?;
     let shown: Vec<Expr> =
         shown.chain([genotypes, cast(lit("cohort"), dictionary()).alias("source")]).collect();
     LogicalPlanBuilder::from(sites).project(shown)?.build()

@@ -8,8 +8,7 @@ use datafusion::{
 };
 use genomdb_genome::schema::alignment::dictionary;
 
-use super::COORDINATE_COLUMNS;
-use crate::{contigs::matching::expect_names, functions};
+use crate::{contigs::matching::expect_names, functions, interval_node::intervals::COORDINATE_COLUMNS};
 
 /// Returns a column of a plan by its name, if it has one of that name.
 pub(super) fn column(plan: &LogicalPlan, name: &str) -> Option<Expr> {
@@ -24,7 +23,7 @@ pub(super) fn optional(plan: &LogicalPlan, name: &str, data_type: DataType) -> E
 
 /// Returns the integers of a tag; NULL if the plan has none. The operator must list it in [`OperatorSpec::tags`].
 ///
-/// [`OperatorSpec::tags`]: super::OperatorSpec::tags
+/// [`OperatorSpec::tags`]: crate::interval_node::operator_spec::OperatorSpec::tags
 pub(super) fn integer_tag(plan: &LogicalPlan, key: &str) -> Expr {
     let tag = column(plan, "tags").and_then(|tags| {
         let DataType::Struct(fields) = tags.get_type(plan.schema()).ok()? else { return None };

@@ -26,8 +26,10 @@ use super::{
     variants::named,
 };
 use crate::{
-    bind::attribute::is_string_map,
-    functions::internal::{Batch, Internal, value},
+    functions::{
+        attribute_access::is_string_map,
+        internal::{Batch, Internal, value},
+    },
     traversal::Traversal as _,
 };
 

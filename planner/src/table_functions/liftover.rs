@@ -16,21 +16,22 @@ use datafusion::{
 };
 use genomdb_genome::feature::{IntervalChange, attribute, set_attribute};
 
+use self::chains::{Chains, Mapped};
 use super::{
-    Arguments, IntervalNode, ParameterDef, ParameterType, TableFunctionDef,
+    Arguments, ParameterDef, ParameterType, TableFunctionDef,
     coordinates::{column, interval, replaced},
     dependents::{Attributes, typed, with_parts},
     list::{REFERENCE, parameter, table},
 };
 use crate::{
-    bind::attribute::is_string_map,
     functions::{
+        attribute_access::is_string_map,
         call,
         internal::{Batch, Internal, value},
     },
-    record_plan::shown,
+    interval_node::IntervalNode,
+    lineage::shown,
 };
-use chains::{Chains, Mapped};
 
 /// The column with the new coordinates of each row, and the values that depend on them.
 pub(super) const LIFTED: &str = "__lifted";

@@ -6,14 +6,14 @@ use datafusion::{
 };
 
 use super::{
-    Arguments, CoverMode, IntervalNode, OperatorSpec, ParameterDef, ParameterType, TableFunctionDef,
-    annotation, calls, cohort,
+    Arguments, ParameterDef, ParameterType, TableFunctionDef, annotation, calls, cohort,
     coordinates::{column, interval, strand, with_coordinates, with_coordinates_at},
     dependents::{Resize, resized},
     fragments, liftover, methylation, nearest, read_counts, read_stats,
     reads::{by_key, coverage, depth, pileup},
     resize, score, signal, statistics, support, trios,
 };
+use crate::interval_node::{IntervalNode, intervals::CoverMode, operator_spec::OperatorSpec};
 
 pub(super) const fn parameter(
     name: &'static str,

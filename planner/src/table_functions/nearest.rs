@@ -6,11 +6,15 @@ use datafusion::{
 };
 
 use super::{
-    Arguments, IntervalNode, NEAREST, NearestOptions, NearestTies, OperatorSpec, ParameterType,
-    TableFunctionDef,
+    Arguments, NEAREST, ParameterType, TableFunctionDef,
     arguments::NOT_LATERAL,
     coordinates::{interval, strand, with_coordinates_at},
     list::{parameter, table},
+};
+use crate::interval_node::{
+    IntervalNode,
+    intervals::{NearestOptions, NearestTies},
+    operator_spec::OperatorSpec,
 };
 
 pub(super) const FUNCTION: TableFunctionDef = TableFunctionDef {

@@ -10,17 +10,24 @@ use datafusion::{
 };
 
 use super::{
-    Arguments, COORDINATE_COLUMNS, Computation, Division, IntervalNode, OperatorSpec, ParameterType,
-    TableFunctionDef,
+    Arguments, ParameterType, TableFunctionDef,
     annotation::{self, FEATURE_COLUMNS},
     assignment::{Assignment, Mate, Status},
     coordinates::{column, coordinate_columns, integer_tag, interval, needed, optional, strand},
     list::{BY, MAPQ, parameter, table},
-    operator_spec::Shown,
     reads::{check_column, cigar, key_name, known_samples, template_name},
     variants::named,
 };
-use crate::functions::internal::Internal;
+use crate::{
+    functions::internal::Internal,
+    interval_node::{
+        IntervalNode,
+        computation::Computation,
+        intervals::COORDINATE_COLUMNS,
+        operator_spec::{Division, OperatorSpec, Shown},
+        options::CountOptions,
+    },
+};
 
 pub(super) const FUNCTION: TableFunctionDef = TableFunctionDef {
     name: "count_reads",
@@ -46,31 +53,6 @@ pub(super) const FUNCTION: TableFunctionDef = TableFunctionDef {
     reads_genotypes: false,
     plan,
 };
-
-/// How reads are assigned to genes.
-///
-/// After their coordinates, the reads have FLAG, MAPQ, CIGAR, NH, and for pairs their name, HI and the start
-/// of the mate. Without features, each read belongs to one gene that has no name.
-#[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Hash)]
-#[non_exhaustive]
-pub struct CountOptions {
-    /// The type of the features that count.
-    pub feature_type: String,
-    /// The attribute that names their gene.
-    pub attribute: String,
-    /// Whether the first read of a pair is on the strand of its gene; `None` if that does not matter.
-    pub is_same_strand: Option<bool>,
-    /// Whether mates count together.
-    pub pairs: bool,
-    /// Whether reads with several alignments count.
-    pub multi_mapping: bool,
-    /// Whether secondary alignments are left out.
-    pub primary_only: bool,
-    /// The least MAPQ.
-    pub mapq_min: i64,
-    /// Whether genes without reads get a row.
-    pub zeros: bool,
-}
 
 /// The columns of the kernel: `__pair` and `__mate` describe a read whose mate it has not seen.
 const GENE: &str = "__gene";

@@ -8,12 +8,17 @@ use datafusion::{
 };
 
 use super::{
-    Arguments, Computation, Division, IntervalNode, OperatorSpec, ParameterType, TableFunctionDef,
+    Arguments, ParameterType, TableFunctionDef,
     coordinates::{integer_tag, needed},
     list::{BY, parameter, table},
-    operator_spec::Shown,
     reads::{by_key, check_column},
     variants::named,
+};
+use crate::interval_node::{
+    IntervalNode,
+    computation::Computation,
+    operator_spec::{Division, OperatorSpec, Shown},
+    options::StatsSection,
 };
 
 pub(super) const FUNCTION: TableFunctionDef = TableFunctionDef {
@@ -34,25 +39,6 @@ pub(super) const FUNCTION: TableFunctionDef = TableFunctionDef {
     reads_genotypes: false,
     plan,
 };
-
-/// A part of the statistics of reads.
-///
-/// The kernel reads FLAG, the number of bases, TLEN, the distance to the start of the mate, whether that is on another
-/// contig, MAPQ, CIGAR, NM, QUAL and SEQ. Those that a section does not need are NULL.
-#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Hash)]
-#[non_exhaustive]
-pub enum StatsSection {
-    /// The summary numbers.
-    Summary,
-    /// The pairs of each insert size.
-    InsertSizes,
-    /// The bases of each cycle and quality.
-    Qualities,
-    /// The reads of each GC content.
-    Gc,
-    /// All of them, as text.
-    Report,
-}
 
 fn plan(arguments: &mut Arguments) -> Result<LogicalPlan> {
     use DataType::{Boolean, Float64, Int64, UInt8, UInt16, Utf8};

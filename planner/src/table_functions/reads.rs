@@ -12,13 +12,21 @@ use genomdb_genome::feature::FeatureFormat;
 use genomdb_layout::catalog::TableKind;
 
 use super::{
-    Arguments, DepthOptions, IntervalNode, OperatorSpec, SortedIntervals,
+    Arguments,
     coordinates::{column, interval, needed, with_coordinates, with_coordinates_at},
     dependents::fitting_cigar,
 };
 use crate::{
-    Warning, WarningCode, deduplicate_names, expressions::string_literal, functions::call,
-    record_plan::is_loaded, traversal::has_node,
+    Warning, WarningCode, deduplicate_names,
+    expressions::string_literal,
+    functions::call,
+    interval_node::{
+        IntervalNode,
+        intervals::{DepthOptions, SortedIntervals},
+        operator_spec::OperatorSpec,
+    },
+    lineage::is_loaded,
+    traversal::has_node,
 };
 
 /// Plans an operation, for each value of the argument `by` if there is one. That value is then the first column.

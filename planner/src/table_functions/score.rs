@@ -11,7 +11,7 @@ use datafusion::{
 use genomdb_genome::variant::Inheritance;
 
 use super::{
-    Arguments, Computation, IntervalNode, OperatorSpec, ParameterType, TableFunctionDef,
+    Arguments, ParameterType, TableFunctionDef,
     cohort::at_positions,
     coordinates::{column, coordinate_columns},
     list::{REFERENCE, parameter, table},
@@ -27,7 +27,11 @@ use crate::{
         internal::{Internal, value},
         references::WITH_REFERENCE,
     },
-    genotypes::{PACKED, PackCalls},
+    genotype_functions::pack::PackCalls,
+    interval_node::{
+        IntervalNode, computation::Computation, operator_spec::OperatorSpec, options::ScoreOptions,
+    },
+    packed_genotypes::PACKED,
 };
 
 pub(super) const FUNCTION: TableFunctionDef = TableFunctionDef {
@@ -45,19 +49,6 @@ pub(super) const FUNCTION: TableFunctionDef = TableFunctionDef {
     reads_genotypes: true,
     plan,
 };
-
-/// How weights find their variants.
-///
-/// After their coordinates, the variants have packed genotypes, ID, REF, ALT, and `genotypes` if DS counts. The weights
-/// have ID, the effect allele, the other allele, the bases of the reference, the weight and the [`WeightModel`].
-#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Hash)]
-#[non_exhaustive]
-pub struct ScoreOptions {
-    /// Whether by their positions, and not by their IDs.
-    pub is_by_position: bool,
-    /// Whether the variants are those of a cohort, in which no sample has an allele that no row lists.
-    pub is_complete: bool,
-}
 
 /// The way in which a weight depends on the dosage.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -196,7 +187,7 @@ fn plan(arguments: &mut Arguments) -> Result<LogicalPlan> {
     needed.iter().try_for_each(|name| variants.column(name).map(drop))?;
     let own = |name| column(&variants.plan, name);
     let pos = own("pos").unwrap_or_else(|| lit(1_i64));
-    let is_loaded = |name| crate::record_plan::is_loaded(&variants.plan, &[name]);
+    let is_loaded = |name| crate::lineage::is_loaded(&variants.plan, &[name]);
     let interval = own("start").zip(own("end")).filter(|_| is_loaded("pos") == is_loaded("start"));
     let (start, end) = interval.unwrap_or_else(|| (pos.clone() - lit(1_i64), pos));
     let coordinates =

@@ -7,13 +7,19 @@ use datafusion::{
 };
 
 use super::{
-    Arguments, COORDINATE_COLUMNS, Computation, Division, OperatorSpec, ParameterType, TableFunctionDef,
+    Arguments, ParameterType, TableFunctionDef,
     coordinates::{interval, optional, strand, with_coordinates_at},
     list::{BY, parameter, table},
-    operator_spec::Shown,
     reads::by_key,
 };
-use crate::bind::attribute::make_number;
+use crate::{
+    functions::attribute_access::make_number,
+    interval_node::{
+        computation::Computation,
+        intervals::COORDINATE_COLUMNS,
+        operator_spec::{Division, OperatorSpec, Shown},
+    },
+};
 
 pub(super) const FUNCTION: TableFunctionDef = TableFunctionDef {
     name: "signal_by",

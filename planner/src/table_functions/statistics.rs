@@ -13,11 +13,16 @@ use datafusion::{
 use genomdb_genome::variant::GenotypeClass;
 
 use super::{
-    ALLELE_COUNTS, Arguments, OperatorSpec, ParameterDef, ParameterType, TableFunctionDef,
+    Arguments, ParameterDef, ParameterType, TableFunctionDef,
     list::{KARYOTYPE, parameter, table},
     variants::{Variants, named, ratio},
 };
-use crate::{contigs::karyotype::is_autosome, functions::call, genotypes::SampleSet};
+use crate::{
+    column_metadata::sample_set::SampleSet,
+    contigs::karyotype::is_autosome,
+    functions::call,
+    interval_node::{analysis::ALLELE_COUNTS, operator_spec::OperatorSpec},
+};
 
 pub(super) const fn rows(name: &'static str) -> ParameterDef {
     ParameterDef { name, kind: ParameterType::Rows, default: None }

@@ -9,14 +9,20 @@ use datafusion::{
 };
 
 use super::{
-    Arguments, COORDINATE_COLUMNS, Computation, Division, OperatorSpec, ParameterType, TableFunctionDef,
+    Arguments, ParameterType, TableFunctionDef,
     coordinates::{column, coordinate_columns, interval, needed, with_coordinates_at},
     list::{FLAGS, MAPQ, parameter, table},
-    operator_spec::Shown,
     reads::{KnownSamples, by_key, cigar, is_counted, known_samples, sample_key, template_name},
     variants::named,
 };
-use crate::functions::call;
+use crate::{
+    functions::call,
+    interval_node::{
+        computation::Computation,
+        intervals::COORDINATE_COLUMNS,
+        operator_spec::{Division, OperatorSpec, Shown},
+    },
+};
 
 pub(super) const FUNCTION: TableFunctionDef = TableFunctionDef {
     name: "allele_support",

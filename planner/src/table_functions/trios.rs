@@ -14,12 +14,18 @@ use datafusion::{
 };
 
 use super::{
-    Arguments, OperatorSpec, ParameterDef, ParameterType, TableFunctionDef, Trio, TrioTest,
+    Arguments, ParameterDef, ParameterType, TableFunctionDef,
     list::{KARYOTYPE, parameter, table},
     statistics::rows,
     variants::{Variants, named},
 };
-use crate::{Warning, WarningCode};
+use crate::{
+    Warning, WarningCode,
+    interval_node::{
+        analysis::{Trio, TrioTest},
+        operator_spec::OperatorSpec,
+    },
+};
 
 const PARAMETERS: &[ParameterDef] = &[
     table("table"),

@@ -13,14 +13,16 @@ use datafusion::{
 use genomdb_genome::{Contigs, Karyotype};
 
 use super::{
-    Arguments, IntervalNode, OperatorSpec,
+    Arguments,
     coordinates::{column, coordinate_columns},
 };
 use crate::{
     ColumnMetadata, CountSamples,
     contigs::karyotype::karyotype_of,
     functions::{calls_of, has_genotypes},
-    genotypes::{MaskCalls, PACKED, PackCalls},
+    genotype_functions::{mask::MaskCalls, pack::PackCalls},
+    interval_node::{IntervalNode, operator_spec::OperatorSpec},
+    packed_genotypes::PACKED,
 };
 
 /// A table with genotypes.

@@ -27,7 +27,7 @@ use datafusion::{
     },
 };
 
-use crate::{Warning, WarningCode, Warnings, bind::name_of_conversion};
+use crate::{Warning, WarningCode, Warnings, expressions::name_of_conversion};
 
 const INTERVAL: DataType = DataType::Interval(IntervalUnit::MonthDayNano);
 const LENGTH: DataType = DataType::Decimal128(38, 0);

@@ -19,7 +19,7 @@ use datafusion::{
     },
 };
 
-use super::checked::overflow;
+use crate::functions::checked::overflow;
 
 const WIDE: DataType = DataType::Decimal128(38, 0);
 

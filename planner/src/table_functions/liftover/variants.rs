@@ -20,6 +20,7 @@ use crate::{
         normalize::Sequence,
         records::{NewRecord, OldRecord, OldRecords, record_type},
     },
+    bind::field_rules::rules_of,
     functions::{
         internal::{Internal, value},
         references::WITH_REFERENCE,
@@ -58,7 +59,7 @@ pub(super) fn plan<'t>(
     ]);
     for (qualifier, own) in table.schema().iter() {
         let values = Expr::from((qualifier, own));
-        if let Some(rules) = follow::rules_of(
+        if let Some(rules) = rules_of(
             (own.name(), own.data_type()),
             arguments.metadata(&values, table).as_ref(),
             arguments.binder()?,

@@ -19,12 +19,9 @@ use datafusion::{
 
 use crate::{
     Warning, WarningCode, Warnings,
-    bind::{is_annotated, name_of_conversion},
-    expressions::string_literal,
+    column_metadata::field_keys::{ATTRIBUTE_KEY, is_annotated},
+    expressions::{name_of_conversion, string_literal},
 };
-
-/// The key of the annotation that names the attribute whose value a column holds.
-pub(crate) const KEY: &str = "genomdb.attribute";
 
 /// The attributes that BED, narrowPeak, BEDPE and GTF define as integers.
 const INTEGERS: [&str; 8] =
@@ -77,7 +74,7 @@ pub(crate) fn name(expr: &Expr, schema: &DFSchema) -> Option<String> {
         }
         Expr::Column(_) | Expr::OuterReferenceColumn(..) => {
             let (_, field) = expr.to_field(schema).ok()?;
-            field.metadata().get(KEY).filter(|_| field.data_type().is_string()).cloned()
+            field.metadata().get(ATTRIBUTE_KEY).filter(|_| field.data_type().is_string()).cloned()
         }
         _ => None,
     }
@@ -173,7 +170,7 @@ impl ScalarUDFImpl for FirstValue {
     fn return_field_from_args(&self, args: ReturnFieldArgs<'_>) -> Result<FieldRef> {
         let name = args.scalar_arguments.get(1).and_then(|name| name.as_ref()?.try_as_str()?);
         let name = name.filter(|_| args.arg_fields.first().is_some_and(|map| is_annotated(map)));
-        let metadata: Metadata = name.map(|name| (KEY, name)).into_iter().collect();
+        let metadata: Metadata = name.map(|name| (ATTRIBUTE_KEY, name)).into_iter().collect();
         Ok(Arc::new(Field::new(self.name(), DataType::Utf8, true).with_metadata(metadata)))
     }
 

@@ -109,6 +109,6 @@ fn explain(error: DataFusionError) -> DataFusionError {
     }
 }
 
-pub(super) fn overflow(operation: &str) -> DataFusionError {
+pub(crate) fn overflow(operation: &str) -> DataFusionError {
     exec_datafusion_err!("integer overflow in {operation}; cast an operand to DOUBLE or DECIMAL(38, 0)")
 }

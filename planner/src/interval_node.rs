@@ -1,5 +1,11 @@
 //! The node of a table function in a logical plan.
 
+pub(crate) mod analysis;
+pub(crate) mod computation;
+pub(crate) mod intervals;
+pub(crate) mod operator_spec;
+pub(crate) mod options;
+
 use std::{cmp::Ordering, collections::HashMap, fmt, sync::Arc};
 
 use datafusion::{
@@ -7,8 +13,11 @@ use datafusion::{
     logical_expr::{Expr, Extension, LogicalPlan, UserDefinedLogicalNodeCore},
 };
 
-use super::{Computation, OperatorSpec, Shown};
-use crate::rules::leaf_pushdown::EXTRACTED;
+use self::{
+    computation::Computation,
+    operator_spec::{OperatorSpec, Shown},
+};
+use crate::expressions::EXTRACTED;
 
 /// The index of the contig's name in the rows of an input.
 const CHROM: usize = 1;

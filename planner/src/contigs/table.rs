@@ -17,7 +17,7 @@ use datafusion::{
 use crate::{ContigNames, TableContigs};
 
 /// The contigs of a table in their order, each as an interval from its first to its last base.
-pub(super) struct ContigTable {
+pub(crate) struct ContigTable {
     rows: MemTable,
     contigs: Arc<ContigNames>,
 }
@@ -30,7 +30,7 @@ impl fmt::Debug for ContigTable {
 
 impl ContigTable {
     /// Returns the table of these contigs.
-    pub(super) fn source(contigs: Arc<ContigNames>) -> Result<Arc<dyn TableSource>> {
+    pub(crate) fn source(contigs: Arc<ContigNames>) -> Result<Arc<dyn TableSource>> {
         let all = || contigs.listed_contigs();
         let lengths = || all().map(|contig| contig.length.and_then(|length| i64::try_from(length).ok()));
         let names: DictionaryArray<Int32Type> = all().map(|contig| &*contig.name).collect();

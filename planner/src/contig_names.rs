@@ -3,16 +3,17 @@
 use std::{
     collections::{BTreeMap, HashMap},
     fmt,
+    hash::Hash,
     sync::{Arc, OnceLock},
 };
 
 use datafusion::common::{Result, plan_err};
 use genomdb_genome::{
-    Contig, ContigId, ParseRegionError, Region, feature::FeatureFormat, notes::Note, other_names,
+    Contig, ContigId, Contigs, ParseRegionError, Region, feature::FeatureFormat, notes::Note, other_names,
 };
 use genomdb_layout::catalog::TableEntry;
 
-use crate::{PlanError, TableName, Warnings, contigs::matching::Aliases, pruning::suggest_contig};
+use crate::{PlanError, TableName, Warnings};
 
 /// Returns the header of each source of a table; it may block.
 pub type ReadHeaders = Box<dyn Fn() -> Result<Vec<Vec<u8>>> + Send + Sync>;
@@ -241,6 +242,28 @@ impl ContigNames {
 
 fn wrong_region(text: &str, source: ParseRegionError) -> datafusion::common::DataFusionError {
     PlanError::Region { region: text.to_owned(), source }.into()
+}
+
+/// The treatment of two names of one contig.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Hash)]
+pub(crate) enum Aliases {
+    /// They are equal, as in genomic predicates and table functions.
+    Match,
+    /// They differ, as with `=`.
+    Differ,
+}
+
+/// Guesses which contig is meant: with or without `chr`, M or MT, else the nearest name.
+pub fn suggest_contig(name: &str, contigs: &Contigs) -> Option<String> {
+    let bare = name.strip_prefix("chr").unwrap_or(name);
+    let mitochondrion = if bare == "M" { "MT" } else { "M" };
+    let mut spellings = vec![bare.to_owned(), format!("chr{bare}")];
+    if matches!(bare, "M" | "MT") {
+        spellings.extend([mitochondrion.to_owned(), format!("chr{mitochondrion}")]);
+    }
+    let other = spellings.into_iter().find(|spelling| contigs.id(spelling).is_some());
+    let nearest = || genomdb_grammar::suggest(name, contigs.iter().map(|contig| &*contig.name));
+    other.or_else(|| nearest().map(str::to_owned))
 }
 
 #[cfg(test)]

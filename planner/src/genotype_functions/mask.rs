@@ -12,8 +12,8 @@ use datafusion::{
 };
 use genomdb_genome::variant::CallsBuilder;
 
-use super::{Effect, gt_array};
-use crate::{CountSamples, rules::count_samples::arguments};
+use super::{count_samples::arguments, pack::Effect};
+use crate::{CountSamples, packed_genotypes::gt_array};
 
 /// Takes the arguments of its condition.
 #[derive(Debug, PartialEq, Eq, Hash)]

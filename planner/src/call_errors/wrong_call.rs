@@ -2,11 +2,8 @@
 
 use datafusion::{common::DataFusionError, execution::SessionState};
 
-use crate::{
-    PlanError,
-    diagnostics::{accepted_types::usage_of, unknown_function},
-    in_plain_words,
-};
+use super::{accepted_types::usage_of, unknown_function};
+use crate::{PlanError, in_plain_words};
 
 /// DataFusion's words around a call that it refuses: `argument types 'left(Boolean)'. You might …`.
 const CALL: (&str, &str) = ("argument types '", ")'.");

@@ -5,7 +5,7 @@ use std::sync::Arc;
 use arrow::datatypes::{DataType, Field, FieldRef};
 use genomdb_genome::Karyotype;
 
-use super::Computation;
+use super::computation::Computation;
 
 /// The columns of an operator, the order that it needs, and how its work divides.
 #[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Hash)]

@@ -6,8 +6,11 @@ use arrow::datatypes::DataType;
 use genomdb_genome::schema::alignment::dictionary;
 
 use super::{
-    Computation, Division, OperatorSpec,
-    Shown::{self, Cut, No, Optional, Unchanged},
+    computation::Computation,
+    operator_spec::{
+        Division, OperatorSpec,
+        Shown::{self, Cut, No, Optional, Unchanged},
+    },
 };
 
 /// The columns that precede all others in the rows of a node's tables: the rank of the contig in its genome, its

@@ -16,9 +16,8 @@ use datafusion::{
 };
 
 use crate::{
-    bind::attribute::AsNumber,
     expressions::{input_schema, is_ordering, rewrite_named, subquery_of},
-    rules::arithmetic::Checked,
+    functions::{attribute_access::AsNumber, checked::Checked},
     traversal::Traversal as _,
 };
 
@@ -94,10 +93,10 @@ pub fn can_fail(expr: &Expr, schema: &DFSchema) -> bool {
                 || function.downcast_ref::<Checked>().is_some_and(Checked::multiplies)
                 || function.downcast_ref::<crate::CountSamples>().is_some_and(crate::CountSamples::can_fail)
                 || function
-                    .downcast_ref::<crate::genotypes::MaskCalls>()
+                    .downcast_ref::<crate::genotype_functions::mask::MaskCalls>()
                     .is_some_and(|mask| mask.condition().can_fail())
                 || function
-                    .downcast_ref::<crate::genotypes::CountGenotypes>()
+                    .downcast_ref::<crate::genotype_functions::count::CountGenotypes>()
                     .is_some_and(|count| count.0.can_fail())
         }
         _ => false,

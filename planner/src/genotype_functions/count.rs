@@ -8,24 +8,18 @@ use arrow::{
 };
 use datafusion::{
     common::{Result, utils::take_function_args},
-    logical_expr::{ColumnarValue, Expr, ScalarFunctionArgs, ScalarUDF, ScalarUDFImpl, Signature},
+    logical_expr::{ColumnarValue, ScalarFunctionArgs, ScalarUDFImpl, Signature},
 };
 use genomdb_genome::variant::{Calls, GenotypeDictionary, LEFT_OUT};
 
-use super::{Effect, PackCalls, counts_of, gt_array};
-use crate::CountSamples;
+use crate::{
+    CountSamples,
+    packed_genotypes::{counts_of, gt_array},
+};
 
 /// Takes packed genotypes.
 #[derive(Debug, PartialEq, Eq, Hash)]
 pub(crate) struct CountGenotypes(pub(crate) CountSamples);
-
-/// Returns a count of samples as one of packed genotypes, if its condition has a term that reads only GT.
-pub(super) fn of_packed(count: &CountSamples, genotypes: &Expr, outer: &[Expr]) -> Result<Option<Expr>> {
-    let Some((of_genotype, rest)) = count.split()? else { return Ok(None) };
-    let pack =
-        rest.into_iter().fold(PackCalls::new(false), |pack, rest| pack.with_condition(rest, Effect::Keep));
-    Ok(Some(ScalarUDF::from(CountGenotypes(of_genotype)).call(vec![pack.call(genotypes, outer)])))
-}
 
 impl ScalarUDFImpl for CountGenotypes {
     fn name(&self) -> &str {

@@ -13,15 +13,19 @@ use datafusion::{
 };
 use genomdb_genome::variant::Renumbering;
 
-use super::{
-    FieldRules,
-    describe::described,
-    follow,
-    records::{NewRecord, OldRecords, READ, record_type},
-};
+use super::{Binder, field_rules::rules_of};
 use crate::{
-    Warning, WarningCode, bind::Binder, expressions::column_named as column, functions::internal::Internal,
-    genotypes::with_input, record_plan::shown, traversal::Traversal as _,
+    Warning, WarningCode,
+    alleles::{
+        FieldRules,
+        describe::described,
+        follow,
+        records::{NewRecord, OldRecords, READ, record_type},
+    },
+    expressions::column_named as column,
+    functions::internal::Internal,
+    lineage::shown,
+    traversal::{Traversal as _, with_input},
 };
 
 /// The columns of a variant whose values depend on its alleles.
@@ -278,7 +282,7 @@ fn follow_selection(mut selection: Selection<'_>, binder: &Binder) -> Result<boo
         (is_first || alt.name != "alt" || !DEPENDENTS.contains(&&*own.name)) && !has_alt_of(&read, own)
     };
     let is_changed = selection.follow(&is_wanted, &|name, field| {
-        follow::rules_of((name, field.data_type()), binder.metadata_of_field(field).as_ref(), binder)
+        rules_of((name, field.data_type()), binder.metadata_of_field(field).as_ref(), binder)
     })?;
     if has_unknown_alleles(&selection, &is_wanted) {
         let message = "`info` or `genotypes` comes from a query that does not show its alleles, so it is not reordered for this ALT";

@@ -6,8 +6,9 @@ use std::{
 };
 
 use super::{
-    CohortOptions, CountOptions, CoverMode, DepthOptions, NearestOptions, ScoreOptions, SortedIntervals,
-    StatsSection, Trio, TrioTest,
+    analysis::{CohortOptions, Trio, TrioTest},
+    intervals::{CoverMode, DepthOptions, NearestOptions, SortedIntervals},
+    options::{CountOptions, ScoreOptions, StatsSection},
 };
 use crate::CountSamples;
 

@@ -4,16 +4,15 @@ use std::sync::Arc;
 
 use arrow::{
     array::{
-        Array, ArrayRef, AsArray as _, BinaryArray, DictionaryArray, Int32Array, LargeBinaryArray,
+        Array, ArrayRef, AsArray as _, BinaryArray, DictionaryArray, Int32Array, LargeBinaryArray, MapArray,
         StringArray, StructArray,
     },
     buffer::{NullBuffer, OffsetBuffer},
+    compute::cast,
     datatypes::{DataType, Field, Fields, Int32Type},
 };
-use datafusion::common::{Result, internal_datafusion_err};
-use genomdb_genome::variant::{Calls, NO_VALUE};
-
-use super::PackCalls;
+use datafusion::common::{Result, exec_err, internal_datafusion_err};
+use genomdb_genome::variant::{Calls, CallsBuilder, NO_VALUE, Roster};
 
 fn fields() -> Fields {
     let rosters = DataType::Dictionary(DataType::Int32.into(), DataType::Binary.into());
@@ -49,7 +48,7 @@ impl PackedArray {
     /// If it is neither.
     pub fn of(array: &ArrayRef) -> Result<Self> {
         if let Some(genotypes) = array.as_map_opt() {
-            return PackCalls::new(true).of_map(genotypes, &[]);
+            return Self::from_map(genotypes, |_, number, _| number);
         }
         let read = || {
             let [samples, calls] = array.as_struct_opt()?.columns() else { return None };
@@ -118,4 +117,46 @@ pub fn gt_array<'a>(texts: impl Iterator<Item = &'a [u8]>) -> StringArray {
     texts
         .map(|text| (!matches!(text, b"" | b"." | NO_VALUE)).then(|| String::from_utf8_lossy(text)))
         .collect()
+}
+
+/// The name of a column of packed genotypes that an operator takes or returns.
+pub const PACKED: &str = "__calls";
+
+impl PackedArray {
+    /// Packs the map `genotypes`. `change` gets the index of each call and the number of its GT, and returns another.
+    pub(crate) fn from_map(
+        genotypes: &MapArray,
+        change: impl Fn(usize, u32, &mut CallsBuilder) -> u32,
+    ) -> Result<Self> {
+        let texts = genotypes.values().as_struct_opt().and_then(|calls| calls.column_by_name("GT"));
+        let Some(texts) = texts.and_then(|texts| texts.as_string_opt::<i32>()) else {
+            return exec_err!("the genotypes have no GT field of string type");
+        };
+        let names = cast(genotypes.keys(), &DataType::Utf8)?;
+        let (names, mut builder) = (names.as_string::<i32>(), CallsBuilder::default());
+        let (mut rosters, mut keys, mut last) =
+            (Vec::<Roster>::new(), Vec::new(), None::<std::ops::Range<usize>>);
+        let calls = Self::rows(genotypes.len(), |row, out| {
+            let start = genotypes.value_offsets().get(row).map_or(0, |start| *start as usize);
+            let entries = start..start + genotypes.value_length(row) as usize;
+            let own = |entries: std::ops::Range<usize>| entries.map(|entry| names.value(entry));
+            if !last.replace(entries.clone()).is_some_and(|last| own(last).eq(own(entries.clone()))) {
+                rosters.push(own(entries.clone()).map(Some).collect());
+            }
+            keys.push(rosters.len() as i32 - 1);
+            for entry in entries.clone() {
+                let number = builder.dictionary.number(if texts.is_valid(entry) {
+                    texts.value(entry).as_bytes()
+                } else {
+                    b""
+                });
+                let number = change(entry, number, &mut builder);
+                builder.set_number(entry - start, number);
+            }
+            builder.finish(entries.len(), out);
+            genotypes.is_valid(row)
+        });
+        let rosters = BinaryArray::from_iter_values(rosters.iter().map(Roster::bytes));
+        Ok(Self { keys: keys.into(), rosters, calls })
+    }
 }

@@ -4,19 +4,23 @@ use std::sync::Arc;
 
 use arrow::{
     array::{Array as _, ArrayRef, AsArray as _, BinaryArray, BooleanArray, MapArray},
-    compute::cast,
     datatypes::DataType,
 };
 use datafusion::{
-    common::{Result, exec_err},
+    common::Result,
     logical_expr::{
         ColumnarValue, Expr, ScalarFunctionArgs, ScalarUDF, ScalarUDFImpl, Signature, Volatility,
     },
 };
 use genomdb_genome::variant::{CallsBuilder, LEFT_OUT, Roster, put_masked};
 
-use super::{MaskCalls, PackedArray, SampleSet, counts_type, packed_type};
-use crate::{CountSamples, PickSamples, alleles::follow, rules::count_samples::arguments};
+use super::{count_samples::arguments, mask::MaskCalls};
+use crate::{
+    CountSamples, PickSamples,
+    alleles::follow,
+    column_metadata::sample_set::SampleSet,
+    packed_genotypes::{PackedArray, counts_type, packed_type},
+};
 
 /// The effect of a condition on the calls.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Hash)]
@@ -148,10 +152,6 @@ impl PackCalls {
     }
 
     pub(super) fn of_map(&self, genotypes: &MapArray, outer: &[ArrayRef]) -> Result<PackedArray> {
-        let texts = genotypes.values().as_struct_opt().and_then(|calls| calls.column_by_name("GT"));
-        let Some(texts) = texts.and_then(|texts| texts.as_string_opt::<i32>()) else {
-            return exec_err!("the genotypes have no GT field of string type");
-        };
         let passed = self.condition().map(|(condition, effect)| {
             Ok::<_, datafusion::common::DataFusionError>((
                 BooleanArray::from(condition.passed_in(genotypes, outer)?),
@@ -159,34 +159,10 @@ impl PackCalls {
             ))
         });
         let (passed, first) = (passed.transpose()?, genotypes.offsets().first() as usize);
-        let names = cast(genotypes.keys(), &DataType::Utf8)?;
-        let (names, mut builder) = (names.as_string::<i32>(), CallsBuilder::default());
-        let (mut rosters, mut keys, mut last) =
-            (Vec::<Roster>::new(), Vec::new(), None::<std::ops::Range<usize>>);
-        let calls = PackedArray::rows(genotypes.len(), |row, out| {
-            let start = genotypes.value_offsets().get(row).map_or(0, |start| *start as usize);
-            let entries = start..start + genotypes.value_length(row) as usize;
-            let own = |entries: std::ops::Range<usize>| entries.map(|entry| names.value(entry));
-            if !last.replace(entries.clone()).is_some_and(|last| own(last).eq(own(entries.clone()))) {
-                rosters.push(own(entries.clone()).map(Some).collect());
-            }
-            keys.push(rosters.len() as i32 - 1);
-            for entry in entries.clone() {
-                let number = builder.dictionary.number(if texts.is_valid(entry) {
-                    texts.value(entry).as_bytes()
-                } else {
-                    b""
-                });
-                let changed = passed
-                    .as_ref()
-                    .map(|(passed, effect)| effect.apply(passed.value(entry - first), number, &mut builder));
-                builder.set_number(entry - start, changed.unwrap_or(number));
-            }
-            builder.finish(entries.len(), out);
-            genotypes.is_valid(row)
-        });
-        let rosters = BinaryArray::from_iter_values(rosters.iter().map(Roster::bytes));
-        Ok(PackedArray { keys: keys.into(), rosters, calls })
+        PackedArray::from_map(genotypes, |entry, number, builder| match &passed {
+            Some((passed, effect)) => effect.apply(passed.value(entry - first), number, builder),
+            None => number,
+        })
     }
 }
 

@@ -6,7 +6,7 @@ use std::{
 };
 
 use datafusion::{
-    arrow::datatypes::{DataType, FieldRef},
+    arrow::datatypes::DataType,
     common::{Result, plan_err},
     logical_expr::{LogicalPlan, TableSource},
 };
@@ -14,23 +14,8 @@ use datafusion::{
 use crate::{
     ColumnMetadata, HeaderTable, Parameters, References, TableMetadata, TableName,
     column_metadata::{Definitions, field_numbers::FieldNumbers},
+    purpose::Purpose,
 };
-
-/// The use of a query, where it matters to its plan.
-#[derive(Clone, Debug, Default, PartialEq, Eq)]
-#[non_exhaustive]
-pub enum Purpose {
-    /// Its rows are returned.
-    #[default]
-    Rows,
-    /// Its rows are inserted. The cells of its VALUES get the types of these columns, not a common type, in which
-    /// `'007'` with `8` would be 7.
-    Insert(Vec<Option<FieldRef>>),
-    /// Its rows become a table, with the metadata of their columns.
-    Table,
-    /// Only the [meanings](crate::Meanings) of its names are wanted. No rows are read, and the plan cannot run.
-    Meanings,
-}
 
 /// The tables that a query may name.
 pub trait Tables {

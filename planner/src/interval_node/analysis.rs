@@ -14,12 +14,16 @@ use genomdb_genome::{
     variant::{GenotypeClass, Section},
 };
 
-use super::{COORDINATE_COLUMNS, Computation, Division, OperatorSpec, Shown};
+use super::{
+    computation::Computation,
+    intervals::COORDINATE_COLUMNS,
+    operator_spec::{Division, OperatorSpec, Shown},
+};
 use crate::{
     CountSamples,
     alleles::FieldRules,
     column_metadata::Definitions,
-    genotypes::{PACKED, packed_type},
+    packed_genotypes::{PACKED, packed_type},
 };
 
 /// The columns of counted calls: the sample, GT, and the number of calls.
@@ -46,7 +50,7 @@ pub struct CohortOptions {
 
 /// The definitions of the fields of a column. They follow from its table, and so tell no two plans apart.
 #[derive(Clone)]
-pub struct FieldDefinitions(pub(super) Option<Definitions>);
+pub struct FieldDefinitions(pub(crate) Option<Definitions>);
 
 impl FieldDefinitions {
     /// Returns the rules of the fields, which are those of a section; may block on the store.

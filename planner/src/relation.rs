@@ -162,10 +162,35 @@ impl Relation {
 }
 
 /// Returns the tables and the references that a query names, with the macros that `stored` finds.
-pub(super) fn names_with_macros(
+fn names_with_macros(
     query: &Query,
     text: &str,
     stored: &dyn Fn(TableName) -> Option<String>,
 ) -> (Vec<TableName>, Vec<String>) {
     with_large_stack(|| names_in(macros::expanded(query, text, stored).as_deref().unwrap_or(query), text))
+}
+
+impl TableName {
+    /// The tables and views that a query reads, without those that it defines itself; `text` is what it was parsed
+    /// from.
+    pub fn all_of(query: &Query, text: &str) -> Vec<Self> {
+        names_with_macros(query, text, &|_| None).0
+    }
+
+    /// Returns the tables that a query reads, also through views.
+    pub fn read_by(catalog: &Catalog, query: &Query, text: &str) -> BTreeSet<Self> {
+        Self::through_views(catalog, Self::named_by(catalog, query, text))
+    }
+
+    /// Returns the tables and views that a query names, also within its macros.
+    pub fn named_by(catalog: &Catalog, query: &Query, text: &str) -> Vec<Self> {
+        let stored = |name: Self| Some(catalog.view(&name.dataset, &name.name)?.text.clone());
+        names_with_macros(query, text, &stored).0
+    }
+
+    /// Replaces the names of views by those of the tables that they read.
+    pub fn through_views(catalog: &Catalog, names: Vec<Self>) -> BTreeSet<Self> {
+        let named = names.into_iter().map(|name| Relation::resolve(catalog, name));
+        Relation::closure(catalog, named).iter().filter_map(Relation::scanned_name).collect()
+    }
 }
