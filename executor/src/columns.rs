@@ -1,15 +1,17 @@
 //! The columns of a table, and where their values come from: all that a scan needs to know of a table's kind.
 
+pub(crate) mod name_selection;
+
 use std::collections::BTreeSet;
 
 use arrow::datatypes::{DataType, FieldRef, Fields, SchemaBuilder, SchemaRef};
 use genomdb_genome::{
     alignment::tag::TagKey,
     feature,
-    schema::variant::field_id,
     schema::{
         CONTIG_NUMBER, LINE, LONG_FIELDS, RECORD,
         alignment::{TagField, tag_fields},
+        variant::field_id,
     },
     variant::{self, Section},
 };

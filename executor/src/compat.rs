@@ -4,10 +4,10 @@ use std::path::Path;
 
 use crate::{Executor, SystemTable};
 
-/// The former name of [`WorkerSet`](crate::distributed::WorkerSet).
+/// The former name of [`WorkerSet`](crate::stages::worker_set::WorkerSet).
 #[cfg(feature = "distributed")]
 #[deprecated(note = "renamed to `WorkerSet`")]
-pub type Team = crate::distributed::WorkerSet;
+pub type Team = crate::stages::worker_set::WorkerSet;
 
 impl Executor {
     /// The former name of [`Executor::spill_directory`].

@@ -1,10 +1,17 @@
 //! Runs queries: from a syntax tree and a catalog version to a stream of record batches.
 
+mod contigs;
 pub(crate) mod early_rows;
+mod explain;
+mod indexes;
 pub(crate) mod origin;
 pub(crate) mod parameters;
+pub(crate) mod planned;
+pub(crate) mod prepared;
 pub(crate) mod row_order;
 mod run;
+pub(crate) mod shared_view;
+mod tables;
 
 use std::{fmt, path::Path, sync::Arc};
 
@@ -23,19 +30,22 @@ use genomdb_planner::{
 use genomdb_storage::{Storage, ValueStore};
 use parking_lot::Mutex;
 
-use self::parameters::Unbound;
+use self::{contigs::of_source, parameters::Unbound, tables::SnapshotTables};
 use crate::{
     AssumedTags, Config, HostFunction, Origin, Prepared, QueryOptions, SystemTable, TemporaryTables, Usage,
     cache::{Cache, columns::ColumnCache, index::IndexCache},
+    dataset::{
+        files::{FileTable, LinesOf, no_lines},
+        store::Store,
+    },
     relations::{
-        contig_names::of_source,
-        files::{FileTable, Files, ForbiddenFiles, LinesOf, NoFiles, QueryFiles, no_lines},
-        snapshot::{Snapshot, SnapshotTables},
+        files::{Files, ForbiddenFiles, NoFiles, QueryFiles},
+        snapshot::Snapshot,
         table::StoredTable,
     },
     resources::{memory::NodeMemory, reactor::off_the_reactor},
-    session::{self, Setting, setting_bounds},
-    store::Store,
+    session,
+    settings::{self, Setting, bounds},
 };
 
 /// A catalog version, with the data read of its tables.
@@ -138,10 +148,10 @@ impl Executor {
     ///
     /// If there is no such setting, or it does not take the value.
     pub fn with_setting(&self, name: &str, value: &str) -> Result<Self> {
-        if setting_bounds::ignored_setting(name, value).is_some() {
+        if bounds::ignored_setting(name, value).is_some() {
             return Ok(self.clone());
         }
-        setting_bounds::check(name, value, self.config.parallelism)?;
+        bounds::check(name, value, self.config.parallelism)?;
         let mut state = self.state.as_ref().clone();
         state.config_mut().options_mut().set(name, value)?;
         Ok(Self { state: Arc::new(state), ..self.clone() })
@@ -263,7 +273,7 @@ impl Executor {
 
     /// Returns every setting: its name, its value and what it does.
     pub fn settings(&self) -> Vec<Setting> {
-        session::settings(self.state.config_options())
+        settings::settings(self.state.config_options())
     }
 
     /// Returns the limits and the priority of one query, by the settings.
@@ -389,8 +399,8 @@ impl Executor {
             shared_views: Mutex::default(),
             system: &self.system,
             temporary: &self.temporary,
-            pushdown: session::pushdown(options),
-            has_raw_tags: session::has_raw_tags(options),
+            pushdown: settings::pushdown(options),
+            has_raw_tags: settings::has_raw_tags(options),
             files,
             seed: self.origin().seed,
             early: crate::executor::early_rows::EarlyRows::new(self, catalog),
@@ -451,7 +461,7 @@ impl Executor {
         let plan =
             off_the_reactor(|| state.optimize(&plan)).map_err(|error| explain_call(error, &self.state))?;
         Ok(Prepared {
-            levels: crate::relations::shared_view::levels(&plan)?,
+            levels: crate::executor::shared_view::levels(&plan)?,
             schema: Arc::clone(plan.schema().inner()),
             plan,
             catalog: Arc::clone(catalog),

@@ -8,11 +8,9 @@ mod alone;
 mod collect;
 mod condition;
 mod counted;
-#[cfg(feature = "distributed")]
-mod divided;
 mod index;
 mod keys;
-mod kind;
+pub(crate) mod kind;
 mod lookup;
 mod nearest;
 mod part;
@@ -21,7 +19,6 @@ mod rounds;
 mod rule;
 mod search;
 
-pub(crate) use index::IntervalIndex;
 use std::{fmt, sync::Arc};
 
 use arrow::{
@@ -45,18 +42,21 @@ use datafusion::{
 use futures::TryStreamExt;
 use tokio::sync::OnceCell;
 
+use self::{
+    collect::Built,
+    condition::{Condition, IntervalExprs},
+    kind::{Alone, Kind},
+    part::{MatchState, Use},
+};
 use crate::scan::DynamicRegions;
-use collect::Built;
-use condition::{Condition, IntervalExprs};
-use kind::{Alone, Kind};
-use part::{MatchState, Use};
 
+pub(crate) use index::IntervalIndex;
 pub(crate) use nearest::{NearestIntervals, NeighbourFilter, Ties, Trail};
 pub use rule::IntervalJoinRule;
 
 /// A column of a join's output.
 #[derive(Clone, Copy, Debug, PartialEq)]
-enum Column {
+pub(crate) enum Column {
     /// A column of the collected side.
     Build(usize),
     /// A column of the side that streams.
@@ -74,12 +74,12 @@ enum Column {
 pub struct IntervalJoinExec {
     left: Arc<dyn ExecutionPlan>,
     right: Arc<dyn ExecutionPlan>,
-    condition: Condition,
-    kind: Kind,
-    output: Vec<Column>,
+    pub(crate) condition: Condition,
+    pub(crate) kind: Kind,
+    pub(crate) output: Vec<Column>,
     usage: Use,
     /// The regions that are worth reading, for the scan of the side that streams.
-    regions: Option<DynamicRegions>,
+    pub(crate) regions: Option<DynamicRegions>,
     built: Arc<OnceCell<Result<Arc<Built>, Arc<DataFusionError>>>>,
     properties: Arc<PlanProperties>,
     metrics: ExecutionPlanMetricsSet,
@@ -92,7 +92,7 @@ impl fmt::Debug for Built {
 }
 
 impl IntervalJoinExec {
-    fn new(
+    pub(crate) fn new(
         (left, right): (Arc<dyn ExecutionPlan>, Arc<dyn ExecutionPlan>),
         condition: Condition,
         kind: Kind,
@@ -132,7 +132,7 @@ impl IntervalJoinExec {
         Self::new(inputs, self.condition.clone(), self.kind, output, self.regions.clone())
     }
 
-    fn side(&self, side: JoinSide) -> (&Arc<dyn ExecutionPlan>, &IntervalExprs) {
+    pub(crate) fn side(&self, side: JoinSide) -> (&Arc<dyn ExecutionPlan>, &IntervalExprs) {
         match side {
             JoinSide::Left => (&self.left, &self.condition.left),
             _ => (&self.right, &self.condition.right),
@@ -140,7 +140,7 @@ impl IntervalJoinExec {
     }
 
     /// The side that streams.
-    fn probe(&self) -> JoinSide {
+    pub(crate) fn probe(&self) -> JoinSide {
         self.kind.build.negate()
     }
 

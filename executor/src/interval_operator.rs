@@ -3,19 +3,16 @@
 //! Each operator sweeps over the genome once, and holds the intervals that reach beyond the position where it is. Only the
 //! second table of `subtract` and `coverage` is in memory as a whole, as starts, ends and sums.
 
+pub(crate) mod analysis;
 mod annotation;
 mod by_contig;
-mod by_key;
+pub(crate) mod by_key;
 mod cluster;
 mod cover;
 mod coverage;
 mod depth;
 mod depth_counter;
-#[cfg(feature = "distributed")]
-mod depth_pieces;
 mod disjoin;
-#[cfg(feature = "distributed")]
-mod divided;
 mod flags;
 mod flagstat;
 mod interval_columns;
@@ -68,12 +65,12 @@ use futures::{
 };
 use genomdb_planner::table_functions::{COORDINATE_COLUMNS, Computation, Division, OperatorSpec};
 
+use self::analysis::{SampleClasses, cohort::Cohort};
 use crate::{
-    analysis::{SampleClasses, cohort::Cohort},
-    distributed::Pieces,
     resources::usage::Usage,
-    scan::DynamicRegions,
+    scan::{DynamicRegions, pieces::Pieces},
 };
+
 pub(crate) use interval_columns::{IntervalColumns, merge_intervals};
 pub(crate) use order::in_genome_order;
 pub(crate) use planner::IntervalPlanner;
@@ -83,14 +80,14 @@ pub(crate) use targets::positions;
 /// Runs the operation of a table function.
 #[derive(Debug)]
 pub(crate) struct IntervalExec {
-    spec: OperatorSpec,
-    inputs: Vec<Arc<dyn ExecutionPlan>>,
+    pub(crate) spec: OperatorSpec,
+    pub(crate) inputs: Vec<Arc<dyn ExecutionPlan>>,
     /// Whether the rows of the first table have to be sorted by their coordinates.
-    needs_sort: bool,
+    pub(crate) needs_sort: bool,
     /// The regions under the second table, for the scan of the first, and the longest gap that is read with them.
-    regions: Option<(DynamicRegions, i64)>,
+    pub(crate) regions: Option<(DynamicRegions, i64)>,
     /// The pieces of the genome that it computes, if other tasks have the rest.
-    pieces: Option<Pieces>,
+    pub(crate) pieces: Option<Pieces>,
     /// The sample sheet by which calls are counted.
     classes: Option<Arc<SampleClasses>>,
     /// The second table of `count_reads`, which the first partition to need it begins to read for all.
@@ -102,7 +99,7 @@ pub(crate) struct IntervalExec {
 type SharedExons = Shared<BoxFuture<'static, Result<Arc<read_counts::Exons>, Arc<DataFusionError>>>>;
 
 impl IntervalExec {
-    fn new(spec: OperatorSpec, inputs: Vec<Arc<dyn ExecutionPlan>>, schema: SchemaRef) -> Self {
+    pub(crate) fn new(spec: OperatorSpec, inputs: Vec<Arc<dyn ExecutionPlan>>, schema: SchemaRef) -> Self {
         let first = inputs.first().filter(|_| spec.division.is_by_partition());
         let properties = PlanProperties::new(
             EquivalenceProperties::new(schema),
@@ -257,9 +254,8 @@ impl ExecutionPlan for IntervalExec {
                 }
                 other.extend(other.is_empty().then(|| RecordBatch::new_empty(second.schema())));
             }
-            #[cfg(feature = "distributed")]
             if let Some((regions, gap)) = regions {
-                regions.set(divided::target_intervals(&other, gap)?);
+                regions.set(targets::target_intervals(&other, gap)?);
             }
             if let Some(regions) = of_second {
                 regions.set(targets::positions(&other)?);

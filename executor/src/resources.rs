@@ -2,8 +2,9 @@
 
 pub(crate) mod bounded_functions;
 pub(crate) mod cpu_time;
-pub(crate) mod large_values;
 pub(crate) mod memory;
 pub(crate) mod reactor;
+pub(crate) mod row_bytes;
+pub(crate) mod sources_read;
 pub(crate) mod spill;
 pub(crate) mod usage;

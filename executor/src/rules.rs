@@ -1,4 +1,4 @@
-//! Rules that rewrite a physical plan; `session.rs` and `planned.rs` apply them.
+//! Rules that rewrite a physical plan; `session.rs` and `executor/planned.rs` apply them.
 
 pub(crate) mod adapter;
 mod few_groups;
@@ -6,6 +6,7 @@ pub(crate) mod genome_order;
 pub(crate) mod join_names;
 pub(crate) mod large_join;
 pub(crate) mod large_limit;
+pub(crate) mod large_values;
 mod memory_sort;
 pub(crate) mod nulls_first;
 pub(crate) mod projection_pushdown;

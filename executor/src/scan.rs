@@ -1,5 +1,6 @@
 //! The scan of a table: gets in key order, pages decoded off the reactor, rows filtered inside.
 
+mod audit;
 mod by_block;
 mod calls;
 mod decode;
@@ -10,19 +11,22 @@ mod dynamic_regions;
 mod feature;
 mod files;
 mod genotypes;
-mod indexing;
+pub(crate) mod indexing;
+pub(crate) mod join_names;
 mod merge;
 mod named_rows;
-mod narrowing;
+pub(crate) mod narrowing;
 mod packed;
+pub(crate) mod pieces;
 mod plan;
 mod read;
 mod read_columns;
 mod read_metrics;
 mod repeated_calls;
 mod samples;
+pub(crate) mod selection;
 mod sorted;
-mod sources_read;
+pub(crate) mod spans;
 mod statistics;
 mod stream;
 mod top;
@@ -49,22 +53,18 @@ use datafusion::{
 use genomdb_layout::block::Field;
 use genomdb_planner::{BlockGet, count_gets, functions::CONTIG_RANK};
 
-use crate::{
-    columns::Origin,
-    distributed::Dividing,
-    relations::dataset::Dataset,
-    resources::usage::Usage,
-    rules::join_names::JoinNames,
+use self::{
+    join_names::JoinNames,
     selection::{Selection, Survey},
+    spans::Dividing,
 };
+use crate::{columns::Origin, dataset::Dataset, resources::usage::Usage};
 
 pub(crate) use dynamic_regions::DynamicRegions;
-pub(crate) use genotypes::NameSelection;
 pub(crate) use indexing::indexed_values;
 pub(crate) use narrowing::{narrowed_below, scan_below};
 pub(crate) use read_columns::ReadColumns;
 pub(crate) use samples::{Counting, reading_less};
-pub use sources_read::SourcesRead;
 pub(crate) use top::TopRowsRule;
 pub(crate) use zones::{retain_zones, zone_predicate};
 

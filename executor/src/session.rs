@@ -1,8 +1,6 @@
 //! The DataFusion session of a node: made once, used for every query.
 
 pub(crate) mod host_function;
-pub(crate) mod query_options;
-pub(crate) mod setting_bounds;
 
 use std::{
     path::{Path, PathBuf},
@@ -12,8 +10,7 @@ use std::{
 use datafusion::{
     common::{
         Result,
-        config::{ConfigExtension, ConfigNonZeroUsize, ConfigOptions, ExtensionOptions},
-        extensions_options,
+        config::{ConfigNonZeroUsize, ConfigOptions},
         tree_node::Transformed,
     },
     execution::{
@@ -48,32 +45,8 @@ use crate::{
         projection_pushdown::GuardedProjectionPushdown, ranks::RanksRule, yielding::YieldingRule,
     },
     scan::TopRowsRule,
+    settings::{GenomdbOptions, pushdown},
 };
-
-extensions_options! {
-    /// Settings of GenomDB's own, as `SET genomdb.…` changes them.
-    pub struct GenomdbOptions {
-        /// Whether filters, regions and overlaps reach the scan; off, every row is read and compared above it.
-        pub pushdown: bool, default = true
-        /// Whether tables have the columns from which files are written again: `tags.BAM`, all tags of a read as BAM
-        /// stores them, and `record`, the number of a variant or feature in its file.
-        pub raw_tags: bool, default = false
-    }
-}
-
-impl ConfigExtension for GenomdbOptions {
-    const PREFIX: &'static str = "genomdb";
-}
-
-/// Whether filters and overlaps reach the scan.
-pub(crate) fn pushdown(config: &ConfigOptions) -> bool {
-    config.extensions.get::<GenomdbOptions>().is_none_or(|options| options.pushdown)
-}
-
-/// Whether tables have the columns from which files are written again.
-pub(crate) fn has_raw_tags(config: &ConfigOptions) -> bool {
-    config.extensions.get::<GenomdbOptions>().is_some_and(|options| options.raw_tags)
-}
 
 /// Settings of an [`Executor`](crate::Executor).
 #[derive(Clone, Debug)]
@@ -164,25 +137,6 @@ pub(crate) fn state(config: &Config, node: &Arc<NodeMemory>) -> Result<SessionSt
         FunctionRegistry::register_higher_order_function(&mut state, function)?;
     }
     Ok(state)
-}
-
-/// A setting: its name, its value and what it does.
-pub type Setting = (String, Option<String>, String);
-
-/// Every setting.
-pub fn settings(options: &ConfigOptions) -> Vec<Setting> {
-    let entries = |prefix: &'static str, extension: Option<&dyn ExtensionOptions>| {
-        let entries = extension.map(ExtensionOptions::entries).unwrap_or_default().into_iter();
-        entries.map(move |entry| {
-            (format!("{prefix}.{}", entry.key), entry.value, entry.description.trim().to_owned())
-        })
-    };
-    let genomdb = options.extensions.get::<GenomdbOptions>().map(|options| options as _);
-    let query = options.extensions.get::<QueryOptions>().map(|options| options as _);
-    let own = entries(QueryOptions::PREFIX, query).chain(entries(GenomdbOptions::PREFIX, genomdb));
-    // DataFusion lists GenomDB's own settings as well, without their prefix.
-    let rest = options.entries().into_iter().filter(|entry| entry.key.starts_with("datafusion."));
-    own.chain(rest.map(|entry| (entry.key, entry.value, entry.description.to_owned()))).collect()
 }
 
 /// Returns a runtime with the memory of one query, and with files for it alone.

@@ -1,12 +1,12 @@
 //! A query that is planned for a set of nodes: its part for the coordinator, and its part for a worker.
 
-use std::{collections::BTreeMap, fmt, sync::Arc};
+use std::{collections::BTreeMap, sync::Arc};
 
 use async_trait::async_trait;
 use datafusion::{
-    catalog::Session,
+    catalog::{Session, TableProvider as _},
     common::{
-        DataFusionError, Result, internal_datafusion_err,
+        Result,
         tree_node::{Transformed, TreeNode as _, TreeNodeRecursion},
     },
     datasource::source_as_provider,
@@ -16,61 +16,27 @@ use datafusion::{
     prelude::SessionConfig,
 };
 use datafusion_distributed::{
-    ChannelResolver, DistributedConfig, DistributedExt as _, DistributedTaskContext, RouteTasksEvent,
-    RouteTasksEventResponse, SessionStateBuilderExt as _, Worker, WorkerQueryContext, display_plan_ascii,
+    DistributedConfig, DistributedExt as _, DistributedTaskContext, RouteTasksEvent, RouteTasksEventResponse,
+    SessionStateBuilderExt as _, Worker, WorkerQueryContext, display_plan_ascii,
 };
-use genomdb_layout::{catalog::TableEntry, key::TableId};
+use genomdb_layout::catalog::TableEntry;
 use genomdb_planner::may_read_fasta;
-use url::Url;
 
-use super::ViewShare;
-use super::{Dividing, Spans, stages, task};
-use crate::relations::shared_view::SharedView;
 use crate::{
     Planned, SystemTable, TableScanExec,
-    resources::{large_values::Bounds, reactor::awaited_off_the_reactor},
-    rules::genome_order::with_input,
+    executor::shared_view::{SharedView, ViewScans},
+    resources::reactor::awaited_off_the_reactor,
+    rules::large_values::Bounds,
+    scan::{narrowing::with_input, spans::Dividing},
+    stages::{
+        self, task,
+        view_share::{DividedView, ViewShare},
+        worker_set::WorkerSet,
+    },
 };
 
 /// The size from which a table of a shared view is worth dividing.
 const LARGE_TABLE_BYTES: u64 = 64 << 20;
-
-/// The nodes that run the tasks of a query; task `i` of each stage runs on the node at index `i`.
-#[derive(Clone)]
-pub struct WorkerSet {
-    /// The number of nodes.
-    pub size: usize,
-    /// The index of this node; any index on a coordinator.
-    pub own: usize,
-    /// The division of each table that the query reads.
-    pub spans: BTreeMap<TableId, Arc<Spans>>,
-    /// The connections to the nodes, by the URLs that [`WorkerSet::index_of`] reads.
-    pub channels: Arc<dyn ChannelResolver + Send + Sync>,
-    /// Converts an error of a task into one that keeps its meaning as text.
-    pub portable: Arc<dyn Fn(DataFusionError) -> DataFusionError + Send + Sync>,
-}
-
-impl fmt::Debug for WorkerSet {
-    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        f.debug_struct("WorkerSet").field("size", &self.size).field("own", &self.own).finish_non_exhaustive()
-    }
-}
-
-impl WorkerSet {
-    /// Returns the index of the node that a URL stands for.
-    pub fn index_of(url: &Url) -> Option<usize> {
-        url.host_str()?.parse().ok()
-    }
-
-    /// Returns the division of the table of a scan; a file has none.
-    pub(super) fn spans_of(&self, scan: &TableScanExec) -> Option<Arc<Spans>> {
-        self.spans.get(&scan.table().id).filter(|_| scan.is_in_catalog()).cloned()
-    }
-
-    fn url(index: usize) -> Result<Url> {
-        Url::parse(&format!("node://{index}")).map_err(|error| internal_datafusion_err!("{error}"))
-    }
-}
 
 /// The kinds of EXPLAIN.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -118,7 +84,7 @@ impl Planned {
         let (mut tables, mut bytes) = (BTreeMap::new(), 0_u64);
         let _complete = self.query().apply_with_subqueries(|node| {
             reason = reason.or_else(|| reason_to_stay_local(node));
-            let hidden = SharedView::underlying_tables(node);
+            let hidden = underlying_tables(node);
             reason = reason.or(hidden.is_none().then_some("it reads a shared view"));
             for (table, is_whole) in hidden.into_iter().flatten() {
                 // The reader of a view does not learn the size of its tables.
@@ -184,11 +150,12 @@ impl Planned {
         // With one partition, DataFusion plans no partial aggregates and no repartitions.
         let partitions = state.config().target_partitions().max(2);
         state.config_mut().options_mut().execution.target_partitions = partitions;
-        let dividing = Arc::new(Dividing::default());
-        state.config_mut().set_extension(Arc::clone(&dividing));
+        let scans = Arc::new(ViewScans::default());
+        state.config_mut().set_extension(Arc::new(Dividing));
+        state.config_mut().set_extension(Arc::clone(&scans));
         let plan =
             awaited_off_the_reactor(state.query_planner().create_physical_plan(self.query(), &state)).await?;
-        let (scans, mut views) = (std::mem::take(&mut *dividing.views.lock()), Vec::new());
+        let (scans, mut views) = (std::mem::take(&mut *scans.0.lock()), Vec::new());
         for rows in scans {
             // If its query cannot be planned, the scan reports that when it runs.
             let share = rows
@@ -199,9 +166,12 @@ impl Planned {
             views.extend(share.map(|share| (rows, share)));
         }
         let of_views = views.iter().fold(0_u64, |sum, (_, share)| sum.wrapping_add(share.fingerprint));
+        let views = views
+            .into_iter()
+            .map(|(rows, share)| DividedView { share: Arc::new(rows.with_share(share)), whole: rows });
         let bounds = Bounds::from_context(&self.context);
         let Transformed { data: plan, transformed, .. } =
-            bounds.apply(stages::divide(&plan, workers, views)?)?;
+            bounds.apply(stages::divide(&plan, workers, views.collect())?)?;
         let stages = stages::roots(&plan)?;
         if stages.is_empty() {
             return Ok(None);
@@ -209,7 +179,7 @@ impl Planned {
         let undivided = stages::undivided(&plan);
         let is_analyzed = self.plan.is::<AnalyzeExec>();
         // The coordinator assigns the metrics of a task to the operators that it has planned itself.
-        let takes_shortcuts = !is_analyzed && crate::session::pushdown(state.config_options());
+        let takes_shortcuts = !is_analyzed && crate::settings::pushdown(state.config_options());
         let codec =
             task::StageCodec { stages: stages.clone(), watches_nulls: self.watches_nulls(), takes_shortcuts };
         let config = self.context.session_config().clone().with_target_partitions(partitions);
@@ -232,7 +202,7 @@ impl Planned {
     }
 }
 
-pub(crate) fn reason_to_stay_local(node: &LogicalPlan) -> Option<&'static str> {
+fn reason_to_stay_local(node: &LogicalPlan) -> Option<&'static str> {
     match node {
         LogicalPlan::RecursiveQuery(_) => Some("it is recursive"),
         LogicalPlan::MaterializedCte(_) => Some("it has a materialized subquery"),
@@ -342,4 +312,31 @@ impl Staged {
             std::future::ready(Ok(state.build()))
         })
     }
+}
+
+/// Returns the tables of the view that a node scans, each with whether all of its genome is read; `None` if only
+/// this process can run the view.
+fn underlying_tables(node: &LogicalPlan) -> Option<Vec<(Arc<TableEntry>, bool)>> {
+    let (mut tables, mut is_local) = (Vec::new(), false);
+    if let LogicalPlan::TableScan(scan) = node
+        && let Ok(table) = source_as_provider(&scan.source)
+        && let Some(view) = table.downcast_ref::<SharedView>()
+    {
+        let filters = datafusion::logical_expr::expr_rewriter::unnormalize_cols(scan.filters.iter().cloned());
+        view.prepare(&view.schema(), &filters, None)
+            .ok()?
+            .plan
+            .apply_with_subqueries(|node| {
+                is_local |= reason_to_stay_local(node).is_some();
+                if let LogicalPlan::TableScan(scan) = node
+                    && let Some(table) = source_as_provider(&scan.source)?
+                        .downcast_ref::<crate::relations::table::StoredTable>()
+                {
+                    tables.push(table.extent(&scan.filters));
+                }
+                Ok(TreeNodeRecursion::Continue)
+            })
+            .ok()?;
+    }
+    tables.into_iter().collect::<Option<_>>().filter(|_| !is_local)
 }

@@ -8,10 +8,12 @@ use datafusion::{
 };
 use genomdb_planner::Warnings;
 
+use super::{
+    contigs::with_contigs,
+    planned::{operators, task_context},
+};
 use crate::{
     Executor, Planned, Prepared, QueryOptions, Running, Usage,
-    planned::{operators, task_context},
-    relations::contig_names::with_contigs,
     resources::{memory::QueryMemory, usage::RunOptions},
     session,
 };

@@ -26,11 +26,11 @@ use datafusion::{
 
 /// One side of the condition, in terms of that side's columns.
 #[derive(Clone, Debug)]
-pub(super) struct IntervalExprs {
+pub(crate) struct IntervalExprs {
     /// The contig's name, and whatever else must equal the other side's.
-    pub(super) keys: Vec<Arc<dyn PhysicalExpr>>,
+    pub(crate) keys: Vec<Arc<dyn PhysicalExpr>>,
     /// The first base, or whatever is compared with the other side's end.
-    pub(super) start: Arc<dyn PhysicalExpr>,
+    pub(crate) start: Arc<dyn PhysicalExpr>,
     /// The exclusive end, or whatever is compared with the other side's start.
     pub(super) end: Arc<dyn PhysicalExpr>,
     /// The number that is added to `end`: 1 where `end` was compared with `<=`.
@@ -41,7 +41,7 @@ pub(super) struct IntervalExprs {
 
 /// `left.keys = right.keys AND left.start < right.end AND right.start < left.end AND residual`.
 #[derive(Clone, Debug)]
-pub(super) struct Condition {
+pub(crate) struct Condition {
     pub(super) left: IntervalExprs,
     pub(super) right: IntervalExprs,
     /// The other conditions on a pair.

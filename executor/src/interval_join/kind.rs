@@ -4,7 +4,7 @@ use datafusion::common::{JoinSide, JoinType};
 
 /// The rows of one side that are shown on their own, without a match's columns.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub(super) enum Alone {
+pub(crate) enum Alone {
     None,
     /// Rows that have a match, once each.
     Partnered,
@@ -15,23 +15,23 @@ pub(super) enum Alone {
 
 /// The type of a join, the side that it collects, and the rows that it shows.
 #[derive(Clone, Copy, Debug)]
-pub(super) struct Kind {
+pub(crate) struct Kind {
     pub(super) join_type: JoinType,
-    pub(super) build: JoinSide,
-    pub(super) shown: Shown,
+    pub(crate) build: JoinSide,
+    pub(crate) shown: Shown,
     /// Whether the numbers of matches are added up above the join, so that a row may be shown for each part of them.
-    pub(super) is_partial: bool,
+    pub(crate) is_partial: bool,
     /// The gap between collected rows from which the other side is not read, however many regions that makes.
-    pub(super) gap_max: i64,
+    pub(crate) gap_max: i64,
 }
 
 /// The rows that a join shows.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub(super) struct Shown {
+pub(crate) struct Shown {
     /// Whether each pair is a row.
     pub(super) pairs: bool,
-    pub(super) build: Alone,
-    pub(super) probe: Alone,
+    pub(crate) build: Alone,
+    pub(crate) probe: Alone,
 }
 
 impl Kind {

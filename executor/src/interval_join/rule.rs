@@ -29,7 +29,7 @@ use super::{
 use crate::{
     columns::Origin,
     scan::{DynamicRegions, TableScanExec, narrowed_below},
-    session::pushdown,
+    settings::pushdown,
 };
 
 /// Replaces hash joins by contig whose condition is an overlap by [`IntervalJoinExec`].

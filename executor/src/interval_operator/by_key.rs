@@ -224,7 +224,7 @@ impl Sweep for ByContig {
 
 /// Returns the keys that are not yet `known`, each once.
 #[cfg(feature = "distributed")]
-pub(super) fn new_keys(keys: &ArrayRef, known: &mut foldhash::HashSet<Vec<u8>>) -> Result<ArrayRef> {
+pub(crate) fn new_keys(keys: &ArrayRef, known: &mut foldhash::HashSet<Vec<u8>>) -> Result<ArrayRef> {
     let keys = some_rows(keys, KeyCodes::default().first_rows(std::slice::from_ref(keys)))?;
     let rows = RowConverter::new(vec![SortField::new(keys.data_type().clone())])?
         .convert_columns(&[Arc::clone(&keys)])?;

@@ -14,6 +14,10 @@ use genomdb_planner::{
 
 use super::{
     Begun, Sweep,
+    analysis::{
+        SampleClasses, by_sample::BySample, by_variant::ByVariant, kinship::Kinship, linkage::Linkage,
+        sample_qc::SampleQc, score::Score, trios::Trios,
+    },
     cluster::Cluster,
     cover::Cover,
     coverage::Coverage,
@@ -31,10 +35,6 @@ use super::{
     tally::Tally,
     tile::Tile,
     transcripts::Transcripts,
-};
-use crate::analysis::{
-    SampleClasses, by_sample::BySample, by_variant::ByVariant, kinship::Kinship, linkage::Linkage,
-    sample_qc::SampleQc, score::Score, trios::Trios,
 };
 
 /// The inputs of a kernel other than the rows of its first table.

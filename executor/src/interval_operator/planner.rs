@@ -13,8 +13,7 @@ use datafusion::{
 use futures::future::BoxFuture;
 use genomdb_planner::table_functions::{Computation, IntervalNode, with_cohort_filters};
 
-use super::IntervalExec;
-use crate::analysis::SampleClasses;
+use super::{IntervalExec, analysis::SampleClasses};
 
 /// The planner of a session, which knows table functions.
 #[derive(Debug)]

@@ -162,3 +162,25 @@ pub(crate) fn positions(batches: &[RecordBatch]) -> Result<HashMap<String, Vec<(
     hits.values_mut().for_each(|intervals| merge_intervals(intervals, 0));
     Ok(hits)
 }
+
+/// Returns, by contig, the intervals that a row overlaps if it counts for one of the targets; those within `gap` bases
+/// of each other are joined.
+pub(super) fn target_intervals(
+    targets: &[RecordBatch],
+    gap: i64,
+) -> Result<HashMap<String, Vec<(i64, i64)>>> {
+    let mut contigs: HashMap<String, Vec<(i64, i64)>> = HashMap::new();
+    for coordinates in targets.iter().map(IntervalColumns::from_batch) {
+        let coordinates = coordinates?;
+        for (contig, rows) in coordinates.contigs().filter_map(|(contig, rows)| Some((contig?, rows))) {
+            let around = rows
+                .map(|row| coordinates.interval(row))
+                .map(|(start, end)| (start.saturating_sub(1), end.saturating_add(1)));
+            contigs.entry(contig.to_owned()).or_default().extend(around);
+        }
+    }
+    for target_intervals in contigs.values_mut() {
+        merge_intervals(target_intervals, gap);
+    }
+    Ok(contigs)
+}

@@ -20,7 +20,8 @@ use genomdb_genome::{
 use genomdb_layout::catalog::TableEntry;
 use parking_lot::Mutex;
 
-use super::files::{FileTable, OpenedFile};
+use super::files::OpenedFile;
+use crate::dataset::files::FileTable;
 
 /// The types of tags that the plans of one statement have assumed; clones share them.
 #[derive(Clone, Debug, Default)]

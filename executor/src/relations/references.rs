@@ -11,16 +11,16 @@ use genomdb_layout::{
 use genomdb_planner::{BlockGet, Pruning, ReferenceLocus, References, Relation};
 use parking_lot::Mutex;
 
+use super::{
+    files::{Files, Sequences},
+    snapshot::Snapshot,
+};
 use crate::{
     columns::View,
+    dataset::Dataset,
     error::{ExecutorError, HexKey},
-    relations::{
-        dataset::Dataset,
-        files::{Files, Sequences},
-        snapshot::Snapshot,
-    },
     resources::reactor::off_the_reactor,
-    selection::{BlockCursor, Selection},
+    scan::selection::{BlockCursor, Selection},
 };
 
 /// The references of a snapshot.

@@ -23,9 +23,11 @@ use genomdb_planner::{ContigNames, FILES, Pruning, RecordTable, TableMetadata, T
 
 use crate::{
     columns::View,
-    relations::dataset::Dataset,
-    scan::{TableScanExec, indexed_values, reading_less},
-    selection::{Lookup, Selection, sources},
+    dataset::Dataset,
+    scan::{
+        TableScanExec, indexed_values, reading_less,
+        selection::{Lookup, Selection, sources},
+    },
 };
 
 /// A table of one catalog version.

@@ -2,6 +2,7 @@
 //! first, and stop with their query.
 
 mod joined_text;
+mod lambdas;
 mod size;
 mod work;
 
@@ -36,16 +37,16 @@ use genomdb_planner::rewrite_expressions;
 
 use self::{
     joined_text::JoinedText,
+    lambdas::with_bounded_copies,
     size::Sizes,
     work::{Estimate, Work},
 };
-use crate::resources::{
-    large_values::with_bounded_copies,
+use super::{
     reactor::off_the_reactor,
     usage::{RunOptions, Usage},
 };
 
-pub(crate) use self::size::bytes;
+pub(crate) use size::bytes;
 
 /// Work that is done in one go; after it, a function checks whether the query still runs.
 const SLICE: Work = Work { bytes: 16 << 20, steps: 30_000_000 };

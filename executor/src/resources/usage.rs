@@ -16,7 +16,6 @@ use datafusion::{
         config_err, exec_err, resources_err,
     },
     execution::{TaskContext, memory_pool::MemoryPool},
-    physical_plan::ExecutionPlan,
 };
 use genomdb_planner::Warnings;
 
@@ -123,11 +122,8 @@ impl Usage {
         }
     }
 
-    pub(crate) fn note_reads_of(&self, plan: &Arc<dyn ExecutionPlan>) -> Result<()> {
-        if self.reads.get().is_some() {
-            SourcesRead::from_plan(plan)?.into_iter().for_each(|read| self.note_read(read));
-        }
-        Ok(())
+    pub(crate) fn keeps_reads(&self) -> bool {
+        self.reads.get().is_some()
     }
 
     /// The numbers as they are now.

@@ -18,7 +18,7 @@ use futures::{
 };
 use parking_lot::Mutex;
 
-use super::genome_order::with_input;
+use crate::scan::narrowing::with_input;
 
 pub(crate) type Batches = BoxStream<'static, Result<RecordBatch>>;
 type Adapt = dyn Fn(SendableRecordBatchStream, usize, &TaskContext) -> Batches + Send + Sync;

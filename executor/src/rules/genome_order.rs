@@ -16,7 +16,6 @@ use datafusion::{
         analyze::AnalyzeExec,
         coalesce_partitions::CoalescePartitionsExec,
         coop::CooperativeExec,
-        execution_plan::{ChildrenPropertiesMode, ReplaceChildrenOptions},
         filter::FilterExec,
         limit::{GlobalLimitExec, LocalLimitExec},
         projection::ProjectionExec,
@@ -29,7 +28,7 @@ use genomdb_planner::alleles::is_new_record;
 
 use crate::{
     interval_operator::{IntervalExec, in_genome_order},
-    scan::TableScanExec,
+    scan::{TableScanExec, narrowing::with_input},
 };
 
 /// Keeps the order of a scan that reaches the query's result.
@@ -43,7 +42,7 @@ impl PhysicalOptimizerRule for GenomeOrderRule {
         config: &ConfigOptions,
     ) -> Result<Arc<dyn ExecutionPlan>> {
         let plan = one_stream(&plan, true)?.unwrap_or(plan);
-        if crate::session::pushdown(config) { in_genome_order(plan, ordered) } else { Ok(plan) }
+        if crate::settings::pushdown(config) { in_genome_order(plan, ordered) } else { Ok(plan) }
     }
 
     fn name(&self) -> &str {
@@ -106,13 +105,4 @@ fn one_stream(plan: &Arc<dyn ExecutionPlan>, keeps_sorts: bool) -> Result<Option
 /// Whether an operator gives each variant the rows of its parts. In their order, an export needs no sort.
 fn is_split(plan: &Arc<dyn ExecutionPlan>) -> bool {
     plan.is::<UnnestExec>() && plan.schema().fields().iter().any(|field| is_new_record(field.data_type()))
-}
-
-/// Replaces the only input of a node.
-pub(crate) fn with_input(
-    plan: &Arc<dyn ExecutionPlan>,
-    input: Arc<dyn ExecutionPlan>,
-) -> Result<Arc<dyn ExecutionPlan>> {
-    let options = ReplaceChildrenOptions::new(ChildrenPropertiesMode::Recompute);
-    Arc::clone(plan).replace_children(vec![input], options)
 }

@@ -3,13 +3,9 @@
 //!
 //! The scan does not wait: it uses the names if the build side has ended when it begins, as it usually has.
 
-use std::{collections::BTreeSet, fmt, sync::Arc};
+use std::{fmt, sync::Arc};
 
-use arrow::{
-    array::{AsArray as _, RecordBatch},
-    compute::cast,
-    datatypes::DataType,
-};
+use arrow::datatypes::DataType;
 use datafusion::{
     common::{
         JoinType, NullEquality, Result, Statistics,
@@ -33,55 +29,11 @@ use datafusion::{
     },
 };
 use futures::StreamExt as _;
-use parking_lot::Mutex;
 
 use crate::{
     columns::Origin,
-    scan::{TableScanExec, narrowed_below},
+    scan::{TableScanExec, join_names::JoinNames, narrowed_below},
 };
-
-/// Beyond this many distinct names, the scan reads all sources.
-const NAMES_MAX: usize = 1 << 18;
-
-/// Distinct names.
-pub(crate) type Names = foldhash::HashSet<String>;
-
-/// The names of a join's build side.
-#[derive(Clone, Debug, Default)]
-pub(crate) struct JoinNames(Arc<Mutex<Collected>>);
-
-#[derive(Debug, Default)]
-struct Collected {
-    names: Arc<Names>,
-    ended: BTreeSet<usize>,
-    is_complete: bool,
-}
-
-impl JoinNames {
-    /// Returns the names, if the build side has ended.
-    pub(crate) fn get(&self) -> Option<Arc<Names>> {
-        let collected = self.0.lock();
-        (collected.is_complete && collected.names.len() <= NAMES_MAX).then(|| Arc::clone(&collected.names))
-    }
-
-    fn add(&self, key: &dyn PhysicalExpr, batch: &RecordBatch) -> Result<()> {
-        let keys = cast(&key.evaluate(batch)?.into_array(batch.num_rows())?, &DataType::Utf8)?;
-        let mut collected = self.0.lock();
-        let names = Arc::make_mut(&mut collected.names);
-        for name in keys.as_string::<i32>().iter().flatten() {
-            if names.len() <= NAMES_MAX && !names.contains(name) {
-                names.insert(name.to_owned());
-            }
-        }
-        Ok(())
-    }
-
-    fn end(&self, partition: usize, partitions: usize) {
-        let mut collected = self.0.lock();
-        collected.ended.insert(partition);
-        collected.is_complete = collected.ended.len() == partitions;
-    }
-}
 
 /// Connects hash joins with the scans that they can narrow.
 #[derive(Debug)]
@@ -94,7 +46,7 @@ impl PhysicalOptimizerRule for JoinNamesRule {
         config: &ConfigOptions,
     ) -> Result<Arc<dyn ExecutionPlan>> {
         // Each round of a recursive query has other names.
-        if !crate::session::pushdown(config) || plan.exists(|node| Ok(node.is::<RecursiveQueryExec>()))? {
+        if !crate::settings::pushdown(config) || plan.exists(|node| Ok(node.is::<RecursiveQueryExec>()))? {
             return Ok(plan);
         }
         let connected = plan.transform_up(|node| {

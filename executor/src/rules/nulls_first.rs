@@ -12,25 +12,14 @@ use datafusion::{
     physical_plan::{
         ExecutionPlan,
         aggregates::{AggregateExec, AggregateInputMode},
-        analyze::AnalyzeExec,
         sorts::sort::SortExec,
     },
 };
 use futures::StreamExt as _;
 use genomdb_planner::{Warning, WarningCode, Warnings};
 
-use crate::{
-    Planned,
-    rules::{adapter::adapted, genome_order::with_input},
-};
-
-impl Planned {
-    /// Whether the statement returns rows, and has a descending sort that does not say where NULL goes.
-    pub(crate) fn watches_nulls(&self) -> bool {
-        let warnings = Warnings::from_options(self.context.session_config().options());
-        warnings.watches(WarningCode::NullsFirst) && !self.plan.is::<AnalyzeExec>()
-    }
-}
+use super::adapter::adapted;
+use crate::scan::narrowing::with_input;
 
 /// Returns a plan whose descending sorts report NULL.
 pub(crate) fn watched(plan: Arc<dyn ExecutionPlan>) -> Result<Arc<dyn ExecutionPlan>> {

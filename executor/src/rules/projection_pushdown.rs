@@ -4,11 +4,8 @@
 //!   CASE must stay there: it may fail for the rows that the CASE keeps from it.
 //! - It moves a projection below a filter as if the filter returned all columns of its input, and so reads others.
 
-use crate::{rules::genome_order::with_input, scan::TableScanExec};
-
 use std::sync::Arc;
 
-use datafusion::physical_plan::{Partitioning, repartition::RepartitionExec};
 use datafusion::{
     common::{
         Result,
@@ -18,12 +15,15 @@ use datafusion::{
     physical_expr::expressions::{CaseExpr, Column},
     physical_optimizer::{PhysicalOptimizerRule, projection_pushdown::ProjectionPushdown},
     physical_plan::{
-        ExecutionPlan,
+        ExecutionPlan, Partitioning,
         filter::{FilterExec, FilterExecBuilder},
         joins::NestedLoopJoinExec,
         projection::{ProjectionExec, ProjectionExpr, remove_unnecessary_projections},
+        repartition::RepartitionExec,
     },
 };
+
+use crate::scan::{TableScanExec, narrowing::with_input};
 
 /// Replaces DataFusion's rule of the same name.
 #[derive(Debug, Default)]

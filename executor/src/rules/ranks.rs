@@ -4,22 +4,20 @@
 use std::sync::Arc;
 
 use arrow::{
-    array::{ArrayRef, RecordBatch, UInt64Array},
-    compute::{concat, partition},
+    array::{ArrayRef, BooleanArray, RecordBatch, UInt64Array, new_null_array},
+    compute::{concat, nullif, partition},
     datatypes::{DataType, SchemaRef},
 };
-use arrow::{
-    array::{BooleanArray, new_null_array},
-    compute::nullif,
-};
-use datafusion::physical_expr::window::StandardWindowFunctionExpr as _;
 use datafusion::{
     common::{
         Result,
         config::ConfigOptions,
         tree_node::{Transformed, TransformedResult as _, TreeNode as _},
     },
-    physical_expr::{PhysicalExpr, window::StandardWindowExpr},
+    physical_expr::{
+        PhysicalExpr,
+        window::{StandardWindowExpr, StandardWindowFunctionExpr as _},
+    },
     physical_optimizer::PhysicalOptimizerRule,
     physical_plan::{
         ExecutionPlan, InputOrderMode,
@@ -44,7 +42,7 @@ impl PhysicalOptimizerRule for RanksRule {
         config: &ConfigOptions,
     ) -> Result<Arc<dyn ExecutionPlan>> {
         plan.transform_up(|plan| {
-            let ranks = plan.downcast_ref().filter(|_| crate::session::pushdown(config)).and_then(ranks);
+            let ranks = plan.downcast_ref().filter(|_| crate::settings::pushdown(config)).and_then(ranks);
             Ok(ranks.map_or(Transformed::no(plan), Transformed::yes))
         })
         .data()

@@ -17,7 +17,7 @@ use genomdb_layout::{
 };
 
 use super::feature;
-use crate::{columns::Origin, relations::dataset::Dataset};
+use crate::{columns::Origin, dataset::Dataset};
 
 /// Decodes a column that has a value for each record, by its index, for the rows that are wanted.
 pub(super) fn column(

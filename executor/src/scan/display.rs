@@ -3,6 +3,7 @@
 use std::fmt;
 
 use datafusion::physical_plan::{DisplayAs, DisplayFormatType};
+use genomdb_genome::{ContigId, Contigs, Interval, Region, RegionSet};
 use genomdb_planner::GetCounts;
 
 use super::TableScanExec;
@@ -17,7 +18,7 @@ impl DisplayAs for TableScanExec {
             write!(f, ", read={}", files.access(self.selection.pruning.regions.as_ref()))?;
         }
         if let Some(regions) = &self.selection.pruning.regions {
-            write!(f, ", regions=[{}]", crate::explain::regions(regions, &self.dataset.entry.contigs))?;
+            write!(f, ", regions=[{}]", crate::scan::display::regions(regions, &self.dataset.entry.contigs))?;
         }
         for index in &self.selection.candidates.indexes {
             write!(f, ", index={index}")?;
@@ -73,4 +74,29 @@ impl DisplayAs for TableScanExec {
         }
         if self.ordered && is_stored && self.has_coordinates() { write!(f, ", order=genome") } else { Ok(()) }
     }
+}
+
+/// The most regions that are printed; further ones are counted.
+const REGIONS_MAX: usize = 8;
+
+/// Writes regions in bracket notation.
+fn regions(regions: &RegionSet, contigs: &Contigs) -> String {
+    let name =
+        |contig: ContigId| contigs.get(contig).map(|contig| contig.name.to_string()).unwrap_or_default();
+    let text =
+        |contig: ContigId, interval: Interval| Region::Placed { contig: name(contig), interval }.to_string();
+    let all: Vec<_> = regions
+        .contigs()
+        .flat_map(|(contig, list)| list.iter().map(move |&interval| (contig, interval)))
+        .collect();
+    let count = all.len();
+    let mut texts: Vec<String> =
+        all.into_iter().take(REGIONS_MAX).map(|(contig, interval)| text(contig, interval)).collect();
+    if regions.unplaced {
+        texts.push(Region::Unplaced.to_string());
+    }
+    if count > REGIONS_MAX {
+        texts.push(format!("… {} more", count - REGIONS_MAX));
+    }
+    texts.join(", ")
 }

@@ -2,22 +2,15 @@
 
 use std::sync::Arc;
 
-use arrow::datatypes::DataType;
-use arrow::datatypes::Schema;
+use arrow::datatypes::{DataType, Schema};
 use datafusion::{
-    common::{Result, internal_err},
     physical_expr::{EquivalenceProperties, expressions::Column},
     physical_plan::{ExecutionPlan as _, projection::ProjectionExpr},
 };
 use genomdb_layout::{block::Field, catalog::TableEntry};
 
-use super::{TableScanExec, properties};
-use crate::distributed::Keyed;
-use crate::{
-    columns::Origin,
-    distributed::{Plan, Share, Stages, StepExec},
-    selection::Survey,
-};
+use super::{TableScanExec, properties, selection::Survey, spans::Share};
+use crate::columns::Origin;
 
 impl TableScanExec {
     pub(crate) fn table(&self) -> &Arc<TableEntry> {
@@ -79,24 +72,16 @@ impl TableScanExec {
         &self.survey
     }
 
-    /// Divides a scan in genome order: each task scans its pieces.
-    pub(crate) fn in_pieces(&self, stages: &Stages) -> Result<Option<Keyed>> {
-        let is_divisible = self.ordered && self.limit.is_none() && !self.is_dynamic();
-        let (table, width) = (&self.dataset.columns, self.output.len());
-        let find =
-            |origin| (0..table.schema.fields().len()).find(|index| table.origin(*index) == Some(&origin));
-        let (true, 1.., Some(pieces), Some(contig), Some(start)) = (
-            is_divisible,
-            width,
-            stages.pieces(self, 0),
-            find(Origin::Contig),
-            find(Origin::Stored(Field::Start)),
-        ) else {
-            return Ok(None);
-        };
-        let (mut scan, mut fields) =
-            (self.with_share(Share::Pieces(pieces.clone())), self.schema().fields().to_vec());
-        for (index, alias) in [(contig, "__chrom"), (start, "__start")] {
+    /// The same scan with the contig and the start after its columns, if it is in genome order and can be divided.
+    pub(crate) fn with_coordinates(&self) -> Option<Self> {
+        if !self.ordered || self.limit.is_some() || self.is_dynamic() || self.output.is_empty() {
+            return None;
+        }
+        let table = &self.dataset.columns;
+        let (mut scan, mut fields) = (self.clone(), self.schema().fields().to_vec());
+        for (origin, alias) in [(Origin::Contig, "__chrom"), (Origin::Stored(Field::Start), "__start")] {
+            let index =
+                (0..table.schema.fields().len()).find(|index| table.origin(*index) == Some(&origin))?;
             let field = table.schema.field(index);
             scan.output.push(ProjectionExpr {
                 expr: Arc::new(Column::new(field.name(), index)),
@@ -105,13 +90,6 @@ impl TableScanExec {
             fields.push(Arc::new(field.clone().with_name(alias)));
         }
         scan.properties = Arc::new(properties(EquivalenceProperties::new(Arc::new(Schema::new(fields))), 1));
-        let keyed = (Arc::new(scan) as Plan, StepExec::with_key(&self.schema(), width));
-        let own = StepExec::plan("OwnRowsExec", keyed, move |batch| {
-            let Some(batch) = batch else { return Ok(None) };
-            let [.., names, starts] = batch.columns() else { return internal_err!("rows have no positions") };
-            let (rows, keys) = pieces.own_rows(&batch, names, starts)?;
-            Ok(Some(rows.columns().iter().take(width).cloned().chain([keys]).collect()))
-        });
-        Ok(Some(Keyed { plan: own, computes: self.computes() }))
+        Some(scan)
     }
 }

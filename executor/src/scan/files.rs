@@ -26,7 +26,7 @@ use super::{
     zones::keep_blocks,
 };
 use crate::{
-    relations::files::{FilePart, FileParts, FileTable},
+    dataset::files::{FilePart, FileParts, FileTable},
     resources::usage::Usage,
 };
 

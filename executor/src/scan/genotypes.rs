@@ -17,40 +17,10 @@ use datafusion::{
 };
 use genomdb_genome::{schema::variant::field_id, variant::Section};
 use genomdb_layout::block::{BlockReader, Column as StoredColumn, NamedColumn, RowRanges, SampleParts};
-
 use genomdb_planner::genotypes::SampleSet;
 
 use super::{decode::ColumnError, samples::genotypes_of};
-use crate::columns::{Columns, Origin};
-
-/// Names of which some or all are wanted.
-#[derive(Clone, Debug, PartialEq, Eq)]
-pub(crate) enum NameSelection {
-    These(SampleSet),
-    All,
-}
-
-impl Default for NameSelection {
-    fn default() -> Self {
-        Self::These(SampleSet::default())
-    }
-}
-
-impl NameSelection {
-    pub(crate) fn add(&mut self, more: &Self) {
-        match (&mut *self, more) {
-            (Self::These(names), Self::These(more)) => *names = names.or(more),
-            _ => *self = Self::All,
-        }
-    }
-
-    pub(crate) fn has(&self, name: &str) -> bool {
-        match self {
-            Self::These(names) => names.has(name),
-            Self::All => true,
-        }
-    }
-}
+use crate::columns::{Columns, Origin, name_selection::NameSelection};
 
 /// The calls that expressions read.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]

@@ -14,18 +14,17 @@ use datafusion::{
     physical_expr::EquivalenceProperties,
     physical_plan::projection::ProjectionExpr,
 };
-use genomdb_layout::{
-    catalog::{Catalog, TableEntry},
-    value_index::{self, Builder, Puts, ValueIndex},
-};
+use genomdb_layout::value_index::{self, Builder, Puts, ValueIndex};
 use genomdb_planner::{BlockGet, Pruning};
 
-use super::{TableScanExec, properties, read_metrics::ReadMetrics};
-use crate::{
-    Executor,
-    columns::{Columns, Origin, View},
-    relations::dataset::Dataset,
+use super::{
+    TableScanExec, properties,
+    read_metrics::ReadMetrics,
     selection::{BlockCursor, Selection},
+};
+use crate::{
+    columns::{Columns, Origin},
+    dataset::Dataset,
 };
 
 /// The blocks that a thread reads in one go.
@@ -71,39 +70,8 @@ pub(crate) fn indexed_values(columns: &Columns, index: &ValueIndex) -> Result<Op
     }
 }
 
-impl Executor {
-    /// Checks that a table has the values of an index, and that they can be indexed.
-    ///
-    /// # Errors
-    ///
-    /// With the reason.
-    pub fn check_index(table: &TableEntry, index: &ValueIndex) -> Result<()> {
-        indexed_values(&Columns::new(table, View::Records), index).map(drop)
-    }
-
-    /// Builds the index of the source at a position in a table; `write` gets the keys and values, and is called often. Blocks.
-    ///
-    /// # Errors
-    ///
-    /// If the source cannot be read, or `write` fails.
-    pub fn build_index(
-        &self,
-        catalog: &Arc<Catalog>,
-        (table, source): (&TableEntry, usize),
-        index: &ValueIndex,
-        write: &mut dyn FnMut(Puts) -> Result<()>,
-    ) -> Result<()> {
-        build_index(
-            (&self.snapshot(catalog).dataset(table, View::Records), source),
-            index,
-            &self.state,
-            write,
-        )
-    }
-}
-
 /// Builds the index of a source, and gives its keys and values to `write` in their order. Blocks.
-fn build_index(
+pub(crate) fn build_index(
     (dataset, source): (&Arc<Dataset>, usize),
     index: &ValueIndex,
     state: &SessionState,

@@ -12,11 +12,12 @@ use arrow::{
 };
 use datafusion::common::Result;
 
-use super::{TableScanExec, read::Stage};
-use crate::{
-    columns::Origin,
-    rules::join_names::{JoinNames, Names},
+use super::{
+    TableScanExec,
+    join_names::{JoinNames, Names},
+    read::Stage,
 };
+use crate::columns::Origin;
 
 /// The rows after which the test ends if it has kept most of them: the join repeats it.
 const TRIAL_ROWS: usize = 1 << 16;

@@ -1,4 +1,4 @@
-//! Finds the scan that the key columns of a join come from.
+//! Finds the scan that the key columns of a join come from, and replaces it.
 
 use std::sync::Arc;
 
@@ -6,13 +6,17 @@ use datafusion::{
     common::Result,
     physical_expr::PhysicalExpr,
     physical_plan::{
-        ExecutionPlan, coop::CooperativeExec, filter::FilterExec, projection::ProjectionExec,
+        ExecutionPlan,
+        coop::CooperativeExec,
+        execution_plan::{ChildrenPropertiesMode, ReplaceChildrenOptions},
+        filter::FilterExec,
+        projection::ProjectionExec,
         repartition::RepartitionExec,
     },
 };
 
 use super::TableScanExec;
-use crate::{columns::Origin, rules::genome_order::with_input};
+use crate::columns::Origin;
 
 /// A function that returns a scan which reads less, given the origins of some of its columns.
 type Narrow<'a, const N: usize> = dyn Fn(&TableScanExec, [&Origin; N]) -> Option<TableScanExec> + 'a;
@@ -60,4 +64,13 @@ pub(crate) fn scan_below(plan: &Arc<dyn ExecutionPlan>) -> Option<&TableScanExec
         [input] => scan_below(input),
         _ => plan.downcast_ref(),
     }
+}
+
+/// Replaces the only input of a node.
+pub(crate) fn with_input(
+    plan: &Arc<dyn ExecutionPlan>,
+    input: Arc<dyn ExecutionPlan>,
+) -> Result<Arc<dyn ExecutionPlan>> {
+    let options = ReplaceChildrenOptions::new(ChildrenPropertiesMode::Recompute);
+    Arc::clone(plan).replace_children(vec![input], options)
 }

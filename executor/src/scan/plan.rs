@@ -11,11 +11,12 @@ use genomdb_layout::block::Field;
 
 use super::{
     ReadColumns, TableScanExec,
+    join_names::JoinNames,
     named_rows::NamedRows,
     read::{ReadPlan, Stage},
     repeated_calls::RepeatedCalls,
 };
-use crate::{columns::Origin, rules::join_names::JoinNames};
+use crate::columns::Origin;
 
 /// A region query whose values take no more than this gets them all at once.
 const FETCH_AT_ONCE_BYTES_MAX: u64 = 16 << 20;

@@ -35,7 +35,7 @@ use genomdb_planner::BlockGet;
 use super::{
     calls::{SharedBlock, SharedGenotypes, repeated, variants},
     decode::{self, ColumnError},
-    genotypes::{NameSelection, genotypes},
+    genotypes::genotypes,
     named_rows::NamedRows,
     read_columns::ReadColumns,
     read_metrics::ReadMetrics,
@@ -44,9 +44,9 @@ use super::{
     top::Top,
 };
 use crate::{
-    columns::{Origin, StructField},
+    columns::{Origin, StructField, name_selection::NameSelection},
+    dataset::Dataset,
     error::{ExecutorError, HexKey},
-    relations::dataset::Dataset,
 };
 
 /// The plan for reading each block of a scan.

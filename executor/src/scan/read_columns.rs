@@ -20,11 +20,11 @@ use datafusion::{
 use genomdb_layout::block::Field;
 
 use super::{
-    genotypes::{CallSelection, NameSelection, genotype_fields},
+    genotypes::{CallSelection, genotype_fields},
     packed::Rosters,
     samples::Counting,
 };
-use crate::columns::{Columns, Origin};
+use crate::columns::{Columns, Origin, name_selection::NameSelection};
 
 /// Columns of a table; of structs and genotypes only the parts that are requested.
 #[derive(Clone, Debug)]

@@ -29,11 +29,11 @@ use genomdb_planner::{
 
 use super::{
     decode::ColumnError,
-    genotypes::{NameSelection, calls_of, column, parts_of_samples},
+    genotypes::{calls_of, column, parts_of_samples},
     packed,
     read_columns::{ReadColumns, is_seq_length},
 };
-use crate::columns::{Columns, Origin};
+use crate::columns::{Columns, Origin, name_selection::NameSelection};
 
 /// An expression that a scan computes from the stored calls: it counts samples, or packs their genotypes.
 pub(crate) struct Counting<'e> {

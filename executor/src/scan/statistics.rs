@@ -4,10 +4,13 @@ use datafusion::{
     common::{Statistics, stats::Precision},
     physical_plan::ExecutionPlan as _,
 };
-use genomdb_planner::Pruning;
+use genomdb_planner::{BlockGet, Pruning};
 
-use super::TableScanExec;
-use crate::columns::Origin;
+use super::{ReadColumns, TableScanExec};
+use crate::{
+    columns::{Origin, name_selection::NameSelection},
+    dataset::Dataset,
+};
 
 /// The bytes of a file that count as one row.
 const FILE_ROW_BYTES: u64 = 64;
@@ -63,5 +66,23 @@ impl TableScanExec {
             }
             _ => None,
         }
+    }
+}
+
+impl Dataset {
+    /// Estimates the bytes of values that calls of variants would take if they were stored as other records are:
+    /// most calls are alike, and take next to nothing.
+    pub(crate) fn call_bytes(&self, block: &BlockGet, columns: &ReadColumns) -> u64 {
+        /// The bytes of a value in a row, of which decoded rows take several times as many.
+        const VALUE_BYTES: usize = 4;
+        let samples = self.source(block.source).map_or(0, |source| source.samples.len());
+        let calls = match &columns.calls.samples {
+            NameSelection::All => samples,
+            NameSelection::These(names) => names.names().len().min(samples),
+        };
+        let of_rows =
+            if block.part.is_some() { columns.columns.len() + columns.struct_fields.len() } else { 0 };
+        let values = block.records as usize * (of_rows + 2 * calls);
+        (values * VALUE_BYTES) as u64
     }
 }

@@ -33,11 +33,9 @@ use super::{
     merge::merged,
     read::{BlockRows, ReadPlan},
     read_metrics::ReadMetrics,
-};
-use crate::{
-    resources::usage::Usage,
     selection::{BlockCursor, Selection},
 };
+use crate::resources::usage::Usage;
 
 /// The most blocks of a unit of work.
 const UNIT_BLOCKS_MAX: usize = 16;

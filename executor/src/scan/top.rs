@@ -26,8 +26,8 @@ use genomdb_layout::block::{Field, RowRanges};
 use genomdb_planner::BlockGet;
 use parking_lot::Mutex;
 
-use super::{ReadColumns, TableScanExec};
-use crate::{rules::genome_order::with_input, selection::bounds, session::pushdown};
+use super::{ReadColumns, TableScanExec, narrowing::with_input, selection::bounds};
+use crate::settings::pushdown;
 
 /// With more rows, most blocks have one of them.
 const ROWS_MAX: usize = 4096;

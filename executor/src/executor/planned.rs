@@ -1,0 +1,180 @@
+//! A query from its physical plan on: its estimated work, and its stream of record batches.
+
+use std::{fmt, sync::Arc};
+
+use datafusion::{
+    common::{Result, config::ConfigNonZeroUsize, tree_node::Transformed},
+    execution::{SendableRecordBatchStream, SessionState, TaskContext, runtime_env::RuntimeEnv},
+    logical_expr::{ExplainFormat, LogicalPlan},
+    physical_plan::{
+        ExecutionPlan,
+        analyze::AnalyzeExec,
+        execute_stream,
+        joins::{CrossJoinExec, NestedLoopJoinExec},
+        memory::LazyMemoryExec,
+        recursive_query::RecursiveQueryExec,
+        streaming::StreamingTableExec,
+    },
+};
+use genomdb_planner::{WarningCode, Warnings};
+
+use super::explain;
+use crate::{
+    TableScanExec, Usage,
+    resources::{memory::QueryMemory, reactor::awaited_off_the_reactor},
+    rules::{large_join, large_values::Bounds, nulls_first, with_shortcuts},
+    settings::pushdown,
+};
+
+/// A query with its physical plan, ready to start.
+#[derive(Clone, Debug)]
+pub struct Planned {
+    pub(crate) plan: Arc<dyn ExecutionPlan>,
+    pub(crate) context: Arc<TaskContext>,
+    /// `None` if it runs with the memory of another query.
+    pub(crate) memory: Option<Arc<QueryMemory>>,
+    /// Whether parts of it run on other nodes.
+    pub(crate) is_staged: bool,
+    /// The logical plan and the session of the run, from which it is planned for several nodes.
+    pub(crate) logical: Arc<LogicalPlan>,
+    pub(crate) state: Arc<SessionState>,
+}
+
+impl Planned {
+    /// Returns the columns of the result.
+    pub fn schema(&self) -> arrow::datatypes::SchemaRef {
+        self.plan.schema()
+    }
+
+    /// Tells whether the rows come as their table has them: nothing joins, groups or sorts them.
+    pub fn keeps_order(&self) -> bool {
+        let mut plan = &self.plan;
+        loop {
+            if let Some(scan) = plan.downcast_ref::<TableScanExec>() {
+                return scan.is_ordered();
+            }
+            match plan.children().as_slice() {
+                [only] => plan = only,
+                _ => return false,
+            }
+        }
+    }
+
+    /// Estimates the work of the query by the bytes of stored values that it reads, where each row counts as at
+    /// least 16 bytes: a column may take less than one byte a row, and a join works on its rows all the same.
+    /// `None` if the bytes say nothing: the query joins all rows of one side with all of another, repeats itself,
+    /// or makes rows of its own, as `generate_series` does.
+    pub fn bytes(&self) -> Option<u64> {
+        bytes(&self.plan)
+    }
+
+    /// Starts the query.
+    ///
+    /// # Errors
+    ///
+    /// If the plan cannot begin.
+    pub fn start(self) -> Result<Running> {
+        let Some(clock) = Usage::from_context(&self.context).cpu_clock().cloned() else {
+            return self.execute();
+        };
+        let running = clock.time(|| self.execute())?;
+        Ok(Running { stream: clock.time_rows(running.stream), ..running })
+    }
+
+    fn execute(mut self) -> Result<Running> {
+        if self.watches_nulls() {
+            self.plan = nulls_first::watched(self.plan)?;
+        }
+        let has_shortcuts = !self.is_staged && pushdown(self.context.session_config().options());
+        if has_shortcuts {
+            self.plan = with_shortcuts(self.plan)?;
+        }
+        let Self { plan, context, memory, logical, state, is_staged } = self;
+        let bounds = Bounds::from_context(&context);
+        let Transformed { data: plan, transformed: may_restart, .. } =
+            if is_staged { Transformed::no(plan) } else { bounds.apply(plan)? };
+        let plan = if has_shortcuts { large_join::apply(plan)? } else { plan };
+        let mut stream = execute_stream(Arc::clone(&plan), Arc::clone(&context))?;
+        let is_analysis =
+            plan.downcast_ref::<AnalyzeExec>().is_some_and(|own| *own.format() == ExplainFormat::Indent);
+        if let Some(memory) = memory.clone().filter(|_| is_analysis) {
+            stream = explain::with_memory(stream, memory);
+        }
+        if may_restart {
+            stream = bounds.or_again(stream, move |batch_rows| {
+                Box::pin(async move {
+                    let mut state = Arc::unwrap_or_clone(state);
+                    state.config_mut().options_mut().execution.batch_size =
+                        ConfigNonZeroUsize::try_new(batch_rows)?;
+                    let (plan, context) = (
+                        operators(&logical, &state).await?,
+                        task_context(&state, context.runtime_env(), Usage::from_context(&context)),
+                    );
+                    Ok(Self { plan, context, memory, logical, state: Arc::new(state), is_staged }
+                        .start()?
+                        .stream)
+                })
+            });
+        }
+        Ok(Running { stream, plan })
+    }
+}
+
+fn bytes(plan: &Arc<dyn ExecutionPlan>) -> Option<u64> {
+    let multiplies = plan.is::<NestedLoopJoinExec>() || plan.is::<CrossJoinExec>();
+    if multiplies
+        || plan.is::<RecursiveQueryExec>()
+        || plan.is::<LazyMemoryExec>()
+        || plan.is::<StreamingTableExec>()
+    {
+        return None;
+    }
+    let own = plan.downcast_ref::<TableScanExec>().map_or(Some(0), TableScanExec::work_bytes)?;
+    plan.children().into_iter().try_fold(own, |sum, child| Some(sum.saturating_add(bytes(child)?)))
+}
+
+/// A running query: its batches and its plan.
+pub struct Running {
+    /// The batches; dropping the stream stops the query.
+    pub stream: SendableRecordBatchStream,
+    /// The plan, whose metrics grow while the stream is read.
+    pub plan: Arc<dyn ExecutionPlan>,
+}
+
+impl fmt::Debug for Running {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        f.debug_struct("Running").field("plan", &self.plan.name()).finish_non_exhaustive()
+    }
+}
+
+pub(crate) async fn operators(
+    optimized: &LogicalPlan,
+    state: &SessionState,
+) -> Result<Arc<dyn ExecutionPlan>> {
+    // `SessionState::create_physical_plan` would optimize it again.
+    let plan = awaited_off_the_reactor(state.query_planner().create_physical_plan(optimized, state)).await?;
+    #[cfg(feature = "distributed")]
+    if let Some(share) = state.config().get_extension::<crate::stages::view_share::ViewShare>() {
+        return share.apply(&plan);
+    }
+    Ok(plan)
+}
+
+pub(crate) fn task_context(
+    state: &SessionState,
+    runtime: Arc<RuntimeEnv>,
+    usage: Arc<Usage>,
+) -> Arc<TaskContext> {
+    // Operators hold their functions, so the session's several hundred are not copied.
+    let (scalar, higher_order, aggregate, window) = Default::default();
+    let (id, config) = (state.session_id().to_owned(), state.config().clone().with_extension(usage));
+    Arc::new(TaskContext::new(None, id, config, scalar, higher_order, aggregate, window, runtime))
+}
+
+impl Planned {
+    /// Whether the statement returns rows, and has a descending sort that does not say where NULL goes.
+    pub(crate) fn watches_nulls(&self) -> bool {
+        let warnings = Warnings::from_options(self.context.session_config().options());
+        warnings.watches(WarningCode::NullsFirst) && !self.plan.is::<AnalyzeExec>()
+    }
+}
