@@ -88,6 +88,16 @@ pub(super) fn column(
             return Ok(internal_err!("column {index} is not a record column")?);
         }
     };
+    stored_column((dataset, source, stored), reader, index, rows)
+}
+
+/// Decodes a column that is a stored field as it is.
+fn stored_column(
+    (dataset, source, stored): (&Dataset, usize, Field),
+    reader: &BlockReader,
+    index: usize,
+    rows: &RowRanges,
+) -> Result<ArrayRef, ColumnError> {
     let numbers = |decode: &Decode<'_>| cached((dataset, source, stored), (reader, rows), decode);
     Ok(match stored {
         Field::Qname => Arc::new(reader.qname(rows)?),

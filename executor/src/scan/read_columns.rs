@@ -112,18 +112,7 @@ impl ReadColumns {
             }
             fields.extend(counting.stored_fields());
         }
-        for index in &columns {
-            match table.origin(*index) {
-                Some(Origin::Genotypes(names)) => {
-                    let known = genotype_fields(table.schema.field(*index).data_type());
-                    let wanted = names.iter().zip(known).filter(|(_, name)| calls.fields.has(name));
-                    fields.extend(wanted.map(|(name, _)| Field::Named(*name, None)));
-                }
-                Some(Origin::Line(of_line)) => fields.extend(of_line),
-                Some(Origin::LongFields(own)) => fields.extend(*own),
-                _ => {}
-            }
-        }
+        add_variant_fields(&mut fields, table, &columns, &calls);
         Ok(Self {
             columns: columns.into_iter().collect(),
             struct_fields,
@@ -238,4 +227,25 @@ fn struct_access(expr: &Arc<dyn PhysicalExpr>, table: &Columns) -> Option<(usize
     let index = base.downcast_ref::<Column>()?.index();
     let name = name.downcast_ref::<Literal>()?.value().try_as_str()??;
     Some((index, table.fields(index)?.find(name)?.0))
+}
+
+/// Adds the stored fields that the genotypes and the lines among some `columns` are made of.
+fn add_variant_fields(
+    fields: &mut BTreeSet<Field>,
+    table: &Columns,
+    columns: &BTreeSet<usize>,
+    calls: &CallSelection,
+) {
+    for index in columns {
+        match table.origin(*index) {
+            Some(Origin::Genotypes(names)) => {
+                let known = genotype_fields(table.schema.field(*index).data_type());
+                let wanted = names.iter().zip(known).filter(|(_, name)| calls.fields.has(name));
+                fields.extend(wanted.map(|(name, _)| Field::Named(*name, None)));
+            }
+            Some(Origin::Line(of_line)) => fields.extend(of_line),
+            Some(Origin::LongFields(own)) => fields.extend(*own),
+            _ => {}
+        }
+    }
 }

@@ -107,11 +107,21 @@ impl Lower<'_> {
             return Err(unplanned(span)(PlanError::mistake(span, message).into()));
         }
 
-        let keys: Vec<_> =
-            known.iter().take(groups.len()).map(|group| self.scope_column(group, span)).collect();
-        let mut names: Vec<_> = known.iter().take(groups.len()).map(|group| group.name.clone()).collect();
+        self.spread(scope, (cells, known.get(..groups.len()).unwrap_or_default()), (using, &values), span)
+    }
+
+    /// Turns the `cells` of each group into one row, with a column for each value and each item of `using`.
+    fn spread(
+        &self,
+        scope: &Scope<'_>,
+        (cells, groups): (sql::Select, &[ScopeColumn]),
+        (using, values): (&[SelectItem], &[String]),
+        span: Span,
+    ) -> Result<sql::Select> {
+        let keys: Vec<_> = groups.iter().map(|group| self.scope_column(group, span)).collect();
+        let mut names: Vec<_> = groups.iter().map(|group| group.name.clone()).collect();
         let list = |name: &str| self.call("array_agg", vec![self.column_named(name, span)], span);
-        let spread = scope.binder().name_of(Spread::function(&values));
+        let spread = scope.binder().name_of(Spread::function(values));
         let rows = (0..using.len()).filter(|_| !values.is_empty()).map(|index| {
             let empty =
                 self.call("first_value", vec![self.column_named(&format!("__empty{index}"), span)], span);

@@ -4,7 +4,8 @@ use std::slice;
 
 use datafusion::sql::sqlparser::ast as sql;
 use genomdb_grammar::ast::{
-    Join, JoinConstraint, JoinKind, Moment, Name, TableAlias, TableFactor, TableKind, TableWithJoins,
+    Argument, Join, JoinConstraint, JoinKind, Moment, Name, TableAlias, TableFactor, TableKind,
+    TableWithJoins,
 };
 
 use super::{Lower, LowerError, Result, column_name::all_columns};
@@ -124,25 +125,7 @@ impl Lower<'_> {
                 self.file(&call, alias, factor.at.0)
             }
             TableKind::Function(name, arguments, false) => {
-                if let Some(named) = arguments.iter().find(|argument| argument.name.is_some()) {
-                    return Err(LowerError::unsupported("a named argument of a table function", named.at.0));
-                }
-                let args = arguments.iter().map(|argument| self.argument(argument)).collect::<Result<_>>()?;
-                if lateral {
-                    let name = self.object_name(name);
-                    return Ok(sql::TableFactor::Function {
-                        lateral,
-                        name,
-                        args,
-                        with_ordinality: false,
-                        alias,
-                    });
-                }
-                let mut table = with_alias(self.plain_table(name), alias);
-                if let sql::TableFactor::Table { args: slot, .. } = &mut table {
-                    *slot = Some(sql::TableFunctionArgs { args, settings: None });
-                }
-                table
+                self.session_function((name, arguments), lateral, alias)?
             }
             TableKind::File(file) if !lateral => {
                 self.file(&FileCall { address: file.value.clone(), options: Vec::new() }, alias, file.at.0)
@@ -177,6 +160,28 @@ impl Lower<'_> {
                 ));
             }
         })
+    }
+
+    /// A call of a table function of the session, such as `generate_series`.
+    fn session_function(
+        &self,
+        (name, arguments): (&Name, &[Argument]),
+        lateral: bool,
+        alias: Option<sql::TableAlias>,
+    ) -> Result<sql::TableFactor> {
+        if let Some(named) = arguments.iter().find(|argument| argument.name.is_some()) {
+            return Err(LowerError::unsupported("a named argument of a table function", named.at.0));
+        }
+        let args = arguments.iter().map(|argument| self.argument(argument)).collect::<Result<_>>()?;
+        if lateral {
+            let name = self.object_name(name);
+            return Ok(sql::TableFactor::Function { lateral, name, args, with_ordinality: false, alias });
+        }
+        let mut table = with_alias(self.plain_table(name), alias);
+        if let sql::TableFactor::Table { args: slot, .. } = &mut table {
+            *slot = Some(sql::TableFunctionArgs { args, settings: None });
+        }
+        Ok(table)
     }
 
     /// A table as it was at a moment.

@@ -47,6 +47,10 @@ fn region_predicates() {
             r#"SELECT qname FROM reads WHERE NOT EXISTS (SELECT 1 FROM (SELECT region FROM targets) AS "__regions" ("region") WHERE NOT within_region("chrom", "start", "end", "__regions"."region"))"#
         ]],
     );
+}
+
+#[test]
+fn predicates_of_intervals() {
     check(
         "SELECT 1 FROM a JOIN b ON a.interval INTERSECTS b.interval",
         expect![[

@@ -143,16 +143,8 @@ impl ReadStats {
         let (proper, is_supplementary) = (primary(Reads, PAIRED | PROPER_PAIR, both), |flag| {
             flag & (SECONDARY | SUPPLEMENTARY) == SUPPLEMENTARY
         });
-        let (sizes, bulk) = (self.insert_sizes(), self.bulk_sizes());
-        let pairs = |column: usize| sizes.iter().filter_map(|own| own.get(column)).sum::<i64>() as f64;
-        let mean_of = |of: &dyn Fn(f64) -> f64| {
-            ratio(
-                bulk.iter().map(|own| of(own[0] as f64) * own[1] as f64).sum(),
-                bulk.iter().map(|own| own[1] as f64).sum(),
-            )
-        };
-        let (mean, whole) = (mean_of(&|size| size), Some(0));
-        vec![
+        let whole = Some(0);
+        let mut numbers = vec![
             ("raw total sequences", reads, whole),
             ("filtered sequences", 0.0, whole),
             ("sequences", reads, whole),
@@ -188,6 +180,31 @@ impl ReadStats {
             ("maximum first fragment length", longest(Some(1)), whole),
             ("maximum last fragment length", longest(Some(2)), whole),
             ("average quality", self.mean_quality(), Some(1)),
+        ];
+        numbers.extend(self.insert_size_summary());
+        numbers.extend([
+            ("pairs on different chromosomes", (primary(Elsewhere, PAIRED, both) / 2.0).floor(), whole),
+            ("percentage of properly paired reads (%)", ratio(100.0 * proper, reads), Some(1)),
+            (
+                "primary reads without bases",
+                self.sum(Ignored, |flag| flag & (SECONDARY | SUPPLEMENTARY) == 0),
+                whole,
+            ),
+        ]);
+        numbers
+    }
+
+    fn insert_size_summary(&self) -> [Number; 5] {
+        let (sizes, bulk) = (self.insert_sizes(), self.bulk_sizes());
+        let pairs = |column: usize| sizes.iter().filter_map(|own| own.get(column)).sum::<i64>() as f64;
+        let mean_of = |of: &dyn Fn(f64) -> f64| {
+            ratio(
+                bulk.iter().map(|own| of(own[0] as f64) * own[1] as f64).sum(),
+                bulk.iter().map(|own| own[1] as f64).sum(),
+            )
+        };
+        let (mean, whole) = (mean_of(&|size| size), Some(0));
+        [
             ("insert size average", mean, Some(1)),
             // samtools leaves the size 0 out of the deviations, but not out of their number.
             (
@@ -198,13 +215,6 @@ impl ReadStats {
             ("inward oriented pairs", pairs(2), whole),
             ("outward oriented pairs", pairs(3), whole),
             ("pairs with other orientation", pairs(4), whole),
-            ("pairs on different chromosomes", (primary(Elsewhere, PAIRED, both) / 2.0).floor(), whole),
-            ("percentage of properly paired reads (%)", ratio(100.0 * proper, reads), Some(1)),
-            (
-                "primary reads without bases",
-                self.sum(Ignored, |flag| flag & (SECONDARY | SUPPLEMENTARY) == 0),
-                whole,
-            ),
         ]
     }
 
