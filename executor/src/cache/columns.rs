@@ -3,11 +3,13 @@
 //! A source is written once, and its number is never given twice, so that its columns stay true. A column of a block is
 //! kept when it is read for the second time: a process that runs one query holds none.
 
-use std::collections::{HashMap, HashSet, VecDeque};
+use std::collections::HashSet;
 
 use arrow::array::{Array, ArrayRef};
 use genomdb_layout::{block::Field, key::SourceId};
 use parking_lot::Mutex;
+
+use super::fifo::FifoMap;
 
 /// A column of a block: its source, the number of the block there, and the field.
 pub(crate) type ColumnName = (SourceId, u32, Field);
@@ -19,17 +21,11 @@ const SEEN_MAX: usize = 1 << 20;
 const TURNS: usize = 16;
 
 #[derive(Debug)]
-pub(crate) struct ColumnCache {
-    bytes_max: usize,
-    entries: Mutex<Entries>,
-}
+pub(crate) struct ColumnCache(Mutex<Entries>);
 
-#[derive(Debug, Default)]
+#[derive(Debug)]
 struct Entries {
-    columns: HashMap<ColumnName, ArrayRef>,
-    bytes: usize,
-    /// The kept columns, the oldest first.
-    order: VecDeque<ColumnName>,
+    columns: FifoMap<ColumnName, ArrayRef>,
     /// The columns that were read at least once.
     seen: HashSet<ColumnName>,
     /// How many columns found no room.
@@ -38,38 +34,33 @@ struct Entries {
 
 impl ColumnCache {
     pub(crate) fn new(bytes_max: usize) -> Self {
-        Self { bytes_max, entries: Mutex::default() }
+        Self(Mutex::new(Entries { columns: FifoMap::new(bytes_max), seen: HashSet::new(), refused: 0 }))
     }
 
     pub(crate) fn get(&self, name: &ColumnName) -> Option<ArrayRef> {
-        self.entries.lock().columns.get(name).cloned()
+        self.0.lock().columns.get(name)
     }
 
     /// Takes a column that was read and decoded, and keeps it if that was not the first time.
     pub(crate) fn admit(&self, name: ColumnName, column: &ArrayRef) {
         let bytes = column.get_array_memory_size();
-        let mut entries = self.entries.lock();
+        let mut entries = self.0.lock();
         if entries.seen.len() >= SEEN_MAX {
             entries.seen.clear();
         }
-        if entries.seen.insert(name) || bytes > self.bytes_max || entries.columns.contains_key(&name) {
+        if entries.seen.insert(name)
+            || bytes > entries.columns.bytes_max
+            || entries.columns.get(&name).is_some()
+        {
             return;
         }
-        if entries.bytes + bytes > self.bytes_max {
+        if entries.columns.bytes + bytes > entries.columns.bytes_max {
             entries.refused += 1;
             if !entries.refused.is_multiple_of(TURNS) {
                 return;
             }
         }
-        while entries.bytes + bytes > self.bytes_max
-            && let Some(oldest) = entries.order.pop_front()
-        {
-            let freed = entries.columns.remove(&oldest).map_or(0, |column| column.get_array_memory_size());
-            entries.bytes -= freed;
-        }
-        entries.columns.insert(name, ArrayRef::clone(column));
-        entries.order.push_back(name);
-        entries.bytes += bytes;
+        entries.columns.insert(name, ArrayRef::clone(column), bytes);
     }
 }
 
@@ -98,12 +89,9 @@ mod tests {
                 Some(_) => found += 1,
                 None => cache.admit(name(number), &column),
             }
-            let entries = cache.entries.lock();
-            assert_eq!(
-                (entries.bytes, entries.order.len()),
-                (entries.columns.len() * bytes, entries.columns.len())
-            );
-            assert!(entries.bytes <= 10 * bytes);
+            let held = (0..100).filter_map(|number| cache.get(&name(number))).count();
+            assert_eq!(cache.0.lock().columns.bytes, held * bytes);
+            assert!(held <= 10);
         }
         assert!(found > 20, "{found}");
     }

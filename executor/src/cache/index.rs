@@ -3,10 +3,7 @@
 //! A source's index is written once, and the number of a source is never given twice, so that cached pages
 //! stay true for every catalog version.
 
-use std::{
-    collections::{HashMap, VecDeque},
-    sync::Arc,
-};
+use std::{any::Any, sync::Arc};
 
 use bytes::Bytes;
 use genomdb_layout::{
@@ -19,25 +16,14 @@ use genomdb_layout::{
 use genomdb_storage::ValueStore;
 use parking_lot::Mutex;
 
+use super::fifo::FifoMap;
 use crate::error::{ExecutorError, HexKey};
 
 /// Index roots and pages, read once and kept while there is room.
 #[derive(Debug)]
-pub(crate) struct IndexCache {
-    bytes_max: usize,
-    entries: Mutex<Entries>,
-}
+pub(crate) struct IndexCache(Mutex<FifoMap<Name, Arc<dyn Any + Send + Sync>>>);
 
-#[derive(Debug, Default)]
-struct Entries {
-    roots: HashMap<SourceId, Arc<IndexRoot>>,
-    pages: HashMap<(SourceId, u32), Arc<IndexPage>>,
-    /// The kept parts and their bytes, in the order in which they came; the oldest leaves first.
-    order: VecDeque<(Name, usize)>,
-    bytes: usize,
-}
-
-#[derive(Clone, Copy, Debug)]
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Hash)]
 enum Name {
     Root(SourceId),
     Page(SourceId, u32),
@@ -45,7 +31,7 @@ enum Name {
 
 impl IndexCache {
     pub(crate) fn new(bytes_max: usize) -> Self {
-        Self { bytes_max, entries: Mutex::default() }
+        Self(Mutex::new(FifoMap::new(bytes_max)))
     }
 }
 
@@ -65,13 +51,10 @@ impl IndexReader<'_> {
         sources: impl Iterator<Item = &'s SourceSummary>,
     ) -> Result<Vec<Arc<IndexRoot>>, ExecutorError> {
         let sources: Vec<_> = sources.collect();
-        let known = |entries: &Entries, source: &&SourceSummary| entries.roots.get(&source.id).cloned();
-        let keep = |entries: &mut Entries, source: &&SourceSummary, root: &Arc<IndexRoot>| {
-            entries.roots.insert(source.id, Arc::clone(root));
-            (Name::Root(source.id), root.lines.len() * size_of::<IndexLine>())
-        };
+        let name = |source: &&SourceSummary| Name::Root(source.id);
+        let bytes = |root: &IndexRoot| root.lines.len() * size_of::<IndexLine>();
         let keys = |source: &&SourceSummary| source.index_root_keys(self.table);
-        self.all(&sources, (known, keep), (keys, "the catalog"), |_, bytes| IndexRoot::from_bytes(bytes))
+        self.all(&sources, (name, bytes), (keys, "the catalog"), |_, bytes| IndexRoot::from_bytes(bytes))
     }
 
     /// Returns pages, each by its line in the root; without a line, the only page of a source of rows.
@@ -81,37 +64,28 @@ impl IndexReader<'_> {
     ) -> Result<Vec<Arc<IndexPage>>, ExecutorError> {
         type Page<'s> = (&'s SourceSummary, Option<IndexLine>);
         let pages: Vec<_> = pages.collect();
-        let name = |(source, line): &Page<'_>| (source.id, line.map_or(0, |line| line.page));
-        let known = |entries: &Entries, page: &Page<'_>| entries.pages.get(&name(page)).cloned();
-        let keep = |entries: &mut Entries, wanted: &Page<'_>, page: &Arc<IndexPage>| {
-            let (source, number) = name(wanted);
-            entries.pages.insert((source, number), Arc::clone(page));
-            (Name::Page(source, number), page.memory_bytes())
-        };
+        let name = |(source, line): &Page<'_>| Name::Page(source.id, line.map_or(0, |line| line.page));
         let keys = |(source, line): &Page<'_>| {
             line.map_or_else(|| source.index_root_keys(self.table), |line| line.keys(self.table, source.id))
         };
         let named_by =
             if pages.iter().any(|(_, line)| line.is_some()) { "an index root" } else { "the catalog" };
-        self.all(&pages, (known, keep), (keys, named_by), |(_, line), bytes| match line {
+        self.all(&pages, (name, IndexPage::memory_bytes), (keys, named_by), |(_, line), bytes| match line {
             Some(_) => IndexPage::from_bytes(bytes),
             None => index_from_bytes(bytes),
         })
     }
 
-    fn all<W, T>(
+    fn all<W, T: Any + Send + Sync>(
         &self,
         wanted: &[W],
-        (known, keep): (
-            impl Fn(&Entries, &W) -> Option<Arc<T>>,
-            impl Fn(&mut Entries, &W, &Arc<T>) -> (Name, usize),
-        ),
+        (name, bytes): (impl Fn(&W) -> Name, impl Fn(&T) -> usize),
         (keys, named_by): (impl Fn(&W) -> Vec<Key>, &'static str),
         decode: impl Fn(&W, &[u8]) -> Result<T, LayoutError>,
     ) -> Result<Vec<Arc<T>>, ExecutorError> {
         let mut found: Vec<_> = {
-            let entries = self.cache.entries.lock();
-            wanted.iter().map(|wanted| known(&entries, wanted)).collect()
+            let entries = self.cache.0.lock();
+            wanted.iter().map(|wanted| entries.get(&name(wanted))?.downcast::<T>().ok()).collect()
         };
         let (missing, slots): (Vec<&W>, Vec<_>) =
             wanted.iter().zip(&mut found).filter(|(_, found)| found.is_none()).unzip();
@@ -121,28 +95,10 @@ impl IndexReader<'_> {
         for ((wanted, slot), value) in missing.into_iter().zip(slots).zip(values) {
             let value = slot.insert(Arc::new(value));
             if self.is_caching {
-                let mut entries = self.cache.entries.lock();
-                let (name, bytes) = keep(&mut entries, wanted, value);
-                entries.remember(name, bytes, self.cache.bytes_max);
+                self.cache.0.lock().insert(name(wanted), Arc::clone(value) as _, bytes(value));
             }
         }
         Ok(found.into_iter().flatten().collect())
-    }
-}
-
-impl Entries {
-    fn remember(&mut self, name: Name, bytes: usize, bytes_max: usize) {
-        self.order.push_back((name, bytes));
-        self.bytes += bytes;
-        while self.bytes > bytes_max
-            && let Some((name, bytes)) = self.order.pop_front()
-        {
-            self.bytes -= bytes;
-            match name {
-                Name::Root(source) => drop(self.roots.remove(&source)),
-                Name::Page(source, page) => drop(self.pages.remove(&(source, page))),
-            }
-        }
     }
 }
 
