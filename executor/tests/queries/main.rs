@@ -3,6 +3,7 @@
 #![expect(clippy::unwrap_used, clippy::indexing_slicing, reason = "a test fails by panicking")]
 
 mod contigs;
+mod datafusion_bugs;
 mod equal_joins;
 mod existence;
 mod headers;
