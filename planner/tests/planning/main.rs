@@ -3,4 +3,5 @@
 mod functions;
 mod lowering;
 mod reads;
+mod released;
 mod wrong_calls;
