@@ -41,6 +41,8 @@ pub use context::Context;
 pub use distributed::{DistributionCounts, ENCRYPTED_SUFFIX, QuerySummary, VERSION};
 pub use error::{Busy, ErrorClass, Existence, Interruption, OpenError, QueryError, QueryErrorKind};
 pub use files::file_within;
+#[doc(hidden)]
+pub use genomdb_executor::duration;
 pub use genomdb_executor::{ByteCount, Config as ExecutorConfig, HostFunction};
 /// Words, spans and carets, for programs that show a text to its writer.
 pub use genomdb_grammar as grammar;

@@ -9,6 +9,8 @@ mod compact;
 mod compat;
 mod dataset;
 pub mod distributed;
+#[doc(hidden)]
+pub mod duration;
 mod error;
 mod executor;
 mod interval_join;

@@ -210,17 +210,10 @@ impl FromStr for Timeout {
                  1h"
             ))
         };
-        let (number, unit) = split_unit(text);
-        let millis: u64 = match unit {
-            "ms" => 1,
-            "s" | "" => 1_000,
-            "min" | "m" => 60_000,
-            "h" => 3_600_000,
-            "d" => 86_400_000,
-            _ => return Err(wrong()),
-        };
-        let number: u64 = number.parse().map_err(|_| wrong())?;
-        number.checked_mul(millis).map(|millis| Self(Duration::from_millis(millis))).ok_or_else(wrong)
+        // Less than a millisecond would be shown as 0, which means no limit.
+        let millis =
+            crate::duration::parse(text).and_then(|time| time.as_nanos().div_ceil(1_000_000).try_into().ok());
+        millis.map(|millis| Self(Duration::from_millis(millis))).ok_or_else(wrong)
     }
 }
 
