@@ -20,6 +20,9 @@ mod embedded;
 #[path = "../released/2026-12-25/embedded.rs"]
 #[allow(deprecated)]
 mod embedded_engine;
+#[path = "../released/2027-01-04/embedded.rs"]
+#[allow(deprecated)]
+mod embedded_transactions;
 
 /// Returns the path of a file in `tests/released`.
 fn released(release: &str, file: &str) -> PathBuf {
@@ -265,4 +268,10 @@ fn a_program_that_opens_the_folder() {
 fn a_program_that_embeds_the_engine() {
     let directory = tempfile::tempdir().unwrap();
     block_on(embedded_engine::run(directory.path(), &released("2026-12-25", "input.vcf"))).unwrap();
+}
+
+#[test]
+fn a_program_that_reads_syntax_trees_and_loads_in_a_transaction() {
+    let directory = tempfile::tempdir().unwrap();
+    block_on(embedded_transactions::run(directory.path(), &released("2026-12-25", "input.vcf"))).unwrap();
 }
