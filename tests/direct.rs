@@ -85,9 +85,7 @@ async fn alignments() {
     assert!(plan.concat().contains("read=index indexed.bam.bai, regions=[20:[0,2)]"), "{plan:?}");
 }
 
-#[tokio::test(flavor = "multi_thread")]
-async fn variants() {
-    let lab = Lab::new();
+fn random_vcf() -> String {
     let mut random = StdRng::seed_from_u64(SEED);
     let mut text = "##fileformat=VCFv4.2\n##contig=<ID=1,length=200000000>\n##contig=<ID=X,length=150000000>\n\
         ##INFO=<ID=AC,Number=A,Type=Integer,Description=\"\">\n##INFO=<ID=AF,Number=A,Type=Float,Description=\"\">\n\
@@ -118,8 +116,14 @@ async fn variants() {
             text.push('\n');
         }
     }
+    text
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn variants() {
+    let lab = Lab::new();
     let plain = lab.path("calls.vcf");
-    fs::write(&plain, text).unwrap();
+    fs::write(&plain, random_vcf()).unwrap();
     lab.load(&plain, "cohort").await;
     let about = About {
         columns: &[

@@ -18,8 +18,7 @@ use std::{
 use futures::TryStreamExt as _;
 use genomdb_engine::{
     CancelToken, Config, Context, LoadRequest, Node, Observer, Principal, QueryError, Session, Silent,
-    Statement, StatementResult,
-    output::{ResultFormat, writer},
+    Statement, StatementResult, output::ResultFormat,
 };
 use sqllogictest::{
     DB, DBOutput, DefaultColumnType, Runner, default_column_validator, default_normalizer, default_validator,
@@ -61,7 +60,7 @@ impl Connection {
             self.node.queries().begin(Arc::clone(statement.script()), self.session.principal());
         let query = Arc::clone(registration.query());
         let rows = match Context::new(&self.node, &self.session, &statement, registration)
-            .answer()
+            .run()
             .await
             .map_err(refusal)?
         {
@@ -69,7 +68,7 @@ impl Connection {
             StatementResult::Rows(rows) => rows,
         };
         let mut printed = Vec::new();
-        let mut table = writer(ResultFormat::Table, rows.schema(), &mut printed).unwrap();
+        let mut table = ResultFormat::Table.writer(rows.schema(), &mut printed).unwrap();
         let types = vec![DefaultColumnType::Any; rows.schema().fields().len()];
         let batches: Vec<_> = rows.try_collect().await.map_err(|error| Refusal(error.to_string()))?;
         batches.iter().for_each(|batch| table.write(batch).unwrap());

@@ -17,14 +17,14 @@ use std::{
 
 use arrow::{array::RecordBatch, datatypes::SchemaRef};
 use genomdb_engine::{
-    Statement, is_of_records,
+    Statement, is_record_format,
     output::{OutputError, ResultFile, ResultFormat},
 };
 use tokio::signal::unix::{Signal, SignalKind, signal};
 
 pub use self::{
     error::RunError,
-    style::{Expanded, Style},
+    style::{Expanded, OutputStyle},
 };
 #[expect(deprecated)]
 pub use crate::compat::{Printer, Style};
@@ -60,7 +60,7 @@ enum Target {
 #[doc(hidden)]
 pub struct ResultPrinter {
     /// How results are written.
-    pub style: Style,
+    pub style: OutputStyle,
     target: Target,
     /// The number of results in the target.
     results: usize,
@@ -90,7 +90,7 @@ impl ResultPrinter {
     /// # Errors
     ///
     /// If the file cannot be created, or no result can be written in the format of its name.
-    pub fn new(style: Style, path: Option<&Path>) -> Result<Self, RunError> {
+    pub fn new(style: OutputStyle, path: Option<&Path>) -> Result<Self, RunError> {
         let mut printer = Self {
             style,
             target: Target::Standard,
@@ -187,7 +187,7 @@ impl ResultPrinter {
     }
 
     fn create(&self, path: &Path) -> Result<Target, RunError> {
-        if self.style.format.is_none() && is_of_records(path) {
+        if self.style.format.is_none() && is_record_format(path) {
             return Ok(Target::Records(path.to_owned(), false));
         }
         Ok(Target::File(Box::new(ResultFile::new(path, self.style.format)?)))
@@ -287,7 +287,7 @@ impl ResultPrinter {
         }
         self.sent = request.statement.sent_format();
         if self.sent.is_some() {
-            let style = Style { format: Some(ResultFormat::Bytes), ..self.style.clone() };
+            let style = OutputStyle { format: Some(ResultFormat::Bytes), ..self.style.clone() };
             let style = std::mem::replace(&mut self.style, style);
             let printed = self.print(connection.execute(request)).await;
             (self.style, self.sent) = (style, None);

@@ -102,7 +102,7 @@ impl Node {
     /// If the target has none of these, has the backups of another database, or fails.
     pub fn take_over(&self, address: &str, watch: Watch<'_>) -> Result<Warned<TakenOver>, LoadError> {
         let storage = self.storage();
-        storage.expect_folder()?;
+        storage.expect_directory()?;
         let target = target(address)?.with_keys(storage.config().disk.keys().cloned());
         let (mut backup, mut warnings, mut request) = (None, Vec::new(), self.backup_request());
         request.takes_over = true;

@@ -34,7 +34,7 @@ use genomdb_layout::{
     catalog::{SourceSummary, TableEntry},
     rows::KeepBlocks,
 };
-use genomdb_loader::{FileOptions, LoadError, PathCheck, Place, Stopped};
+use genomdb_loader::{FileLocation, FileOptions, LoadError, PathCheck, Stopped};
 use genomdb_planner::{FileCall, Warning, WarningCode, Warnings};
 use genomdb_storage::Storage;
 use parking_lot::Mutex;
@@ -58,7 +58,7 @@ pub(crate) struct DataFiles {
     config: genomdb_loader::Config,
     allowed: AllowList,
     /// On a worker: the files that came with its query.
-    sent: Arc<[Place]>,
+    sent: Arc<[FileLocation]>,
     opened: Arc<Mutex<HashMap<Key, Arc<genomdb_loader::FileTable>>>>,
     pipes: pipes::Pipes,
     /// Why the query was stopped for which files are opened, if it was.
@@ -85,7 +85,7 @@ struct Stamp {
 
 impl Stamp {
     /// Returns `None` if a change of the file could go unnoticed.
-    fn new(file: &Place) -> Option<Self> {
+    fn new(file: &FileLocation) -> Option<Self> {
         let (changed, version) = (file.changed(), file.version().map(str::to_owned));
         (changed.is_some() || version.is_some()).then(|| Self {
             location: file.address(),
@@ -132,7 +132,7 @@ impl DataFiles {
     }
 
     /// Returns the files that an address names, in the order of their names. Blocks.
-    fn find(&self, address: &str) -> Result<Vec<Place>> {
+    fn find(&self, address: &str) -> Result<Vec<FileLocation>> {
         if let Some(file) = self.sent.iter().find(|file| file.address() == address) {
             return Ok(vec![file.clone()]);
         }
@@ -162,7 +162,7 @@ impl DataFiles {
         }
         // The error does not tell whether a file exists outside of the allowed directories.
         let paths: Option<Vec<_>> =
-            paths.iter().map(|path| readable(&self.allowed, path).map(Place::Here)).collect();
+            paths.iter().map(|path| readable(&self.allowed, path).map(FileLocation::Here)).collect();
         paths
             .filter(|paths| self.allowed.is_none() || !paths.is_empty())
             .ok_or_else(|| external(denied(address)))
@@ -217,7 +217,7 @@ impl DataFiles {
             return Ok(Source::Path(path));
         };
         let found = RemoteUrl::parse(address).and_then(|url| objects::find(url, &self.allowed));
-        let found = found.and_then(|found| match <[Place; 1]>::try_from(found) {
+        let found = found.and_then(|found| match <[FileLocation; 1]>::try_from(found) {
             Ok([file]) => Ok(file.source()),
             Err(found) => Err(io::Error::other(format!("{} files match; load one at a time", found.len()))),
         });
@@ -295,7 +295,7 @@ impl Files for DataFiles {
     fn sequences(&self, address: &str) -> Result<Arc<dyn Sequences>> {
         let unreadable = |reason| external(QueryError::invalid(reason));
         let path = match self.find(address)?.as_slice() {
-            [Place::Here(path)] => path.clone(),
+            [FileLocation::Here(path)] => path.clone(),
             [] => return Err(external(LoadError::NoFile { name: redacted(address) })),
             _ => return Err(unreadable(format!("`{}` is not a local FASTA file", redacted(address)))),
         };
@@ -334,7 +334,7 @@ impl Sequences for Fasta {
 
     fn letters(&self, name: &str, stretch: Interval) -> Result<String> {
         self.0
-            .letters(name, stretch.start()..stretch.end())
+            .bases(name, stretch.start()..stretch.end())
             .map_err(|reason| external(QueryError::invalid(reason)))
     }
 }

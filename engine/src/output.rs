@@ -34,7 +34,7 @@ use arrow::{
     error::ArrowError,
     ipc::writer::StreamWriter,
 };
-use genomdb_planner::distinguish;
+use genomdb_planner::deduplicate_names;
 use parquet::{
     arrow::ArrowWriter,
     basic::{Compression, ZstdLevel},
@@ -55,7 +55,7 @@ pub use result_file::{ResultFile, ResultFileError};
 pub use terminal::{Screen, ScreenWriter};
 
 #[expect(deprecated)]
-pub use crate::compat::output::{ResultFileFormat, ResultFormat, check, writer};
+pub use crate::compat::output::{FileFormat, Format, check, writer};
 
 /// An error of writing a result.
 #[derive(Debug, thiserror::Error)]
@@ -160,7 +160,7 @@ pub trait ResultWriter: Send {
 /// Gives columns with the same name numbers: programs that read rows by name would see only one of them.
 fn distinct(schema: &SchemaRef) -> SchemaRef {
     let mut names: Vec<String> = schema.fields().iter().map(|field| field.name().clone()).collect();
-    distinguish(&mut names);
+    deduplicate_names(&mut names);
     let fields =
         schema.fields().iter().zip(names).map(|(field, name)| field.as_ref().clone().with_name(name));
     Arc::new(Schema::new_with_metadata(fields.collect::<Vec<_>>(), schema.metadata().clone()))

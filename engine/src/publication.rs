@@ -37,7 +37,7 @@ impl Node {
         names: &[(String, String)],
         watch: Watch<'_>,
     ) -> Result<Warned<Published>, LoadError> {
-        self.storage().expect_folder()?;
+        self.storage().expect_directory()?;
         let (target, session) = (backup::target(address)?, self.session(Principal::local()));
         let names =
             BTreeSet::from_iter(names.iter().map(|(dataset, name)| TableName::new(Some(dataset), name)));

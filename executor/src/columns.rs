@@ -127,7 +127,7 @@ impl Columns {
             }
             TableKind::Features => {
                 let of = |field: &FieldRef| match field.name().as_str() {
-                    LINE => Origin::Line(line_fields(feature::TEXTS, [])),
+                    LINE => Origin::Line(line_fields(feature::STRING_COLUMNS, [])),
                     name => feature_origin(name),
                 };
                 schema.fields().iter().map(of).collect()
@@ -140,7 +140,7 @@ impl Columns {
                 };
                 let named = || of_section(Section::Info, Some(0)).chain(of_section(Section::Format, None));
                 let of = |field: &FieldRef| match field.name().as_str() {
-                    LINE => Origin::Line(line_fields(variant::TEXTS, named())),
+                    LINE => Origin::Line(line_fields(variant::STRING_COLUMNS, named())),
                     name => variant_origin(name, fields),
                 };
                 schema.fields().iter().map(of).collect()

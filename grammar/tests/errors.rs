@@ -15,6 +15,7 @@ fn check(text: &str, want: Expect) {
 }
 
 #[test]
+#[expect(clippy::too_many_lines, reason = "a table of cases")]
 fn misspelt_words_are_guessed() {
     check(
         "SELCT 1",
@@ -163,6 +164,7 @@ fn what_is_not_closed_is_pointed_at() {
 }
 
 #[test]
+#[expect(clippy::too_many_lines, reason = "a table of cases")]
 fn what_is_missing_is_named() {
     check(
         "",

@@ -20,6 +20,7 @@ fn check(text: &str, canonical: &str) {
 }
 
 #[test]
+#[expect(clippy::too_many_lines, reason = "a table of cases")]
 fn queries() {
     check("select 1", "SELECT 1");
     check("SELECT a, b AS c, t.*, * FROM t WHERE a = 1 AND NOT b < 2 OR c IS NOT NULL", "");

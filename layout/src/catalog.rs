@@ -353,7 +353,7 @@ impl TableEntry {
             }
         };
         SchemaRef::new(match is_raw {
-            true => schema::with_places(&schema, self.kind != TableKind::Alignments),
+            true => schema::with_export_columns(&schema, self.kind != TableKind::Alignments),
             false => schema,
         })
     }

@@ -132,7 +132,7 @@ pub fn backup_with(
     request: &BackupRequest,
     watch: Watch<'_>,
 ) -> Result<Warned<(BackupInfo, u64)>, LoadError> {
-    storage.expect_folder()?;
+    storage.expect_directory()?;
     let target = &target.for_store(storage);
     // An earlier release has written backups beside a publication, and these must go on.
     let exposure = has_publication(target)?.then(|| exposure(target.address(), "backups"));

@@ -101,7 +101,7 @@ impl StoredSequence {
                 let start = u64::try_from(entry.start).unwrap_or_default();
                 let reader = self.stored.block(entry)?;
                 let bases: String =
-                    reader.letters(0, &RowRanges::all(reader.rows()))?.iter().flatten().collect();
+                    reader.masked_bases(0, &RowRanges::all(reader.rows()))?.iter().flatten().collect();
                 let offset = |offset: u64| {
                     let offset = offset.saturating_sub(start).min(bases.len() as u64);
                     usize::try_from(offset).unwrap_or(bases.len())

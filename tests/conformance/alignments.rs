@@ -9,9 +9,9 @@ use std::{
     process::Command,
 };
 
-use genomdb_formats::{OpenOptions, Source, Tolerance, open};
+use genomdb_formats::{OpenOptions, Source, open};
 use genomdb_loader::{
-    CancelToken, Config, Export, LoadError, LoadReport, LoadRequest, load, read_catalog, write_source,
+    CancelToken, Config, Export, FileLoad, LoadError, LoadReport, read_catalog, write_source,
 };
 use genomdb_storage::{KeyRange, ScanLimit, Storage};
 use genomdb_test_support::has_program;
@@ -40,10 +40,11 @@ fn load_file(
     strict: bool,
 ) -> Result<LoadReport, LoadError> {
     let source = Source::Path(path.to_owned());
-    let tolerance = Tolerance { strict, ..Tolerance::default() };
-    let config = config(folder);
-    let request = LoadRequest { reference, tolerance, config, ..LoadRequest::new(source, "main", table) };
-    load(storage, request, &|_| {}, &CancelToken::new())
+    let (dataset, table) = ("main".to_owned(), table.to_owned());
+    let request = FileLoad { dataset, table, reference, strict, ..FileLoad::default() };
+    let loaded =
+        genomdb_loader::load_file(storage, source, request, config(folder), &|_| {}, &CancelToken::new());
+    loaded.map(|(report, _)| report)
 }
 
 /// The FASTA files that CRAMs need, copied because samtools writes an index beside them.
@@ -72,7 +73,7 @@ fn what_htslib_accepts_is_loaded_and_comes_back() {
     let Some(root) = root() else { return };
     let folder = tempfile::tempdir().unwrap();
     let mut fastas = Fastas {
-        references: References::of(&root),
+        references: References::collect(&root),
         folder: folder.path().to_owned(),
         copies: HashMap::new(),
     };

@@ -28,7 +28,7 @@ pub(crate) fn export(
     let written = write_source(storage, &catalog, place, &export, (&config, &cancel), &mut file);
     let index = written.map_err(|error| error.to_string())?.index.ok_or("it has no index")?;
     file.flush().unwrap();
-    let beside = path.with_extension(format!("ours.{}", index.ending()));
+    let beside = path.with_extension(format!("ours.{}", index.extension()));
     let is_there = index.fault().is_none();
     if is_there {
         fs::write(&beside, index.into_bytes(file.blocks()).unwrap()).unwrap();

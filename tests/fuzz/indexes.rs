@@ -13,7 +13,7 @@ fn index(format: IndexedFormat, end: i64) -> Vec<u8> {
     for (contig, name, start, end) in [(0, "a", 5, 9), (0, "a", 20_000, 40_000), (1, "b", 7, end)] {
         output.record(b"record\n", Some((ContigId(contig), name, start, end)), true).unwrap();
     }
-    let index = genomdb_formats::Beside::Records(output.into_index().unwrap());
+    let index = genomdb_formats::SidecarFile::Records(output.into_index().unwrap());
     file.flush().unwrap();
     let (bytes, mut inflated) = (index.into_bytes(file.blocks()).unwrap(), Vec::new());
     flate2::read::MultiGzDecoder::new(bytes.as_slice())

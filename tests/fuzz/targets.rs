@@ -15,9 +15,9 @@ use arrow_array::{Array, RecordBatch};
 use bytes::Bytes;
 use genomdb_formats::{
     Aliases, AssemblyReader, BatchReader, BgzfWriter, CramIndex, FastaFile, FeatureReader, IndexedFormat,
-    OpenOptions, RegionIndex, SequenceReader, ReadOptions, TabularLayout, TabularReader, Source, Survey, Tolerance,
-    VariantReader, feature_texts, open, put_feature, put_sequences, put_variant, sam, variant_contigs,
-    variant_texts,
+    OpenOptions, ReadOptions, RegionIndex, SequenceReader, Source, Survey, TabularLayout, TabularReader,
+    Tolerance, VariantReader, feature_columns, open, put_feature, put_sequences, put_variant, sam,
+    variant_columns, variant_contigs,
 };
 use genomdb_genome::{ContigId, Interval, Lines, RegionSet, alignment::Records, schema::alignment::TagField};
 use genomdb_layout::{
@@ -331,7 +331,7 @@ pub(crate) fn read_features(bytes: &[u8]) {
         for line in lines.iter() {
             assert!(line.start <= line.end, "a feature ends behind its start");
             let contig = line.contig.and_then(|id| contigs.get(id)).map_or(".", |contig| &*contig.name);
-            let (texts, mut again) = (feature_texts(format, &line), Vec::new());
+            let (texts, mut again) = (feature_columns(format, &line), Vec::new());
             put_feature(format, contig.as_bytes(), (line.start, line.end), &texts, &mut again);
             assert_eq!(again.escape_ascii().to_string(), line.text.escape_ascii().to_string());
             format.attributes(&String::from_utf8_lossy(&texts.attributes), |_, _| {});
@@ -353,7 +353,7 @@ pub(crate) fn read_variants(bytes: &[u8]) {
         for line in lines.iter() {
             assert!(line.start <= line.end, "a variant ends behind its start");
             let contig = line.contig.and_then(|id| contigs.get(id)).map_or("", |contig| &*contig.name);
-            let texts = variant_texts(&line);
+            let texts = variant_columns(&line);
             let info: Vec<_> = texts.info().collect();
             let of_info = |id: &[u8]| {
                 info.iter().find(|(key, _)| *key == id).map(|(_, value)| value.to_vec()).unwrap_or_default()
@@ -378,7 +378,10 @@ pub(crate) fn read_tabular(bytes: &[u8]) {
     for header in [None, Some(true), Some(false)] {
         let mut read = ReadOptions::default();
         read.header = header;
-        let Ok(sheet) = TabularLayout::with_options(source(), (&options, read), Tolerance::default(), None) else { continue };
+        let Ok(sheet) = TabularLayout::with_options(source(), (&options, read), Tolerance::default(), None)
+        else {
+            continue;
+        };
         let schema = Arc::clone(sheet.schema());
         let mut reader = TabularReader::open(source(), &options, sheet).expect("it was read before");
         // The types fit all values, so that no row is an error.
@@ -412,7 +415,7 @@ pub(crate) fn read_index(bytes: &[u8]) {
     for (bytes, format) in [(bytes, IndexedFormat::Bam), (&compressed, IndexedFormat::Vcf)] {
         if let Ok(Some(index)) = RegionIndex::of("fuzz", bytes.to_vec(), format) {
             for (contig, start, end) in regions {
-                assert!(index.stretches(contig, start, end).is_sorted());
+                assert!(index.chunks(contig, start, end).is_sorted());
             }
             index.ends_in(&compressed, compressed.len() as u64);
         }
@@ -454,7 +457,7 @@ pub(crate) fn read_reference(bytes: &[u8]) {
     }
     let Ok(file) = FastaFile::open(&directory.path().join("a.fa")) else { return };
     for (name, bases) in [("a", 0..1000), ("b", 3..9), ("a", 1 << 40..1 << 41)] {
-        assert!(file.letters(name, bases).unwrap_or_default().chars().count() <= fasta.len());
+        assert!(file.bases(name, bases).unwrap_or_default().chars().count() <= fasta.len());
     }
 }
 

@@ -5,7 +5,7 @@ use std::sync::Arc;
 use futures::TryStreamExt as _;
 use genomdb_engine::{
     Config, LoadRequest, Node, Observer, Principal, QueryError, Session, Silent, Statement, StatementResult,
-    output::{ResultFormat, writer},
+    output::ResultFormat,
 };
 use tokio::runtime::Runtime;
 
@@ -101,7 +101,7 @@ async fn answer(node: &Node, session: &Session, statement: &Statement) -> Result
         StatementResult::Done(message) => Ok(message),
         StatementResult::Rows(stream) => {
             let mut printed = Vec::new();
-            let mut table = writer(ResultFormat::Table, stream.schema(), &mut printed).unwrap();
+            let mut table = ResultFormat::Table.writer(stream.schema(), &mut printed).unwrap();
             let batches: Vec<_> = stream.try_collect().await.map_err(|error| error.to_string())?;
             batches.iter().for_each(|batch| table.write(batch).unwrap());
             table.finish().unwrap();

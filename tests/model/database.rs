@@ -62,7 +62,7 @@ fn reply(node: &Node, session: &Session, text: &str) -> Result<Reply, String> {
         let registration = node.queries().begin_for(text.into(), &session.identity());
         let query = Arc::clone(registration.query());
         let (batches, mut warnings) =
-            match Context::new(node, session, &statement, registration).answer().await? {
+            match Context::new(node, session, &statement, registration).run().await? {
                 StatementResult::Rows(batches) => (batches.try_collect().await?, Vec::new()),
                 StatementResult::Done(message) => {
                     (Vec::new(), message.lines().skip(1).map(str::to_owned).collect())

@@ -123,7 +123,7 @@ pub(super) fn copy(
             eprintln!("interrupted: the same command continues");
             ExitCode::from(exit::INTERRUPTED)
         }
-        (Err(LoadError::Storage(error)), _) if error.is_out_of_reach() => {
+        (Err(LoadError::Storage(error)), _) if error.is_unreachable() => {
             exit::fail(exit::UNREACHABLE, &error)
         }
         (Err(error), _) => exit::fail(exit::FAILED, &error),

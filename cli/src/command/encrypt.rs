@@ -24,7 +24,7 @@ pub(crate) fn run(Encrypt { data }: &Encrypt) -> ExitCode {
             println!("encrypted `{}`; its earlier backups and archives stay unencrypted", data.display())
         }
         Ok(false) => println!("`{}` is already encrypted", data.display()),
-        Err(error) if error.is_out_of_reach() || error.key_error().is_some() => {
+        Err(error) if error.is_unreachable() || error.key_error().is_some() => {
             return exit::fail(exit::UNREACHABLE, &error);
         }
         Err(error) => return exit::fail(exit::FAILED, &error),

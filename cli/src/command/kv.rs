@@ -39,7 +39,7 @@ impl CommandError {
         let code = match self {
             Self::Key(_) | Self::Kv(KvError::KeyLength { .. }) => exit::USAGE,
             Self::Kv(KvError::Storage(StorageError::Unavailable { .. })) => exit::UNREACHABLE,
-            Self::Kv(KvError::Storage(error)) if error.is_out_of_reach() => exit::UNREACHABLE,
+            Self::Kv(KvError::Storage(error)) if error.is_unreachable() => exit::UNREACHABLE,
             _ => exit::FAILED,
         };
         exit::fail(code, self)
@@ -60,7 +60,7 @@ pub fn run(arguments: &Kv) -> ExitCode {
         Err(code) => return code,
     };
     if let (Action::Get(_) | Action::Scan(_) | Action::Deque(_), Err(absent)) =
-        (&arguments.action, node.storage().expect_folder())
+        (&arguments.action, node.storage().expect_directory())
     {
         return exit::fail(exit::UNREACHABLE, &absent);
     }

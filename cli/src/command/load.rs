@@ -137,7 +137,7 @@ impl Loader<'_> {
         if self.cancel.is_cancelled() {
             return ExitCode::from(exit::INTERRUPTED);
         }
-        let is_out_of_reach = matches!(error, LoadError::Storage(error) if error.is_out_of_reach());
+        let is_out_of_reach = matches!(error, LoadError::Storage(error) if error.is_unreachable());
         let code = exit::fail(if is_out_of_reach { exit::UNREACHABLE } else { exit::FAILED }, error);
         if let Some(hint) = hint(error, self.arguments) {
             eprintln!("hint: {hint}");
@@ -152,7 +152,7 @@ fn failed(error: impl std::error::Error + 'static) -> ExitCode {
 
 /// Returns a hint on how the file loads all the same, if it can.
 fn hint(error: &LoadError, arguments: &LoadArgs) -> Option<&'static str> {
-    if arguments.strict && error.may_be_slip() {
+    if arguments.strict && error.may_be_warning() {
         return Some(
             "without --strict, files that samtools reads are loaded, with warnings for violations of the \
              specification",

@@ -57,7 +57,7 @@ pub(crate) fn execute(arguments: &TokenArgs) -> ExitCode {
         Err(code) => return code,
     };
     if let (TokenCommand::List | TokenCommand::Revoke(_), Err(absent)) =
-        (&arguments.command, node.storage().expect_folder())
+        (&arguments.command, node.storage().expect_directory())
     {
         return exit::fail(exit::UNREACHABLE, &absent);
     }

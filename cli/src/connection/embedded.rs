@@ -4,7 +4,7 @@ use std::sync::Arc;
 
 use arrow::array::RecordBatch;
 use futures::StreamExt as _;
-use genomdb_engine::{Answer, Context, Node, Observer, Session, json_parameters};
+use genomdb_engine::{Context, Node, Observer, Session, StatementResult, json_parameters};
 
 use super::{
     Event, Failure, QueryRequest,
@@ -77,13 +77,13 @@ async fn run(node: &Node, session: &Session, request: &QueryRequest, events: &Ev
     // The context owns the bar, which is thus erased before the result is printed.
     let context =
         Context::new(node, session, statement, registration).with_parameters(values).with_observer(bar);
-    let result = context.answer().await.map_err(fail)?;
+    let result = context.run().await.map_err(fail)?;
     note_warnings();
     match result {
-        Answer::Done(message) => {
+        StatementResult::Done(message) => {
             events.send(Event::Done(message)).await;
         }
-        Answer::Rows(mut rows) => {
+        StatementResult::Rows(mut rows) => {
             let read = |batch: Result<RecordBatch, _>| batch.map_err(|error| fail(statement.error(error)));
             // The first batch is computed before the columns are sent: an early error then comes before any
             // output.

@@ -64,7 +64,7 @@ impl Failure {
         };
         Self {
             text: error.render(),
-            exit_code: exit_code(storage_error.is_some_and(StorageError::is_out_of_reach)),
+            exit_code: exit_code(storage_error.is_some_and(StorageError::is_unreachable)),
             code: error.code().to_owned(),
             missing_table: error.missing_table().map(str::to_owned),
         }

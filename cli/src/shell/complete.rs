@@ -5,7 +5,7 @@ mod command;
 use std::{path::Path, sync::Arc};
 
 use genomdb_engine::{
-    completion::{self, Offer},
+    completion::{self, CompletionItem},
     output::ResultFormat,
 };
 use reedline::{Completer, CompletionResult, Span, Suggestion};
@@ -46,7 +46,7 @@ impl Completer for NameCompleter {
 }
 
 /// Returns all names of a kind that a command takes.
-fn in_command(names: &Names, kind: NameKind, prefix: &str) -> Vec<Offer> {
+fn in_command(names: &Names, kind: NameKind, prefix: &str) -> Vec<CompletionItem> {
     match kind {
         NameKind::Tables => names.completions(&completion::Wanted::Tables, prefix),
         NameKind::Functions => names.completions(&completion::Wanted::Functions, prefix),
@@ -54,19 +54,21 @@ fn in_command(names: &Names, kind: NameKind, prefix: &str) -> Vec<Offer> {
         NameKind::Files => files(prefix),
         NameKind::Commands => COMMANDS
             .iter()
-            .map(|command| Offer::new(format!("\\{}", command.name), command.purpose))
+            .map(|command| CompletionItem::new(format!("\\{}", command.name), command.purpose))
             .collect(),
-        NameKind::Formats => {
-            ResultFormat::ALL.iter().map(|format| Offer::new(format.name(), format.description())).collect()
-        }
-        NameKind::Statements => {
-            STATEMENTS.iter().map(|statement| Offer::new(statement.name.to_lowercase(), "")).collect()
-        }
+        NameKind::Formats => ResultFormat::ALL
+            .iter()
+            .map(|format| CompletionItem::new(format.name(), format.description()))
+            .collect(),
+        NameKind::Statements => STATEMENTS
+            .iter()
+            .map(|statement| CompletionItem::new(statement.name.to_lowercase(), ""))
+            .collect(),
     }
 }
 
 /// Returns the files whose paths begin with `prefix`; directories end with `/`.
-fn files(prefix: &str) -> Vec<Offer> {
+fn files(prefix: &str) -> Vec<CompletionItem> {
     let (directory, _) = prefix.rsplit_once('/').map_or(("", prefix), |(directory, name)| (directory, name));
     let begin = if prefix.contains('/') { format!("{directory}/") } else { String::new() };
     let path = if begin.is_empty() { Path::new(".") } else { Path::new(&begin) };
@@ -80,14 +82,14 @@ fn files(prefix: &str) -> Vec<Offer> {
         })
         .collect();
     names.sort();
-    names.into_iter().map(|name| Offer::new(name, "")).collect()
+    names.into_iter().map(|name| CompletionItem::new(name, "")).collect()
 }
 
 /// Returns the names that begin with the typed text, in the form that reedline takes.
-fn suggestions(span: Span, prefix: &str, items: Vec<Offer>) -> Vec<Suggestion> {
+fn suggestions(span: Span, prefix: &str, items: Vec<CompletionItem>) -> Vec<Suggestion> {
     completion::fitting(items, prefix)
         .into_iter()
-        .map(|Offer { name, about }| Suggestion {
+        .map(|CompletionItem { name, about }| Suggestion {
             append_whitespace: !name.ends_with(['/', '(', ':']),
             description: Some(about).filter(|about| !about.is_empty()),
             span,
@@ -104,10 +106,10 @@ mod tests {
     #[test]
     fn each_name_with_the_prefix_is_suggested_once() {
         let items = vec![
-            Offer::new("mapq", "UInt8"),
-            Offer::new("pos", ""),
-            Offer::new("mapq", ""),
-            Offer::new("max(", ""),
+            CompletionItem::new("mapq", "UInt8"),
+            CompletionItem::new("pos", ""),
+            CompletionItem::new("mapq", ""),
+            CompletionItem::new("max(", ""),
         ];
         let names: Vec<_> = suggestions(Span::new(7, 9), "Ma", items)
             .into_iter()

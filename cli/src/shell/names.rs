@@ -7,7 +7,7 @@ use std::{
 };
 
 use arrow::array::RecordBatch;
-use genomdb_engine::completion::{Offer, Wanted};
+use genomdb_engine::completion::{CompletionItem, Wanted};
 use tokio::runtime::Handle;
 
 use crate::connection::Connection;
@@ -34,9 +34,9 @@ impl Names {
     }
 
     /// Returns all names of a kind.
-    pub(super) fn completions(&self, wanted: &Wanted, prefix: &str) -> Vec<Offer> {
+    pub(super) fn completions(&self, wanted: &Wanted, prefix: &str) -> Vec<CompletionItem> {
         let rows: Vec<_> = wanted.statements().iter().flat_map(|text| self.rows(text)).collect();
-        wanted.offers(&rows, prefix)
+        wanted.items(&rows, prefix)
     }
 
     /// Returns the rows of a statement. If it fails, there are none: an error message would disturb the line that

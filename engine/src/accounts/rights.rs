@@ -12,7 +12,7 @@ use genomdb_layout::{
     catalog::{Catalog, Lifecycle, ViewEntry},
     key::client_key,
 };
-use genomdb_planner::{DEFAULT_DATASET, Relation, TableName, written};
+use genomdb_planner::{DEFAULT_DATASET, Relation, TableName, quote_identifier};
 use genomdb_storage::KeyRange;
 
 use crate::{Principal, Role, runtime::milliseconds, statement::bind::Need};
@@ -33,11 +33,13 @@ impl<'p> Rights<'p> {
     /// Describes a right that the user does not have.
     pub(crate) fn lack(&self, need: &Need) -> Option<String> {
         match need {
-            Need::Write(table) if !self.may_write(&table.dataset, &table.name) => {
-                Some(format!("needs WRITE on {}.{}", written(&table.dataset), written(&table.name)))
-            }
+            Need::Write(table) if !self.may_write(&table.dataset, &table.name) => Some(format!(
+                "needs WRITE on {}.{}",
+                quote_identifier(&table.dataset),
+                quote_identifier(&table.name)
+            )),
             Need::Define(table) if !self.may_define(&table.dataset) => {
-                Some(format!("needs WRITE on DATASET {}", written(&table.dataset)))
+                Some(format!("needs WRITE on DATASET {}", quote_identifier(&table.dataset)))
             }
             Need::Read(table) if !self.may_read(&table.dataset, &table.name) => {
                 Some(format!("needs SELECT on {}", table.written()))

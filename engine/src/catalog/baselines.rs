@@ -244,7 +244,7 @@ fn write(storage: &Storage, batch: WriteBatch) -> Result<(), LoadError> {
 /// Replaces the baseline that a condition names. If that fails, the next statement compares again.
 fn advance(storage: &Storage, unchanged: Condition, now: &ViewBaseline) {
     // The snapshot of a transaction may lack a grant of the view.
-    if storage.is_looking_on() || Draft::of(storage).is_some() {
+    if storage.is_read_only() || Draft::of(storage).is_some() {
         return;
     }
     let mut batch = WriteBatch::new();

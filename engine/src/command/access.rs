@@ -16,7 +16,7 @@ use genomdb_layout::{
     catalog::Catalog,
     key::request_key,
 };
-use genomdb_planner::{TableName, written};
+use genomdb_planner::{TableName, quote_identifier};
 use genomdb_storage::{KeyRange, WriteBatch};
 
 use crate::{
@@ -45,7 +45,7 @@ pub(crate) async fn run(context: &Context<'_>, statement: &Access) -> Result<Vec
     let (tokens, now_ms) = (node.accounts().list_with_users().await?, node.storage().now().0);
     let change = node.catalogs().update_with(writes, |catalog| {
         let mut policy = Policy::clone(&catalog.lifecycle.policy);
-        policy.grants.retain(|grant| grant.holder().1.is_none_or(|end_ms| now_ms < end_ms));
+        policy.grants.retain(|grant| grant.grantee().1.is_none_or(|end_ms| now_ms < end_ms));
         let mut edit = Edit { catalog, policy, tokens: &tokens, now_ms, warnings: Vec::new() };
         edit.apply(statement)?;
         let has_changed = *edit.catalog.lifecycle.policy != edit.policy;
@@ -152,7 +152,7 @@ impl Edit<'_> {
 
     fn create_tenant(&mut self, name: &Text) -> Result<(), QueryError> {
         check_new("tenant", name, self.policy.tenants.contains(&name.value))?;
-        let (name, shown) = (&name.value, written(&name.value));
+        let (name, shown) = (&name.value, quote_identifier(&name.value));
         self.policy.tenants.insert(name.clone());
         if self.catalog.datasets.contains(name) {
             self.warnings.push(format!(
@@ -194,7 +194,7 @@ impl Edit<'_> {
         if self.policy.users.contains_key(&name.value) {
             return Ok(Grantee::User(name.value.clone()));
         }
-        let shown = written(&name.value);
+        let shown = quote_identifier(&name.value);
         Err(unknown("user", name).with_hint(if self.policy.tenants.contains(&name.value) {
             format!("write TENANT {shown}")
         } else if self.policy.identities.groups.contains_key(&name.value) {

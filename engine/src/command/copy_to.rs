@@ -16,7 +16,7 @@ mod whole;
 
 use std::{path::Path, sync::Arc};
 
-use genomdb_formats::{Beside, CramOptions, CramVersion};
+use genomdb_formats::{CramOptions, CramVersion, SidecarFile};
 use genomdb_genome::{alignment::tag::TagKey, schema::variant::fields, variant::Section};
 use genomdb_grammar::ast::{
     self, Argument, ArgumentValue, Copy, CopySource, Expr, ExprKind, Ident, Literal, LiteralKind, Name,
@@ -241,7 +241,7 @@ impl<'a> Subject<'a> {
 fn has_files_to_merge(table: &TableEntry) -> bool {
     let mut samples = table.sources.iter().map(|source| &source.samples).filter(|names| !names.is_empty());
     let differ = samples.next().is_some_and(|first| samples.any(|other| other != first));
-    differ && fields(&table.schema, Section::ResultFormat).find("GT").is_some()
+    differ && fields(&table.schema, Section::Format).find("GT").is_some()
 }
 
 /// Writes the file of the statement, or its files: whole, or not at all.
@@ -317,13 +317,17 @@ fn indexes_of(names: &str, samples: &[String]) -> Result<Vec<usize>, QueryError>
 }
 
 /// Completes a file, and writes its sidecar index. An index that was requested (`is_requested`) must be possible.
-fn finish(mut file: ResultFile, index: Option<Beside>, is_requested: Option<bool>) -> Result<(), QueryError> {
+fn finish(
+    mut file: ResultFile,
+    index: Option<SidecarFile>,
+    is_requested: Option<bool>,
+) -> Result<(), QueryError> {
     let impossible = |fault| QueryError::invalid(format!("the file cannot have an index: {fault}"));
     let of_sequences = file.sequence_index().map_err(impossible)?;
     let (indexes, faulty): (Vec<_>, Vec<_>) =
         index.into_iter().chain(of_sequences).partition(|index| index.fault().is_none());
     if is_requested == Some(true) && indexes.is_empty() {
-        return Err(impossible(faulty.iter().find_map(Beside::fault).unwrap_or("its format has none")));
+        return Err(impossible(faulty.iter().find_map(SidecarFile::fault).unwrap_or("its format has none")));
     }
     file.finish_with(indexes).map_err(failed)
 }

@@ -21,7 +21,7 @@ use genomdb_layout::{
     catalog::{Catalog, TableEntry, TableKind, ViewEntry, set_column_default, with_unique_key},
     key::TableId,
 };
-use genomdb_planner::{DEFAULT_DATASET, column_index, written};
+use genomdb_planner::{DEFAULT_DATASET, column_index, quote_identifier};
 
 use super::{
     copy_to, defaults, macros,
@@ -196,9 +196,13 @@ fn view_text(
         return Err(QueryError::at(column.at.0, message));
     }
     let rest = known.iter().skip(columns.len()).map(|name| (*name).to_owned());
-    let names = columns.iter().map(Ident::folded).chain(rest).map(|name| written(&name));
+    let names = columns.iter().map(Ident::folded).chain(rest).map(|name| quote_identifier(&name));
     let view = create.name.last().map(Ident::folded).unwrap_or_default();
-    Ok(format!("SELECT * FROM ({query}) AS {} ({})", written(&view), names.collect::<Vec<_>>().join(", ")))
+    Ok(format!(
+        "SELECT * FROM ({query}) AS {} ({})",
+        quote_identifier(&view),
+        names.collect::<Vec<_>>().join(", ")
+    ))
 }
 
 /// Creates a table from the rows of a query.

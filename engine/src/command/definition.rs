@@ -2,7 +2,7 @@
 
 use genomdb_grammar::{Quoted, ast::Name};
 use genomdb_layout::catalog::{Catalog, TableEntry, TableKind, ViewEntry, column_default, unique_keys};
-use genomdb_planner::{TableName, type_name, written};
+use genomdb_planner::{TableName, quote_identifier, type_name};
 
 use super::names::{full_name, table};
 use crate::{Context, QueryError, StatementResult, output::result::strings};
@@ -52,14 +52,14 @@ fn columns_and_keys(TableEntry { schema, .. }: &TableEntry) -> Vec<String> {
         let default =
             column_default(schema, index).map(|text| format!(" DEFAULT ({text})")).unwrap_or_default();
         let not_null = if field.is_nullable() { "" } else { " NOT NULL" };
-        format!("{} {}{not_null}{default}", written(field.name()), type_name(field.data_type()))
+        format!("{} {}{not_null}{default}", quote_identifier(field.name()), type_name(field.data_type()))
     };
     let mut lines = Vec::from_iter(schema.fields().iter().enumerate().map(column));
     let keys = unique_keys(schema);
     // A primary key is stored as a unique one whose columns allow no NULL.
     let primary = keys.iter().find(|key| key.iter().all(|index| !schema.field(*index).is_nullable()));
     lines.extend(keys.iter().map(|key| {
-        let names = Vec::from_iter(key.iter().map(|index| written(schema.field(*index).name())));
+        let names = Vec::from_iter(key.iter().map(|index| quote_identifier(schema.field(*index).name())));
         format!("{} ({})", if Some(key) == primary { "PRIMARY KEY" } else { "UNIQUE" }, names.join(", "))
     }));
     lines

@@ -5,7 +5,8 @@ use std::sync::Arc;
 use datafusion::{error::DataFusionError, physical_plan::stream::RecordBatchStreamAdapter};
 use genomdb_grammar::ast::Text;
 use genomdb_loader::{
-    CancelToken, Erasures, LoadError, VersionPin, expect_layout_16, expect_layout_18, people::Choice,
+    CancelToken, Erasures, LoadError, VersionPin, expect_layout_16, expect_layout_18,
+    people::{Choice, listed},
 };
 
 use crate::{

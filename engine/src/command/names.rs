@@ -2,7 +2,7 @@
 
 use genomdb_grammar::{Span, ast::Name, suggest};
 use genomdb_layout::catalog::{Catalog, TableEntry};
-use genomdb_planner::{DEFAULT_DATASET, TableName, did_you_mean, written};
+use genomdb_planner::{DEFAULT_DATASET, TableName, did_you_mean, quote_identifier};
 
 use crate::{Existence, QueryError};
 
@@ -35,7 +35,7 @@ pub(crate) fn unknown_table(catalog: &Catalog, dataset: &str, table: &str, span:
     if catalog.view(dataset, table).is_some() {
         error.with_hint("this is a view, and the statement needs a table")
     } else if let Some(near) = suggest(table, names) {
-        error.with_hint(did_you_mean(&written(near)))
+        error.with_hint(did_you_mean(&quote_identifier(near)))
     } else if catalog.tables.is_empty() {
         error.with_hint("there is no table yet: `genomdb load FILE`, or COPY … FROM 'file'")
     } else {

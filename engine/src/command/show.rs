@@ -13,7 +13,9 @@ use genomdb_grammar::{
     suggest,
 };
 use genomdb_layout::catalog::{Catalog, SourceSummary, TableEntry, TableKind};
-use genomdb_planner::{DEFAULT_DATASET, TableName, did_you_mean, functions, table_functions, written};
+use genomdb_planner::{
+    DEFAULT_DATASET, TableName, did_you_mean, functions, quote_identifier, table_functions,
+};
 
 use super::{access, history, macros, names::tables};
 use crate::{
@@ -249,7 +251,7 @@ fn dataset_named(catalog: &Catalog, name: &Name) -> Result<String, QueryError> {
     }
     let error = QueryError::of_name(name.at.0, Existence::Missing, format!("unknown dataset `{wanted}`"));
     Err(match suggest(&wanted, catalog.datasets.iter().map(String::as_str)) {
-        Some(near) => error.with_hint(did_you_mean(&written(near))),
+        Some(near) => error.with_hint(did_you_mean(&quote_identifier(near))),
         None => error.with_hint("SHOW DATASETS lists them"),
     })
 }
@@ -356,12 +358,12 @@ async fn show_header(
 }
 
 fn show_functions() -> Result<StatementResult, QueryError> {
-    let (all, tables) = (functions::all(), table_functions::all());
+    let (all, tables) = (functions::all(), table_functions::FUNCTIONS);
     let usages = all.iter().map(|function| functions::usage(function));
     let types = all.iter().map(|function| function.returns.to_string());
     let examples = all.iter().map(|function| function.example.0);
     StatementResult::from_columns([
-        ("function", strings(usages.chain(tables.iter().map(table_functions::usage)))),
+        ("function", strings(usages.chain(tables.iter().map(table_functions::TableFunctionDef::usage)))),
         ("returns", strings(types.chain(tables.iter().map(|_| "Table".to_owned())))),
         (
             "purpose",

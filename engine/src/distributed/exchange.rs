@@ -15,7 +15,7 @@ use datafusion_distributed::{
     grpc::{BoxCloneSyncChannel, create_worker_client},
 };
 use futures::{StreamExt as _, TryStreamExt as _, stream::BoxStream};
-use genomdb_executor::distributed::{Team, with_stage_number};
+use genomdb_executor::distributed::{WorkerSet, with_stage_number};
 use genomdb_layout::key::TableId;
 use tonic::{codegen::http::HeaderMap, transport::Channel};
 use url::Url;
@@ -27,13 +27,13 @@ use super::{
 use crate::{Statement, error::remote::RemoteError};
 
 /// Returns the workers of a run, as the executor needs it.
-pub(crate) fn workers(open: &Open, peers: &Peers, statement: &Statement) -> Team {
+pub(crate) fn workers(open: &Open, peers: &Peers, statement: &Statement) -> WorkerSet {
     let nodes = open.team.iter().map(|member| (member.node, peers.channel(&member.address))).collect();
     let statement = statement.clone();
     let portable = move |error| {
         RemoteError::within(&error).unwrap_or_else(|| RemoteError::of(&statement.error(error))).portable()
     };
-    Team {
+    WorkerSet {
         size: open.team.len(),
         own: open.own as usize,
         spans: open.tables.iter().map(|(table, spans)| (TableId(*table), spans.decoded())).collect(),
@@ -50,7 +50,7 @@ struct Connections {
 #[async_trait]
 impl ChannelResolver for Connections {
     async fn get_worker_client_for_url(&self, url: &Url) -> Result<Box<dyn WorkerChannel>> {
-        let node = Team::index_of(url).and_then(|index| self.nodes.get(index)).cloned();
+        let node = WorkerSet::index_of(url).and_then(|index| self.nodes.get(index)).cloned();
         let (node, channel) = node.ok_or_else(|| internal_datafusion_err!("{url} is not in the team"))?;
         Ok(Box::new(Connection {
             run: self.run,

@@ -1,6 +1,6 @@
 //! Erases the history and all dropped data.
 
-use genomdb_loader::{self as loader, CancelToken, Erasures, Holder, Kept, LoadError};
+use genomdb_loader::{self as loader, CancelToken, Erasures, LoadError, RetainedSource, RetentionReason};
 
 use super::Eraser;
 use crate::{ErrorClass, QueryError};
@@ -34,14 +34,16 @@ pub(crate) fn purge(
     let mut left = Left::default();
     loader::collect_leftovers(storage)?;
     loader::forget_departed(storage)?;
-    for Kept { table, source, holder } in loader::purge_history(storage)?.kept {
+    for RetainedSource { table, source, holder } in loader::purge_history(storage)?.kept {
         let (list, reason) = match holder {
-            Holder::Snapshot(name) => (&mut left.warnings, format!("snapshot `{name}` has it")),
-            Holder::Reader => (
+            RetentionReason::Snapshot(name) => (&mut left.warnings, format!("snapshot `{name}` has it")),
+            RetentionReason::Reader => (
                 &mut left.warnings,
                 "a query, transaction or backup that began before the drop is still running".to_owned(),
             ),
-            Holder::Archive(error) => (&mut left.failures, format!("its archive was not deleted: {error}")),
+            RetentionReason::Archive(error) => {
+                (&mut left.failures, format!("its archive was not deleted: {error}"))
+            }
         };
         list.push(format!("source '{source}' of `{table}` is not erased: {reason}"));
     }

@@ -5,7 +5,7 @@ use std::sync::Arc;
 use arrow::array::{AsArray as _, BooleanArray, RecordBatch};
 use genomdb_formats::{has_word, is_distinctive};
 use genomdb_layout::catalog::TableEntry;
-use genomdb_loader::{CancelToken, EditedRows, LoadError, VersionPin, has_set_aside_records, rows_of};
+use genomdb_loader::{CancelToken, EditedRows, LoadError, VersionPin, has_rejected_records, rows_of};
 
 use super::Eraser;
 
@@ -38,7 +38,7 @@ fn delete_chosen(
     cancel: &CancelToken,
 ) -> Result<(), LoadError> {
     let (_pin, catalog) = VersionPin::newest(&eraser.storage)?;
-    for table in catalog.tables.iter().filter(|table| is_table(table) && has_set_aside_records(table)) {
+    for table in catalog.tables.iter().filter(|table| is_table(table) && has_rejected_records(table)) {
         eraser.rewrite(table, Arc::clone(&table.schema), cancel, |rows| {
             let gone = chosen(&rows, is_chosen);
             Ok(EditedRows::deleted(rows, gone))

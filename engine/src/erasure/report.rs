@@ -15,7 +15,7 @@ use genomdb_layout::{
     key::client_prefix,
 };
 use genomdb_loader::{
-    CancelToken, LoadError, archive_uses, backup_targets, has_set_aside_records, lineages,
+    CancelToken, LoadError, archive_uses, backup_targets, has_rejected_records, lineages,
     people::{TableSamples, listed},
     publication_targets, read_snapshot, rows_of, values_with_prefix,
 };
@@ -136,7 +136,7 @@ pub(crate) struct Search<'a> {
 impl Search<'_> {
     /// Adds the rejected records that an erasure of what was found deletes.
     pub(crate) fn rejected(&self, catalog: &Catalog, found: &[Traces], state: &str, report: &mut Report) {
-        for table in catalog.tables.iter().filter(|table| has_set_aside_records(table)) {
+        for table in catalog.tables.iter().filter(|table| has_rejected_records(table)) {
             let own = found.iter().filter(|found| found.table.dataset == table.dataset);
             let tests =
                 Vec::from_iter(own.map(|found| rejected::of_sources(catalog, &found.table, &found.sources)));
@@ -176,7 +176,7 @@ impl Search<'_> {
                         .iter()
                         .any(|source| source.name.starts_with("ingest-") || source.format == "Arrow") =>
                 {
-                    unknown.extend((!has_set_aside_records(table)).then(|| name_of(table)));
+                    unknown.extend((!has_rejected_records(table)).then(|| name_of(table)));
                 }
                 _ => {}
             }
@@ -234,7 +234,7 @@ impl Search<'_> {
                 format!("of the table, or of sources: {}", listed(named.map(|source| &source.name))),
             );
         }
-        if has_set_aside_records(table) {
+        if has_rejected_records(table) {
             let has_source =
                 |own: &TableEntry, source: &str| own.sources.iter().any(|own| own.name == source);
             let count = rejected::count(self.eraser, table, &|_, source, _| {

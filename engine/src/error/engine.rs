@@ -30,18 +30,19 @@ pub(crate) fn message(error: &DataFusionError) -> String {
     in_plain_words(text).trim().to_owned()
 }
 
+const fn invalid(message: String, span: Option<Span>, hint: Option<String>) -> Option<QueryErrorKind> {
+    Some(QueryErrorKind::Invalid { message, span, hint, existence: None })
+}
+
 /// Returns a clearer error, with a span and a hint if they are known; `None` if only the message is.
 pub(super) fn explain(error: &DataFusionError, text: &str, statement: Span) -> Option<QueryErrorKind> {
     let own = (text, statement);
-    let wrong =
-        |message, span, hint, existence| Some(QueryErrorKind::Invalid { message, span, hint, existence });
-    let invalid = |message, span, hint| wrong(message, span, hint, None);
-    let place = diagnostic(error).and_then(|location| token_at(text, location));
+    let located = diagnostic(error).and_then(|location| token_at(text, location));
     match root(error) {
         DataFusionError::SchemaError(schema_error, _) => match schema_error.as_ref() {
             SchemaError::FieldNotFound { field, valid_fields } => {
                 let message = format!("unknown column `{}`", field.flat_name());
-                let span = place.or_else(|| find_word(own, &field.name));
+                let span = located.or_else(|| find_word(own, &field.name));
                 invalid(
                     message,
                     span,
@@ -50,7 +51,7 @@ pub(super) fn explain(error: &DataFusionError, text: &str, statement: Span) -> O
             }
             SchemaError::AmbiguousReference { field } => {
                 let hint = Some("qualify it with its table, as in `reads.pos`".to_owned());
-                let span = place.or_else(|| find_word(own, &field.name));
+                let span = located.or_else(|| find_word(own, &field.name));
                 invalid(format!("column `{}` is ambiguous", field.name), span, hint)
             }
             _ => None,
@@ -69,48 +70,7 @@ pub(super) fn explain(error: &DataFusionError, text: &str, statement: Span) -> O
                 });
                 return invalid(error.to_string(), Some(error.span()), hint);
             }
-            match source.downcast_ref::<PlanError>()? {
-                PlanError::UnknownTable { name, suggestion } => {
-                    let hint = suggestion.as_ref().map(|near| did_you_mean(near));
-                    let list = if name.contains(" AS OF ") {
-                        "SHOW HISTORY lists when tables existed"
-                    } else {
-                        "SHOW TABLES lists the tables"
-                    };
-                    let hint = hint.or_else(|| Some(list.to_owned()));
-                    let last = name.rsplit('.').next().unwrap_or(name);
-                    let span = place.or_else(|| find_word(own, last));
-                    wrong(format!("unknown table `{name}`"), span, hint, Some(Existence::Missing))
-                }
-                PlanError::UnknownContig { contig, region, table, suggestion } => {
-                    let hint = suggestion.as_ref().map(|near| format!("did you mean `{near}`?"));
-                    let hint = hint.or_else(|| Some(format!("SHOW CONTIGS FROM {table} lists them")));
-                    let span = find(own, region).or_else(|| find(own, contig));
-                    // A region from a table or a parameter is not in the text of the query.
-                    let of = if span.is_none() {
-                        format!(", which the region `{region}` names")
-                    } else {
-                        String::new()
-                    };
-                    invalid(format!("table `{table}` has no contig `{contig}`{of}"), span, hint)
-                }
-                PlanError::WrongArguments { function, given, usage } => {
-                    let message = format!("`{function}` does not take {given}");
-                    let mut hint = format!("it is called as {usage}");
-                    if given == "(TEXT)" && find_word(own, "qual").is_some() {
-                        hint += "; for the text `qual` of reads, write avg_qual(qual), min_qual(qual) or max_qual(qual)";
-                    }
-                    invalid(message, place.or_else(|| find_word(own, function)), Some(hint))
-                }
-                PlanError::UnknownFunction { name, hint } => invalid(
-                    format!("unknown function `{name}`"),
-                    place.or_else(|| find_word(own, name)),
-                    Some(hint.clone()),
-                ),
-                PlanError::Mistake { message, at, hint } => invalid(message.clone(), Some(*at), hint.clone()),
-                PlanError::Region { region, source } => invalid(source.to_string(), find(own, region), None),
-                _ => None,
-            }
+            explain_plan_error(source.downcast_ref()?, own, located)
         }
         DataFusionError::Plan(requested) | DataFusionError::Execution(requested)
             if let Some(name) = missing_field(requested) =>
@@ -118,7 +78,52 @@ pub(super) fn explain(error: &DataFusionError, text: &str, statement: Span) -> O
             let hint = "DESCRIBE table lists the available fields, such as `tags.NM`; after an alias, write g['GT'] to keep capitals";
             invalid(format!("there is no field `{name}`"), find_word(own, name), Some(hint.to_owned()))
         }
-        DataFusionError::Plan(_) if place.is_some() => invalid(message(error), place, None),
+        DataFusionError::Plan(_) if located.is_some() => invalid(message(error), located, None),
+        _ => None,
+    }
+}
+
+/// As [`explain`], for an error of the planner in a statement of a text; DataFusion may have `located` it.
+fn explain_plan_error(error: &PlanError, own: (&str, Span), located: Option<Span>) -> Option<QueryErrorKind> {
+    match error {
+        PlanError::UnknownTable { name, suggestion } => {
+            let hint = suggestion.as_ref().map(|near| did_you_mean(near));
+            let list = if name.contains(" AS OF ") {
+                "SHOW HISTORY lists when tables existed"
+            } else {
+                "SHOW TABLES lists the tables"
+            };
+            let hint = hint.or_else(|| Some(list.to_owned()));
+            let last = name.rsplit('.').next().unwrap_or(name);
+            let span = located.or_else(|| find_word(own, last));
+            let (message, existence) = (format!("unknown table `{name}`"), Some(Existence::Missing));
+            Some(QueryErrorKind::Invalid { message, span, hint, existence })
+        }
+        PlanError::UnknownContig { contig, region, table, suggestion } => {
+            let hint = suggestion.as_ref().map(|near| format!("did you mean `{near}`?"));
+            let hint = hint.or_else(|| Some(format!("SHOW CONTIGS FROM {table} lists them")));
+            let span = find(own, region).or_else(|| find(own, contig));
+            // A region from a table or a parameter is not in the text of the query.
+            let of =
+                if span.is_none() { format!(", which the region `{region}` names") } else { String::new() };
+            invalid(format!("table `{table}` has no contig `{contig}`{of}"), span, hint)
+        }
+        PlanError::WrongArguments { function, given, usage } => {
+            let message = format!("`{function}` does not take {given}");
+            let mut hint = format!("it is called as {usage}");
+            if given == "(TEXT)" && find_word(own, "qual").is_some() {
+                hint +=
+                    "; for the text `qual` of reads, write avg_qual(qual), min_qual(qual) or max_qual(qual)";
+            }
+            invalid(message, located.or_else(|| find_word(own, function)), Some(hint))
+        }
+        PlanError::UnknownFunction { name, hint } => invalid(
+            format!("unknown function `{name}`"),
+            located.or_else(|| find_word(own, name)),
+            Some(hint.clone()),
+        ),
+        PlanError::Mistake { message, at, hint } => invalid(message.clone(), Some(*at), hint.clone()),
+        PlanError::Region { region, source } => invalid(source.to_string(), find(own, region), None),
         _ => None,
     }
 }

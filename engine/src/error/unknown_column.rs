@@ -2,7 +2,7 @@
 
 use datafusion::common::Column;
 use genomdb_grammar::suggest;
-use genomdb_planner::{did_you_mean, written};
+use genomdb_planner::{did_you_mean, quote_identifier};
 
 /// Names that other tools have, a column that tells the kind of the table, and what to write instead.
 const INSTEAD: &[(&[&str], &str, &str)] = &[
@@ -49,7 +49,7 @@ pub(super) fn column_hint(field: &Column, valid: &[Column], typed: &str) -> Opti
         && FIELDS.iter().any(|(column, ..)| names.contains(column))
         && !names.contains(&&*wanted);
     if let Some(near) = suggest(&field.name, names.iter().copied()).filter(|_| !is_short) {
-        return Some(did_you_mean(&written(near)));
+        return Some(did_you_mean(&quote_identifier(near)));
     }
     let name = if is_short {
         wanted.to_uppercase()

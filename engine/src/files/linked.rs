@@ -6,14 +6,14 @@ use datafusion::common::Result;
 use genomdb_executor::{FileParts, FileTable, OpenLinked};
 use genomdb_genome::RegionSet;
 use genomdb_layout::{block::Field, catalog::TableEntry, rows::KeepBlocks};
-use genomdb_loader::{LinkedTable, LoadError, Place};
+use genomdb_loader::{FileLocation, LinkedTable, LoadError};
 use genomdb_planner::Warnings;
 
 use super::{DataFiles, RemoteUrl, is_url, redacted, with_warnings};
 
 impl DataFiles {
     /// Returns the files that an address to be linked names, each with its own address. Blocks.
-    pub(crate) fn to_link(&self, address: &str) -> Result<Vec<(String, Place)>, LoadError> {
+    pub(crate) fn to_link(&self, address: &str) -> Result<Vec<(String, FileLocation)>, LoadError> {
         let refused = |error: &dyn ToString| LoadError::Refused { reason: error.to_string() };
         let absolute = || std::path::absolute(address).map(|path| path.to_string_lossy().into_owned());
         let address =

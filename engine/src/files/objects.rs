@@ -3,7 +3,7 @@
 use std::{io, ops::Range, sync::Arc, time::SystemTime};
 
 use bytes::Bytes;
-use genomdb_loader::{DistantFile, Fetch, Place};
+use genomdb_loader::{Fetch, FileLocation, RemoteFile};
 use object_store::{Error, GetOptions, ObjectMeta, path::Path};
 
 use super::{
@@ -31,10 +31,10 @@ enum Content {
 }
 
 /// Returns the files of a URL, in which `*` is a wildcard. Blocks.
-pub(super) fn find(url: RemoteUrl, allowed: &AllowList) -> io::Result<Vec<Place>> {
+pub(super) fn find(url: RemoteUrl, allowed: &AllowList) -> io::Result<Vec<FileLocation>> {
     let mut store = Store::open(url, Purpose::Read, allowed)?;
     if !store.url.path.as_ref().contains('*') {
-        return Ok(vec![Place::There(Arc::new(Object::open(store)?))]);
+        return Ok(vec![FileLocation::There(Arc::new(Object::open(store)?))]);
     }
     if store.url.service == Service::Web {
         return Err(io::Error::new(
@@ -45,7 +45,7 @@ pub(super) fn find(url: RemoteUrl, allowed: &AllowList) -> io::Result<Vec<Place>
     let found = listing::matches(&mut store)?;
     let object =
         |meta: ObjectMeta| Ok(Object::new(store.with_path(meta.location.clone())?, Content::Ranges(meta)));
-    found.into_iter().map(|meta| object(meta).map(|object| Place::There(Arc::new(object)))).collect()
+    found.into_iter().map(|meta| object(meta).map(|object| FileLocation::There(Arc::new(object)))).collect()
 }
 
 impl Object {
@@ -117,7 +117,7 @@ fn is_same_version(first: &ObjectMeta, later: &ObjectMeta) -> bool {
         }
 }
 
-impl DistantFile for Object {
+impl RemoteFile for Object {
     fn address(&self) -> &str {
         &self.name
     }
@@ -143,7 +143,7 @@ impl DistantFile for Object {
         Box::new(move || request?.wait()?)
     }
 
-    fn beside(&self, name: &str) -> io::Result<Option<Arc<dyn DistantFile>>> {
+    fn beside(&self, name: &str) -> io::Result<Option<Arc<dyn RemoteFile>>> {
         // The index of an earlier version cannot be named.
         if self.store.url.version().is_some() {
             return Ok(None);

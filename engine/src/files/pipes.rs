@@ -11,7 +11,7 @@ use std::{
     time::SystemTime,
 };
 
-use genomdb_loader::{DistantFile, Fetch, Place, Stopped};
+use genomdb_loader::{Fetch, FileLocation, RemoteFile, Stopped};
 use genomdb_storage::TempFile;
 use parking_lot::Mutex;
 
@@ -19,7 +19,7 @@ const STANDARD_INPUT: [&str; 2] = ["-", "/dev/stdin"];
 
 /// The copies of the pipes that were read, by device and inode; clones share them.
 #[derive(Clone, Default)]
-pub(super) struct Pipes(Arc<Mutex<HashMap<(u64, u64), Place>>>);
+pub(super) struct Pipes(Arc<Mutex<HashMap<(u64, u64), FileLocation>>>);
 
 #[derive(Debug)]
 struct Copy {
@@ -30,7 +30,7 @@ struct Copy {
 
 impl Pipes {
     /// Returns the copy of a pipe; `None` if the address names something else. Blocks.
-    pub(super) fn find(&self, address: &str, stopped: &Stopped) -> io::Result<Option<Place>> {
+    pub(super) fn find(&self, address: &str, stopped: &Stopped) -> io::Result<Option<FileLocation>> {
         let standard = STANDARD_INPUT
             .contains(&address)
             .then(|| io::stdin().as_fd().try_clone_to_owned().map(File::from))
@@ -57,12 +57,12 @@ impl Pipes {
                 return Err(io::Error::other("the query was stopped"));
             }
         }
-        let copy = Place::There(Arc::new(Copy { address, size: file.size()?, file: Arc::new(file) }));
+        let copy = FileLocation::There(Arc::new(Copy { address, size: file.size()?, file: Arc::new(file) }));
         Ok(Some(known.entry(key).or_insert(copy).clone()))
     }
 }
 
-impl DistantFile for Copy {
+impl RemoteFile for Copy {
     fn address(&self) -> &str {
         &self.address
     }
@@ -85,7 +85,7 @@ impl DistantFile for Copy {
         })
     }
 
-    fn beside(&self, _: &str) -> io::Result<Option<Arc<dyn DistantFile>>> {
+    fn beside(&self, _: &str) -> io::Result<Option<Arc<dyn RemoteFile>>> {
         Ok(None)
     }
 }

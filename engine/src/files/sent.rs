@@ -3,7 +3,7 @@
 use std::{collections::HashMap, fmt, io, ops::Range, sync::Arc, time::SystemTime};
 
 use bytes::Bytes;
-use genomdb_loader::{DistantFile, Fetch, Place};
+use genomdb_loader::{Fetch, FileLocation, RemoteFile};
 
 use super::{DataFiles, FileCall};
 
@@ -16,14 +16,14 @@ impl DataFiles {
         let mut left = BYTES_MAX;
         let read = |table: &String| {
             let address = FileCall::of_table(table).address;
-            let [file] = <[Place; 1]>::try_from(self.find(&address).ok()?).ok()?;
+            let [file] = <[FileLocation; 1]>::try_from(self.find(&address).ok()?).ok()?;
             // The name is that of the source, and a link or a pattern may give it another.
             left = left
                 .checked_sub(file.size())
                 .filter(|_| file.address().rsplit('/').next() == address.rsplit('/').next())?;
             let bytes = match file {
-                Place::Here(path) => path.is_file().then(|| std::fs::read(path))?.map(Bytes::from),
-                Place::There(file) => file.fetch(0..file.size())(),
+                FileLocation::Here(path) => path.is_file().then(|| std::fs::read(path))?.map(Bytes::from),
+                FileLocation::There(file) => file.fetch(0..file.size())(),
             };
             Some((address, bytes.ok()?))
         };
@@ -33,7 +33,7 @@ impl DataFiles {
     /// Returns only the files that were sent.
     pub(crate) fn of_sent(&self, files: &HashMap<String, Bytes>) -> Self {
         let place = |(address, bytes): (&String, &Bytes)| {
-            Place::There(Arc::new(SentFile(address.clone(), bytes.clone())))
+            FileLocation::There(Arc::new(SentFile(address.clone(), bytes.clone())))
         };
         Self { sent: files.iter().map(place).collect(), ..self.within(&[]) }
     }
@@ -48,7 +48,7 @@ impl fmt::Debug for SentFile {
     }
 }
 
-impl DistantFile for SentFile {
+impl RemoteFile for SentFile {
     fn address(&self) -> &str {
         &self.0
     }
@@ -67,7 +67,7 @@ impl DistantFile for SentFile {
         Box::new(|| Ok(bytes))
     }
 
-    fn beside(&self, _: &str) -> io::Result<Option<Arc<dyn DistantFile>>> {
+    fn beside(&self, _: &str) -> io::Result<Option<Arc<dyn RemoteFile>>> {
         Ok(None)
     }
 }

@@ -41,7 +41,7 @@ impl Node {
     /// Notes the directory, and only then removes leftovers, which may be in archives.
     pub(crate) fn in_directory(self, directory: &Path) -> Self {
         self.note_directory(directory);
-        if !self.storage().is_looking_on() {
+        if !self.storage().is_read_only() {
             collect_leftovers(self.storage());
         }
         self

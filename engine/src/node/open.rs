@@ -66,7 +66,7 @@ impl Node {
         const CONNECT_TIMEOUT: Duration = Duration::from_secs(15);
         check_data_directory(folder)?;
         let storage = Storage::share(folder, config.storage.clone())?;
-        storage.reach(CONNECT_TIMEOUT)?;
+        storage.wait_for_connection(CONNECT_TIMEOUT)?;
         let mut loader = config.loader.clone();
         loader.spill_folder = folder.join("spill");
         Ok(Self::new(storage.clone(), storage, loader, config)?.in_directory(folder))
@@ -106,7 +106,7 @@ impl Node {
         /// A node that starts again is back by then; whoever mistyped an address need not wait longer.
         const CONNECT_TIMEOUT: Duration = Duration::from_secs(5);
         let storage = Storage::connect_with(addresses, config.storage.clone(), tls)?;
-        storage.reach(CONNECT_TIMEOUT)?;
+        storage.wait_for_connection(CONNECT_TIMEOUT)?;
         genomdb_loader::check_archives_with(&storage, check_nodes);
         let peers = storage.admin().map(|admin| Arc::new(Peers::new(admin, None)));
         let node = Self { peers, ..Self::new(storage.clone(), storage, config.loader.clone(), config)? };
@@ -144,14 +144,14 @@ impl Node {
         // A question leaves nothing in a directory that is not there, or belongs to somebody else.
         let is_there = loader.spill_folder.parent().is_some_and(|data| data.try_exists().unwrap_or(false));
         let mut cache = None;
-        if is_there && !storage.is_looking_on() {
+        if is_there && !storage.is_read_only() {
             queries.spill_folder.clone_from(&loader.spill_folder);
             // Only in a data directory does VACUUM find the cache.
             cache = (loader.spill_folder != config.loader.spill_folder)
                 .then(|| loader.spill_folder.with_file_name("cache"));
         }
         genomdb_loader::check_changes_with(&storage, check_views);
-        let has_directory = !storage.is_looking_on() && loader.spill_folder != config.loader.spill_folder;
+        let has_directory = !storage.is_read_only() && loader.spill_folder != config.loader.spill_folder;
         let own_cache = has_directory.then(|| loader.spill_folder.with_file_name("cache"));
         genomdb_loader::configure_attachments(&storage, open_location, own_cache.or_else(cache_of_user));
         genomdb_loader::configure_archives(&storage, open_bucket, cache);

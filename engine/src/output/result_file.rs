@@ -10,7 +10,7 @@ use std::{
     path::{Path, PathBuf},
 };
 
-use genomdb_formats::{Beside, BgzfWriter, BlockStarts, FastaScan, PlinkEncoder};
+use genomdb_formats::{BgzfWriter, BlockStarts, FastaScan, PlinkEncoder, SidecarFile};
 use genomdb_loader::CancelToken;
 
 use super::{FileNameError, ResultFileFormat, ResultFormat};
@@ -208,10 +208,10 @@ impl ResultFile {
     /// # Errors
     ///
     /// With the reason for which the file cannot have an index.
-    pub(crate) fn sequence_index(&mut self) -> Result<Vec<Beside>, &'static str> {
+    pub(crate) fn sequence_index(&mut self) -> Result<Vec<SidecarFile>, &'static str> {
         let Some(index) = self.sequences.take() else { return Ok(Vec::new()) };
-        let blocks = matches!(self.output, Output::Compressed(_)).then_some(Beside::Blocks);
-        Ok([Beside::Other("fai", index.into_fai()?)].into_iter().chain(blocks).collect())
+        let blocks = matches!(self.output, Output::Compressed(_)).then_some(SidecarFile::Blocks);
+        Ok([SidecarFile::Other("fai", index.into_fai()?)].into_iter().chain(blocks).collect())
     }
 
     /// Completes the file, and writes sidecar indexes, under its name and their extensions.
@@ -219,7 +219,7 @@ impl ResultFile {
     /// # Errors
     ///
     /// If one of the files cannot be written.
-    pub fn finish_with(mut self, indexes: Vec<Beside>) -> Result<(), ResultFileError> {
+    pub fn finish_with(mut self, indexes: Vec<SidecarFile>) -> Result<(), ResultFileError> {
         // The last line may lack its end.
         let end = if self.plink.is_some() { &b"\n"[..] } else { b"" };
         self.write_all(end)
@@ -230,7 +230,7 @@ impl ResultFile {
         let mut files = Vec::with_capacity(indexes.len());
         for index in indexes {
             let mut name = self.name.clone().into_os_string();
-            name.push(format!(".{}", index.ending()));
+            name.push(format!(".{}", index.extension()));
             let name = PathBuf::from(name);
             let blocks = match &self.output {
                 Output::Compressed(writer) => writer.blocks(),

@@ -13,14 +13,14 @@ pub(crate) fn check(storage: &Storage, statement: &StatementKind) -> Result<(), 
     let StatementKind::Show(show) = statement else { return Ok(()) };
     match &show.what {
         ShowWhat::Objects { object: ShowObject::Functions | ShowObject::Queries, .. } => Ok(()),
-        ShowWhat::Objects { .. } => Ok(storage.expect_folder()?),
+        ShowWhat::Objects { .. } => Ok(storage.expect_directory()?),
         ShowWhat::AllSettings(_) | ShowWhat::Setting(..) => Ok(()),
     }
 }
 
 /// Replaces the error of an unknown name by that of the missing data directory, if the directory is missing.
 pub(crate) fn explain(storage: &Storage, error: QueryError) -> QueryError {
-    match storage.expect_folder() {
+    match storage.expect_directory() {
         Err(absent) if error.class() == ErrorClass::NotFound => {
             QueryError::from(absent).for_lack_of(error.missing_table())
         }

@@ -191,7 +191,7 @@ fn bases(dataset: &Dataset, block: &BlockGet) -> Result<Arc<str>, ExecutorError>
         reader.insert(*piece, value.ok_or_else(missing)?);
     }
     let letters =
-        reader.letters(0, &RowRanges::all(reader.rows())).map_err(|source| ExecutorError::Corrupt {
+        reader.masked_bases(0, &RowRanges::all(reader.rows())).map_err(|source| ExecutorError::Corrupt {
             key: HexKey(keys.first().map(|key| key.to_vec()).unwrap_or_default()),
             source,
         })?;

@@ -73,7 +73,7 @@ pub(super) fn column(
         Some(Origin::Phase(column_index)) => {
             return Ok(Arc::new(feature::phase(&reader.text(*column_index, rows)?)));
         }
-        Some(Origin::Bases(column_index)) => return Ok(Arc::new(reader.letters(*column_index, rows)?)),
+        Some(Origin::Bases(column_index)) => return Ok(Arc::new(reader.masked_bases(*column_index, rows)?)),
         Some(Origin::Attributes(column_index)) => {
             let format = dataset.source(source).map_or("", |source| &source.format);
             let texts = reader.text(*column_index, rows)?;

@@ -26,7 +26,7 @@ impl Build<'_> {
         if let Some(of) = tokens.nodes.next_if(|next| next.as_rule() == Rule::kw_of) {
             match (operator, target) {
                 (RegionOperator::Within, RegionTarget::One(expr)) => distance = Some(expr),
-                _ => return self.out_of_place(&of),
+                _ => return self.unexpected(&of),
             }
             target = self.region_target(tokens)?;
         }

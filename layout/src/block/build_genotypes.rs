@@ -41,7 +41,7 @@ impl GenotypesBuilder {
         let used = self.rows.iter().flat_map(|row| Calls::of(row).genotypes());
         let mut dictionary = GenotypeDictionary::default();
         used.for_each(|(text, _)| _ = dictionary.number(text));
-        dictionary.texts().for_each(|text| distinct.push(text));
+        dictionary.genotypes().for_each(|text| distinct.push(text));
         if distinct.bytes.is_empty() {
             return (distinct, Vec::new());
         }

@@ -204,7 +204,7 @@ fn unpack_part(
     for variant in variants.filter(|variant| last.replace(*variant) != Some(*variant)) {
         let (calls, numbers) = (Calls::of(calls.value(variant)), numbers.chunks_mut(width).nth(variant)?);
         if let [only] = numbers {
-            *only = dictionary.number(Calls::texts_of(calls.palette()).nth(calls.code(own.start))?);
+            *only = dictionary.number(Calls::palette_genotypes(calls.palette()).nth(calls.code(own.start))?);
             continue;
         }
         if std::mem::replace(&mut palette, calls.palette()) != palette {
@@ -218,5 +218,5 @@ fn unpack_part(
             }
         });
     }
-    Some(StringRows::from_dictionary(dictionary.texts(), numbers))
+    Some(StringRows::from_dictionary(dictionary.genotypes(), numbers))
 }

@@ -31,7 +31,7 @@ impl BlockReader {
     /// If a piece is missing or damaged.
     pub fn masked_bases(&self, index: u16, rows: &RowRanges) -> Result<StringArray, LayoutError> {
         let stored = self.text(index, rows)?;
-        let bases = stored.iter().map(|stored| masked::letters(stored.unwrap_or_default()).map(Some));
+        let bases = stored.iter().map(|stored| masked::decode(stored.unwrap_or_default()).map(Some));
         let bases: Option<StringArray> = bases.collect();
         bases.ok_or_else(|| self.corrupt(Column::Value(index), "the case of its bases does not fit them"))
     }

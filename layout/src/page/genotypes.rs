@@ -48,7 +48,7 @@ impl Counts {
         let palettes = StringRows::decode(cursor, rows)?;
         let length = |number| {
             let (form, palette) = palettes.string(number).split_first()?;
-            let length = Calls::texts_of(palette).count();
+            let length = Calls::palette_genotypes(palette).count();
             (length > 0 && (*form == LISTED || *form == PLANES && length.is_power_of_two())).then_some(length)
         };
         let lengths: Option<Vec<usize>> = (0..palettes.distinct()).map(length).collect();
@@ -93,7 +93,7 @@ impl Counts {
     pub(crate) fn usual(&self, samples: usize, selected: impl Iterator<Item = usize>) -> StringRows {
         let strings = (0..self.palettes.distinct()).map(|number| {
             let palette = self.palettes.string(number).get(1..).unwrap_or_default();
-            Calls::texts_of(palette).next().unwrap_or_default()
+            Calls::palette_genotypes(palette).next().unwrap_or_default()
         });
         let mut numbers = vec![0; self.palettes.rows() * samples];
         for call in selected {

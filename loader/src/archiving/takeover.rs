@@ -21,7 +21,7 @@ use crate::{
 /// If the storage fails.
 pub fn note_directory(storage: &Storage, directory: &Path) -> Result<(), LoadError> {
     location::set(storage, directory);
-    if storage.is_looking_on() {
+    if storage.is_read_only() {
         return Ok(());
     }
     let (keys, limit) =

@@ -69,7 +69,7 @@ fn check_database(storage: &Storage, target: &Target, newest: &Backup) -> Result
 
 /// Notes that the database knows a backup.
 pub(super) fn note(storage: &Storage, name: &str, is_shared: bool) -> Result<(), StorageError> {
-    if storage.is_looking_on() {
+    if storage.is_read_only() {
         return Ok(());
     }
     let mut batch = WriteBatch::new();

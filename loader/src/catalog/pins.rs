@@ -95,7 +95,7 @@ impl VersionPin {
 
     fn add(storage: &Storage, version: u64, delay: Option<Duration>) -> Self {
         let pins: Arc<Pins> = storage.companion();
-        let delay = delay.filter(|_| storage.is_shared() && !storage.is_looking_on());
+        let delay = delay.filter(|_| storage.is_shared() && !storage.is_read_only());
         let mut list = pins.list.lock();
         if delay.is_some() && !list.is_keeping {
             let kept = Arc::clone(&pins);

@@ -44,9 +44,9 @@ impl ScalarUDFImpl for CountGenotypes {
             let genotypes = genotypes.filter(|(text, count)| *count > 0 && *text != LEFT_OUT);
             found.extend(genotypes.map(|(text, count)| (row, dictionary.number(text), count)));
         }
-        let texts: ArrayRef = Arc::new(gt_array(dictionary.texts()));
+        let texts: ArrayRef = Arc::new(gt_array(dictionary.genotypes()));
         let (passed, mut counts) =
-            (self.0.passed(vec![texts], dictionary.texts().len())?, vec![0; packed.len()]);
+            (self.0.passed(vec![texts], dictionary.genotypes().len())?, vec![0; packed.len()]);
         for (row, number, count) in found {
             let passing = i64::from(count) * i64::from(passed.value(number as usize));
             counts.get_mut(row).into_iter().for_each(|total| *total += passing);

@@ -5,8 +5,7 @@
 use std::fmt;
 
 use genomdb_grammar::ast::{
-    Argument, ArgumentValue, BinaryOperator, Expr, ExprKind, Literal, LiteralKind, Name, QueryBody,
-    TableKind,
+    Argument, ArgumentValue, BinaryOperator, Expr, ExprKind, Literal, LiteralKind, Name, QueryBody, TableKind,
 };
 
 const PREFIX: &str = "read_";

@@ -290,7 +290,7 @@ fn a_very_long_list_is_refused_before_it_is_planned() {
     let list = |values: usize| format!("SELECT 1 FROM reads WHERE pos IN ({})", vec!["1"; values].join(","));
     let lower = |text: &str| match parse_query(text).unwrap() {
         Some(query) => lower_query(&query, text),
-        other => panic!("no query: {other}"),
+        None => panic!("no query"),
     };
     assert!(lower(&list(32_768)).is_ok());
     let error = lower(&list(32_769)).unwrap_err().to_string();

@@ -38,7 +38,7 @@ use tokio_rustls::{TlsAcceptor, server::TlsStream};
 use super::metrics::Traffic;
 use super::{
     Options, Tls,
-    activity::{Activity, Answering, CountedBody, Late, Watched},
+    activity::{ActiveRequest, Activity, CountedBody, Late, Watched},
     limits::Limits,
     pace::Paced,
     problem::Problem,
@@ -284,7 +284,7 @@ impl Shared {
         self: Arc<Self>,
         request: hyper::Request<Incoming>,
         peer: Peer,
-        active: Answering,
+        active: ActiveRequest,
     ) -> Result<Response, Infallible> {
         let late = Arc::new(AtomicBool::new(false));
         let mut request = match is_grpc(&request) {

@@ -20,7 +20,7 @@ use axum::{
 use genomdb_engine::{
     FileLoad, Identity, LoadError, Observer, Outcome, QueryErrorKind, QueryId, Role, Session, milliseconds,
 };
-use genomdb_formats::{Aliases, OnBadRecord, Place, Slip, Source};
+use genomdb_formats::{Aliases, FormatWarning, OnBadRecord, RecordLocation, Source};
 use genomdb_layout::catalog::SourceSummary;
 use genomdb_loader::{CancelToken, LoadReport};
 use serde::{Deserialize, Serialize};
@@ -99,12 +99,12 @@ pub(super) struct Warning {
 }
 
 impl Warning {
-    fn of(slip: Slip) -> Self {
-        let Slip { kind, first, reason, count } = slip;
+    fn of(slip: FormatWarning) -> Self {
+        let FormatWarning { kind, first, reason, count } = slip;
         let (line, record) = match first {
-            Place::Header(line) => (line, None),
-            Place::Line(line) => (Some(line), None),
-            Place::Record(number) => (None, Some(number)),
+            RecordLocation::Header(line) => (line, None),
+            RecordLocation::Line(line) => (Some(line), None),
+            RecordLocation::Record(number) => (None, Some(number)),
         };
         Self { kind, line, record, reason, count }
     }

@@ -17,7 +17,7 @@ use axum::{
     middleware::Next,
     response::{IntoResponse as _, Response},
 };
-use genomdb_storage::Figures;
+use genomdb_storage::NodeMetrics;
 use http_body::{Frame, SizeHint};
 use prometheus_client::{
     encoding::text::encode,
@@ -71,7 +71,7 @@ pub(super) async fn page(
         of_cluster(&status, &mut registry);
         of_members(&status, &lags, &mut registry);
     }
-    if let Ok(figures) = app.node.storage().figures().await {
+    if let Ok(figures) = app.node.storage().metrics().await {
         of_node(&figures, &mut registry);
     }
     let build = Info::new(vec![("version", env!("CARGO_PKG_VERSION"))]);
@@ -137,7 +137,7 @@ async fn store(app: &App, registry: &mut Registry) {
 }
 
 /// Adds the metrics of this node: its replicas, its log and its disk.
-fn of_node(figures: &Figures, registry: &mut Registry) {
+fn of_node(figures: &NodeMetrics, registry: &mut Registry) {
     let help = "Bytes that are free on the disk of the data directory";
     bytes(registry, "genomdb_disk_free", help, figures.disk_free_bytes);
     gauge(registry, "genomdb_raft_replicas", "Ranges that this node has a replica of", figures.replicas);

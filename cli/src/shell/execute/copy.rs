@@ -3,7 +3,7 @@
 use std::path::Path;
 
 use genomdb_client::Load;
-use genomdb_engine::{ExportRequest, is_of_records, output::ResultFormat};
+use genomdb_engine::{ExportRequest, is_record_format, output::ResultFormat};
 
 use super::{Shell, Stop};
 use crate::{
@@ -25,7 +25,7 @@ impl Shell<'_> {
 
     /// Writes a table, or the rows of a query in parentheses, into a file.
     fn copy_to(&mut self, subject: &str, file: &Path, format: Option<ResultFormat>) -> Result<(), Stop> {
-        if format.is_none() && is_of_records(file) {
+        if format.is_none() && is_record_format(file) {
             return self.run_own(&ExportRequest::new(subject).to_file(file.to_string_lossy()).to_string());
         }
         let query = subject.strip_prefix('(').and_then(|query| query.strip_suffix(')'));

@@ -41,7 +41,7 @@ impl Edit<'_> {
             self.add((holder.clone(), end_ms), &on, may_write)?;
             if let Some(end_ms) = end_ms {
                 self.warn_of_others((&holder, &on), |other| {
-                    other.holder().1.is_none_or(|own| own > end_ms) && other.may_write >= may_write
+                    other.grantee().1.is_none_or(|own| own > end_ms) && other.may_write >= may_write
                 });
             }
         }
@@ -116,7 +116,7 @@ impl Edit<'_> {
                 format!(
                     "{holder} still has this right, by the grant on {} to {}",
                     show::object(&known.on),
-                    known.holder().0
+                    known.grantee().0
                 )
             },
         ));

@@ -8,7 +8,7 @@ use genomdb_layout::{
     access::{Grantee, Policy, Rate, Securable},
     catalog::Catalog,
 };
-use genomdb_planner::{TableName, written};
+use genomdb_planner::{TableName, quote_identifier};
 
 use crate::{
     Context, QueryError, Role, StatementResult,
@@ -32,7 +32,7 @@ fn optional<S: AsRef<str>>(values: impl Iterator<Item = Option<S>>) -> ArrayRef 
 /// Returns an object as GRANT names it.
 pub(super) fn object(on: &Securable) -> String {
     match on {
-        Securable::Dataset(name) => format!("DATASET {}", written(name)),
+        Securable::Dataset(name) => format!("DATASET {}", quote_identifier(name)),
         Securable::Table(dataset, name) => TableName::new(Some(dataset), name).written(),
         Securable::Keys(prefix) => format!("KEYS {}", Quoted(prefix, '\'')),
     }
@@ -101,10 +101,11 @@ pub(crate) fn grants(context: &Context<'_>, catalog: &Catalog) -> Result<Stateme
     let is_shown = |(holder, end_ms): (Grantee, Option<u64>)| {
         is_visible(&holder) && end_ms.is_none_or(|end_ms| now_ms < end_ms)
     };
-    let grants = || catalog.lifecycle.policy.grants.iter().filter(|grant| is_shown(grant.holder()));
-    let ends = grants().map(|grant| grant.holder().1.map(|end_ms| i64::try_from(end_ms).unwrap_or(i64::MAX)));
+    let grants = || catalog.lifecycle.policy.grants.iter().filter(|grant| is_shown(grant.grantee()));
+    let ends =
+        grants().map(|grant| grant.grantee().1.map(|end_ms| i64::try_from(end_ms).unwrap_or(i64::MAX)));
     StatementResult::from_columns([
-        ("holder", strings(grants().map(|grant| grant.holder().0.to_string()))),
+        ("holder", strings(grants().map(|grant| grant.grantee().0.to_string()))),
         ("privilege", strings(grants().map(|grant| if grant.may_write { "WRITE" } else { "SELECT" }))),
         ("object", strings(grants().map(|grant| object(&grant.on)))),
         ("expires", Arc::new(TimestampMillisecondArray::from_iter(ends).with_timezone("UTC"))),

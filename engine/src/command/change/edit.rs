@@ -43,6 +43,16 @@ pub(in crate::command) fn without_samples(schema: &Schema) -> Schema {
     schema
 }
 
+fn unchanged_columns(schema: &Schema) -> Vec<Column> {
+    let column = |(index, field): (usize, &Arc<Field>)| Column {
+        field: Field::clone(field),
+        old: Some(index),
+        value: None,
+        default: column_default(schema, index).map(str::to_owned),
+    };
+    schema.fields().iter().enumerate().map(column).collect()
+}
+
 impl Edit {
     /// Returns the effect of a statement; `None` if `IF EXISTS` or `IF NOT EXISTS` leaves none.
     pub(super) fn of(change: &Change, table: &TableEntry) -> Result<Option<Self>, QueryError> {
@@ -62,15 +72,7 @@ impl Edit {
                 format!("column `{}` exists already", name.value),
             )
         };
-        let fields = table.schema.fields().iter().enumerate();
-        let mut columns: Vec<_> = fields
-            .map(|(index, field)| Column {
-                field: Field::clone(field),
-                old: Some(index),
-                value: None,
-                default: column_default(&table.schema, index).map(str::to_owned),
-            })
-            .collect();
+        let mut columns = unchanged_columns(&table.schema);
         match &change.kind {
             ChangeKind::Delete | ChangeKind::SetDefault(..) => {}
             ChangeKind::Update(assignments) => {

@@ -16,7 +16,7 @@ use genomdb_grammar::{
 };
 use genomdb_layout::catalog::{TableEntry, unique_keys};
 use genomdb_loader::CancelToken;
-use genomdb_planner::{TableName, column_index, written};
+use genomdb_planner::{TableName, column_index, quote_identifier};
 
 use super::{prepare_resolved, resolved};
 use crate::{
@@ -116,7 +116,7 @@ fn keys_of(table: &TableEntry, conflict: &OnConflict) -> Result<Vec<Vec<usize>>,
         Err(QueryError::at(conflict.at.0, format!("`{}` {message}", table.name)).with_hint(hint))
     };
     let listed = all.iter().map(|key| {
-        Vec::from_iter(key.iter().map(|index| written(table.schema.field(*index).name()))).join(", ")
+        Vec::from_iter(key.iter().map(|index| quote_identifier(table.schema.field(*index).name()))).join(", ")
     });
     let choice = format!("write ON CONFLICT ({})", Vec::from_iter(listed).join(") or ("));
     match &all[..] {

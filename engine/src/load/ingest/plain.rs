@@ -8,13 +8,13 @@ use arrow::{
 };
 use datafusion::{execution::SendableRecordBatchStream, physical_plan::stream::RecordBatchStreamAdapter};
 use futures::StreamExt as _;
-use genomdb_planner::distinguish;
+use genomdb_planner::deduplicate_names;
 
 /// Lets every column hold NULL, as later rows may need it. Columns with the same name get numbers, so that
 /// queries can name each.
 pub(crate) fn plain_schema(schema: &Schema, mut metadata: Metadata) -> SchemaRef {
     let mut names: Vec<String> = schema.fields().iter().map(|field| field.name().clone()).collect();
-    distinguish(&mut names);
+    deduplicate_names(&mut names);
     let fields = schema.fields().iter().zip(names);
     let fields = fields.map(|(field, name)| field.as_ref().clone().with_nullable(true).with_name(name));
     metadata.extend(schema.metadata().clone());

@@ -126,7 +126,7 @@ impl Rows {
 
     fn finish(self, schema: &SchemaRef, shown: &[ArrayRef], names: ArrayRef) -> Result<RecordBatch> {
         let samples: ArrayRef = Arc::new(DictionaryArray::try_new(Int32Array::from(self.classes), names)?);
-        let texts = take(&gt_array(self.dictionary.texts()), &UInt32Array::from(self.genotypes), None)?;
+        let texts = take(&gt_array(self.dictionary.genotypes()), &UInt32Array::from(self.genotypes), None)?;
         with_computed(
             schema,
             (shown, self.variants),

@@ -64,7 +64,8 @@ impl ReadPlan {
         let schema = &of_genotypes.columns.schema;
         let DataType::Struct(fields) = schema.fields().first()?.data_type() else { return None };
         let format =
-            StructArray::try_new(fields.clone(), vec![Arc::new(gt_array(dictionary.texts()))], None).ok()?;
+            StructArray::try_new(fields.clone(), vec![Arc::new(gt_array(dictionary.genotypes()))], None)
+                .ok()?;
         let passed =
             passed(of_genotypes, &RecordBatch::try_new(Arc::clone(schema), vec![Arc::new(format)]).ok()?)?;
         let mut passes = |text: &[u8]| passed.get(dictionary.number(text) as usize) == Some(&true);

@@ -94,7 +94,7 @@ impl LaterChanges {
         };
         let remaining = |grant: &Grant| {
             // A grant follows a table to a new name.
-            let (holder, table) = (grant.holder().0, table_of(saved, &grant.on));
+            let (holder, table) = (grant.grantee().0, table_of(saved, &grant.on));
             let same = policy.grants.iter().filter(|own| {
                 own.since == grant.since
                     && own.is_held_by(&holder)

@@ -114,7 +114,7 @@ impl<'a> Sites<'a> {
     ) -> Result<Vec<StringArray>, LoadError> {
         let strings = pages_of(self.block, (section, id), samples).map(|(column, width)| {
             let ranges = self.rows.ranges().iter().map(|rows| rows.start * width..rows.end * width);
-            Ok(self.block.texts(column, &RowRanges::from_ranges(self.rows.total() * width, ranges))?)
+            Ok(self.block.strings(column, &RowRanges::from_ranges(self.rows.total() * width, ranges))?)
         });
         strings.collect()
     }

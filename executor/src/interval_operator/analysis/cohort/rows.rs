@@ -315,7 +315,7 @@ impl Rows {
                 (0..width).map(|sample| of_codes.get(calls.code(sample)).copied().unwrap_or_default()),
             );
         }
-        let texts = take(&gt_array(dictionary.texts()), &UInt32Array::from(numbers), None)?;
+        let texts = take(&gt_array(dictionary.genotypes()), &UInt32Array::from(numbers), None)?;
         let structs: Vec<ArrayRef> = maps.iter().map(|map| Arc::clone(map.as_map().values())).collect();
         let merging =
             Fields::new(&structs, origins.iter().map(Option::as_slice).collect(), rules, &self.warnings);

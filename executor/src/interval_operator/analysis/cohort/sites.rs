@@ -270,7 +270,7 @@ impl Sites {
         let reference =
             common_reference(records.clone()).or_else(of_blocks).unwrap_or_else(|| "N".to_owned());
         let mut alternatives: Vec<_> =
-            grouping.alleles_of(row).map(|allele| allele.beside(&reference)).collect();
+            grouping.alleles_of(row).map(|allele| allele.for_reference(&reference)).collect();
         let mut unseen =
             records.chain(covers()).take_while(|_| self.options.has_blocks).flat_map(Record::alternatives);
         let placeholder = unseen.find(|allele| is_placeholder(allele)).map(|allele| {
