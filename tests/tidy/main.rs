@@ -7,12 +7,15 @@
 #![expect(clippy::unwrap_used, reason = "a test may panic")]
 
 mod features;
+mod imports;
 mod invariants;
 mod manifests;
 mod manual;
+mod paths;
 mod prose;
 mod sources;
 mod tree;
+mod vocabulary;
 
 use tree::Tree;
 
@@ -62,6 +65,21 @@ fn files_say_what_they_are() {
 #[test]
 fn modules_are_named_for_what_they_hold() {
     check(sources::names);
+}
+
+#[test]
+fn modules_use_only_earlier_ones() {
+    check(imports::order);
+}
+
+#[test]
+fn the_product_does_not_use_compat() {
+    check(imports::compat);
+}
+
+#[test]
+fn names_have_no_private_word() {
+    check(vocabulary::names);
 }
 
 #[test]
