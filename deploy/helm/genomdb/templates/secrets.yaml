@@ -43,7 +43,7 @@ data:
   {{- with lookup "v1" "Secret" $namespace (include "genomdb.tokenSecret" .) }}
   {{- toYaml .data | nindent 2 }}
   {{- else }}
-  {{- /* The format of engine/src/token.rs. */}}
+  {{- /* The format of engine/src/identity/token.rs. */}}
   {{- $random := print "gdb_" (randBytes 32 | sha256sum) }}
   token: {{ print $random (print "check" $random | sha256sum | trunc 8) | b64enc }}
   {{- end }}
