@@ -6,8 +6,8 @@
 mod crowd;
 mod directory;
 mod hand_over;
-mod onlookers;
 mod read_only;
+mod readers;
 mod results;
 #[expect(dead_code, reason = "made for the tests of the prompt")]
 #[path = "shell/terminal.rs"]

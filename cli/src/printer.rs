@@ -35,7 +35,7 @@ use self::{
     header::{Header, HeaderSkipper},
     lines::Lines,
     receive::receive,
-    screen::{screen, screen_writer},
+    screen::{paged, screen, screen_writer},
 };
 use crate::{
     connection::{Connection, Event, QueryRequest, Running},
@@ -405,7 +405,7 @@ impl ResultPrinter {
         schema: &SchemaRef,
         copying: &mut RowCopier<'_>,
     ) -> Result<Completeness, RunError> {
-        let mut paged = self.paged();
+        let mut paged = paged(&self.style);
         let mut lines = Lines::new(ControlFilter::new(&mut paged, true));
         let mut writer =
             screen_writer(&self.style, format, schema, HeaderSkipper(copying.header, &mut lines))?;
@@ -453,7 +453,7 @@ impl ResultPrinter {
             return Ok(());
         }
         let is_on_terminal = self.is_on_terminal();
-        let mut paged = if is_on_terminal { self.paged() } else { Paged::new(None) };
+        let mut paged = if is_on_terminal { paged(&self.style) } else { Paged::new(None) };
         let mut lines = Lines::new(ControlFilter::new(&mut paged, is_on_terminal));
         let mut writer = match &mut self.target {
             Target::File(file) => format.writer(schema.clone(), &mut **file)?,
@@ -495,11 +495,5 @@ impl ResultPrinter {
         }
         self.results += 1;
         Ok(())
-    }
-
-    /// Returns the terminal, behind a pager if one is wanted.
-    fn paged(&self) -> Paged {
-        let (_, height) = screen();
-        Paged::new(self.style.has_pager.then(|| usize::from(height).saturating_sub(1)))
     }
 }

@@ -124,7 +124,7 @@ pub enum Parameter {
     /// CIGAR text.
     Cigar,
     /// Codes of CIGAR operations.
-    CigarOperations,
+    Letters,
     /// Bases.
     Seq,
     /// Qualities, as SAM writes them.
@@ -189,7 +189,7 @@ impl Parameter {
             Self::Position => "position",
             Self::Region => "region",
             Self::Cigar => "cigar",
-            Self::CigarOperations => "operations",
+            Self::Letters => "operations",
             Self::Seq => "seq",
             Self::Qual => "qual",
             Self::Bases => "bases",
@@ -243,7 +243,7 @@ impl Parameter {
             | Self::AnyContig
             | Self::Region
             | Self::Cigar
-            | Self::CigarOperations
+            | Self::Letters
             | Self::Seq
             | Self::Qual
             | Self::Genotype
@@ -276,7 +276,7 @@ impl Parameter {
             | Self::AnyContig
             | Self::Region
             | Self::Cigar
-            | Self::CigarOperations
+            | Self::Letters
             | Self::Seq
             | Self::Qual
             | Self::Genotype

@@ -10,7 +10,7 @@ use genomdb_test_support::{Missing, skip};
 
 use crate::sharing::{
     directory::{RECORDS, SharedDirectory, sam_text},
-    onlookers::{as_a_reader, is_root},
+    readers::{as_a_reader, is_root},
 };
 
 const SHELLS: usize = 10;

@@ -8,7 +8,7 @@ use std::{
     time::{SystemTime, UNIX_EPOCH},
 };
 
-use genomdb_engine::{Account, AccountError, ErrorClass, NoToken, Node, QueryError, Role};
+use genomdb_engine::{Account, AccountError, ErrorClass, Node, ParseTokenError, QueryError, Role};
 use serde_json::{Value, json};
 
 #[expect(deprecated)]
@@ -30,7 +30,7 @@ enum TokenError {
     #[error("cannot read the file of --file")]
     File(#[from] io::Error),
     #[error(transparent)]
-    Invalid(#[from] NoToken),
+    Invalid(#[from] ParseTokenError),
     #[error("the token is already registered with another name or role")]
     Registered,
     #[error(transparent)]

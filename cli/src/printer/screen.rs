@@ -6,6 +6,7 @@ use arrow::datatypes::SchemaRef;
 use genomdb_engine::output::{OutputError, ResultFormat, ResultWriter, Screen, ScreenWriter};
 
 use super::{Expanded, OutputStyle};
+use crate::pager::Paged;
 
 /// The size of a terminal that does not report its own.
 const SCREEN: (u16, u16) = (80, 24);
@@ -39,4 +40,10 @@ pub(super) fn screen_writer<'a>(
         }
         _ => format.writer(schema.clone(), output),
     }
+}
+
+/// Returns the terminal, with a pager if one is wanted.
+pub(super) fn paged(style: &OutputStyle) -> Paged {
+    let (_, height) = screen();
+    Paged::new(style.has_pager.then(|| usize::from(height).saturating_sub(1)))
 }

@@ -7,7 +7,7 @@ use std::{
 };
 
 use arrow::array::RecordBatch;
-use genomdb_engine::completion::{CompletionItem, Wanted};
+use genomdb_engine::completion::{CompletionItem, NameKind};
 use tokio::runtime::Handle;
 
 use crate::connection::Connection;
@@ -34,7 +34,7 @@ impl Names {
     }
 
     /// Returns all names of a kind.
-    pub(super) fn completions(&self, wanted: &Wanted, prefix: &str) -> Vec<CompletionItem> {
+    pub(super) fn completions(&self, wanted: &NameKind, prefix: &str) -> Vec<CompletionItem> {
         let rows: Vec<_> = wanted.statements().iter().flat_map(|text| self.rows(text)).collect();
         wanted.items(&rows, prefix)
     }

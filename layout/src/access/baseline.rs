@@ -24,6 +24,7 @@ const PREFIX: [u8; 2] = [36, 1];
 /// The attached objects that a view reads.
 #[derive(Clone, Debug, Default, PartialEq)]
 #[non_exhaustive]
+#[doc(hidden)]
 pub struct ViewBaseline {
     /// The tables, with only their names and kinds, and the columns of plain ones.
     pub tables: Vec<TableEntry>,

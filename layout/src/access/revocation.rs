@@ -8,6 +8,7 @@ const PREFIX: [u8; 2] = [36, 0];
 /// The revocation of a token. Its presence counts, whatever its value.
 #[derive(Clone, Copy, Debug)]
 #[non_exhaustive]
+#[doc(hidden)]
 pub struct Revocation;
 
 impl Revocation {

@@ -104,7 +104,7 @@ pub(super) const FUNCTIONS: &[Function] = &[
     Function {
         name: "cigar_has",
         aliases: &[],
-        forms: &[&[Parameter::Cigar, Parameter::CigarOperations]],
+        forms: &[&[Parameter::Cigar, Parameter::Letters]],
         variadic: false,
         returns: DataType::Boolean,
         purpose: "Whether the CIGAR contains any of the given operation codes.",

@@ -23,6 +23,7 @@ use crate::{
 /// # Errors
 ///
 /// If the storage fails.
+#[doc(hidden)]
 pub fn nested_targets(storage: &Storage, is_wanted: impl Fn(&str) -> bool) -> Result<Vec<String>, LoadError> {
     let (publications, mut warnings) = (publication_targets(storage)?, Vec::new());
     if publications.is_empty() {
@@ -110,6 +111,7 @@ pub(super) fn warning(target: &Target) -> String {
 /// # Errors
 ///
 /// If the storage or the target fails.
+#[doc(hidden)]
 pub fn take_over_publication(storage: &Storage, target: &Target) -> Result<bool, LoadError> {
     if !has_publication(target)? {
         return Ok(false);
