@@ -199,6 +199,7 @@ fn expect_same(cluster: &Cluster, expected: &[String], when: &str) {
 }
 
 #[test]
+#[expect(clippy::too_many_lines, reason = "one scenario, whose steps share their state")]
 fn nodes_die_come_and_go_and_the_answers_stay() {
     let text = sam_text();
     let alone = tempfile::tempdir().unwrap();

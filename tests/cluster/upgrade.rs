@@ -20,6 +20,7 @@ const READS: usize = 3278;
 
 #[test]
 #[ignore = "soak"]
+#[expect(clippy::too_many_lines, reason = "one scenario, whose steps share their state")]
 fn a_rolling_upgrade_loses_nothing() {
     let Ok(released) = std::env::var("GENOMDB_RELEASED") else {
         return skip(Missing::Resource, "GENOMDB_RELEASED does not name the `genomdb` of a release");

@@ -80,7 +80,7 @@ pub(crate) fn order(tree: &Tree) -> Vec<String> {
                 let used = match path.segments.get(supers.max(1)..).filter(|_| is_from_root) {
                     // A re-exported function may have the name of a module.
                     Some([module, _, ..]) if order.contains(module) => Some(module),
-                    Some([name, ..]) => owners.get(name),
+                    Some([name, ..]) if name != own => owners.get(name),
                     _ => None,
                 };
                 if let Some(used) = used.filter(|used| rank(used) > rank(own)) {
