@@ -243,7 +243,7 @@ fn external(error: impl std::error::Error + Send + Sync + 'static) -> DataFusion
     DataFusionError::External(Box::new(error))
 }
 
-/// Returns the regular file at `path`, with links and dots resolved, if it lies in one of the directories.
+/// Returns the regular file at `path`, with links and dots resolved, if it is in one of the directories.
 pub fn file_within(folders: &[PathBuf], path: &Path) -> Option<PathBuf> {
     if !path.is_absolute() {
         return None;

@@ -268,7 +268,7 @@ impl Node {
         &self.admission
     }
 
-    /// The directory for what lies on the disk for a while.
+    /// The directory for temporary files.
     pub fn spill_directory(&self) -> &Path {
         &self.loader.spill_folder
     }

@@ -83,7 +83,7 @@ pub fn note_catalog(storage: &Storage, stored: &StoredCatalog) {
 ///
 /// # Errors
 ///
-/// What `change` returns, and then nothing is written; if what it demands does not hold; or if the storage
+/// The error of `change`, after which nothing is written; if one of its conditions does not hold; or if the storage
 /// fails.
 pub fn change_catalog<T>(
     storage: &Storage,

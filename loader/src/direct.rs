@@ -45,7 +45,7 @@ pub type OnWarning = Arc<dyn Fn(String) + Send + Sync>;
 #[derive(Clone, Default)]
 #[non_exhaustive]
 pub struct FileOptions {
-    /// What is not to be detected of the files.
+    /// The properties of the files that are given, and not detected.
     pub read: ReadOptions,
     /// Whether tabular files get a last column `source`, with the name of each file.
     pub has_source: bool,

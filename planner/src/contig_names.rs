@@ -247,9 +247,9 @@ fn wrong_region(text: &str, source: ParseRegionError) -> datafusion::common::Dat
 /// The treatment of two names of one contig.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Hash)]
 pub(crate) enum Aliases {
-    /// They are equal, as in genomic predicates and table functions.
+    /// The names are equal, as in genomic predicates and table functions.
     Match,
-    /// They differ, as with `=`.
+    /// The names differ, as with `=`.
     Differ,
 }
 

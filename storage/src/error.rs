@@ -23,7 +23,7 @@ pub enum StorageError {
         /// The time at which the process opened the directory, in seconds since 1970.
         since: String,
     },
-    /// There is no data directory.
+    /// The data directory does not exist.
     #[error("there is no data directory `{}`", path.display())]
     NoFolder {
         /// The directory that is missing.

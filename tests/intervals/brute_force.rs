@@ -157,7 +157,7 @@ fn stretches(values: &[i64], same: fn(&i64, &i64) -> bool) -> Vec<(i64, i64, i64
     parts.collect()
 }
 
-/// Returns the rows of each interval over which two to four intervals lie.
+/// Returns the rows of each interval that two to four intervals cover.
 fn covered(tables: &Tables, rows: impl Fn(&str, (i64, i64), &[i64]) -> Rows) -> Rows {
     let of_contig = |contig: &str| {
         let depths = depths(&tables.a, contig);

@@ -55,7 +55,7 @@ pub(crate) fn write(directory: &Path) {
     }
 }
 
-/// Returns a SAM text with pairs of reads that lie one after the other.
+/// Returns a SAM text with pairs of reads at consecutive positions.
 fn sam(sample: &str) -> String {
     let mut text = "@HD\tVN:1.6\tSO:coordinate\n".to_owned();
     for (name, length) in CONTIGS {

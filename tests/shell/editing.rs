@@ -113,7 +113,7 @@ fn an_editor_of_ones_own() {
     shell.type_text(";");
     shell.press(ENTER);
     shell.wait_for_prompt_after("│ half │");
-    // The file of Ctrl-O lies in a directory of the user's own.
+    // The file of Ctrl-O is in a directory of the user's own.
     shell.type_text("SELECT 'one' AS line;");
     shell.press(&ctrl('o'));
     shell.wait_for_typed("gql> SELECT 'private' AS line;");

@@ -83,8 +83,8 @@ impl Node {
         Self::new(storage.clone(), storage, config.loader.clone(), config)
     }
 
-    /// Reaches a cluster through one of its nodes ("host:port"). What a load spills lies in the directory that
-    /// [`Config::loader`] says.
+    /// Connects to a cluster through one of its nodes ("host:port"). The temporary files of a load go to the directory
+    /// in [`Config::loader`].
     ///
     /// # Errors
     ///

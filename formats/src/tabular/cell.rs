@@ -1,4 +1,4 @@
-//! What the text of a cell may mean, and what the strings of a column mean together.
+//! The possible types of a cell, and the type that all cells of a column share.
 
 use std::collections::HashSet;
 

@@ -42,7 +42,7 @@ pub(super) enum RowSource {
     Workbook(Workbook),
 }
 
-/// What a tabular file has that is read otherwise than it appears there, or is an error.
+/// The errors of a tabular file, and its values that are read differently from how they appear.
 pub(super) struct Findings {
     pub(super) file: Arc<str>,
     line: u64,

@@ -1,4 +1,4 @@
-//! What is stored separately from the catalog: a source's header, and the journal of a load.
+//! The header of a source and the journal of a load, which are stored separately from the catalog.
 
 use std::{collections::HashMap, sync::Arc};
 

@@ -58,7 +58,7 @@ impl LoadRequest {
 #[derive(Clone, Default)]
 #[non_exhaustive]
 pub struct LoadOptions {
-    /// What is not to be detected of the file.
+    /// The properties of the file that are given, and not detected.
     pub read: ReadOptions,
     /// Whether the file replaces the table's source with the same name, if there is one.
     pub replace: bool,

@@ -94,7 +94,7 @@ impl Fragments {
         self.count
     }
 
-    /// Returns the first position at which a fragment of this stratum or a later one may lie.
+    /// Returns the first position at which a fragment of this stratum or a later one may start.
     pub(crate) fn stratum_start(&self, stratum: u64) -> Site {
         self.site(self.coordinate(stratum as f64))
     }
