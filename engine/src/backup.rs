@@ -180,13 +180,14 @@ impl Node {
         let is_restored = |own: &TableEntry| {
             table.is_none_or(|(dataset, name)| own.dataset == *dataset && own.name == *name)
         };
-        let census = eraser.census(&*read_catalog(self.storage())?, is_restored, cancel)?;
-        let (given, found) = (erasures.given_names(&census), eraser.complete(erasures, is_restored, cancel)?);
+        let census = eraser.newest_census(is_restored, cancel)?;
+        let found = eraser.complete(erasures, &census, is_restored, cancel)?;
         let mut warnings = Vec::new();
         if !found.is_empty() {
             let tables = listed(found.iter().map(|found| name_of(&found.table)));
             warnings.push(format!("samples that were erased after {since} were erased again from {tables}"));
         }
+        let given = erasures.given_names(&census);
         for table in &census {
             let warning = namesake_warning(erasures.unreported_namesakes(table, &given));
             warnings.extend(warning.map(|warning| format!("`{}`: {warning}", name_of(&table.table))));

@@ -54,6 +54,11 @@ impl Pin {
         self.moments.values().copied().fold(self.catalog.version, u64::min)
     }
 
+    /// Whether the statement reads a table at an earlier version.
+    pub(crate) fn has_earlier_versions(&self) -> bool {
+        !self.moments.is_empty()
+    }
+
     /// Returns the number of the earlier version that a table is of.
     pub(crate) fn version_of(&self, table: &TableName) -> Option<u64> {
         self.moments.get(&table.moment()?.1).copied()

@@ -244,16 +244,25 @@ impl Eraser {
         cancel.check().map(|()| erased)
     }
 
-    /// As [`Eraser::erase`], for erasures whose statement is not at hand.
+    /// As [`Eraser::census`], for the newest version.
+    pub(crate) fn newest_census(
+        &self,
+        is_chosen: impl Fn(&TableEntry) -> bool,
+        cancel: &CancelToken,
+    ) -> Result<Vec<TableSamples>, LoadError> {
+        let (_pin, catalog) = VersionPin::newest(&self.storage)?;
+        self.census(&catalog, is_chosen, cancel)
+    }
+
+    /// As [`Eraser::erase`], for erasures whose statement is not at hand, with the census of the chosen tables.
     pub(crate) fn complete(
         &self,
         erasures: &Erasures,
+        census: &[TableSamples],
         is_chosen: impl Fn(&TableEntry) -> bool,
         cancel: &CancelToken,
     ) -> Result<Vec<Traces>, LoadError> {
-        let (pin, catalog) = VersionPin::newest(&self.storage)?;
-        let request = ErasureRequest::new(erasures.clone(), &self.census(&catalog, &is_chosen, cancel)?, &[]);
-        drop(pin);
+        let request = ErasureRequest::new(erasures.clone(), census, &[]);
         self.erase(&request, is_chosen, cancel)?.complete()
     }
 }

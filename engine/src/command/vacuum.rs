@@ -23,8 +23,9 @@ pub(crate) async fn run(context: &Context<'_>) -> Result<Vec<String>, QueryError
         let catalog = loader::read_catalog(storage)?;
         let all = Erasures::read(storage, &catalog)?;
         let unfinished = all.unfinished_in(&all);
-        let failure =
-            (!unfinished.is_empty()).then(|| eraser.complete(&unfinished, |_| true, cancel).err()).flatten();
+        let complete =
+            || eraser.complete(&unfinished, &eraser.newest_census(|_| true, cancel)?, |_| true, cancel);
+        let failure = (!unfinished.is_empty()).then(|| complete().err()).flatten();
         let mut left = purge(&eraser, Some(&unfinished).filter(|_| failure.is_none()), cancel)?;
         left.failures.extend(failure.map(|error| error.to_string()));
         let Some(current) = storage.config().disk.keys().map(|keys| keys.current().0) else {

@@ -138,16 +138,16 @@ pub(crate) async fn note_samples(
     });
     let whole = pin.catalog().unrestricted.as_ref().unwrap_or(pin.catalog());
     let old = whole.table(&name.dataset, &name.name);
-    let parents = parents(context, &pin, name);
     let Some(mut table) = table.filter(|table| old != Some(*table)).cloned() else {
-        if parents.iter().all(|parent| parent.version.is_none()) {
+        if !pin.has_earlier_versions() {
             return Ok(None);
         }
+        let parents = parents(context, &pin, name);
         return context.write(move |storage, _| derivation_warning(storage, pin.catalog(), &parents)).await;
     };
     let known = HashSet::<_>::from_iter(old.iter().flat_map(|old| &old.sources).map(|source| source.id));
     table.sources.retain(|source| !known.contains(&source.id));
-    let eraser = Eraser::of(context.node);
+    let (parents, eraser) = (parents(context, &pin, name), Eraser::of(context.node));
     let is_whole = matches!(context.bound.action, Action::CreateTable);
     let noted = context.write(move |storage, cancel| {
         let names_in_rows = eraser.names_in_rows(&table, cancel)?;
