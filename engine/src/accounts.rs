@@ -14,7 +14,8 @@ use std::{
 };
 
 use genomdb_layout::{access::Revocation, catalog::TokenEntry, key::tokens_prefix};
-use genomdb_storage::{Condition, KeyRange, Outcome, ScanLimit, Storage, StorageError, Transaction};
+use genomdb_loader::Database;
+use genomdb_storage::{Condition, KeyRange, Outcome, ScanLimit, StorageError, Transaction};
 use parking_lot::Mutex;
 
 use self::authenticate::Reading;
@@ -123,7 +124,7 @@ impl TryFrom<&TokenEntry> for Account {
 /// The tokens of a data directory or a cluster.
 #[derive(Debug)]
 pub struct Accounts {
-    storage: Storage,
+    database: Database,
     /// The latest read of the tokens.
     latest: Mutex<Option<Reading>>,
     /// Held during a read; other tasks wait for its result.
@@ -131,13 +132,13 @@ pub struct Accounts {
 }
 
 impl Accounts {
-    pub(crate) fn new(storage: Storage) -> Self {
-        Self { storage, latest: Mutex::default(), reading: tokio::sync::Mutex::default() }
+    pub(crate) fn new(database: Database) -> Self {
+        Self { database, latest: Mutex::default(), reading: tokio::sync::Mutex::default() }
     }
 
     /// Returns the time of the store, by which tokens expire on all nodes.
     fn now(&self) -> SystemTime {
-        UNIX_EPOCH + Duration::from_millis(self.storage.now().0)
+        UNIX_EPOCH + Duration::from_millis(self.database.now().0)
     }
 
     /// Makes a token that is valid for `lifetime` or until it is revoked. Its secret is not stored.
@@ -184,7 +185,7 @@ impl Accounts {
         token: &Token,
     ) -> Result<Account, QueryError> {
         let policy =
-            Arc::clone(&policy::read_stored::<QueryError>(&self.storage).await?.catalog.lifecycle.policy);
+            Arc::clone(&policy::read_stored::<QueryError>(&self.database).await?.catalog.lifecycle.policy);
         let unknown =
             || QueryError::invalid(format!("unknown user `{user}`")).with_hint("CREATE USER makes one");
         let id = policy.id_of(user).ok_or_else(unknown)?;
@@ -199,8 +200,11 @@ impl Accounts {
         if self.is_revoked(token).await? {
             return Err(QueryError::invalid("the token was revoked, and cannot be registered again"));
         }
-        let storage = self.storage.clone();
-        off_reactor(move || genomdb_loader::expect_layout_16(&storage, "tokens with --user")).await?;
+        let database = self.database.clone();
+        off_reactor(move || {
+            genomdb_loader::catalog::upgrade::expect_layout_16(&database, "tokens with --user")
+        })
+        .await?;
         Ok(self.store((name, Some((user, id))), role, lifetime, token).await?)
     }
 
@@ -231,7 +235,7 @@ impl Accounts {
         let absent = [key.clone(), Revocation::key(&entry.hash)].map(|key| Condition::Absent(key.into()));
         let mut transaction = Transaction { conditions: absent.into(), ..Transaction::default() };
         transaction.batch.put(key, entry.to_bytes_for(user));
-        if self.storage.transact(transaction).await? != Outcome::Committed {
+        if self.database.transact(transaction).await? != Outcome::Committed {
             return Err(AccountError::Exists(name.to_owned()));
         }
         self.forget();
@@ -266,7 +270,7 @@ impl Accounts {
     ///
     /// If the store does not respond.
     pub async fn is_revoked(&self, token: &Token) -> Result<bool, AccountError> {
-        Ok(self.storage.get(Revocation::key(&token.hash().0)).await?.is_some())
+        Ok(self.database.get(Revocation::key(&token.hash().0)).await?.is_some())
     }
 
     /// Revokes a token for good, also under its other names; returns false if there is none of that name. New requests
@@ -278,20 +282,20 @@ impl Accounts {
     pub async fn revoke(&self, name: &str) -> Result<bool, AccountError> {
         let key = TokenEntry::key(name).to_bytes();
         // The condition fails only if another request has revoked the token meanwhile.
-        while let Some(value) = self.storage.get(key.clone()).await? {
+        while let Some(value) = self.database.get(key.clone()).await? {
             let unchanged = Condition::Equals(key.clone().into(), value.clone());
             let mut transaction = Transaction { conditions: vec![unchanged], ..Transaction::default() };
             transaction.batch.for_deleting().delete(key.clone());
             // A damaged entry has no secret to remember.
             if let Ok(TokenEntry { hash, .. }) = TokenEntry::from_bytes(&value) {
-                transaction.batch.put(Revocation::key(&hash), Revocation::value(self.storage.now().0));
+                transaction.batch.put(Revocation::key(&hash), Revocation::value(self.database.now().0));
                 for other in
                     self.entries().await?.iter().filter(|own| own.hash == hash && own.account.name != name)
                 {
                     transaction.batch.delete(TokenEntry::key(&other.account.name).to_bytes());
                 }
             }
-            if self.storage.transact(transaction).await? == Outcome::Committed {
+            if self.database.transact(transaction).await? == Outcome::Committed {
                 self.forget();
                 tracing::info!(name, "a token was revoked");
                 return Ok(true);
@@ -315,7 +319,7 @@ impl Accounts {
         let mut accounts = Vec::new();
         let mut next = Some(KeyRange::prefix(tokens_prefix()));
         while let Some(range) = next {
-            let page = self.storage.scan(range, ScanLimit::default()).await?;
+            let page = self.database.scan(range, ScanLimit::default()).await?;
             for (_, value) in page.entries {
                 match entry(&value) {
                     Ok(entry) => accounts.push(entry),

@@ -9,9 +9,11 @@ pub use genomdb_loader::{
     prune_backups, prune_backups_with,
 };
 use genomdb_loader::{
-    BackupRequest, CancelToken, Erasures, LoadError, archives, check_source,
+    BackupRequest, CancelToken, Erasures, LoadError,
+    archives::archives,
+    catalog::read_catalog,
     people::{listed, namesake_warning},
-    read_catalog,
+    stored::check_source,
 };
 use genomdb_planner::{Relation, TableName};
 use genomdb_storage::StorageError;
@@ -81,13 +83,14 @@ impl Node {
     ) -> Result<Warned<(BackupInfo, u64)>, LoadError> {
         let mut request = self.backup_request();
         request.verifies = verifies;
-        let mut written = genomdb_loader::backup_with(self.storage(), target, &request, watch)?;
-        written.warnings.extend(omissions(&*read_catalog(self.storage())?));
+        let mut written = genomdb_loader::backup::backup_with(self.database(), target, &request, watch)?;
+        written.warnings.extend(omissions(&*read_catalog(self.database())?));
         Ok(written)
     }
 
     fn backup_request(&self) -> BackupRequest {
-        let now = arrow::temporal_conversions::timestamp_ms_to_datetime(self.storage().now().0.cast_signed());
+        let now =
+            arrow::temporal_conversions::timestamp_ms_to_datetime(self.database().now().0.cast_signed());
         let mut request = BackupRequest::default();
         request.name = now.unwrap_or_default().format("%Y-%m-%dT%H-%M-%S%.3fZ").to_string();
         request
@@ -101,26 +104,26 @@ impl Node {
     ///
     /// If the target has none of these, has the backups of another database, or fails.
     pub fn take_over(&self, address: &str, watch: Watch<'_>) -> Result<Warned<TakenOver>, LoadError> {
-        let storage = self.storage();
-        storage.expect_directory()?;
-        let target = target(address)?.with_keys(storage.config().disk.keys().cloned());
+        let database = self.database();
+        database.expect_directory()?;
+        let target = target(address)?.with_keys(database.config().disk.keys().cloned());
         let (mut backup, mut warnings, mut request) = (None, Vec::new(), self.backup_request());
         request.takes_over = true;
         if has_backups(&target)? {
-            let erasures = genomdb_loader::learn_from_target(storage, &target)?;
+            let erasures = genomdb_loader::learn_from_target(database, &target)?;
             if !erasures.is_empty() {
                 warnings = self.erase_again((&erasures, "this copy was made"), None, watch.cancel)?;
             }
-            let mut written = genomdb_loader::backup_with(storage, &target, &request, watch)?;
+            let mut written = genomdb_loader::backup::backup_with(database, &target, &request, watch)?;
             warnings.append(&mut written.warnings);
             backup = Some(written.value);
         }
-        let has_publication = genomdb_loader::take_over_publication(storage, &target)?;
+        let has_publication = genomdb_loader::take_over_publication(database, &target)?;
         let archive =
             archive_address(address).map_err(|error| LoadError::Refused { reason: error.to_string() })?;
-        let has_archive = genomdb_loader::take_over_archive(storage, &archive)?;
+        let has_archive = genomdb_loader::archiving::take_over_archive(database, &archive)?;
         if has_archive {
-            let cleaned = genomdb_loader::clean_archives(storage)?;
+            let cleaned = genomdb_loader::archiving::clean_archives(database)?;
             warnings.extend(cleaned.value.into_iter().chain(cleaned.warnings));
         } else if backup.is_none() && !has_publication {
             return Err(LoadError::Refused {
@@ -155,8 +158,8 @@ impl Node {
         request: &RestoreRequest,
         watch: Watch<'_>,
     ) -> Result<Warned<(BackupInfo, bool)>, LoadError> {
-        let (mut restored, erasures) = genomdb_loader::restore_for_erasures(
-            self.storage(),
+        let (mut restored, erasures) = genomdb_loader::backup::restore_for_erasures(
+            self.database(),
             target,
             (request, &self.loader_config()),
             watch,
@@ -165,7 +168,7 @@ impl Node {
             let table = request.table.as_ref().map(|table| request.rename.as_ref().unwrap_or(table));
             restored.warnings.extend(self.erase_again((&erasures, "this backup"), table, watch.cancel)?);
         }
-        crate::catalog::value_indexes::update((self.executor(), self.storage()), &|_| true, watch.cancel);
+        crate::catalog::value_indexes::update((self.executor(), self.database()), &|_| true, watch.cancel);
         Ok(restored)
     }
 
@@ -227,10 +230,10 @@ impl Node {
     /// If the catalog cannot be read.
     pub fn check_sources(&self) -> Result<Warned<Vec<String>>, LoadError> {
         let mut found = Warned::<Vec<_>>::default();
-        for table in &read_catalog(self.storage())?.tables {
-            let archived = archives(self.storage(), table.id)?;
+        for table in &read_catalog(self.database())?.tables {
+            let archived = archives(self.database(), table.id)?;
             for source in &table.sources {
-                let Err(error) = check_source(self.storage(), table, source) else { continue };
+                let Err(error) = check_source(self.database(), table, source) else { continue };
                 let is_unreachable = archived.contains_key(&source.id)
                     && matches!(&error, LoadError::Storage(StorageError::Io { source, .. }) if source.kind() != io::ErrorKind::NotFound);
                 let lines = if is_unreachable { &mut found.warnings } else { &mut found.value };
@@ -247,7 +250,7 @@ impl Node {
     ///
     /// If the storage fails.
     pub fn finish_recovery(&self) -> Result<(), StorageError> {
-        genomdb_loader::forget_packs(self.storage())
+        genomdb_loader::backup::forget_packs(self.database())
     }
 }
 

@@ -11,9 +11,11 @@ use std::{collections::BTreeMap, sync::Arc, time::Instant};
 
 use genomdb_grammar::ast::Moment;
 use genomdb_layout::catalog::{Catalog, StoredCatalog, TableEntry, ViewEntry};
-use genomdb_loader::{CatalogTransaction, Draft, DraftReader, Garbage, VersionPin, catalog_at_version};
+use genomdb_loader::{
+    CatalogTransaction, Database, Draft, DraftReader, Garbage, VersionPin, history::catalog_at_version,
+};
 use genomdb_planner::{TableName, Warning};
-use genomdb_storage::{Outcome, Storage, Transaction, WriteBatch};
+use genomdb_storage::{Outcome, Transaction, WriteBatch};
 
 use crate::{
     Principal, QueryError,
@@ -28,7 +30,7 @@ pub(crate) use self::views::check_views;
 /// Reads and changes the catalog.
 #[derive(Debug)]
 pub(crate) struct CatalogStore {
-    storage: Storage,
+    database: Database,
 }
 
 /// A catalog version in use: what it shows stays on the disk as long as this value lives.
@@ -72,15 +74,15 @@ impl Pin {
         &self.warnings
     }
 
-    fn of(storage: &Storage, catalog: Arc<Catalog>) -> Self {
-        let stored = Draft::of(storage).map_or(&catalog, Draft::base);
+    fn of(database: &Database, catalog: Arc<Catalog>) -> Self {
+        let stored = Draft::of(database).map_or(&catalog, Draft::base);
         Self {
-            versions: vec![Arc::new(VersionPin::of(Draft::outside(storage), stored))],
+            versions: vec![Arc::new(database.outside_draft().pin(stored))],
             moments: BTreeMap::new(),
             is_private: !Arc::ptr_eq(stored, &catalog),
             catalog,
             warnings: Vec::new(),
-            _draft: Draft::reader(storage),
+            _draft: Draft::reader(database),
         }
     }
 
@@ -108,8 +110,8 @@ pub(crate) fn retain(garbage: Garbage) {
 }
 
 impl CatalogStore {
-    pub(crate) const fn new(storage: Storage) -> Self {
-        Self { storage }
+    pub(crate) const fn new(database: Database) -> Self {
+        Self { database }
     }
 
     /// Returns the catalog as it is now, for a statement that reads no rows.
@@ -125,12 +127,11 @@ impl CatalogStore {
         temporary: Option<&Catalog>,
     ) -> Result<Pin, QueryError> {
         // Between reading and pinning, a drop must not find the version unused.
-        let _known =
-            (VersionPin::before_reading(Draft::outside(&self.storage)), Draft::reader(&self.storage));
+        let _known = (self.database.outside_draft().pin_before_reading(), Draft::reader(&self.database));
         let catalog = self.read().await?.catalog;
-        let stored = Arc::clone(Draft::of(&self.storage).map_or(&catalog, Draft::base));
-        Pin::of(&self.storage, catalog)
-            .with_earlier_versions((Draft::outside(&self.storage), stored), bound, temporary)
+        let stored = Arc::clone(Draft::of(&self.database).map_or(&catalog, Draft::base));
+        Pin::of(&self.database, catalog)
+            .with_earlier_versions((self.database.outside_draft(), stored), bound, temporary)
             .await
     }
 
@@ -140,16 +141,16 @@ impl CatalogStore {
         bound: &BoundStatement<'_>,
         version: u64,
     ) -> Result<Pin, QueryError> {
-        let _known = VersionPin::before_reading(&self.storage);
+        let _known = self.database.pin_before_reading();
         let mut catalog = self.read().await?.catalog;
         if catalog.version != version {
-            let storage = self.storage.clone();
-            let earlier = off_reactor(move || catalog_at_version(&storage, &catalog, version)).await?;
+            let database = self.database.clone();
+            let earlier = off_reactor(move || catalog_at_version(&database, &catalog, version)).await?;
             catalog =
                 Arc::new(earlier.ok_or_else(|| QueryError::invalid("the catalog has changed meanwhile"))?);
         }
-        Pin::of(&self.storage, Arc::clone(&catalog))
-            .with_earlier_versions((&self.storage, catalog), bound, None)
+        Pin::of(&self.database, Arc::clone(&catalog))
+            .with_earlier_versions((&self.database, catalog), bound, None)
             .await
     }
 
@@ -174,17 +175,17 @@ impl CatalogStore {
             if next == *stored.catalog {
                 return Ok(result);
             }
-            let (storage, batch) = (self.storage.clone(), writes.clone());
+            let (database, batch) = (self.database.clone(), writes.clone());
             let is_committed = off_reactor(move || {
                 let before = Arc::clone(&stored.catalog);
-                let mut transaction = CatalogTransaction::begin(&storage, stored);
+                let mut transaction = CatalogTransaction::new(&database, stored);
                 transaction.add(next, Transaction { conditions: Vec::new(), batch })?;
                 let (next, began) = (Arc::clone(transaction.catalog()), Instant::now());
-                baselines::follow(&storage, &before, &next)?;
+                baselines::follow(&database, &before, &next)?;
                 let is_committed = transaction.commit()? == Outcome::Committed;
                 if is_committed {
-                    policy::note(&storage, &next, began);
-                    baselines::forget(&storage, &before, &next);
+                    database.note_policy(&next, began);
+                    baselines::forget(&database, &before, &next);
                 }
                 Ok::<_, QueryError>(is_committed)
             });
@@ -196,11 +197,11 @@ impl CatalogStore {
 
     /// Lets the views of attached tables take over the changes that they may, before their grants or tables change.
     pub(crate) async fn settle_views(&self) -> Result<(), QueryError> {
-        let (storage, catalog) = (self.storage.clone(), self.current().await?);
-        off_reactor(move || baselines::settle(&storage, &catalog)).await
+        let (database, catalog) = (self.database.clone(), self.current().await?);
+        off_reactor(move || baselines::settle(&database, &catalog)).await
     }
 
     async fn read(&self) -> Result<StoredCatalog, QueryError> {
-        policy::read_stored(&self.storage).await
+        policy::read_stored(&self.database).await
     }
 }

@@ -117,3 +117,10 @@ pub async fn parameters_of_change(
     let from = if let StatementKind::Change(own) = statement.kind() { &own.from[..] } else { &[] };
     node.change_parameters(session, statement, &change.with_from(from)).await
 }
+
+impl crate::kv::KeyValues {
+    /// Gives access to the keys and values of clients in a store.
+    pub fn new(storage: genomdb_storage::Storage) -> Self {
+        Self::in_database(genomdb_loader::Database::in_store(&storage))
+    }
+}

@@ -12,9 +12,8 @@ use genomdb_grammar::{
     statement::{Create, CreateKind, StatementKind},
 };
 use genomdb_layout::catalog::Catalog;
-use genomdb_loader::{CancelToken, LoadError, LoadReport, QueryRecords};
+use genomdb_loader::{CancelToken, Database, LoadError, LoadReport, QueryRecords};
 use genomdb_planner::{Parameters, TableName, Warning};
-use genomdb_storage::Storage;
 
 use crate::{
     FileLoad, Identity, IngestRequest, Node, Observer, QueryError, Registration, Role, Session, Silent,
@@ -211,7 +210,7 @@ impl<'a> Context<'a> {
     /// Counts the statement against the quotas of its user until it ends, or refuses it.
     async fn count_against_quotas(&self, pin: &Pin) -> Result<(), QueryError> {
         let quotas = quota::of_user(&pin.catalog().lifecycle.policy, self.session.principal());
-        let admit = || quota::admit_query(self.node.storage(), quotas, &self.registration);
+        let admit = || quota::admit_query(&self.node.quotas, quotas, &self.registration);
         self.registration.unless_stopped(self.registration.slot.get_or_try_init(admit)).await.map(drop)
     }
 
@@ -243,8 +242,8 @@ impl<'a> Context<'a> {
             self.statement.kind()
             && let Some(name) = TableName::resolve(name)
         {
-            let (storage, catalog) = (self.node.storage().clone(), self.node.catalog().await?);
-            off_reactor(move || baselines::renew(&storage, &catalog, name)).await?;
+            let (database, catalog) = (self.node.database().clone(), self.node.catalog().await?);
+            off_reactor(move || baselines::renew(&database, &catalog, name)).await?;
         }
         Ok(())
     }
@@ -272,9 +271,9 @@ impl<'a> Context<'a> {
     pub(crate) async fn load_records(&self, records: QueryRecords) -> Result<(), QueryError> {
         self.session.require(Role::Writer, "an ingest")?;
         let (executor, name) = (self.node.executor().clone(), records.table.name.clone());
-        self.write(move |storage, cancel| {
-            genomdb_loader::load_records(storage, records, cancel)?.into_iter().for_each(retain);
-            value_indexes::update((&executor, storage), &|table| table.name == name, cancel);
+        self.write(move |database, cancel| {
+            genomdb_loader::load::load_records(database, records, cancel)?.into_iter().for_each(retain);
+            value_indexes::update((&executor, database), &|table| table.name == name, cancel);
             Ok(())
         })
         .await
@@ -283,7 +282,7 @@ impl<'a> Context<'a> {
     /// Runs work that writes and blocks, unless the statement is stopped.
     pub(crate) async fn write<T: Send + 'static>(
         &self,
-        work: impl FnOnce(&Storage, &CancelToken) -> Result<T, LoadError> + Send + 'static,
+        work: impl FnOnce(&Database, &CancelToken) -> Result<T, LoadError> + Send + 'static,
     ) -> Result<T, QueryError> {
         let cancel = CancelToken::new();
         self.registration.write(&cancel, self.node.run_writer(Some(self.identity()), &cancel, work)).await

@@ -22,11 +22,10 @@ use genomdb_layout::{
     key::{SourceId, TableId},
 };
 use genomdb_loader::{
-    CancelToken, Config, Erasures, LoadError, VersionPin, finish_archiving, people::TableSamples,
-    read_catalog,
+    CancelToken, Config, Database, Erasures, LoadError, archiving::finish_archiving, catalog::read_catalog,
+    people::TableSamples,
 };
 use genomdb_planner::TableName;
-use genomdb_storage::Storage;
 
 pub(crate) use self::withdraw::Withdrawal;
 use crate::Node;
@@ -37,7 +36,7 @@ const ATTEMPTS_MAX: usize = 3;
 /// The means to change tables; all methods block.
 #[derive(Clone)]
 pub(crate) struct Eraser {
-    pub(crate) storage: Storage,
+    pub(crate) database: Database,
     executor: Executor,
     config: Config,
 }
@@ -135,7 +134,7 @@ impl Erased {
 impl Eraser {
     pub(crate) fn of(node: &Node) -> Self {
         Self {
-            storage: node.storage().clone(),
+            database: node.database().clone(),
             executor: node.executor().clone(),
             config: node.loader_config(),
         }
@@ -150,7 +149,7 @@ impl Eraser {
         cancel: &CancelToken,
     ) -> Result<TableSamples, LoadError> {
         cancel.check()?;
-        TableSamples::read(&self.storage, catalog, table, self.names_in_rows(table, cancel)?, sought)
+        TableSamples::read(&self.database, catalog, table, self.names_in_rows(table, cancel)?, sought)
     }
 
     /// Returns the samples of the chosen tables that can be read; the erasure of another one reports its error.
@@ -182,9 +181,9 @@ impl Eraser {
         cancel: &CancelToken,
         is_chosen: impl Fn(&TableEntry) -> bool,
     ) -> Result<(), LoadError> {
-        let catalog = read_catalog(&self.storage)?;
+        let catalog = read_catalog(&self.database)?;
         let mut tables = catalog.tables.iter().filter(|table| is_chosen(table));
-        tables.try_for_each(|table| finish_archiving(&self.storage, table, cancel))
+        tables.try_for_each(|table| finish_archiving(&self.database, table, cancel))
     }
 
     /// Takes the wanted samples out of a table as it is now.
@@ -195,7 +194,7 @@ impl Eraser {
         cancel: &CancelToken,
     ) -> Result<Option<Traces>, LoadError> {
         let attempt = |_| {
-            let (_pin, now) = VersionPin::newest(&self.storage)?;
+            let (_pin, now) = self.database.pin_newest()?;
             let Some(own) = now.tables.iter().find(|own| own.id == table) else { return Ok(None) };
             let Some(found) = self.find(&now, own, request, cancel)? else { return Ok(None) };
             let withdrawal = Withdrawal {
@@ -221,8 +220,8 @@ impl Eraser {
         cancel: &CancelToken,
     ) -> Result<Erased, LoadError> {
         // ERASE-2: a table that is committed later than this has been checked.
-        Erasures::announce(&self.storage)?;
-        let (mut erased, catalog) = (Erased::default(), read_catalog(&self.storage)?);
+        Erasures::announce(&self.database)?;
+        let (mut erased, catalog) = (Erased::default(), read_catalog(&self.database)?);
         for table in catalog.tables.iter().filter(|table| is_chosen(table)) {
             match self.erase_from(table.id, request, cancel) {
                 Ok(found) => erased.found.extend(found),
@@ -237,7 +236,7 @@ impl Eraser {
             |id| catalog.tables.iter().any(|own| own.id == id && is_chosen(own)) && !failed.contains(&id);
         let steps = [
             rejected::delete_mentions(self, &request.names, &is_chosen, cancel),
-            request.erasures.forget(&self.storage, is_finished),
+            request.erasures.forget(&self.database, is_finished),
             self.archive_again(cancel, &is_chosen),
         ];
         erased.failures.extend(steps.into_iter().filter_map(Result::err).map(|error| (None, error)));
@@ -250,7 +249,7 @@ impl Eraser {
         is_chosen: impl Fn(&TableEntry) -> bool,
         cancel: &CancelToken,
     ) -> Result<Vec<TableSamples>, LoadError> {
-        let (_pin, catalog) = VersionPin::newest(&self.storage)?;
+        let (_pin, catalog) = self.database.pin_newest()?;
         self.census(&catalog, is_chosen, cancel)
     }
 

@@ -34,9 +34,8 @@ use genomdb_layout::{
     catalog::{SourceSummary, TableEntry},
     rows::KeepBlocks,
 };
-use genomdb_loader::{FileLocation, FileOptions, LoadError, PathCheck, Stopped};
+use genomdb_loader::{Database, FileLocation, FileOptions, LoadError, PathCheck, Stopped};
 use genomdb_planner::{FileCall, Warning, WarningCode, Warnings};
-use genomdb_storage::Storage;
 use parking_lot::Mutex;
 
 use crate::{Interruption, QueryError};
@@ -54,7 +53,7 @@ const TABLES_MAX: usize = 64;
 /// The files that queries may read, on this machine and on others.
 #[derive(Clone)]
 pub(crate) struct DataFiles {
-    storage: Storage,
+    database: Database,
     config: genomdb_loader::Config,
     allowed: AllowList,
     /// On a worker: the files that came with its query.
@@ -97,9 +96,9 @@ impl Stamp {
 }
 
 impl DataFiles {
-    pub(crate) fn new(storage: Storage, config: genomdb_loader::Config) -> Self {
+    pub(crate) fn new(database: Database, config: genomdb_loader::Config) -> Self {
         Self {
-            storage,
+            database,
             config,
             allowed: None,
             sent: Arc::default(),
@@ -280,9 +279,9 @@ impl Files for DataFiles {
         if let Some(table) = known.filter(|table| !table.has_new_index()) {
             return Ok(Arc::new(DirectFiles(table, self.clone())));
         }
-        let (storage, config) = (&self.storage, &self.config);
+        let (database, config) = (&self.database, &self.config);
         let table =
-            genomdb_loader::FileTable::open_with(name, places, storage, config, &self.stopped(), &options);
+            genomdb_loader::FileTable::open_files(name, places, database, config, &self.stopped(), &options);
         let table = Arc::new(table.map_err(|error| self.failed(error))?);
         let mut opened = self.opened.lock();
         if opened.len() >= TABLES_MAX {

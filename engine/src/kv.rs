@@ -8,7 +8,8 @@ pub(crate) mod table;
 pub mod watch;
 
 use genomdb_layout::{LayoutError, key};
-use genomdb_storage::{Freshness, Key, KeyRange, Operation, ScanPage, Storage, StorageError};
+use genomdb_loader::Database;
+use genomdb_storage::{Freshness, Key, KeyRange, Operation, ScanPage, StorageError};
 
 pub use genomdb_storage::{
     Condition, End, OperationResult, Outcome, ScanLimit, Timestamp, Transaction, Value, WriteBatch,
@@ -23,7 +24,7 @@ const KIND_BYTES: u64 = 1;
 /// The keys and values of clients; cheap to clone.
 #[derive(Clone, Debug)]
 pub struct KeyValues {
-    storage: Storage,
+    database: Database,
     /// The user whose rights apply; `None` for the owner of the store.
     user: Option<User>,
 }
@@ -83,30 +84,31 @@ pub struct Page<E> {
 }
 
 impl KeyValues {
-    /// Gives access to the keys and values of clients in a store.
-    pub fn new(storage: Storage) -> Self {
-        Self { storage, user: None }
+    /// Gives access to the keys and values of all clients, without rights and audit.
+    #[doc(hidden)]
+    pub fn in_database(database: Database) -> Self {
+        Self { database, user: None }
     }
 
     /// Returns the same keys and values, with reads of this freshness.
     #[must_use]
     pub fn with_freshness(&self, freshness: Freshness) -> Self {
-        Self { storage: self.storage.with_freshness(freshness), user: self.user.clone() }
+        Self { database: self.database.with_freshness(freshness), user: self.user.clone() }
     }
 
     /// Returns the time of day by which values expire.
     pub fn now(&self) -> Timestamp {
-        self.storage.now()
+        self.database.now()
     }
 
     /// Returns the length of the longest key, in bytes.
     pub fn key_bytes_max(&self) -> u64 {
-        self.storage.config().key_bytes_max - KIND_BYTES
+        self.database.config().key_bytes_max - KIND_BYTES
     }
 
     /// Returns the length of the longest value, in bytes.
     pub fn value_bytes_max(&self) -> u64 {
-        self.storage.config().value_bytes_max
+        self.database.config().value_bytes_max
     }
 
     /// Returns the key in the store for a client's key.
@@ -146,7 +148,7 @@ impl KeyValues {
     /// If the key is empty or too long, or the store does not respond.
     pub async fn get(&self, name: &[u8]) -> Result<Option<Value>, KvError> {
         let key = self.key(name)?;
-        self.guarded("get", vec![Touched::Read(key.clone())], self.storage.get(key)).await
+        self.guarded("get", vec![Touched::Read(key.clone())], self.database.get(key)).await
     }
 
     /// Returns the values of keys, in the order of `names`; those of one range are of one moment.
@@ -156,7 +158,7 @@ impl KeyValues {
     /// As [`KeyValues::get`].
     pub async fn get_many(&self, names: &[&[u8]]) -> Result<Vec<Option<Value>>, KvError> {
         let keys: Vec<_> = names.iter().map(|name| self.key(name)).collect::<Result<_, _>>()?;
-        self.guarded("get", keys.iter().cloned().map(Touched::Read).collect(), self.storage.batch_get(keys))
+        self.guarded("get", keys.iter().cloned().map(Touched::Read).collect(), self.database.batch_get(keys))
             .await
     }
 
@@ -173,7 +175,7 @@ impl KeyValues {
     ) -> Result<Page<(Vec<u8>, Value)>, KvError> {
         let Some(range) = self.rest(span, after)? else { return Ok(Page::end()) };
         let page = self
-            .guarded("scan", vec![Touched::ReadSpan(range.clone())], self.storage.scan(range, limit))
+            .guarded("scan", vec![Touched::ReadSpan(range.clone())], self.database.scan(range, limit))
             .await?;
         let entries = page.entries.iter().map(|(key, value)| (name(key), value.clone())).collect();
         Ok(Page { entries, next: next(&page) })
@@ -192,7 +194,7 @@ impl KeyValues {
     ) -> Result<Page<Vec<u8>>, KvError> {
         let Some(range) = self.rest(span, after)? else { return Ok(Page::end()) };
         let page = self
-            .guarded("scan", vec![Touched::ReadSpan(range.clone())], self.storage.scan_keys(range, limit))
+            .guarded("scan", vec![Touched::ReadSpan(range.clone())], self.database.scan_keys(range, limit))
             .await?;
         Ok(Page { entries: page.entries.iter().map(name).collect(), next: next(&page) })
     }
@@ -213,7 +215,7 @@ impl KeyValues {
     /// As [`KeyValues::get`].
     pub async fn expires(&self, name: &[u8]) -> Result<Option<Timestamp>, KvError> {
         let key = self.key(name)?;
-        self.guarded("ttl", vec![Touched::Read(key.clone())], self.storage.expires(key)).await
+        self.guarded("ttl", vec![Touched::Read(key.clone())], self.database.expires(key)).await
     }
 
     /// Returns the length of a deque, and elements from the one numbered `from`, counted from 0.
@@ -228,7 +230,7 @@ impl KeyValues {
         limit: ScanLimit,
     ) -> Result<(u64, Vec<Value>), KvError> {
         let key = self.key(name)?;
-        self.guarded("deque", vec![Touched::Read(key.clone())], self.storage.deque(key, from, limit)).await
+        self.guarded("deque", vec![Touched::Read(key.clone())], self.database.deque(key, from, limit)).await
     }
 
     /// Changes one key, whose stored form [`KeyValues::key`] gives. With a `request`, the change takes effect
@@ -243,8 +245,8 @@ impl KeyValues {
         request: Option<&Request>,
     ) -> Result<(Outcome, Vec<OperationResult>), KvError> {
         let work = async |transaction| match request {
-            Some(request) => once::change(&self.storage, transaction, request).await,
-            None => Ok(self.storage.transact_with_results(transaction).await?),
+            Some(request) => once::change(&self.database, transaction, request).await,
+            None => Ok(self.database.transact_with_results(transaction).await?),
         };
         let transaction = self.with_default_expiry(transaction).await?;
         self.guarded_change(Touched::by(&transaction), work(transaction), |(outcome, _)| {
@@ -265,8 +267,8 @@ impl KeyValues {
         request: Option<&Request>,
     ) -> Result<Option<usize>, KvError> {
         let work = async |transaction| match request {
-            Some(request) => once::transact(&self.storage, transaction, request).await,
-            None => Ok(match self.storage.transact(transaction).await? {
+            Some(request) => once::transact(&self.database, transaction, request).await,
+            None => Ok(match self.database.transact(transaction).await? {
                 Outcome::Committed => None,
                 Outcome::ConditionFailed { condition, .. } => Some(condition),
             }),
@@ -280,7 +282,7 @@ impl KeyValues {
         if !transaction.batch.operations().iter().any(|operation| matches!(operation, Operation::Put(..))) {
             return Ok(transaction);
         }
-        let policy = crate::accounts::policy::recent::<KvError>(&self.storage).await?;
+        let policy = crate::accounts::policy::recent::<KvError>(&self.database).await?;
         if policy.key_ttls.is_empty() {
             return Ok(transaction);
         }

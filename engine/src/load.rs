@@ -85,11 +85,11 @@ pub(crate) async fn run_as(
     let (observer, metrics) = (observer.clone(), node.queries().metrics());
     let (_counted, began) = (metrics.load_begins(), Instant::now());
     let executor = node.executor().clone();
-    let work = node.run_writer(user, cancel, move |storage, cancel| {
+    let work = node.run_writer(user, cancel, move |database, cancel| {
         let report = |progress| observer.loading(&label, &progress);
-        let (report, replaced) = genomdb_loader::load_file(storage, source, load, config, &report, cancel)?;
+        let (report, replaced) = genomdb_loader::load_file(database, source, load, config, &report, cancel)?;
         replaced.into_iter().for_each(crate::catalog::retain);
-        value_indexes::update((&executor, storage), &|table| table.id == report.table, cancel);
+        value_indexes::update((&executor, database), &|table| table.id == report.table, cancel);
         Ok(report)
     });
     let result = work.await;

@@ -5,6 +5,7 @@ mod audit;
 mod cluster_queries;
 pub(crate) mod config;
 pub(crate) mod data_directory;
+mod locks;
 mod login;
 mod open;
 pub(crate) mod revocation;
@@ -19,17 +20,17 @@ use std::{
 
 use genomdb_executor::Executor;
 use genomdb_layout::catalog::{Catalog, SourceEntry, SourceSummary, TableEntry};
-use genomdb_loader::{CancelToken, Garbage, LoadError, VersionPin};
+use genomdb_loader::{CancelToken, Database, Garbage, LoadError};
 use genomdb_storage::{Storage, StorageError};
 use tokio::sync::Semaphore;
 
 use self::turns::{Turn, Turns};
 use crate::{
     Accounts, Identity, OpenError, Pool, QueryError,
-    catalog::{CatalogStore, retain},
+    catalog::{CatalogStore, attached::JoinedCatalog, retain},
     distributed::Peers,
     files::DataFiles,
-    queries::{Queries, admission::Admission},
+    queries::{Queries, admission::Admission, quota::Ledger},
     runtime::{blocking::off_reactor, heavy::HeavyThreads},
 };
 
@@ -63,10 +64,13 @@ const INGESTS_MAX: u32 = 64;
 /// ```
 #[derive(Debug)]
 pub struct Node {
-    storage: Storage,
+    database: Database,
     catalogs: CatalogStore,
     /// Shared with the node of each open transaction.
     pub(crate) upkeep: Arc<Upkeep>,
+    pub(crate) locks: Arc<locks::Locks>,
+    pub(crate) joined: Arc<parking_lot::Mutex<Option<JoinedCatalog>>>,
+    pub(crate) quotas: Ledger,
     /// With the settings that sessions begin with.
     executor: Executor,
     loader: genomdb_loader::Config,
@@ -103,12 +107,15 @@ impl Default for Upkeep {
 }
 
 impl Node {
-    /// Returns the same node with another handle of its store.
-    pub(crate) fn with_storage(&self, storage: Storage) -> Self {
+    /// Returns the same node with another handle of its database.
+    pub(crate) fn with_database(&self, database: Database) -> Self {
         Self {
-            catalogs: CatalogStore::new(storage.clone()),
-            storage,
+            catalogs: CatalogStore::new(database.clone()),
+            database,
             upkeep: Arc::clone(&self.upkeep),
+            locks: Arc::clone(&self.locks),
+            joined: Arc::clone(&self.joined),
+            quotas: self.quotas.clone(),
             loads: Arc::clone(&self.loads),
             ingests: Arc::clone(&self.ingests),
             accounts: Arc::clone(&self.accounts),
@@ -150,9 +157,9 @@ impl Node {
         if let Err(error) = self.end_audit().await {
             tracing::error!(%error, "the last entries of the audit log were not written");
         }
-        let storage = self.storage.clone();
-        let _released = tokio::task::spawn_blocking(move || VersionPin::release(&storage)).await;
-        Ok(self.storage.close().await?)
+        let database = self.database.clone();
+        let _released = tokio::task::spawn_blocking(move || database.release_pins()).await;
+        Ok(self.database.close().await?)
     }
 
     /// Returns the queries that run.
@@ -167,7 +174,13 @@ impl Node {
 
     /// Returns the store.
     pub fn storage(&self) -> &Storage {
-        &self.storage
+        self.database.storage()
+    }
+
+    /// Returns the database, for the functions of the loader.
+    #[doc(hidden)]
+    pub const fn database(&self) -> &Database {
+        &self.database
     }
 
     /// Returns the catalog as it is now.
@@ -195,8 +208,9 @@ impl Node {
         let Some(summary) = entry.sources.iter().find(|known| known.name == source).cloned() else {
             return Ok(None);
         };
-        let (storage, id, found) = (self.storage.clone(), entry.id, summary.clone());
-        let counted = tokio::task::spawn_blocking(move || genomdb_loader::count_blocks(&storage, id, &found));
+        let (database, id, found) = (self.database.clone(), entry.id, summary.clone());
+        let counted =
+            tokio::task::spawn_blocking(move || genomdb_loader::stored::count_blocks(&database, id, &found));
         let blocks = counted.await.unwrap_or(Err(LoadError::Cancelled))?;
         Ok(Some((summary, blocks)))
     }
@@ -207,8 +221,8 @@ impl Node {
         table: &TableEntry,
         source: &SourceSummary,
     ) -> Result<SourceEntry, QueryError> {
-        let (storage, table, source) = (self.storage.clone(), table.id, source.clone());
-        off_reactor(move || genomdb_loader::source_entry(&storage, table, &source)).await
+        let (database, table, source) = (self.database.clone(), table.id, source.clone());
+        off_reactor(move || genomdb_loader::stored::source_entry(&database, table, &source)).await
     }
 
     /// Whether statements can run: the catalog is read, as it is now.
@@ -217,11 +231,11 @@ impl Node {
     ///
     /// If the catalog cannot be read, or this node of a cluster cannot write or waits for its replicas.
     pub async fn ready(&self) -> Result<(), StorageError> {
-        if let Some(admin) = self.storage.admin() {
+        if let Some(admin) = self.database.admin() {
             admin.check_ready().await?;
         }
         let key = genomdb_layout::key::Key::Catalog.to_bytes();
-        self.storage.batch_get(vec![key.into()]).await.map(drop)
+        self.database.batch_get(vec![key.into()]).await.map(drop)
     }
 
     pub(crate) fn catalogs(&self) -> &CatalogStore {
@@ -298,10 +312,10 @@ impl Node {
     /// Runs a drop off the reactor, and leaves its data to the retention time.
     pub(crate) async fn drop_rows(
         &self,
-        drop: impl FnOnce(&Storage) -> Result<Garbage, LoadError> + Send + 'static,
+        drop: impl FnOnce(&Database) -> Result<Garbage, LoadError> + Send + 'static,
     ) -> Result<(), QueryError> {
-        let storage = self.storage.clone();
-        off_reactor(move || drop(&storage).map(retain)).await
+        let database = self.database.clone();
+        off_reactor(move || drop(&database).map(retain)).await
     }
 
     /// Runs work that writes, when its turn comes; dropping the future cancels it.
@@ -309,14 +323,14 @@ impl Node {
         &self,
         user: Option<&Identity>,
         cancel: &CancelToken,
-        work: impl FnOnce(&Storage, &CancelToken) -> Result<T, LoadError> + Send + 'static,
+        work: impl FnOnce(&Database, &CancelToken) -> Result<T, LoadError> + Send + 'static,
     ) -> Result<T, LoadError> {
         let running = self.begin_load(user, cancel).await?;
         let stop_when_dropped = crate::runtime::blocking::CancelOnDrop::new(cancel);
-        let (storage, watched) = (self.storage.clone(), cancel.clone());
+        let (database, watched) = (self.database.clone(), cancel.clone());
         let work = tokio::task::spawn_blocking(move || {
             let _running = running;
-            work(&storage, &watched)
+            work(&database, &watched)
         });
         let done = crate::runtime::blocking::ended(work).await.unwrap_or(Err(LoadError::Cancelled));
         stop_when_dropped.ended();

@@ -10,7 +10,9 @@ use genomdb_executor::SourcesRead;
 use genomdb_layout::catalog::{Catalog, TableEntry, TableKind, ViewEntry};
 pub use genomdb_loader::{Adopted, LinkRequest, Linked, Published};
 use genomdb_loader::{
-    CancelToken, LoadError, LoadReport, Warned, Watch, latest_catalog, read_catalog, redacted,
+    CancelToken, LoadError, LoadReport, Warned, Watch,
+    catalog::{latest_catalog, read_catalog},
+    redacted,
 };
 use genomdb_planner::{DEFAULT_DATASET, Relation, TableName};
 use tokio::runtime::Handle;
@@ -37,7 +39,7 @@ impl Node {
         names: &[(String, String)],
         watch: Watch<'_>,
     ) -> Result<Warned<Published>, LoadError> {
-        self.storage().expect_directory()?;
+        self.database().expect_directory()?;
         let (target, session) = (backup::target(address)?, self.session(Principal::local()));
         let names =
             BTreeSet::from_iter(names.iter().map(|(dataset, name)| TableName::new(Some(dataset), name)));
@@ -49,7 +51,7 @@ impl Node {
             runtime.block_on(self.chosen(&session, &names, watch.cancel, &mut warnings)).map_err(refused);
         let published = chosen.and_then(|chosen| {
             let registration = self.register_publication(address, (&chosen, &names), &session);
-            let published = genomdb_loader::publish(self.storage(), &target, &chosen, watch);
+            let published = genomdb_loader::backup::publish(self.database(), &target, &chosen, watch);
             match &published {
                 Ok(_) => registration.query().end(Outcome::Done),
                 Err(error) => registration.query().fail(&QueryError::invalid(error.to_string())),
@@ -59,7 +61,7 @@ impl Node {
         runtime.block_on(session.close());
         let mut published = published?;
         published.warnings.append(&mut warnings);
-        if self.storage().config().disk.keys().is_some() {
+        if self.database().config().disk.keys().is_some() {
             published.warnings.push("the database is encrypted, but its publication is not".to_owned());
         }
         Ok(published)
@@ -75,7 +77,7 @@ impl Node {
         let text = format!("genomdb publish {}", redacted(address));
         let (registration, stored) = (
             self.queries().begin_for(text.into(), &session.identity()),
-            latest_catalog(self.storage()).catalog,
+            latest_catalog(self.database()).catalog,
         );
         let named = names.iter().map(|name| Relation::resolve(&stored, name.clone()));
         let read =
@@ -153,7 +155,7 @@ impl Node {
         path: &Path,
         cancel: &CancelToken,
     ) -> Result<u64, LoadError> {
-        genomdb_loader::write_source_file(self.storage(), load.table, path, cancel)
+        genomdb_loader::source_file::write_source_file(self.database(), load.table, path, cancel)
     }
 
     /// Adds source files to a table in one transaction; by default to the one that a load of the first would make. Blocks.
@@ -167,9 +169,14 @@ impl Node {
         table: (&str, Option<&str>),
         watch: Watch<'_>,
     ) -> Result<Warned<Adopted>, LoadError> {
-        let adopted = genomdb_loader::adopt(self.storage(), files, table, (&self.loader_config(), watch))?;
-        let id = read_catalog(self.storage())?.table(table.0, &adopted.value.table).map(|own| own.id);
-        value_indexes::update((self.executor(), self.storage()), &|own| Some(own.id) == id, watch.cancel);
+        let adopted = genomdb_loader::source_file::adopt(
+            self.database(),
+            files,
+            table,
+            (&self.loader_config(), watch),
+        )?;
+        let id = read_catalog(self.database())?.table(table.0, &adopted.value.table).map(|own| own.id);
+        value_indexes::update((self.executor(), self.database()), &|own| Some(own.id) == id, watch.cancel);
         Ok(adopted)
     }
 
@@ -190,7 +197,7 @@ impl Node {
             return Err(refused("no file is given"));
         }
         request.reference = request.reference.map(std::path::absolute).transpose().map_err(refused)?;
-        genomdb_loader::link(self.storage(), &files, &request, (&self.loader_config(), watch))
+        genomdb_loader::direct::link(self.database(), &files, &request, (&self.loader_config(), watch))
     }
 }
 

@@ -108,7 +108,7 @@ impl Node {
         tables.push(kv::table::table(self.key_values_in(Arc::clone(&sender))));
         tables.extend(
             (principal.role == Role::Admin)
-                .then(|| crate::accounts::audit::tables(self.storage(), &self.queries().audit()))
+                .then(|| crate::accounts::audit::tables(self.database(), &self.queries().audit()))
                 .into_iter()
                 .flatten(),
         );

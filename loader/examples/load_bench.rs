@@ -17,7 +17,7 @@ use std::{
 };
 
 use genomdb_formats::Source;
-use genomdb_loader::{CancelToken, Config, LoadRequest, load};
+use genomdb_loader::{CancelToken, Config, Database, LoadRequest, load};
 use genomdb_storage::Storage;
 
 fn main() -> Result<(), Box<dyn Error>> {
@@ -38,15 +38,15 @@ fn main() -> Result<(), Box<dyn Error>> {
     let source = if file == "-" { Source::Stdin } else { Source::Path(file.into()) };
     let request = LoadRequest { config, ..LoadRequest::new(source, "main", "reads") };
     let started = Instant::now();
-    let storage = if is_cluster {
-        Storage::connect(&addresses, genomdb_storage::Config::default())?
+    let database = if is_cluster {
+        Database::unchecked(Storage::connect(&addresses, genomdb_storage::Config::default())?)
     } else {
-        Storage::open(&into, genomdb_storage::Config::default())?
+        Database::unchecked(Storage::open(&into, genomdb_storage::Config::default())?)
     };
-    let report = load(&storage, request, &|_| {}, &CancelToken::new())?;
+    let report = load(&database, request, &|_| {}, &CancelToken::new())?;
     let loaded = started.elapsed();
-    let state_bytes = if is_cluster { 0 } else { storage.stats_blocking()?.state_bytes };
-    storage.close_blocking()?;
+    let state_bytes = if is_cluster { 0 } else { database.stats_blocking()?.state_bytes };
+    database.close_blocking()?;
     writeln!(
         io::stdout(),
         "{{\"records\":{},\"blocks\":{},\"stored_bytes\":{},\"state_bytes\":{},\"sorted_here\":{},\

@@ -19,7 +19,7 @@ use std::{
 };
 
 use genomdb_formats::Source;
-use genomdb_loader::{CancelToken, Config, LoadRequest, load};
+use genomdb_loader::{CancelToken, Config, Database, LoadRequest, load};
 use genomdb_storage::{Admin, ClusterNode, NodeConfig, Storage};
 
 fn main() -> Result<(), Box<dyn Error>> {
@@ -35,13 +35,16 @@ fn main() -> Result<(), Box<dyn Error>> {
     let mut ratios = Vec::new();
     for _ in 0..rounds {
         let embedded = directory.join("embedded");
-        let storage = Storage::open(&embedded, genomdb_storage::Config::default())?;
-        let alone = time(&storage, file, directory)?;
-        storage.close_blocking()?;
+        let database = Database::unchecked(Storage::open(&embedded, genomdb_storage::Config::default())?);
+        let alone = time(&database, file, directory)?;
+        database.close_blocking()?;
         fs::remove_dir_all(&embedded)?;
         let nodes = Nodes::start(directory)?;
-        let together =
-            time(&Storage::connect(&nodes.addresses, genomdb_storage::Config::default())?, file, directory)?;
+        let together = time(
+            &Database::unchecked(Storage::connect(&nodes.addresses, genomdb_storage::Config::default())?),
+            file,
+            directory,
+        )?;
         drop(nodes);
         (1..=3).try_for_each(|number| fs::remove_dir_all(directory.join(number.to_string())))?;
         let ratio = together / alone;
@@ -54,11 +57,11 @@ fn main() -> Result<(), Box<dyn Error>> {
 }
 
 /// Seconds that a load takes, until all of it is acknowledged and visible.
-fn time(storage: &Storage, file: &str, directory: &Path) -> Result<f64, Box<dyn Error>> {
+fn time(database: &Database, file: &str, directory: &Path) -> Result<f64, Box<dyn Error>> {
     let config = Config { spill_folder: directory.join("spill"), ..Config::default() };
     let request = LoadRequest { config, ..LoadRequest::new(Source::Path(file.into()), "main", "reads") };
     let started = Instant::now();
-    load(storage, request, &|_| {}, &CancelToken::new())?;
+    load(database, request, &|_| {}, &CancelToken::new())?;
     Ok(started.elapsed().as_secs_f64())
 }
 

@@ -4,34 +4,29 @@ pub(crate) mod entries;
 pub(crate) mod marker;
 pub(crate) mod owner;
 
-use std::{
-    collections::{BTreeMap, HashMap},
-    sync::Arc,
-};
+use std::collections::{BTreeMap, HashMap};
 
 use bytes::Bytes;
 use genomdb_layout::{
     key::{SourceId, TableId, all_archives_prefix, archive_key, archive_of_key, archives_prefix},
     pack::{ArchiveEntry, ArchiveState, PackManifest},
 };
-use genomdb_storage::{Storage, StorageError, WriteBatch};
+use genomdb_storage::{StorageError, WriteBatch};
 
-use crate::{
-    LoadError,
-    packs::{PackDirectory, Tiers},
-    pages::values_with_prefix,
-    random::random,
-};
+use crate::{LoadError, TieredStorage, packs::PackDirectory, pages::values_with_prefix, random::random};
 
-pub use marker::{CheckNodes, check_archives_with, create_archive, expect_archive};
+pub use marker::{create_archive, expect_archive};
 
 /// The most keys that one transaction deletes.
 pub(crate) const DELETES_MAX: usize = 1024;
 
 /// Lets a store reach archives in object stores, and cache their segments in a directory.
-pub fn configure_archives(storage: &Storage, open_url: crate::OpenUrl, cache: Option<std::path::PathBuf>) {
-    let tiers: Arc<Tiers> = storage.companion();
-    tiers.configure(open_url, cache, storage.config().disk.keys());
+pub fn configure_archives(
+    storage: &TieredStorage,
+    open_url: crate::OpenUrl,
+    cache: Option<std::path::PathBuf>,
+) {
+    storage.tiers.configure(open_url, cache, storage.config().disk.keys());
 }
 
 /// Returns the archive entries of a table, by source; also those of dropped sources. Blocks.
@@ -39,16 +34,19 @@ pub fn configure_archives(storage: &Storage, open_url: crate::OpenUrl, cache: Op
 /// # Errors
 ///
 /// If the storage fails, or an entry is damaged.
-pub fn archives(storage: &Storage, table: TableId) -> Result<HashMap<SourceId, ArchiveEntry>, LoadError> {
+pub fn archives(
+    storage: &TieredStorage,
+    table: TableId,
+) -> Result<HashMap<SourceId, ArchiveEntry>, LoadError> {
     by_source(storage, archives_prefix(table))
 }
 
 /// As [`archives`], of all tables.
-pub(crate) fn all_archives(storage: &Storage) -> Result<HashMap<SourceId, ArchiveEntry>, LoadError> {
+pub(crate) fn all_archives(storage: &TieredStorage) -> Result<HashMap<SourceId, ArchiveEntry>, LoadError> {
     by_source(storage, all_archives_prefix())
 }
 
-fn by_source(storage: &Storage, prefix: Vec<u8>) -> Result<HashMap<SourceId, ArchiveEntry>, LoadError> {
+fn by_source(storage: &TieredStorage, prefix: Vec<u8>) -> Result<HashMap<SourceId, ArchiveEntry>, LoadError> {
     let read =
         |(key, value): (Bytes, Bytes)| Ok((archive_of_key(&key)?.1, ArchiveEntry::from_bytes(&value)?));
     values_with_prefix(storage, prefix).map(|found| read(found?)).collect()
@@ -56,7 +54,7 @@ fn by_source(storage: &Storage, prefix: Vec<u8>) -> Result<HashMap<SourceId, Arc
 
 /// Gives up the packs and the entries of sources that are being erased; returns those whose target failed.
 pub(crate) fn discard(
-    storage: &Storage,
+    storage: &TieredStorage,
     database: u64,
     table: TableId,
     sources: &[SourceId],
@@ -84,13 +82,16 @@ pub(crate) fn discard(
     Ok(failed)
 }
 
-pub(crate) fn directory_of(storage: &Storage, entry: &ArchiveEntry) -> Result<PackDirectory, StorageError> {
+pub(crate) fn directory_of(
+    storage: &TieredStorage,
+    entry: &ArchiveEntry,
+) -> Result<PackDirectory, StorageError> {
     Ok(PackDirectory { target: marker::open(storage, &entry.target)?, path: entry.path() })
 }
 
 /// Returns the directory of an entry, once its target has passed the checks and knows this writer.
 pub(crate) fn directory_to_write(
-    storage: &Storage,
+    storage: &TieredStorage,
     database: u64,
     entry: &ArchiveEntry,
 ) -> Result<PackDirectory, StorageError> {

@@ -18,10 +18,10 @@ use genomdb_layout::{
     key::archive_key,
     pack::{ArchiveEntry, ArchiveState},
 };
-use genomdb_storage::{Storage, StorageError, WriteBatch};
+use genomdb_storage::{StorageError, WriteBatch};
 
 use crate::{
-    CancelToken, LoadError, VersionPin,
+    CancelToken, Database, LoadError,
     archives::{
         DELETES_MAX, archives, directory_of, directory_to_write, entries,
         marker::{self, create_archive},
@@ -35,7 +35,6 @@ use crate::{
     history::write_reclaiming,
     packs::PackWriter,
     random::random,
-    stored::Stored,
 };
 
 pub use takeover::{clean_archives, note_directory, take_over_archive};
@@ -61,21 +60,21 @@ pub struct Sources {
 ///
 /// If the storage or the target fails; all rows stay readable, and the next call goes on.
 pub fn archive(
-    storage: &Storage,
+    database: &Database,
     sources: &Sources,
     target: &str,
     cancel: &CancelToken,
 ) -> Result<u64, LoadError> {
-    if crate::catalog::upgrade::is_held_back_now(storage)? {
+    if crate::catalog::upgrade::is_held_back_now(database)? {
         return Err(crate::catalog::upgrade::refusal("archives"));
     }
-    let catalog = crate::read_catalog(storage)?;
+    let catalog = crate::catalog::read_catalog(database)?;
     let (table, selected) = select(&catalog, sources)?;
     crate::expect_stored(table, "be archived")?;
     let source = sources.source.as_ref().and(selected.first()).map(|source| source.id);
-    create_archive(storage, target)?;
-    let moved = relocate::relocate(storage, (table.id, source), target, cancel)?;
-    each(storage, sources, cancel, |step| Ok(step.archive(target)? || moved.contains(&step.source.id)))
+    create_archive(database, target)?;
+    let moved = relocate::relocate(database, (table.id, source), target, cancel)?;
+    each(database, sources, cancel, |step| Ok(step.archive(target)? || moved.contains(&step.source.id)))
 }
 
 /// Returns a warning if another directory of the database uses an archive in which this one has packs. Blocks.
@@ -83,9 +82,9 @@ pub fn archive(
 /// # Errors
 ///
 /// If the storage or the target fails.
-pub fn shared_archive_warning(storage: &Storage, target: &str) -> Result<Option<String>, StorageError> {
+pub fn shared_archive_warning(database: &Database, target: &str) -> Result<Option<String>, StorageError> {
     let is_shared =
-        entries::uses(storage, target)? && owner::register(storage, database_id(storage), target)?;
+        entries::uses(database, target)? && owner::register(database, database_id(database), target)?;
     Ok(is_shared.then(|| owner::shared_warning(target)))
 }
 
@@ -94,8 +93,8 @@ pub fn shared_archive_warning(storage: &Storage, target: &str) -> Result<Option<
 /// # Errors
 ///
 /// As [`archive`].
-pub fn unarchive(storage: &Storage, sources: &Sources, cancel: &CancelToken) -> Result<u64, LoadError> {
-    each(storage, sources, cancel, |step| step.unarchive())
+pub fn unarchive(database: &Database, sources: &Sources, cancel: &CancelToken) -> Result<u64, LoadError> {
+    each(database, sources, cancel, |step| step.unarchive())
 }
 
 /// Archives the sources that have reached the age of their table's rule; returns their number. Blocks.
@@ -103,11 +102,11 @@ pub fn unarchive(storage: &Storage, sources: &Sources, cancel: &CancelToken) -> 
 /// # Errors
 ///
 /// As [`archive`].
-pub fn apply_archive_rules(storage: &Storage, cancel: &CancelToken) -> Result<u64, LoadError> {
-    let (catalog, mut count) = (crate::read_catalog(storage)?, 0);
+pub fn apply_archive_rules(database: &Database, cancel: &CancelToken) -> Result<u64, LoadError> {
+    let (catalog, mut count) = (crate::catalog::read_catalog(database)?, 0);
     for rule in &catalog.lifecycle.archive_rules {
         let Some(table) = catalog.tables.iter().find(|table| table.id == rule.table) else { continue };
-        let entries = archives(storage, table.id)?;
+        let entries = archives(database, table.id)?;
         let is_due = |source: &&SourceSummary| {
             source.loaded_at_ms.saturating_add(rule.after_ms) <= now_ms()
                 && !source.is_linked()
@@ -120,7 +119,7 @@ pub fn apply_archive_rules(storage: &Storage, cancel: &CancelToken) -> Result<u6
                 source: Some(source.name.clone()),
             };
             let target = entries.get(&source.id).map_or(&rule.target, |entry| &entry.target);
-            count += each(storage, &sources, cancel, |step| step.archive(target))?;
+            count += each(database, &sources, cancel, |step| step.archive(target))?;
         }
     }
     Ok(count)
@@ -136,12 +135,12 @@ const fn is_pending(entry: &ArchiveEntry) -> bool {
 ///
 /// As [`archive`].
 pub fn finish_archiving(
-    storage: &Storage,
+    database: &Database,
     table: &TableEntry,
     cancel: &CancelToken,
 ) -> Result<(), LoadError> {
     let sources = Sources { dataset: table.dataset.clone(), table: table.name.clone(), source: None };
-    if !archives(storage, table.id)?.values().any(is_pending) {
+    if !archives(database, table.id)?.values().any(is_pending) {
         return Ok(());
     }
     let finish = |step: &mut Step<'_>| match step
@@ -152,7 +151,7 @@ pub fn finish_archiving(
         Err(_) if step.is_taken_over()? => Ok(false),
         finished => finished,
     };
-    each(storage, &sources, cancel, finish).map(drop)
+    each(database, &sources, cancel, finish).map(drop)
 }
 
 fn select<'a>(
@@ -167,28 +166,28 @@ fn select<'a>(
 }
 
 fn each(
-    storage: &Storage,
+    database: &Database,
     sources: &Sources,
     cancel: &CancelToken,
     run: impl Fn(&mut Step<'_>) -> Result<bool, LoadError>,
 ) -> Result<u64, LoadError> {
     // A source that is dropped meanwhile must not be erased before its keys are written.
-    let (_pin, catalog) = VersionPin::newest(storage)?;
+    let (_pin, catalog) = database.pin_newest()?;
     let (table, sources) = select(&catalog, sources)?;
     let mut left = BTreeSet::new();
     let step = |source: &SourceSummary| {
         let key = Bytes::from(archive_key(table.id, source.id));
-        let stored = storage.batch_get_blocking(std::slice::from_ref(&key))?.pop().flatten();
-        run(&mut Step { storage, table, source, key, stored, cancel, left: &mut left }).map(u64::from)
+        let stored = database.batch_get_blocking(std::slice::from_ref(&key))?.pop().flatten();
+        run(&mut Step { database, table, source, key, stored, cancel, left: &mut left }).map(u64::from)
     };
     let count = sources.iter().map(step).sum();
-    left.iter().for_each(|target| owner::leave_if_unused(storage, database_id(storage), target));
+    left.iter().for_each(|target| owner::leave_if_unused(database, database_id(database), target));
     count
 }
 
 /// The move of one source.
 struct Step<'a> {
-    storage: &'a Storage,
+    database: &'a Database,
     table: &'a TableEntry,
     source: &'a SourceSummary,
     key: Bytes,
@@ -212,7 +211,7 @@ impl Step<'_> {
             Some(entry) if entry.state == ArchiveState::Archived => return Ok(false),
             Some(entry) if entry.target == target && entry.state != ArchiveState::Restored => {
                 // The packs of an interrupted move may be gone, and the blocks are about to be deleted.
-                let directory = directory_of(self.storage, &entry)?;
+                let directory = directory_of(self.database, &entry)?;
                 let checked = entry.packs.0.iter().try_for_each(|pack| directory.check(pack));
                 checked.map_err(|error| marker::explained(&directory.target, error))?;
                 entry
@@ -220,11 +219,11 @@ impl Step<'_> {
             Some(_) => self.unarchive().map(|_| new_entry(target))?,
             None => new_entry(target),
         };
-        let stored = Stored { storage: self.storage.clone(), table: self.table.id, source: self.source.id };
+        let stored = self.database.source(self.table.id, self.source.id);
         if entry.state == ArchiveState::Uploading {
             // For each source: the target may be unmounted during a long statement.
             let mut writer = PackWriter::new(
-                directory_to_write(self.storage, database_id(self.storage), &entry)?.list()?,
+                directory_to_write(self.database, database_id(self.database), &entry)?.list()?,
                 true,
             );
             self.advance(&mut entry, ArchiveState::Uploading)?;
@@ -250,8 +249,8 @@ impl Step<'_> {
 
     fn unarchive(&mut self) -> Result<bool, LoadError> {
         let Some(mut entry) = self.entry()? else { return Ok(false) };
-        let directory = marker::expect_marker(self.storage, &entry.target)
-            .and_then(|_| directory_of(self.storage, &entry))?;
+        let directory = marker::expect_marker(self.database, &entry.target)
+            .and_then(|_| directory_of(self.database, &entry))?;
         if entry.state.needs_packs() {
             self.advance(&mut entry, ArchiveState::Restoring)?;
             let mut batch = WriteBatch::new();
@@ -259,15 +258,15 @@ impl Step<'_> {
                 self.cancel.check()?;
                 for (key, value) in directory.read(pack, (self.table.id, self.source.id))? {
                     if batch.put(key.to_bytes(), value).bytes() >= WRITE_BYTES {
-                        write_reclaiming(self.storage, std::mem::take(&mut batch))?;
+                        write_reclaiming(self.database, std::mem::take(&mut batch))?;
                     }
                 }
             }
-            write_reclaiming(self.storage, batch)?;
+            write_reclaiming(self.database, batch)?;
         }
         self.advance(&mut entry, ArchiveState::Restored)?;
         let mut batch = WriteBatch::new();
-        owner::release(self.storage, database_id(self.storage), &entry.target, &[&entry], &mut batch)?;
+        owner::release(self.database, database_id(self.database), &entry.target, &[&entry], &mut batch)?;
         batch.delete(self.key.clone());
         self.write_if_own(batch)?;
         self.left.insert(entry.target);
@@ -286,14 +285,14 @@ impl Step<'_> {
 
     fn write_if_own(&self, batch: WriteBatch) -> Result<(), LoadError> {
         self.cancel.check()?;
-        match entries::write_if_unchanged(self.storage, (self.key.clone(), self.stored.clone()), batch)? {
+        match entries::write_if_unchanged(self.database, (self.key.clone(), self.stored.clone()), batch)? {
             true => Ok(()),
             false => Err(self.contended()),
         }
     }
 
     fn is_taken_over(&self) -> Result<bool, StorageError> {
-        Ok(self.storage.block_on(self.storage.get(self.key.clone()))? != self.stored)
+        Ok(self.database.block_on(self.database.get(self.key.clone()))? != self.stored)
     }
 
     fn contended(&self) -> LoadError {

@@ -4,42 +4,15 @@ mod directory;
 mod files;
 mod location;
 
-use std::{
-    collections::HashMap,
-    path::PathBuf,
-    sync::{Arc, OnceLock},
-};
+use std::{collections::HashMap, path::PathBuf, sync::Arc};
 
 use genomdb_layout::catalog::{Attachment, Catalog, ViewEntry};
-use genomdb_storage::Storage;
-use parking_lot::Mutex;
 
-use self::location::Location;
-use crate::{LoadError, OpenUrl};
-
-/// The locations that the statements of a store have read.
-#[derive(Debug, Default)]
-struct Locations {
-    /// The way to URLs, and the directory that caches their packs.
-    config: OnceLock<(OpenUrl, Option<PathBuf>)>,
-    open: Mutex<HashMap<AttachmentKey, Arc<Mutex<Attached>>>>,
-}
-
-/// The position and the name of an attachment, and its address.
-type AttachmentKey = (usize, String, String);
-
-#[derive(Debug, Default)]
-struct Attached {
-    location: Option<Location>,
-    /// The location before this one, whose sources running statements may still read.
-    former: Option<Location>,
-    /// The last version of the location, and the same as the attachment shows it.
-    shown: Option<(Arc<Catalog>, Arc<Catalog>)>,
-}
+use crate::{Database, LoadError, OpenUrl};
 
 /// Lets a store attach URLs, and cache their packs in a directory.
-pub fn configure_attachments(storage: &Storage, open_url: OpenUrl, cache: Option<PathBuf>) {
-    storage.companion::<Locations>().config.get_or_init(|| (open_url, cache));
+pub fn configure_attachments(database: &Database, open_url: OpenUrl, cache: Option<PathBuf>) {
+    database.state.attachments.config.get_or_init(|| (open_url, cache));
 }
 
 /// Returns the tables, views and indexes of the attachment at a position of the catalog: the same value, as long as its
@@ -49,22 +22,21 @@ pub fn configure_attachments(storage: &Storage, open_url: OpenUrl, cache: Option
 ///
 /// If the location cannot be read, or is neither a publication nor a data directory.
 pub fn attached(
-    storage: &Storage,
+    database: &Database,
     (position, attachment): (usize, &Attachment),
     refreshes: bool,
 ) -> Result<Arc<Catalog>, LoadError> {
-    let (locations, Attachment { name, location: address, .. }) =
-        (storage.companion::<Locations>(), attachment);
+    let (locations, Attachment { name, location: address, .. }) = (&database.state.attachments, attachment);
     let own = Arc::clone(locations.open.lock().entry((position, name.clone(), address.clone())).or_default());
     let mut own = own.lock();
-    if own.location.as_ref().is_some_and(Location::is_replaced) {
+    if own.location.as_ref().is_some_and(|location| location.is_replaced()) {
         own.former = own.location.take();
     }
     let mut location = match own.location.take() {
         Some(location) => location,
-        None => Location::open(storage, address, locations.config.get())?,
+        None => location::open(database, address, locations.config.get())?,
     };
-    let version = match location.read(storage, refreshes) {
+    let version = match location.read(database, refreshes) {
         Ok(version) => version,
         // After a failure, the location is opened anew: something else may be there by then.
         Err(error) => {

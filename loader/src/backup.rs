@@ -19,7 +19,7 @@ mod owner;
 mod prune;
 pub(crate) mod publish;
 mod restore;
-pub(crate) mod targets;
+pub mod targets;
 
 use std::{
     collections::BTreeMap,
@@ -36,21 +36,20 @@ use genomdb_layout::{
     key::SourceId,
     pack::{Backup, BackupLineage, BackupManifest, PackManifest},
 };
-use genomdb_storage::Storage;
 use parking_lot::Mutex;
 
 use self::{contents::Packed, targets::address_of};
 use crate::{
-    CancelToken, LoadError, Target, VersionPin, Warned,
+    CancelToken, Database, LoadError, Target, Warned,
     archives::{all_archives, owner::writer},
     catalog::names::is_staging,
     clock::now_ms,
+    history::read_snapshot,
     location,
     packs::{
         PackFiles, PackWriter,
         markers::{exposure, has_publication},
     },
-    read_snapshot,
 };
 
 pub use contents::forget_packs;
@@ -111,13 +110,13 @@ pub struct BackupRequest {
 ///
 /// As [`backup_with`].
 pub fn backup(
-    storage: &Storage,
+    database: &Database,
     target: &Arc<Target>,
     (name, verifies): (&str, bool),
     watch: Watch<'_>,
 ) -> Result<(BackupInfo, u64), LoadError> {
     let request = BackupRequest { name: name.to_owned(), verifies, takes_over: false };
-    backup_with(storage, target, &request, watch).map(Warned::logged)
+    backup_with(database, target, &request, watch).map(Warned::logged)
 }
 
 /// Writes a backup; returns it with the bytes that the target lacked. Blocks.
@@ -127,13 +126,13 @@ pub fn backup(
 /// If the storage or the target fails, or the target is another database's. Earlier backups are unharmed, and the next
 /// call does not send the finished packs again.
 pub fn backup_with(
-    storage: &Storage,
+    database: &Database,
     target: &Arc<Target>,
     request: &BackupRequest,
     watch: Watch<'_>,
 ) -> Result<Warned<(BackupInfo, u64)>, LoadError> {
-    storage.expect_directory()?;
-    let target = &target.for_store(storage);
+    database.expect_directory()?;
+    let target = &target.for_store(database);
     // An earlier release has written backups beside a publication, and these must go on.
     let exposure = has_publication(target)?.then(|| exposure(target.address(), "backups"));
     if let Some(reason) = exposure.as_ref().filter(|_| !has_backups(target).unwrap_or(true)) {
@@ -141,40 +140,40 @@ pub fn backup_with(
     }
     lock::holding(target, lock::BACKUP, || {
         key::claim(target)?;
-        targets::note_target(storage, target, BackupTarget::stored_key)?;
+        targets::note_target(database, target, BackupTarget::stored_key)?;
         let time_ms = now_ms();
-        let (_pin, catalog) = VersionPin::newest(storage)?;
+        let (_pin, catalog) = database.pin_newest()?;
         let earlier = names::list(target)?;
         let name = names::after(&earlier, &request.name);
-        let standing = owner::lineage(storage, target, &earlier, request.takes_over)?;
+        let standing = owner::lineage(database, target, &earlier, request.takes_over)?;
         let mut backup = Backup::new(BackupManifest {
             time_ms,
             catalog: Catalog::clone(&catalog),
             item_files: Vec::new(),
         });
-        let snapshots = catalog.lifecycle.snapshots.iter().map(|snapshot| read_snapshot(storage, snapshot));
+        let snapshots = catalog.lifecycle.snapshots.iter().map(|snapshot| read_snapshot(database, snapshot));
         backup.snapshots = snapshots.collect::<Result<_, _>>()?;
-        let written = copy(storage, target, &mut backup, request.verifies, watch)?;
+        let written = copy(database, target, &mut backup, request.verifies, watch)?;
         // Another directory may have written meanwhile.
         let now = names::list(target)?;
         backup.standing =
             match now.last().map(|newest| &newest.name) == earlier.last().map(|newest| &newest.name) {
                 true => standing,
-                false => owner::lineage(storage, target, &now, request.takes_over)?,
+                false => owner::lineage(database, target, &now, request.takes_over)?,
             };
         let mut warnings = Vec::from_iter(exposure);
         if backup.standing == BackupLineage::Shared {
             warnings.push(owner::warning(target));
-            warnings.extend(owner::carry_erasures(storage, target, &mut backup));
+            warnings.extend(owner::carry_erasures(database, target, &mut backup));
         }
-        (backup.name, backup.location) = (Some(name.clone()), location::current(storage));
-        (backup.writer, backup.archives) = (writer(storage)?, all_archives(storage)?.into_iter().collect());
+        (backup.name, backup.location) = (Some(name.clone()), location::current(database));
+        (backup.writer, backup.archives) = (writer(database)?, all_archives(database)?.into_iter().collect());
         backup
             .archives
             .retain(|source, entry| entry.state.needs_packs() && backup.packs.contains_key(source));
-        owner::note(storage, &name, backup.standing == BackupLineage::Shared)?;
+        owner::note(database, &name, backup.standing == BackupLineage::Shared)?;
         target.put(&names::file(&name), backup.to_bytes())?;
-        warnings.extend(nested_targets(storage, |address| address == address_of(target))?);
+        warnings.extend(nested_targets(database, |address| address == address_of(target))?);
         if let Some(table) = catalog.tables.iter().find(|table| is_staging(table)) {
             warnings.push(format!(
                 "a restore is unfinished, so the backup has the partial table `{}`",
@@ -196,7 +195,7 @@ fn offline_warning(target: &Target, reader: &str) -> Option<String> {
 
 /// Writes the packs and the items that the target lacks, and lists all of them in the backup; returns the bytes written.
 fn copy(
-    storage: &Storage,
+    database: &Database,
     target: &Arc<Target>,
     backup: &mut Backup,
     verifies: bool,
@@ -206,9 +205,9 @@ fn copy(
         contents::sources(backup).into_iter().map(|(table, source)| Packed::whole(table, source)),
     );
     let written;
-    (backup.packs, written) = Copy::all(storage, contents::pack_files(target)?, &sources, verifies, watch)?;
+    (backup.packs, written) = Copy::all(database, contents::pack_files(target)?, &sources, verifies, watch)?;
     let item_bytes;
-    (backup.manifest.item_files, item_bytes) = items::save(storage, target, verifies, watch.cancel)?;
+    (backup.manifest.item_files, item_bytes) = items::save(database, target, verifies, watch.cancel)?;
     // If this process was stopped for long, a prune may have taken its lock for dead.
     let (files, items) = (contents::pack_files(target)?, items::present(target)?);
     if !backup.packs.values().all(|packs| files.lists(packs))
@@ -220,7 +219,7 @@ fn copy(
 }
 
 struct Copy<'a> {
-    storage: &'a Storage,
+    database: &'a Database,
     files: Arc<PackFiles>,
     verifies: bool,
     meter: Meter<'a>,
@@ -229,15 +228,15 @@ struct Copy<'a> {
 impl Copy<'_> {
     /// Copies the sources that a target lacks; returns the packs of all, and the bytes written.
     fn all(
-        storage: &Storage,
+        database: &Database,
         files: Arc<PackFiles>,
         sources: &[Packed<'_>],
         verifies: bool,
         watch: Watch<'_>,
     ) -> Result<(BTreeMap<SourceId, PackManifest>, u64), LoadError> {
         let meter = Meter::new(watch, sources.iter().map(|own| own.source.bytes).sum());
-        let copy = Copy { storage, files, verifies, meter };
-        let noted = Vec::from_iter(sources.iter().zip(contents::noted(storage, sources)?));
+        let copy = Copy { database, files, verifies, meter };
+        let noted = Vec::from_iter(sources.iter().zip(contents::noted(database, sources)?));
         let copied = each(&noted, |(own, noted)| Ok((own.source.id, copy.source(**own, noted.as_ref())?)))?;
         let written = copied.iter().map(|(_, (_, written))| written).sum();
         Ok((copied.into_iter().map(|(source, (packs, _))| (source, packs)).collect(), written))
@@ -255,12 +254,12 @@ impl Copy<'_> {
             return self.meter.add(own.source.bytes).map(|()| (packs.clone(), 0));
         }
         let mut writer = PackWriter::new(Arc::clone(&self.files), self.verifies);
-        own.each_value(self.storage, &mut |key, value| {
+        own.each_value(self.database, &mut |key, value| {
             self.meter.add(value.len() as u64)?;
             Ok(writer.push(key, value)?)
         })?;
         let (packs, written) = writer.finish()?;
-        own.note(self.storage, &packs);
+        own.note(self.database, &packs);
         Ok((packs, written))
     }
 }

@@ -1,6 +1,8 @@
 //! Reads the catalog, and changes it by compare-and-set.
 
 mod admission;
+pub(crate) mod attachments;
+pub(crate) mod database;
 pub(crate) mod draft;
 mod garbage;
 pub(crate) mod history;
@@ -8,24 +10,24 @@ pub(crate) mod live;
 pub(crate) mod names;
 pub(crate) mod pins;
 pub(crate) mod policy;
+mod recent_policy;
 pub(crate) mod records;
 mod round;
 mod summaries;
 mod transaction;
-pub(crate) mod upgrade;
+pub mod upgrade;
 
-use std::sync::{Arc, OnceLock};
+use std::sync::Arc;
 
 use bytes::Bytes;
 use genomdb_layout::{
     catalog::{Catalog, SourceSummary, StoredCatalog},
     key::{Key, SourceId, TableId},
 };
-use genomdb_storage::{Condition, Storage, StorageError, Transaction};
-use parking_lot::Mutex;
+use genomdb_storage::{Condition, StorageError, Transaction};
 
 use self::{draft::Draft, round::Writers};
-use crate::LoadError;
+use crate::{Database, LoadError};
 
 pub use self::{garbage::Garbage, summaries::summarize_indexes, transaction::CatalogTransaction};
 
@@ -35,44 +37,28 @@ const ATTEMPTS_MAX: u32 = 100;
 /// A change of the catalog, with the writes and conditions that belong to it.
 type Change<'a, T, E> = dyn FnMut(&mut Catalog, &mut Transaction) -> Result<T, E> + 'a;
 
-/// The catalog of a store that this process read or wrote last.
-#[derive(Debug, Default)]
-struct Latest(Mutex<StoredCatalog>);
-
-/// A rule for the catalog before and after each change, which may block.
-pub type CheckChange = fn(&Storage, &Catalog, &Catalog) -> Result<(), LoadError>;
-
-/// Sets the rule that each change of the catalog obeys in addition to those of its policy.
-pub fn check_changes_with(storage: &Storage, check: CheckChange) {
-    storage.companion::<OnceLock<CheckChange>>().get_or_init(|| check);
-}
-
-fn check_change(storage: &Storage, before: &Catalog, after: &Catalog) -> Result<(), LoadError> {
-    storage.companion::<OnceLock<CheckChange>>().get().map_or(Ok(()), |check| check(storage, before, after))
-}
-
 /// Reads the catalog; that of an empty directory is [`Catalog::default`]. Blocks.
 ///
 /// # Errors
 ///
 /// If the storage fails, or the catalog is damaged.
-pub fn read_catalog(storage: &Storage) -> Result<Arc<Catalog>, LoadError> {
-    read(storage).map(|stored| stored.catalog)
+pub fn read_catalog(database: &Database) -> Result<Arc<Catalog>, LoadError> {
+    read(database).map(|stored| stored.catalog)
 }
 
 /// Returns the catalog that this process read or wrote last, from which a reader can begin.
-pub fn latest_catalog(storage: &Storage) -> StoredCatalog {
-    Draft::of(storage).map_or_else(|| storage.companion::<Latest>().0.lock().clone(), Draft::read)
+pub fn latest_catalog(database: &Database) -> StoredCatalog {
+    Draft::of(database).map_or_else(|| database.state.latest.lock().clone(), Draft::read)
 }
 
 /// Returns the id of the database in the [latest catalog](latest_catalog), under which it registers in archives.
-pub(crate) fn database_id(storage: &Storage) -> u64 {
-    latest_catalog(storage).catalog.lifecycle.database
+pub(crate) fn database_id(database: &Database) -> u64 {
+    latest_catalog(database).catalog.lifecycle.database
 }
 
 /// Notes a catalog that was read or written.
-pub fn note_catalog(storage: &Storage, stored: &StoredCatalog) {
-    *storage.companion::<Latest>().0.lock() = stored.clone();
+pub fn note_catalog(database: &Database, stored: &StoredCatalog) {
+    *database.state.latest.lock() = stored.clone();
 }
 
 /// Changes the catalog and returns it with what `change` returned. Blocks.
@@ -86,37 +72,39 @@ pub fn note_catalog(storage: &Storage, stored: &StoredCatalog) {
 /// The error of `change`, after which nothing is written; if one of its conditions does not hold; or if the storage
 /// fails.
 pub fn change_catalog<T>(
-    storage: &Storage,
+    database: &Database,
     mut change: impl FnMut(&mut Catalog, &mut Transaction) -> Result<T, LoadError>,
 ) -> Result<(Arc<Catalog>, T), LoadError> {
-    change_among(&Writers::default(), storage, &mut change)
+    change_among(&Writers::default(), database, &mut change)
 }
 
 /// Changes the catalog as [`change_catalog`] does, in one transaction with other loads of this process. `change` must
 /// not rely on stored keys that these write.
 pub(crate) fn change_together<T>(
-    storage: &Storage,
+    database: &Database,
     mut change: impl FnMut(&mut Catalog, &mut Transaction) -> Result<T, LoadError>,
 ) -> Result<(Arc<Catalog>, T), LoadError> {
-    try_change_together(storage, &mut change)
+    try_change_together(database, &mut change)
 }
 
 /// As [`change_together`], for a change with reasons of its own to give up.
 pub(crate) fn try_change_together<T, E: From<LoadError>>(
-    storage: &Storage,
+    database: &Database,
     change: &mut Change<'_, T, E>,
 ) -> Result<(Arc<Catalog>, T), E> {
-    let writers = if Draft::of(storage).is_some() { Arc::default() } else { storage.companion::<Writers>() };
-    change_among(&writers, storage, change)
+    match Draft::of(database) {
+        Some(_) => change_among(&Writers::default(), database, change),
+        None => change_among(&database.state.writers, database, change),
+    }
 }
 
 fn change_among<T, E: From<LoadError>>(
     writers: &Writers,
-    storage: &Storage,
+    database: &Database,
     change: &mut Change<'_, T, E>,
 ) -> Result<(Arc<Catalog>, T), E> {
     for _ in 0..ATTEMPTS_MAX {
-        if let Some(changed) = writers.attempt(storage, change)? {
+        if let Some(changed) = writers.attempt(database, change)? {
             return Ok(changed);
         }
     }
@@ -132,7 +120,7 @@ fn change_among<T, E: From<LoadError>>(
 ///
 /// That of the change; [`StorageError::Unknown`] only if nothing can be found out now.
 pub(crate) fn settled<T>(
-    storage: &Storage,
+    database: &Database,
     changed: Result<(Arc<Catalog>, T), LoadError>,
     find: impl FnOnce(&Catalog) -> Option<T>,
 ) -> Result<(Arc<Catalog>, T), LoadError> {
@@ -140,7 +128,7 @@ pub(crate) fn settled<T>(
         Err(LoadError::Storage(StorageError::Unknown { reason })) => reason,
         known => return known,
     };
-    let Ok((catalog, ())) = change_catalog(storage, |_, _| Ok(())) else {
+    let Ok((catalog, ())) = change_catalog(database, |_, _| Ok(())) else {
         return Err(StorageError::Unknown { reason }.into());
     };
     match find(&catalog) {
@@ -190,46 +178,47 @@ pub(crate) fn swap(
     change.stored
 }
 
-pub(crate) fn read(storage: &Storage) -> Result<StoredCatalog, LoadError> {
-    if let Some(draft) = Draft::of(storage) {
+pub(crate) fn read(database: &Database) -> Result<StoredCatalog, LoadError> {
+    if let Some(draft) = Draft::of(database) {
         return Ok(draft.read());
     }
-    let stored = latest_catalog(storage).reader().read(|keys| {
+    let stored = latest_catalog(database).reader().read(|keys| {
         let keys: Vec<Bytes> = keys.into_iter().map(|key| key.to_bytes().into()).collect();
-        Ok::<_, LoadError>(storage.batch_get_blocking(&keys)?)
+        Ok::<_, LoadError>(database.batch_get_blocking(&keys)?)
     })?;
-    note_catalog(storage, &stored);
+    note_catalog(database, &stored);
     Ok(stored)
 }
 
 #[cfg(test)]
 mod tests {
     use genomdb_layout::catalog::TableKind;
-    use genomdb_storage::{Config, testing::SimulatedDisk};
+    use genomdb_storage::{Config, Storage, testing::SimulatedDisk};
 
     use super::*;
 
     #[test]
     fn a_change_whose_response_was_lost() {
         let disk = Arc::new(SimulatedDisk::new());
-        let storage = Storage::open("/data", Config { disk, ..Config::default() }).unwrap();
+        let database =
+            Database::unchecked(Storage::open("/data", Config { disk, ..Config::default() }).unwrap());
         let lost = || Err(StorageError::Unknown { reason: "no answer".into() }.into());
         let find = |catalog: &Catalog| Some(catalog.table("main", "reads")?.id);
-        let stored = read(&storage).unwrap().root;
-        let error = settled(&storage, lost(), find).unwrap_err();
+        let stored = read(&database).unwrap().root;
+        let error = settled(&database, lost(), find).unwrap_err();
         assert!(matches!(error, LoadError::Storage(StorageError::Unavailable { .. })), "{error}");
         // What the lost change demands does not come back.
-        assert_ne!(read(&storage).unwrap().root, stored);
+        assert_ne!(read(&database).unwrap().root, stored);
 
-        let changed = change_catalog(&storage, |catalog, _| {
+        let changed = change_catalog(&database, |catalog, _| {
             Ok(catalog.add_table("main", "reads", TableKind::Alignments).id)
         });
         let (catalog, id) = changed.unwrap();
-        let (newer, found) = settled(&storage, lost(), find).unwrap();
+        let (newer, found) = settled(&database, lost(), find).unwrap();
         assert_eq!((found, newer.version), (id, catalog.version + 1));
 
-        storage.close_blocking().unwrap();
-        let error = settled(&storage, lost(), find).unwrap_err();
+        database.close_blocking().unwrap();
+        let error = settled(&database, lost(), find).unwrap_err();
         assert!(matches!(error, LoadError::Storage(StorageError::Unknown { .. })), "{error}");
     }
 }

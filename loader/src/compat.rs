@@ -1,6 +1,9 @@
 //! Released names and entry points that the product no longer uses.
 
+pub(crate) mod database;
+pub(crate) mod functions;
 pub(crate) mod load;
+mod methods;
 
 use genomdb_layout::catalog::{Catalog, SourceSummary, StoredCatalog, TableEntry};
 use genomdb_storage::{Storage, Transaction};

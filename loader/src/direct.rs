@@ -26,9 +26,8 @@ use genomdb_layout::{
     key::TableId,
     rows::KeepBlocks,
 };
-use genomdb_storage::Storage;
 
-use crate::{Config, LoadError, PathCheck, load::LoadSettings};
+use crate::{Config, Database, LoadError, PathCheck, load::LoadSettings};
 use data_file::DataFile;
 pub use link::{LinkRequest, Linked, link};
 pub use linked::{FindFile, LinkedTable};
@@ -55,10 +54,10 @@ pub struct FileOptions {
 
 impl FileOptions {
     /// Returns the settings with which a file is read. The header of a remote one may name no local file.
-    fn settings(&self, storage: &Storage, config: &Config, location: &FileLocation) -> LoadSettings {
+    fn settings(&self, database: &Database, config: &Config, location: &FileLocation) -> LoadSettings {
         let check = matches!(location, FileLocation::Here(_))
             .then(|| self.check.clone().unwrap_or_else(|| Arc::new(|_| true)));
-        LoadSettings::to_read(storage, config, self.read.clone(), check)
+        LoadSettings::to_read(database, config, self.read.clone(), check)
     }
 }
 
@@ -83,25 +82,11 @@ impl FileTable {
     /// # Errors
     ///
     /// If a file cannot be read or is damaged, or they are of several kinds or do not fit together.
-    pub fn open(
+    #[doc(hidden)]
+    pub fn open_files(
         name: &str,
         locations: Vec<FileLocation>,
-        storage: &Storage,
-        config: &Config,
-        stopped: &Stopped,
-    ) -> Result<Self, LoadError> {
-        Self::open_with(name, locations, storage, config, stopped, &FileOptions::default())
-    }
-
-    /// Opens files as [`FileTable::open`] does, with options.
-    ///
-    /// # Errors
-    ///
-    /// As [`FileTable::open`].
-    pub fn open_with(
-        name: &str,
-        locations: Vec<FileLocation>,
-        storage: &Storage,
+        database: &Database,
         config: &Config,
         stopped: &Stopped,
         options: &FileOptions,
@@ -109,7 +94,7 @@ impl FileTable {
         let (mut table, mut files) = (None::<TableEntry>, Vec::with_capacity(locations.len()));
         for location in locations {
             let schema = table.as_ref().filter(|table| table.kind == TableKind::Rows);
-            let settings = options.settings(storage, config, &location);
+            let settings = options.settings(database, config, &location);
             let mut file =
                 DataFile::open(location, settings, stopped, schema.map(|table| table.schema.clone()))?;
             let entry = table.get_or_insert_with(|| TableEntry::new(TableId(0), "", name, file.kind()));

@@ -13,10 +13,10 @@ use genomdb_layout::{
     history::{HistoryEntry, Retired},
     key::Record,
 };
-use genomdb_storage::{Storage, WriteBatch};
+use genomdb_storage::WriteBatch;
 
 use crate::{
-    LoadError,
+    Database, LoadError,
     catalog::{history::history_since, read_catalog, records},
     erasures::lineages,
 };
@@ -28,15 +28,15 @@ pub use snapshots::{create_snapshot, drop_snapshot, read_snapshot};
 pub use undrop::{undrop_source, undrop_table, undrop_view};
 
 /// Gives the table whose sources a version removed another name, under which VACUUM reports them.
-pub(crate) fn rename_retired(storage: &Storage, version: u64, name: &str) -> Result<(), LoadError> {
-    let Some((_, stored)) = records::scan(storage, Record::Retired, version..=version).next().transpose()?
+pub(crate) fn rename_retired(database: &Database, version: u64, name: &str) -> Result<(), LoadError> {
+    let Some((_, stored)) = records::scan(database, Record::Retired, version..=version).next().transpose()?
     else {
         return Ok(());
     };
     let (mut retired, mut batch) = (Retired::from_bytes(&stored)?, WriteBatch::new());
     retired.0.iter_mut().for_each(|table| name.clone_into(&mut Arc::make_mut(table).name));
     records::replace(&mut batch, Record::Retired, (version, stored), Some(retired.to_bytes()));
-    Ok(storage.write_blocking(batch)?)
+    Ok(database.write_blocking(batch)?)
 }
 
 /// Returns the catalog as of an earlier version; `None` if that is not kept. Blocks.
@@ -45,16 +45,16 @@ pub(crate) fn rename_retired(storage: &Storage, version: u64, name: &str) -> Res
 ///
 /// As [`history_since`].
 pub fn catalog_at_version(
-    storage: &Storage,
+    database: &Database,
     catalog: &Catalog,
     version: u64,
 ) -> Result<Option<Catalog>, LoadError> {
     if !(catalog.lifecycle.oldest..=catalog.version).contains(&version) {
         return Ok(None);
     }
-    let entries = history_since(storage, catalog, version)?;
+    let entries = history_since(database, catalog, version)?;
     // The entries are deleted after the oldest version is raised.
-    let is_kept = read_catalog(storage)?.lifecycle.oldest <= version;
+    let is_kept = read_catalog(database)?.lifecycle.oldest <= version;
     is_kept.then(|| undone(catalog, &entries)).transpose()
 }
 
@@ -64,13 +64,13 @@ pub fn catalog_at_version(
 ///
 /// As [`history_since`].
 pub fn catalog_at_time(
-    storage: &Storage,
+    database: &Database,
     catalog: &Catalog,
     time_ms: u64,
 ) -> Result<Option<Catalog>, LoadError> {
-    let mut entries = history_since(storage, catalog, catalog.lifecycle.oldest)?;
+    let mut entries = history_since(database, catalog, catalog.lifecycle.oldest)?;
     entries.retain(|entry| entry.time_ms > time_ms);
-    let is_kept = read_catalog(storage)?.lifecycle.oldest_ms <= time_ms;
+    let is_kept = read_catalog(database)?.lifecycle.oldest_ms <= time_ms;
     is_kept.then(|| undone(catalog, &entries)).transpose()
 }
 
@@ -85,8 +85,8 @@ fn undone(catalog: &Catalog, entries: &[HistoryEntry]) -> Result<Catalog, LoadEr
 /// # Errors
 ///
 /// If the storage fails.
-pub fn note_purge(storage: &Storage) -> Result<(), LoadError> {
-    let (known, catalog) = (lineages(storage)?, read_catalog(storage)?);
+pub fn note_purge(database: &Database) -> Result<(), LoadError> {
+    let (known, catalog) = (lineages(database)?, read_catalog(database)?);
     let (mut batch, mut purge) = (WriteBatch::new(), WriteBatch::new());
     for id in known.into_keys().filter(|id| catalog.tables.iter().all(|table| table.id != *id)) {
         batch.delete(Lineage::key(id));
@@ -94,7 +94,7 @@ pub fn note_purge(storage: &Storage) -> Result<(), LoadError> {
     purge.put(Purge::key(), Purge::new(catalog.version).to_bytes());
     for mut batch in [purge, batch].into_iter().filter(|batch| !batch.operations().is_empty()) {
         batch.for_deleting();
-        storage.write_blocking(batch)?;
+        database.write_blocking(batch)?;
     }
     Ok(())
 }

@@ -6,9 +6,9 @@ mod conversion;
 mod cut;
 mod edit;
 mod keys;
-mod merged;
+pub(crate) mod merged;
 mod publish;
-mod rewrite;
+pub(crate) mod rewrite;
 mod small;
 
 use arrow_array::RecordBatch;
@@ -21,12 +21,12 @@ use genomdb_layout::{
     key::{Key, SourceId, TableId},
     rows::{Zone, check_schema, index_to_bytes},
 };
-use genomdb_storage::{Storage, Transaction, WriteBatch};
+use genomdb_storage::{Transaction, WriteBatch};
 use xxhash_rust::xxh3::xxh3_128;
 
 use self::{columns::check_columns, cut::RowCutter, keys::Keys};
 use crate::{
-    CancelToken, Config, Garbage, LoadError, OtherKind,
+    CancelToken, Config, Database, Garbage, LoadError, OtherKind,
     catalog::policy::StorageQuota,
     leftovers,
     write::{
@@ -125,7 +125,7 @@ pub(crate) type NextRows<'a> = dyn FnMut() -> Result<Option<RecordBatch>, LoadEr
 /// If the table is not as the mode wants it or has other columns; if `next` or the storage fails; if
 /// cancelled. The table is then as it was.
 pub fn ingest(
-    storage: &Storage,
+    database: &Database,
     request: &IngestRequest,
     next: &mut dyn FnMut() -> Result<Option<RecordBatch>, LoadError>,
     cancel: &CancelToken,
@@ -134,7 +134,7 @@ pub fn ingest(
     let mut watched = || {
         batches.next().transpose().inspect(|batch| has_rows |= batch.iter().any(|batch| batch.num_rows() > 0))
     };
-    match ingest_typed(storage, request, &mut watched, cancel) {
+    match ingest_typed(database, request, &mut watched, cancel) {
         // The columns of an empty data frame have arbitrary types.
         Err(LoadError::Columns { source, .. })
             if matches!(*source, crate::ColumnMismatch::Type { .. })
@@ -146,24 +146,24 @@ pub fn ingest(
                 mode: IngestMode::Append,
                 ..request.clone()
             };
-            ingest_typed(storage, &request, &mut || Ok(None), cancel)
+            ingest_typed(database, &request, &mut || Ok(None), cancel)
         }
         ended => ended,
     }
 }
 
 fn ingest_typed(
-    storage: &Storage,
+    database: &Database,
     request: &IngestRequest,
     next: &mut NextRows<'_>,
     cancel: &CancelToken,
 ) -> Result<IngestReport, LoadError> {
-    leftovers::tidy(storage);
-    let mut head = small::Head::read(storage, request, next)?;
-    if let Some(report) = head.ingest(storage, request, cancel)? {
+    leftovers::tidy(database);
+    let mut head = small::Head::read(database, request, next)?;
+    if let Some(report) = head.ingest(database, request, cancel)? {
         return Ok(report);
     }
-    let rows = write(storage, request, &mut || head.next_or(next), cancel)?;
+    let rows = write(database, request, &mut || head.next_or(next), cancel)?;
     let report = cancel.check().and_then(|()| rows.publish(request.name.as_deref(), None, None));
     if let Err(error) = &report {
         rows.undo(error);
@@ -179,22 +179,22 @@ pub(crate) struct Unpublished<'a> {
 
 /// Writes batches as [`ingest`] does, and makes nothing visible.
 pub(crate) fn write<'a>(
-    storage: &'a Storage,
+    database: &'a Database,
     request: &'a IngestRequest,
     next: &mut NextRows<'_>,
     cancel: &CancelToken,
 ) -> Result<Unpublished<'a>, LoadError> {
-    write_by_rule((storage, request), true, next, cancel)
+    write_by_rule((database, request), true, next, cancel)
 }
 
 /// As [`write()`]; unless it `follows_rule`, no block goes into the archive of the table.
 fn write_by_rule<'a>(
-    (storage, request): (&'a Storage, &'a IngestRequest),
+    (database, request): (&'a Database, &'a IngestRequest),
     follows_rule: bool,
     next: &mut NextRows<'_>,
     cancel: &CancelToken,
 ) -> Result<Unpublished<'a>, LoadError> {
-    let job = Job::prepare(storage, request)?;
+    let job = Job::prepare(database, request)?;
     match job.write(follows_rule, next, cancel) {
         Ok(written) => Ok(Unpublished { job, written }),
         Err(error) => {
@@ -281,7 +281,7 @@ impl IngestRequest {
 
 /// An ingest whose columns fit its table.
 struct Job<'a> {
-    storage: &'a Storage,
+    database: &'a Database,
     request: &'a IngestRequest,
     /// The columns of the table after the ingest.
     schema: SchemaRef,
@@ -304,18 +304,18 @@ struct Written {
 }
 
 impl<'a> Job<'a> {
-    fn prepare(storage: &'a Storage, request: &'a IngestRequest) -> Result<Self, LoadError> {
+    fn prepare(database: &'a Database, request: &'a IngestRequest) -> Result<Self, LoadError> {
         check_schema(&request.schema)?;
         let names = (request.dataset.as_str(), request.table.as_str());
-        let (reservation, schema) = take_numbers(storage, names, |catalog| {
+        let (reservation, schema) = take_numbers(database, names, |catalog| {
             let known = request.find(catalog)?;
             Ok((known.map(|table| table.id), request.schema_of(known)?))
         })?;
-        Ok(Self { storage, request, schema, reservation })
+        Ok(Self { database, request, schema, reservation })
     }
 
     fn undo(&self, error: &LoadError) {
-        leftovers::undo(self.storage, self.reservation.table, self.reservation.source, error);
+        leftovers::undo(self.database, self.reservation.table, self.reservation.source, error);
     }
 
     /// Writes all blocks and their index; every write is durable on return.
@@ -327,9 +327,9 @@ impl<'a> Job<'a> {
     ) -> Result<Written, LoadError> {
         let config = self.request.config.clone().bounded();
         let ids = (self.reservation.table, self.reservation.source);
-        let quota = StorageQuota::for_table(self.storage, &self.request.dataset, &self.request.table);
-        write_source(self.storage, ids, &config, |writer| {
-            self.fill(writer.archiving(self.storage, follows_rule)?.within(quota), next, cancel)
+        let quota = StorageQuota::for_table(self.database, &self.request.dataset, &self.request.table);
+        write_source(self.database, ids, &config, |writer| {
+            self.fill(writer.archiving(self.database, follows_rule)?.within(quota), next, cancel)
         })
     }
 

@@ -4,13 +4,13 @@ use genomdb_layout::{
     catalog::JournalEntry,
     key::{SourceId, TableId, archive_key, journal_prefix, packs_key, table_prefixes, value_indexes_prefix},
 };
-use genomdb_storage::{KeyRange, ScanLimit, Storage, WriteBatch};
+use genomdb_storage::{KeyRange, ScanLimit, WriteBatch};
 
-use crate::{LoadError, archives::discard};
+use crate::{LoadError, TieredStorage, archives::discard};
 
 /// Removes everything that the journals of sources name, their indexes of values, and then the journals.
 pub(crate) fn erase(
-    storage: &Storage,
+    storage: &TieredStorage,
     database: u64,
     sources: impl IntoIterator<Item = (TableId, SourceId)>,
 ) -> Result<(), LoadError> {

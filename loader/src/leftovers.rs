@@ -7,10 +7,10 @@ use genomdb_layout::{
     catalog::Catalog,
     key::{Key, SourceId, TableId, journals_prefix},
 };
-use genomdb_storage::{KeyRange, ScanLimit, Storage, StorageError};
+use genomdb_storage::{KeyRange, ScanLimit, StorageError};
 
 use crate::{
-    Draft, LoadError,
+    Database, LoadError,
     catalog::{change_catalog, database_id, live::Running, source_numbered},
     history::expire_history,
     journal, lease,
@@ -27,27 +27,27 @@ type Journals = BTreeMap<(TableId, SourceId), Vec<Bytes>>;
 /// # Errors
 ///
 /// If the storage fails, or the journal is damaged.
-pub fn collect_leftovers(storage: &Storage) -> Result<usize, LoadError> {
-    let left = dead(storage, journals(storage)?)?;
-    if left.is_empty() { Ok(0) } else { collect(storage, left) }
+pub fn collect_leftovers(database: &Database) -> Result<usize, LoadError> {
+    let left = dead(database, journals(database)?)?;
+    if left.is_empty() { Ok(0) } else { collect(database, left) }
 }
 
 /// Removes leftovers and expired history before a load. Neither hinders it: even a full disk may have room for it.
-pub(crate) fn tidy(storage: &Storage) {
-    let storage = Draft::outside(storage);
-    if Running::shared(storage).is_tidying_due()
-        && let Err(error) = collect_leftovers(storage).and_then(|_| expire_history(storage))
+pub(crate) fn tidy(database: &Database) {
+    let database = database.outside_draft();
+    if Running::shared(database).is_tidying_due()
+        && let Err(error) = collect_leftovers(database).and_then(|_| expire_history(database))
     {
         tracing::warn!(%error, "leftovers were not collected");
     }
 }
 
 /// Removes the keys that dead journals name; of a source that is in use, only the journal.
-fn collect(storage: &Storage, journals: Journals) -> Result<usize, LoadError> {
+fn collect(database: &Database, journals: Journals) -> Result<usize, LoadError> {
     // A load that ran when the journals were read may have ended and be visible by now: the catalog, read
     // after them, shows it. The catalog is changed, not just read: a change whose response was lost may still
     // be on its way, and takes effect before this one or never.
-    let (catalog, ()) = change_catalog(storage, |catalog, transaction| {
+    let (catalog, ()) = change_catalog(database, |catalog, transaction| {
         // The journals of sources in the catalog are of drops by an earlier release that never took effect.
         for (_, keys) in journals.iter().filter(|(source, _)| is_known(catalog, source)) {
             keys.iter().for_each(|key| _ = transaction.batch.delete(key.clone()));
@@ -58,9 +58,9 @@ fn collect(storage: &Storage, journals: Journals) -> Result<usize, LoadError> {
     let (forgotten, gone): (Journals, Journals) =
         journals.into_iter().partition(|(source, _)| is_known(&catalog, source));
     // Another sweep may have begun to erase one of them.
-    let gone = dead(storage, gone)?;
+    let gone = dead(database, gone)?;
     for &(table, source) in gone.keys() {
-        journal::erase(storage, database_id(storage), [(table, source)])?;
+        journal::erase(database, database_id(database), [(table, source)])?;
         tracing::info!(table = table.0, source = source.0, "leftovers collected");
     }
     Ok(forgotten.len() + gone.len())
@@ -71,23 +71,23 @@ fn is_known(catalog: &Catalog, &(table, source): &(TableId, SourceId)) -> bool {
 }
 
 /// Leaves out the journals of loads and drops that run.
-fn dead(storage: &Storage, mut journals: Journals) -> Result<Journals, LoadError> {
-    let running = Running::shared(storage);
+fn dead(database: &Database, mut journals: Journals) -> Result<Journals, LoadError> {
+    let running = Running::shared(database);
     journals.retain(|(_, source), _| !running.has(*source));
-    if storage.is_shared() {
+    if database.is_shared() {
         // LOAD-3: the loads and drops may run in other processes; if not, their leases cannot be renewed.
         let sources: Vec<_> = journals.keys().copied().collect();
-        let buried: BTreeSet<_> = lease::bury(storage, &sources)?.into_iter().collect();
+        let buried: BTreeSet<_> = lease::bury(database, &sources)?.into_iter().collect();
         journals.retain(|source, _| buried.contains(source));
     }
     Ok(journals)
 }
 
-fn journals(storage: &Storage) -> Result<Journals, LoadError> {
+fn journals(database: &Database) -> Result<Journals, LoadError> {
     let mut found = Journals::new();
     let mut next = Some(KeyRange::prefix(journals_prefix()));
     while let Some(range) = next {
-        let page = storage.scan_keys_blocking(&range, ScanLimit::default())?;
+        let page = database.scan_keys_blocking(&range, ScanLimit::default())?;
         for key in page.entries {
             if let Key::Journal { table, source, .. } = Key::from_bytes(&key)? {
                 found.entry((table, source)).or_default().push(key);
@@ -99,12 +99,12 @@ fn journals(storage: &Storage) -> Result<Journals, LoadError> {
 }
 
 /// Removes the data of a load that failed with `error`; the next load removes the rest.
-pub(crate) fn undo(storage: &Storage, table: TableId, source: SourceId, error: &LoadError) {
+pub(crate) fn undo(database: &Database, table: TableId, source: SourceId, error: &LoadError) {
     // The load may yet become visible: the collection of leftovers finds out first.
     if matches!(error, LoadError::Storage(StorageError::Unknown { .. })) {
         return;
     }
-    if let Err(error) = journal::erase(storage, database_id(storage), [(table, source)]) {
+    if let Err(error) = journal::erase(database, database_id(database), [(table, source)]) {
         tracing::warn!(%error, "the data of a failed load was not removed; the next load removes it");
     }
 }
@@ -114,17 +114,19 @@ mod tests {
     use std::sync::Arc;
 
     use arrow_array::{ArrayRef, Int64Array, RecordBatch};
-    use genomdb_storage::{Config, testing::SimulatedDisk};
+    use genomdb_storage::{Config, Storage, testing::SimulatedDisk};
 
     use super::*;
     use crate::{
-        CancelToken, IngestMode, IngestRequest, check_source, history::mark::mark, ingest, read_catalog,
+        CancelToken, IngestMode, IngestRequest, catalog::read_catalog, history::mark::mark, ingest::ingest,
+        stored::check_source,
     };
 
     #[test]
     fn the_journal_of_a_failed_drop_by_an_earlier_release_is_forgotten() {
         let disk = Arc::new(SimulatedDisk::new());
-        let storage = Storage::open("/data", Config { disk, ..Config::default() }).unwrap();
+        let database =
+            Database::unchecked(Storage::open("/data", Config { disk, ..Config::default() }).unwrap());
         let numbers: ArrayRef = Arc::new(Int64Array::from(vec![1, 2, 3]));
         let batch = RecordBatch::try_from_iter([("n", numbers)]).unwrap();
         let request = IngestRequest {
@@ -137,11 +139,11 @@ mod tests {
             config: crate::Config::default(),
         };
         let mut batches = vec![batch];
-        ingest(&storage, &request, &mut || Ok(batches.pop()), &CancelToken::new()).unwrap();
-        let table = Arc::clone(&read_catalog(&storage).unwrap().tables[0]);
-        drop(mark(&storage, &table).unwrap());
-        assert_eq!(collect_leftovers(&storage).unwrap(), 1);
-        assert!(journals(&storage).unwrap().is_empty());
-        check_source(&storage, &table, &table.sources[0]).unwrap();
+        ingest(&database, &request, &mut || Ok(batches.pop()), &CancelToken::new()).unwrap();
+        let table = Arc::clone(&read_catalog(&database).unwrap().tables[0]);
+        drop(mark(&database, &table).unwrap());
+        assert_eq!(collect_leftovers(&database).unwrap(), 1);
+        assert!(journals(&database).unwrap().is_empty());
+        check_source(&database, &table, &table.sources[0]).unwrap();
     }
 }

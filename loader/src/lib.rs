@@ -15,26 +15,37 @@
 //! Everything here blocks: an async caller runs it on a thread that may.
 
 mod address;
-mod archives;
-mod archiving;
-mod attached;
-mod backup;
+#[doc(hidden)]
+pub mod archives;
+#[doc(hidden)]
+pub mod archiving;
+#[doc(hidden)]
+pub mod attached;
+#[doc(hidden)]
+pub mod backup;
 mod cancel;
-mod catalog;
+#[doc(hidden)]
+pub mod catalog;
 mod clock;
 #[deprecated(note = "only programs of earlier releases use this")]
 mod compat;
 mod config;
-mod direct;
-mod drop;
+#[doc(hidden)]
+pub mod direct;
+#[doc(hidden)]
+pub mod drop;
 mod erasures;
 mod error;
-mod history;
-mod ingest;
+#[doc(hidden)]
+pub mod history;
+#[doc(hidden)]
+pub mod ingest;
 mod journal;
 mod lease;
-mod leftovers;
-mod load;
+#[doc(hidden)]
+pub mod leftovers;
+#[doc(hidden)]
+pub mod load;
 mod location;
 mod mounts;
 mod packs;
@@ -42,88 +53,78 @@ mod pages;
 #[doc(hidden)]
 pub mod people;
 mod random;
-mod read;
-mod references;
-mod samples;
+#[doc(hidden)]
+pub mod read;
+#[doc(hidden)]
+pub mod references;
+#[doc(hidden)]
+pub mod samples;
 mod sort;
-mod source_file;
-mod stored;
+#[doc(hidden)]
+pub mod source_file;
+#[doc(hidden)]
+pub mod stored;
+mod tiered;
 mod warned;
 mod write;
 
 pub use address::{is_url, redacted};
-pub use archives::{
-    CheckNodes, archives, check_archives_with, configure_archives, create_archive, expect_archive,
-};
-pub use archiving::{
-    Sources, apply_archive_rules, archive, clean_archives, finish_archiving, note_directory,
-    shared_archive_warning, take_over_archive, unarchive,
-};
-pub use attached::{attached, configure_attachments};
-pub use backup::targets::{ArchiveUse, archive_uses, backup_targets, publication_targets};
+pub use archiving::Sources;
+pub use backup::targets::ArchiveUse;
 pub use backup::{
-    BackupInfo, BackupRequest, Pruned, Published, RestoreRequest, Watch, backup, backup_with, check_backups,
-    forget_packs, has_backups, list_backups, prune_backups, prune_backups_with, publish, restore,
-    restore_for_erasures, restore_with,
+    BackupInfo, BackupRequest, Pruned, Published, RestoreRequest, Watch, check_backups, has_backups,
+    list_backups, prune_backups, prune_backups_with,
 };
 pub use cancel::CancelToken;
 pub use catalog::draft::{CommitError, Draft, DraftReader};
 pub use catalog::history::history_since;
 pub use catalog::pins::VersionPin;
 pub use catalog::policy::{expect_own_dataset, expect_stored};
-pub use catalog::upgrade::{all_read_layout_16, expect_layout_16, is_held_back};
-pub use catalog::{
-    CatalogTransaction, CheckChange, Garbage, change_catalog, check_changes_with, latest_catalog,
-    note_catalog, read_catalog, summarize_indexes,
-};
-#[expect(deprecated)]
-pub use compat::load::{LoadOptions, LoadRequest, load, load_with};
+pub use catalog::{CatalogTransaction, Garbage};
 pub use config::Config;
 pub use direct::{
     Fetch, FileLocation, FileOptions, FilePart, FileParts, FileTable, FindFile, LinkRequest, Linked,
-    LinkedTable, OnWarning, RemoteFile, Stopped, link,
+    LinkedTable, OnWarning, RemoteFile, Stopped,
 };
-pub use drop::{drop_source, drop_table};
 pub use erasures::{Erasures, lineages};
 pub use error::{ColumnMismatch, ContigMismatch, LoadError, OtherKind};
-pub use history::{
-    Expired, RetainedSource, RetentionReason, catalog_at_time, catalog_at_version, create_snapshot,
-    drop_snapshot, expire_history, note_purge, purge_history, read_snapshot, undrop_source, undrop_table,
-    undrop_view,
-};
+pub use history::{Expired, RetainedSource, RetentionReason};
 pub use ingest::{
-    Conversion, EditedRows, IngestMode, IngestReport, IngestRequest, Rewrite, Rewritten, RowsFile, compact,
-    ingest, rows_of, small_sources,
+    Conversion, EditedRows, IngestMode, IngestReport, IngestRequest, Rewrite, Rewritten, RowsFile,
+    small_sources,
 };
-pub use leftovers::collect_leftovers;
 pub use load::progress::{Phase, Progress};
 pub use load::rejected::has_rejected_records;
 pub use load::request::{FileLoad, LoadReport, RejectedRecords};
-pub use load::{QueryRecords, RecordsFile, load_file, load_records};
+pub use load::{QueryRecords, RecordsFile, load_file};
 pub use packs::{ObjectInfo, Objects, OpenUrl, Target, is_target};
 pub use pages::values_with_prefix;
+pub use read::SourceReader;
 pub use read::export::{
     Export, ExportError, Recipient, SourceForm, Written, indexed, lines_of, named_header,
-    named_header_within, packed_lines_of, used_names, write_source, write_with_notes,
+    named_header_within, packed_lines_of,
 };
-pub use read::{SourceReader, read_source};
-pub use references::{PathCheck, known_references};
-pub use samples::{DropSamples, erase_samples, rename_samples};
-pub use source_file::{Adopted, adopt, write_source_file};
-pub use stored::{StoredHeader, TieredStore, check_source, count_blocks, source_entry};
+pub use references::PathCheck;
+pub use samples::DropSamples;
+pub use source_file::Adopted;
+pub use stored::StoredHeader;
+pub use tiered::CheckNodes;
 pub use warned::Warned;
 #[doc(hidden)]
 pub use {
     backup::{learn_from_target, nested_targets, take_over_publication},
-    load::rename_read_groups,
+    catalog::database::Database,
     people::forget::forget_departed,
-    samples::remove_samples,
+    tiered::TieredStorage,
 };
-#[doc(hidden)]
-pub use {catalog::upgrade::expect_layout_18, ingest::columns_of};
 
 #[expect(deprecated)]
 pub use crate::compat::{
-    DistantFile, Holder, Kept, Place, SetAsideRows, drop_samples, has_set_aside_records, replace_catalog,
-    replace_catalog_as,
+    DistantFile, Holder, Kept, Place, SetAsideRows,
+    database::{CheckChange, TieredStore, check_archives_with, check_changes_with},
+    drop_samples,
+    functions::*,
+    has_set_aside_records,
+    load::{LoadOptions, LoadRequest, load, load_with},
+    replace_catalog, replace_catalog_as,
 };

@@ -37,7 +37,6 @@ use genomdb_formats::{
 };
 use genomdb_genome::Contigs;
 use genomdb_layout::catalog::{MergedContigs, SourceEntry, TableEntry, TableKind};
-use genomdb_storage::Storage;
 
 use self::{
     collect::Written,
@@ -53,7 +52,7 @@ use self::{
     target::Target,
 };
 use crate::{
-    CancelToken, Config, FileLoad, Garbage, LoadError, LoadReport, RejectedRecords,
+    CancelToken, Config, Database, FileLoad, Garbage, LoadError, LoadReport, RejectedRecords,
     catalog::{database_id, policy::StorageQuota, read_catalog},
     ingest::Unpublished,
     journal, leftovers,
@@ -82,7 +81,7 @@ pub(crate) use replacement::{Successor, replace_sources};
 /// already; if the storage fails; if cancelled.
 #[doc(hidden)]
 pub fn load_file(
-    storage: &Storage,
+    database: &Database,
     source: Source,
     request: FileLoad,
     config: Config,
@@ -90,7 +89,7 @@ pub fn load_file(
     cancel: &CancelToken,
 ) -> Result<(LoadReport, Option<Garbage>), LoadError> {
     let started = Instant::now();
-    leftovers::tidy(storage);
+    leftovers::tidy(database);
     let FileLoad {
         path: _,
         dataset,
@@ -121,7 +120,7 @@ pub fn load_file(
         name: name.or_else(|| replace.then(|| input.name())),
         force,
         sample,
-        references: Arc::new(StoredReferences(storage.clone(), check)),
+        references: Arc::new(StoredReferences(database.clone(), check)),
         assembly,
         read,
         replaced: replaced.clone(),
@@ -130,35 +129,35 @@ pub fn load_file(
         tolerance: Tolerance { strict, on_bad_record },
         config,
     };
-    let report = load_any(storage, (input, settings), Reporter::new(on_progress), cancel, started);
+    let report = load_any(database, (input, settings), Reporter::new(on_progress), cancel, started);
     let is_cut_off = |error: &LoadError| cancel.is_cancelled() && matches!(error, LoadError::Format(_));
     let report = report.map_err(|error| if is_cut_off(&error) { LoadError::Cancelled } else { error })?;
-    Ok((report, replaced.and_then(|replaced| replaced.garbage(storage))))
+    Ok((report, replaced.and_then(|replaced| replaced.garbage(database))))
 }
 
 fn load_any(
-    storage: &Storage,
+    database: &Database,
     (input, settings): (Input, LoadSettings),
     reporter: Reporter<'_>,
     cancel: &CancelToken,
     started: Instant,
 ) -> Result<LoadReport, LoadError> {
     if settings.assembly.is_some() {
-        return load_kind::<AssemblyCodec>(storage, (input, settings), reporter, cancel, started);
+        return load_kind::<AssemblyCodec>(database, (input, settings), reporter, cancel, started);
     }
     let format = format_with(input.source(false), &settings.read)?;
     match format {
-        Format::Features(_) if tabular::is_for_rows(storage, &input, &settings)? => {
-            tabular::load(storage, (input, settings), format, reporter, cancel, started)
+        Format::Features(_) if tabular::is_for_rows(database, &input, &settings)? => {
+            tabular::load(database, (input, settings), format, reporter, cancel, started)
         }
         Format::Features(_) => {
-            load_kind::<FeatureCodec>(storage, (input, settings), reporter, cancel, started)
+            load_kind::<FeatureCodec>(database, (input, settings), reporter, cancel, started)
         }
         Format::Sam | Format::Bam | Format::Cram => {
-            load_kind::<AlignmentCodec>(storage, (input, settings), reporter, cancel, started)
+            load_kind::<AlignmentCodec>(database, (input, settings), reporter, cancel, started)
         }
         Format::Vcf | Format::Bcf => {
-            load_kind::<VariantCodec>(storage, (input, settings), reporter, cancel, started)
+            load_kind::<VariantCodec>(database, (input, settings), reporter, cancel, started)
         }
         Format::Csv
         | Format::Tsv
@@ -167,30 +166,30 @@ fn load_any(
         | Format::Json
         | Format::Arrow
         | Format::Fasta
-        | Format::Fastq => tabular::load(storage, (input, settings), format, reporter, cancel, started),
+        | Format::Fastq => tabular::load(database, (input, settings), format, reporter, cancel, started),
     }
 }
 
 /// Loads a file of one kind of records.
 fn load_kind<K: Kind>(
-    storage: &Storage,
+    database: &Database,
     (input, settings): (Input, LoadSettings),
     reporter: Reporter<'_>,
     cancel: &CancelToken,
     started: Instant,
 ) -> Result<LoadReport, LoadError> {
-    let (mut job, reader) = Job::<K>::prepare(storage, (input, settings), None, reporter, cancel)?;
+    let (mut job, reader) = Job::<K>::prepare(database, (input, settings), None, reporter, cancel)?;
     let error = match job.run(reader, started) {
         Ok(report) => return Ok(report),
         Err(error) => error,
     };
-    leftovers::undo(storage, job.target.table, job.target.source, &error);
+    leftovers::undo(database, job.target.table, job.target.source, &error);
     let Job { input, mut settings, reporter, .. } = job;
     let is_unlisted = matches!(error, LoadError::Format(FormatError::UnlistedContig { .. }));
     if !is_unlisted || std::mem::replace(&mut settings.finds_contigs, true) {
         return Err(error);
     }
-    load_kind::<K>(storage, (input, settings), reporter, cancel, started)
+    load_kind::<K>(database, (input, settings), reporter, cancel, started)
 }
 
 /// A request for a load, without its file.
@@ -218,7 +217,7 @@ pub(crate) struct LoadSettings {
 impl LoadSettings {
     /// Returns the options for reading a file that is not loaded.
     pub(crate) fn to_read(
-        storage: &Storage,
+        database: &Database,
         config: &Config,
         read: ReadOptions,
         check: Option<PathCheck>,
@@ -230,7 +229,7 @@ impl LoadSettings {
             name: None,
             force: false,
             sample: None,
-            references: Arc::new(StoredReferences(storage.clone(), check)),
+            references: Arc::new(StoredReferences(database.clone(), check)),
             assembly: None,
             read,
             replaced: None,
@@ -260,7 +259,7 @@ struct Job<'a, K> {
 impl<'a, K: Kind> Job<'a, K> {
     /// Opens the file and takes the numbers of table and source.
     fn prepare(
-        storage: &Storage,
+        database: &Database,
         (input, mut settings): (Input, LoadSettings),
         planned: Option<&TableEntry>,
         reporter: Reporter<'a>,
@@ -272,7 +271,7 @@ impl<'a, K: Kind> Job<'a, K> {
         let file = input.path();
         if settings.tolerance.on_bad_record == OnBadRecord::Skip {
             let origin = Origin { dataset: &settings.dataset, table: &settings.table, file: &file };
-            origin.check(&*read_catalog(storage)?)?;
+            origin.check(&*read_catalog(database)?)?;
         }
         let reader = K::open(&input, &settings, false)?;
         let (header, format) = (reader.header().clone(), reader.format());
@@ -282,19 +281,19 @@ impl<'a, K: Kind> Job<'a, K> {
         }
         let to =
             Destination { dataset: &settings.dataset, table: &settings.table, file: &file, kind: K::TABLE };
-        let named = as_named(storage, (&settings.dataset, &settings.table), &header.contigs)?;
-        let (reservation, contigs) = reserve(storage, to, &named, planned)?;
+        let named = as_named(database, (&settings.dataset, &settings.table), &header.contigs)?;
+        let (reservation, contigs) = reserve(database, to, &named, planned)?;
         let names = own_names(&header.contigs, &named, &contigs.ids);
         let entry = SourceEntry { header: header.text.clone(), contigs: contigs.ids.clone(), names };
         let Reservation { table, source, .. } = reservation;
-        let layout = kind::Layout::read(storage)?;
-        let quota = StorageQuota::for_table(storage, to.dataset, to.table);
-        let (storage, follows_rule, line_ends) = (storage.clone(), true, OnceLock::new());
+        let layout = kind::Layout::read(database)?;
+        let quota = StorageQuota::for_table(database, to.dataset, to.table);
+        let (database, follows_rule, line_ends) = (database.clone(), true, OnceLock::new());
         let target = Target {
             file,
             format,
             samples,
-            storage,
+            database,
             table,
             source,
             entry,
@@ -313,7 +312,7 @@ impl<'a, K: Kind> Job<'a, K> {
     /// Writes everything and makes it visible.
     fn run(&mut self, reader: Reader<K>, started: Instant) -> Result<LoadReport, LoadError> {
         let (written, mut content, sorted_here) = self.write(reader)?;
-        let catalog = crate::catalog::read_catalog(&self.target.storage)?;
+        let catalog = crate::catalog::read_catalog(&self.target.database)?;
         content.warnings.extend(conflicts::contig_lengths(
             &catalog,
             &self.settings.dataset,
@@ -330,7 +329,7 @@ impl<'a, K: Kind> Job<'a, K> {
         }
         self.reporter.report(content.progress(Phase::Publishing, content.records));
         self.cancel.check()?;
-        self.settings.find_replaced(&self.target.storage)?;
+        self.settings.find_replaced(&self.target.database)?;
         let (name, rejected) = self.publish(&written, &mut content)?;
         content.warnings.extend(self.settings.warning_of_name(&self.input, &name));
         Ok(LoadReport {
@@ -356,14 +355,14 @@ impl<'a, K: Kind> Job<'a, K> {
         written: &Written,
         content: &mut Content,
     ) -> Result<(String, Option<RejectedRecords>), LoadError> {
-        let (storage, finished) = (&self.target.storage, self.finished(written, content));
+        let (database, finished) = (&self.target.database, self.finished(written, content));
         if content.rejected.records() == 0 {
-            let (name, admitted) = publish(storage, &finished, None)?;
+            let (name, admitted) = publish(database, &finished, None)?;
             content.warnings.extend(admitted.finish(&self.target, &self.settings.config));
             return Ok((name, None));
         }
         let load = Incomplete {
-            storage,
+            database,
             config: &self.settings.config,
             origin: Origin {
                 dataset: &self.settings.dataset,
@@ -376,7 +375,7 @@ impl<'a, K: Kind> Job<'a, K> {
         let admitted = Cell::default();
         let named = |name: &str, rows: &Unpublished<'_>| {
             let (name, own) =
-                publish(storage, &Finished { name: Some(name), ..finished.clone() }, Some(rows))?;
+                publish(database, &Finished { name: Some(name), ..finished.clone() }, Some(rows))?;
             admitted.set(own);
             Ok(name)
         };
@@ -418,8 +417,8 @@ impl<'a, K: Kind> Job<'a, K> {
             Err(Stop::OutOfOrder) => {}
         }
         journal::erase(
-            &self.target.storage,
-            database_id(&self.target.storage),
+            &self.target.database,
+            database_id(&self.target.database),
             [(self.target.table, self.target.source)],
         )?;
         let reader = K::open(&self.input, &self.settings, true)?;

@@ -3,26 +3,24 @@
 use std::{
     fs, io,
     os::unix::fs::{DirEntryExt as _, MetadataExt as _},
-    path::{Path, PathBuf},
-    sync::OnceLock,
+    path::Path,
     time::UNIX_EPOCH,
 };
 
 use genomdb_layout::pack::Location;
-use genomdb_storage::{Storage, host_name};
+use genomdb_storage::host_name;
 
-#[derive(Debug, Default)]
-struct Directory(OnceLock<PathBuf>);
+use crate::TieredStorage;
 
 /// Notes that a store was opened through a directory, which may not exist yet.
-pub(crate) fn set(storage: &Storage, directory: &Path) {
+pub(crate) fn set(storage: &TieredStorage, directory: &Path) {
     let absolute = || std::path::absolute(directory).unwrap_or_else(|_| directory.to_owned());
-    storage.companion::<Directory>().0.get_or_init(absolute);
+    storage.site.directory.get_or_init(absolute);
 }
 
 /// Returns the directory of a store; `None` for a cluster.
-pub(crate) fn current(storage: &Storage) -> Option<Location> {
-    find(storage.companion::<Directory>().0.get().filter(|directory| !storage.has_peers(directory))?).ok()
+pub(crate) fn current(storage: &TieredStorage) -> Option<Location> {
+    find(storage.site.directory.get().filter(|directory| !storage.has_peers(directory))?).ok()
 }
 
 pub(crate) fn is_at_its_path(location: &Location) -> bool {
@@ -31,7 +29,7 @@ pub(crate) fn is_at_its_path(location: &Location) -> bool {
 
 /// Looks for a directory at its path, and under another name beside it or beside the store's own. Returns `None` if
 /// that is not possible, as on another machine.
-pub(crate) fn exists(storage: &Storage, location: &Location) -> Option<bool> {
+pub(crate) fn exists(storage: &TieredStorage, location: &Location) -> Option<bool> {
     let is_it = |path: &Path| find(path).map(|found| found.is_same_directory(location));
     match Some(is_it(Path::new(&location.path))).filter(|_| location.host == host_name())? {
         Ok(true) => return Some(true),

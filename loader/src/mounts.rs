@@ -55,13 +55,12 @@ impl Mounts {
 
 /// Returns a catalog with the numbers of its mounted sources. `origin` gives the last part of the identity, too.
 pub(super) fn mount(
-    own: &Storage,
+    mounts: &RwLock<Mounts>,
     address: &str,
     catalog: &Catalog,
     origin: impl Fn(TableId, &SourceSummary) -> (Vec<u128>, Origin),
 ) -> Catalog {
-    let (mounts, mut mounted) = (own.companion::<RwLock<Mounts>>(), catalog.clone());
-    let (mut mounts, mut indexes) = (mounts.write(), BTreeMap::new());
+    let (mut mounts, mut mounted, mut indexes) = (mounts.write(), catalog.clone(), BTreeMap::new());
     for table in &mut mounted.tables {
         let ids = Vec::from_iter(table.sources.iter().map(|source| {
             let ((content, origin), next) =
@@ -79,7 +78,7 @@ pub(super) fn mount(
 
 /// As [`mount`], for a publication whose packs are in a directory.
 pub(crate) fn mount_packs(
-    own: &Storage,
+    mounts: &RwLock<Mounts>,
     address: &str,
     publication: &Publication,
     (tiers, directory): (&Arc<Tiers>, &PackDirectory),
@@ -89,7 +88,7 @@ pub(crate) fn mount_packs(
         directory: directory.clone(),
         manifest: packs.clone(),
     };
-    mount(own, address, &publication.catalog, |_, source| {
+    mount(mounts, address, &publication.catalog, |_, source| {
         let packs = reader(&publication.packs.get(&source.id).cloned().unwrap_or_default());
         let indexes = publication.indexes.get(&source.id).into_iter().flatten();
         let content = packs.manifest.0.iter().map(|pack| pack.checksum).collect();
@@ -108,7 +107,11 @@ pub(crate) fn has_key(key: &Bytes) -> bool {
 }
 
 /// Returns the values of keys; `stored` reads those of the store's own tables.
-pub(crate) fn values(own: &Storage, keys: &[Bytes], stored: impl Fn(&[Bytes]) -> Values + Sync) -> Values {
+pub(crate) fn values(
+    mounts: &RwLock<Mounts>,
+    keys: &[Bytes],
+    stored: impl Fn(&[Bytes]) -> Values + Sync,
+) -> Values {
     let mut groups = BTreeMap::<_, (Vec<usize>, Vec<Bytes>)>::new();
     for (position, key) in keys.iter().enumerate() {
         let source =
@@ -119,7 +122,6 @@ pub(crate) fn values(own: &Storage, keys: &[Bytes], stored: impl Fn(&[Bytes]) ->
         positions.push(position);
         keys.push(key.clone());
     }
-    let mounts = own.companion::<RwLock<Mounts>>();
     let origin = |source: SourceId| {
         let reason = "an attached data directory was replaced while it was read; run the statement again";
         mounts

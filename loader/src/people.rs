@@ -13,9 +13,8 @@ use genomdb_layout::catalog::{
     Catalog, SourceSummary, TableEntry,
     people::{NameHash, People, Roster, SampleId},
 };
-use genomdb_storage::Storage;
 
-use crate::{LoadError, StoredHeader};
+use crate::{Database, LoadError, StoredHeader};
 
 pub use self::{
     admission::namesake_warning,
@@ -74,7 +73,7 @@ fn ids_in(roster: &Roster, name: &str) -> impl Iterator<Item = SampleId> {
 impl SourceSamples {
     /// Reads the header of a source, and looks for some names in it.
     pub(crate) fn read(
-        storage: &Storage,
+        database: &Database,
         catalog: &Catalog,
         (table, source): (&TableEntry, &SourceSummary),
         sought: &[String],
@@ -82,7 +81,7 @@ impl SourceSamples {
         if source.samples.is_empty() && sought.is_empty() {
             return Ok(Self::default());
         }
-        let header = StoredHeader::of(storage, table, source)?;
+        let header = StoredHeader::read(database, table, source)?;
         Ok(Self {
             ids: catalog.people().ids(source, header.samples()),
             names_in_file: (header.samples() != source.samples).then(|| header.samples().to_vec()),
@@ -109,27 +108,27 @@ impl TableSamples {
     ///
     /// If a header cannot be read.
     pub fn read(
-        storage: &Storage,
+        database: &Database,
         catalog: &Catalog,
         table: &Arc<TableEntry>,
         names_in_rows: impl IntoIterator<Item = String>,
         sought: &[String],
     ) -> Result<Self, LoadError> {
         let sources = table.sources.iter().filter(|_| has_samples(table));
-        let sources = sources.map(|source| SourceSamples::read(storage, catalog, (table, source), sought));
+        let sources = sources.map(|source| SourceSamples::read(database, catalog, (table, source), sought));
         Ok(Self::new(catalog, table, sources.collect::<Result<_, _>>()?, names_in_rows))
     }
 
     /// Reads only the sources that have one of some names. Of a plain copy, it has those of the names that have ids.
     fn with_names(
-        storage: &Storage,
+        database: &Database,
         catalog: &Catalog,
         table: &Arc<TableEntry>,
         names: &HashSet<&str>,
     ) -> Result<Self, LoadError> {
         let sources = table.sources.iter().filter(|_| has_samples(table)).map(|source| {
             match source.samples.iter().any(|name| names.contains(name.as_str())) {
-                true => SourceSamples::read(storage, catalog, (table, source), &[]),
+                true => SourceSamples::read(database, catalog, (table, source), &[]),
                 false => Ok(SourceSamples::default()),
             }
         });

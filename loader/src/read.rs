@@ -1,6 +1,6 @@
 //! Reads a source back as it was in its file.
 
-pub(crate) mod export;
+pub mod export;
 
 use std::{fmt, sync::Arc, vec};
 
@@ -14,10 +14,9 @@ use genomdb_layout::{
     catalog::{Catalog, SourceEntry, SourceSummary, TableEntry, TableKind},
     index::IndexLine,
 };
-use genomdb_storage::Storage;
 
 use crate::{
-    CancelToken, Config, LoadError, OtherKind,
+    CancelToken, Config, Database, LoadError, OtherKind,
     catalog::names::find_source,
     sort::{
         self, Order, SortConfig, Sorted,
@@ -45,7 +44,7 @@ pub struct SourceReader {
 /// If there is no such source, its table is not of alignments, the storage fails, or stored bytes are
 /// damaged.
 pub fn read_source(
-    storage: &Storage,
+    database: &Database,
     catalog: &Catalog,
     dataset: &str,
     table: &str,
@@ -58,17 +57,17 @@ pub fn read_source(
         let loaded = TableKind::Alignments;
         return Err(LoadError::WrongKind { dataset, table, found, loaded });
     }
-    SourceReader::open(storage, entry, summary, config)
+    SourceReader::open(database, entry, summary, config)
 }
 
 impl SourceReader {
     pub(crate) fn open(
-        storage: &Storage,
+        database: &Database,
         table: &TableEntry,
         summary: &SourceSummary,
         config: Config,
     ) -> Result<Self, LoadError> {
-        let stored = Stored { storage: storage.clone(), table: table.id, source: summary.id };
+        let stored = database.source(table.id, summary.id);
         let header = stored.entry(summary)?;
         let contigs = header.contigs_as_named(&table.contigs);
         let decode =

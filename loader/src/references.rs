@@ -14,20 +14,19 @@ use genomdb_layout::{
     catalog::{SourceSummary, TableEntry, TableKind},
     index::{IndexRoot, overlap},
 };
-use genomdb_storage::Storage;
 
-use crate::{LoadError, catalog::read_catalog, stored::Stored};
+use crate::{Database, LoadError, catalog::read_catalog, stored::Stored};
 
 /// Returns the references of a store.
-pub fn known_references(storage: &Storage) -> Arc<dyn KnownSequences> {
-    Arc::new(StoredReferences(storage.clone(), None))
+pub fn known_references(database: &Database) -> Arc<dyn KnownSequences> {
+    Arc::new(StoredReferences(database.clone(), None))
 }
 
 /// Decides whether a file that a header names may be opened.
 pub type PathCheck = Arc<dyn Fn(&Path) -> bool + Send + Sync>;
 
 /// The references of a store, and the check of those that a header names.
-pub(crate) struct StoredReferences(pub(crate) Storage, pub(crate) Option<PathCheck>);
+pub(crate) struct StoredReferences(pub(crate) Database, pub(crate) Option<PathCheck>);
 
 impl fmt::Debug for StoredReferences {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
@@ -49,7 +48,7 @@ impl KnownSequences for StoredReferences {
         let (table, (number, contig)) =
             contigs.find(|(_, (_, contig))| contig.md5.as_deref() == Some(md5))?;
         let summary = table.sources.first()?.clone();
-        let stored = Stored { storage: self.0.clone(), table: table.id, source: summary.id };
+        let stored = self.0.source(table.id, summary.id);
         let (length, contig) = (contig.length?, ContigId(number));
         Some(Arc::new(StoredSequence { stored, summary, contig, length, root: OnceLock::new() }))
     }

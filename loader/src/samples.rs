@@ -6,10 +6,10 @@ use genomdb_layout::{
     catalog::{SourceSummary, TableEntry, TableKind},
     erasure::Lineage,
 };
-use genomdb_storage::{Storage, WriteBatch};
+use genomdb_storage::WriteBatch;
 
 use crate::{
-    CancelToken, Config, Draft, Garbage, LoadError, StoredHeader,
+    CancelToken, Config, Database, Garbage, LoadError, StoredHeader,
     catalog::{change_catalog, names::unknown_table, read_catalog},
     erasures::lineages,
     load::{Successor, changed_copy, replace_sources},
@@ -45,12 +45,12 @@ pub struct DropSamples {
 /// If reads of no known sample would become those of the last one of their file; if the table changes meanwhile; if the
 /// storage fails; if cancelled.
 pub fn erase_samples(
-    storage: &Storage,
+    database: &Database,
     request: &DropSamples,
     names: &[String],
     cancel: &CancelToken,
 ) -> Result<(u64, Garbage), LoadError> {
-    remove_samples(storage, (request, None), (&|_, name| request.samples.contains(name), names), cancel)
+    remove_samples(database, (request, None), (&|_, name| request.samples.contains(name), names), cancel)
 }
 
 /// As [`erase_samples`], for the samples of each source that `is_gone` chooses in the table as it was `read`.
@@ -59,13 +59,13 @@ pub fn erase_samples(
 ///
 /// As [`erase_samples`].
 pub fn remove_samples(
-    storage: &Storage,
+    database: &Database,
     (request, read): (&DropSamples, Option<&TableEntry>),
     (is_gone, names): (&IsGone<'_>, &[String]),
     cancel: &CancelToken,
 ) -> Result<(u64, Garbage), LoadError> {
     let DropSamples { dataset, table, config, keeps_alleles, .. } = request;
-    let catalog = read_catalog(storage)?;
+    let catalog = read_catalog(database)?;
     let table = read.or(catalog.table(dataset, table)).ok_or_else(|| unknown_table(dataset, table))?;
     let (mut changes, mut alleles) = (Vec::new(), 0);
     for source in &table.sources {
@@ -73,7 +73,7 @@ pub fn remove_samples(
         if !gone.is_empty() && gone.len() == source.samples.len() {
             changes.push((source, None));
         } else if !gone.is_empty() || !names.is_empty() {
-            let mut header = StoredHeader::of(storage, table, source)?;
+            let mut header = StoredHeader::read(database, table, source)?;
             let ids = catalog.people().ids(source, &header.samples);
             // After a swap, the header calls a sample that stays by the name of one that goes.
             let is_misnamed = |(name, in_file): (&String, &String)| {
@@ -88,7 +88,7 @@ pub fn remove_samples(
             let words = header.words_for(source, &gone, names);
             if !gone.is_empty() || is_renamed || changed_copy::changes_header(table.kind, &header, &words) {
                 let copy = changed_copy::Request {
-                    storage,
+                    database,
                     table,
                     source,
                     header: &header,
@@ -114,7 +114,7 @@ pub fn remove_samples(
             }
         }
     }
-    Ok((alleles, replace_sources(storage, table, changes, (config, cancel))?))
+    Ok((alleles, replace_sources(database, table, changes, (config, cancel))?))
 }
 
 /// Refuses a source with several samples, unless it has variants.
@@ -134,12 +134,12 @@ fn check_variants(table: &TableEntry, source: &SourceSummary) -> Result<(), Load
 ///
 /// If two samples would have one name, or a file of alignments has other samples too; if the storage fails.
 pub fn rename_samples(
-    storage: &Storage,
+    database: &Database,
     (dataset, table): (&str, &str),
     names: &HashMap<String, String>,
 ) -> Result<(), LoadError> {
-    follow_renames(storage, names)?;
-    let changed = change_catalog(storage, |catalog, _| {
+    follow_renames(database, names)?;
+    let changed = change_catalog(database, |catalog, _| {
         let mut entry = catalog.table(dataset, table).ok_or_else(|| unknown_table(dataset, table))?.clone();
         let old: HashSet<&String> = entry.sources.iter().flat_map(|source| &source.samples).collect();
         let mut new = HashSet::new();
@@ -152,7 +152,7 @@ pub fn rename_samples(
             entry.sources.iter().filter(|source| source.samples.iter().any(|name| names.contains_key(name)));
         renamed.try_for_each(|source| check_variants(&entry, source))?;
         if has_samples(&entry) {
-            note_renames(storage, catalog, &entry, names)?;
+            note_renames(database, catalog, &entry, names)?;
         }
         entry.sources.iter_mut().for_each(|source| rename_in(source, names));
         catalog.table_mut(dataset, table).into_iter().for_each(|own| own.clone_from(&entry));
@@ -162,9 +162,9 @@ pub fn rename_samples(
 }
 
 /// Notes the new names of samples in the origins that have their old ones. Blocks.
-fn follow_renames(storage: &Storage, names: &HashMap<String, String>) -> Result<(), LoadError> {
-    let (storage, mut batch) = (Draft::outside(storage), WriteBatch::new());
-    for (table, old) in lineages(storage)? {
+fn follow_renames(database: &Database, names: &HashMap<String, String>) -> Result<(), LoadError> {
+    let (database, mut batch) = (database.outside_draft(), WriteBatch::new());
+    for (table, old) in lineages(database)? {
         let mut new = old.clone();
         new.add_samples(names.iter().filter(|(name, _)| old.may_have(name)).map(|(_, name)| name.as_str()));
         if new != old {
@@ -172,7 +172,7 @@ fn follow_renames(storage: &Storage, names: &HashMap<String, String>) -> Result<
         }
     }
     if !batch.operations().is_empty() {
-        storage.write_blocking(batch)?;
+        database.write_blocking(batch)?;
     }
     Ok(())
 }

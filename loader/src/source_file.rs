@@ -20,11 +20,12 @@ use genomdb_layout::{
     key::TableId,
     pack::Publication,
 };
-use genomdb_storage::{Disk as _, LocalDisk, Storage, StorageError};
+use genomdb_storage::{Disk as _, LocalDisk, StorageError};
 
 use crate::{
-    CancelToken, LoadError,
+    CancelToken, Database, LoadError,
     backup::{contents::Packed, publish::only_objects},
+    catalog::read_catalog,
     clock::now_ms,
     mounts::mount_packs,
     packs::{
@@ -32,7 +33,6 @@ use crate::{
         read_only::{read_only, read_range},
         split,
     },
-    read_catalog,
 };
 
 pub use adopt::{Adopted, adopt};
@@ -50,12 +50,12 @@ fn failed(operation: &'static str, path: &Path, source: io::Error) -> StorageErr
 ///
 /// If the table has not exactly one source, or the storage or the file fails.
 pub fn write_source_file(
-    storage: &Storage,
+    database: &Database,
     table: TableId,
     path: &Path,
     cancel: &CancelToken,
 ) -> Result<u64, LoadError> {
-    let mut catalog = Catalog::clone(&*read_catalog(storage)?);
+    let mut catalog = Catalog::clone(&*read_catalog(database)?);
     catalog.tables.retain(|own| own.id == table);
     let Some((table, [source])) = catalog.tables.first().map(|table| (table, table.sources.as_slice()))
     else {
@@ -76,7 +76,7 @@ pub fn write_source_file(
     let draft = tempfile::Builder::new().prefix(DRAFT_PREFIX).make_in(parent, |path| File::create_new(path));
     let (draft, mut packer) = (draft.map_err(failed)?, Packer::default());
     let append = |bytes: &[u8]| draft.as_file().write_all(bytes).map_err(failed);
-    Packed::whole(table, source).each_value(storage, &mut |key, value| {
+    Packed::whole(table, source).each_value(database, &mut |key, value| {
         cancel.check()?;
         Ok(packer.push(key, value).map_or(Ok(()), |(_, pack)| append(&pack))?)
     })?;
@@ -93,7 +93,7 @@ pub fn write_source_file(
 }
 
 /// Returns the table of a source file, whose one source the store then reads as an attached one.
-fn open(storage: &Storage, path: &Path) -> Result<TableEntry, LoadError> {
+fn open(database: &Database, path: &Path) -> Result<TableEntry, LoadError> {
     let refused = |reason: &str| LoadError::refused(format!("{}: {reason}", path.display()));
     let (start, manifest) = manifest(path)
         .map_err(|error| failed("read", path, error))?
@@ -114,7 +114,7 @@ fn open(storage: &Storage, path: &Path) -> Result<TableEntry, LoadError> {
     });
     let (tiers, directory) =
         (Tiers::for_location("", None, None), PackDirectory { target, path: "pack".to_owned() });
-    let table = mount_packs(storage, &address, &publication, (&tiers, &directory)).tables.pop();
+    let table = mount_packs(&database.mounts, &address, &publication, (&tiers, &directory)).tables.pop();
     let table = table.map(Arc::unwrap_or_clone).ok_or_else(|| refused("it has no table"))?;
     Ok(TableEntry { id: Attachment::table_id(0, 0), ..table })
 }

@@ -14,12 +14,11 @@ use genomdb_layout::{
     key::{Key, SourceId, TableId},
     rows::index_from_bytes,
 };
-use genomdb_storage::{Storage, ValueStore as _};
+use genomdb_storage::ValueStore as _;
 
-use crate::LoadError;
+use crate::{LoadError, TieredStorage};
 
 pub use header::{StoredHeader, has_samples};
-pub use tiered::TieredStore;
 
 /// The bytes of blocks that a copy reads at once.
 const COPY_BYTES: u64 = 4 << 20;
@@ -30,7 +29,7 @@ type Sink<'a> = dyn FnMut(Key, Bytes) -> Result<(), LoadError> + 'a;
 /// A source in storage.
 #[derive(Clone, Debug)]
 pub(crate) struct Stored {
-    pub(crate) storage: Storage,
+    pub(crate) storage: TieredStorage,
     pub(crate) table: TableId,
     pub(crate) source: SourceId,
 }
@@ -40,8 +39,12 @@ pub(crate) struct Stored {
 /// # Errors
 ///
 /// If its index cannot be read.
-pub fn count_blocks(storage: &Storage, table: TableId, source: &SourceSummary) -> Result<u32, LoadError> {
-    let stored = Stored { storage: storage.clone(), table, source: source.id };
+pub fn count_blocks(
+    storage: &TieredStorage,
+    table: TableId,
+    source: &SourceSummary,
+) -> Result<u32, LoadError> {
+    let stored = storage.source(table, source.id);
     Ok(stored.lines(source)?.iter().map(|line| line.blocks).sum())
 }
 
@@ -51,20 +54,20 @@ pub fn count_blocks(storage: &Storage, table: TableId, source: &SourceSummary) -
 ///
 /// If they are missing or damaged.
 pub fn source_entry(
-    storage: &Storage,
+    storage: &TieredStorage,
     table: TableId,
     source: &SourceSummary,
 ) -> Result<SourceEntry, LoadError> {
-    Stored { storage: storage.clone(), table, source: source.id }.entry(source)
+    storage.source(table, source.id).entry(source)
 }
 
 /// Reads the entry and the link of a linked source.
 pub(crate) fn source_link(
-    storage: &Storage,
+    storage: &TieredStorage,
     table: TableId,
     source: &SourceSummary,
 ) -> Result<(SourceEntry, Link), LoadError> {
-    let stored = Stored { storage: storage.clone(), table, source: source.id };
+    let stored = storage.source(table, source.id);
     let (entry, link) =
         SourceEntry::with_link(&stored.joined(&source.entry_keys(table), "the source entry")?)?;
     Ok((entry, link.ok_or_else(|| LoadError::refused(format!("source '{}' has no link", source.name)))?))
@@ -75,10 +78,20 @@ pub(crate) fn source_link(
 /// # Errors
 ///
 /// If one is missing, or the index is damaged.
-pub fn check_source(storage: &Storage, table: &TableEntry, source: &SourceSummary) -> Result<(), LoadError> {
-    let stored = Stored { storage: storage.clone(), table: table.id, source: source.id };
+pub fn check_source(
+    storage: &TieredStorage,
+    table: &TableEntry,
+    source: &SourceSummary,
+) -> Result<(), LoadError> {
+    let stored = storage.source(table.id, source.id);
     stored.copy_index(table.kind, source, &mut |_, _| Ok(()))?;
     stored.copy_blocks(table.kind, source, &mut |_, _| Ok(()))
+}
+
+impl TieredStorage {
+    pub(crate) fn source(&self, table: TableId, source: SourceId) -> Stored {
+        Stored { storage: self.clone(), table, source }
+    }
 }
 
 impl Stored {
@@ -243,7 +256,7 @@ pub(crate) fn values_of_sources(
     let Some((first, _)) = wanted.first() else { return Ok(Vec::new()) };
     let keys: Vec<Bytes> =
         wanted.iter().flat_map(|(_, keys)| keys).map(|key| key.to_bytes().into()).collect();
-    let mut values = TieredStore(first.storage.clone()).values(&keys)?.into_iter();
+    let mut values = first.storage.values(&keys)?.into_iter();
     let of_source = |(stored, keys): &(Stored, Vec<Key>)| {
         let missing = || LoadError::MissingValue {
             table_id: stored.table.0,

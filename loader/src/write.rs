@@ -18,19 +18,19 @@ use genomdb_layout::{
     key::{SourceId, TableId, archive_key},
     pack::ArchiveState,
 };
-use genomdb_storage::{Storage, WriteBatch};
+use genomdb_storage::WriteBatch;
 use parking_lot::Mutex;
 
 use self::journaled::JournaledWriter;
 use crate::{
-    Config, LoadError,
+    Config, Database, LoadError,
     archives::{archives, new_entry},
     history::write_reclaiming,
 };
 
 /// Runs a function with a writer for the values of a source; every write is durable on return.
 pub(crate) fn write_source<T>(
-    storage: &Storage,
+    database: &Database,
     ids: (TableId, SourceId),
     config: &Config,
     fill: impl FnOnce(JournaledWriter<'_>) -> Result<T, LoadError>,
@@ -41,7 +41,7 @@ pub(crate) fn write_source<T>(
         let writes = Arc::new(Mutex::new(writes));
         for _ in 0..config.writes_in_flight.max(1) {
             let writes = Arc::clone(&writes);
-            scope.spawn(move || write_batches(&writes, storage, failure));
+            scope.spawn(move || write_batches(&writes, database, failure));
         }
         // From here on only the threads hold the receiver: when they leave, the channel closes.
         drop(writes);
@@ -60,9 +60,9 @@ pub(crate) fn sending(writes: &SyncSender<WriteBatch>) -> impl Fn(WriteBatch) {
 }
 
 /// Writes the batches of a channel until it closes or anything fails.
-pub(crate) fn write_batches(writes: &Mutex<Receiver<WriteBatch>>, storage: &Storage, failure: &Failure) {
+pub(crate) fn write_batches(writes: &Mutex<Receiver<WriteBatch>>, database: &Database, failure: &Failure) {
     while let Some(batch) = receive(writes, failure) {
-        if let Err(error) = write_reclaiming(storage, batch) {
+        if let Err(error) = write_reclaiming(database, batch) {
             return failure.set(error.into());
         }
     }
@@ -116,14 +116,14 @@ impl Failure {
 /// The copies must be in the store, whatever the rule of their table: a trial restore has the rule, but must leave the
 /// archive alone.
 pub(crate) fn carry_over(
-    storage: &Storage,
+    database: &Database,
     table: TableId,
     copies: impl Iterator<Item = (SourceId, SourceId)>,
 ) -> Result<WriteBatch, LoadError> {
     let (mut copies, mut batch) = (copies.peekable(), WriteBatch::new());
-    let entries = copies.peek().map(|_| archives(storage, table)).transpose()?.unwrap_or_default();
+    let entries = copies.peek().map(|_| archives(database, table)).transpose()?.unwrap_or_default();
     for (old, new) in copies {
-        let uncommitted = crate::Draft::of(storage).and_then(|draft| draft.archive_of(old));
+        let uncommitted = crate::Draft::of(database).and_then(|draft| draft.archive_of(old));
         let entry = entries
             .get(&old)
             .or(uncommitted.as_ref())

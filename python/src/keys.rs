@@ -47,7 +47,7 @@ impl Keys {
     {
         let Open { connection, threads } = self.0.get()?;
         let store = match &**connection {
-            Connection::Embedded(own) => Store::Here(KeyValues::new(own.node().storage().clone())),
+            Connection::Embedded(own) => Store::Here(KeyValues::in_database(own.node().database().clone())),
             Connection::Remote(remote) => Store::Server(remote.client().clone()),
         };
         threads.run(py, work(store))

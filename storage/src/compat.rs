@@ -2,6 +2,7 @@
 
 use std::time::Duration;
 
+pub(crate) mod companions;
 #[cfg(feature = "testing")]
 pub(crate) mod testing;
 

@@ -21,7 +21,6 @@ mod client;
 mod clock;
 mod cluster;
 mod command;
-mod companions;
 #[deprecated(note = "only programs of earlier releases use this")]
 mod compat;
 mod config;

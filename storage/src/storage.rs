@@ -18,7 +18,6 @@ use self::{embedded::Embedded, reader::Reader, shared::SharedDirectory};
 use crate::{
     client::Client,
     cluster::{Admin, ClusterConnection},
-    companions::Companions,
     config::Config,
     error::StorageError,
     kv::{
@@ -80,17 +79,18 @@ impl From<Freshness> for ReadMode {
 /// ```
 #[derive(Clone, Debug)]
 pub struct Storage {
-    inner: Arc<Inner>,
+    pub(crate) inner: Arc<Inner>,
     freshness: Freshness,
     attachment: Option<Arc<dyn Any + Send + Sync>>,
 }
 
 #[derive(Debug)]
-struct Inner {
+pub(crate) struct Inner {
     config: Config,
     store: Kind,
     writes_in_flight: Arc<Semaphore>,
-    companions: Companions,
+    #[expect(deprecated)]
+    pub(crate) companions: crate::compat::companions::Companions,
 }
 
 #[derive(Debug)]
@@ -190,7 +190,7 @@ impl Storage {
     fn new(config: Config, store: Kind) -> Self {
         let in_flight = config.write_bytes_in_flight_max / PERMIT_BYTES;
         let writes_in_flight = Arc::new(Semaphore::new(in_flight as usize));
-        let inner = Inner { config, store, writes_in_flight, companions: Companions::default() };
+        let inner = Inner { config, store, writes_in_flight, companions: Default::default() };
         Self { inner: Arc::new(inner), freshness: Freshness::default(), attachment: None }
     }
 
@@ -214,11 +214,6 @@ impl Storage {
     /// Returns the settings that the store was opened with.
     pub fn config(&self) -> &Config {
         &self.inner.config
-    }
-
-    /// Returns the value of this type that belongs to the open store: one for all its handles.
-    pub fn companion<T: Any + Default + Send + Sync>(&self) -> Arc<T> {
-        self.inner.companions.get()
     }
 
     /// Returns the same store with a value that only this handle and its clones have, or without one.

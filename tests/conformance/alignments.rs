@@ -11,7 +11,8 @@ use std::{
 
 use genomdb_formats::{OpenOptions, Source, open};
 use genomdb_loader::{
-    CancelToken, Config, Export, FileLoad, LoadError, LoadReport, read_catalog, write_source,
+    CancelToken, Config, Database, Export, FileLoad, LoadError, LoadReport, catalog::read_catalog,
+    read::export::write_source,
 };
 use genomdb_storage::{KeyRange, ScanLimit, Storage};
 use genomdb_test_support::has_program;
@@ -32,7 +33,7 @@ fn config(folder: &Path) -> Config {
 }
 
 fn load_file(
-    storage: &Storage,
+    database: &Database,
     folder: &Path,
     path: &Path,
     table: &str,
@@ -43,7 +44,7 @@ fn load_file(
     let (dataset, table) = ("main".to_owned(), table.to_owned());
     let request = FileLoad { dataset, table, reference, strict, ..FileLoad::default() };
     let loaded =
-        genomdb_loader::load_file(storage, source, request, config(folder), &|_| {}, &CancelToken::new());
+        genomdb_loader::load_file(database, source, request, config(folder), &|_| {}, &CancelToken::new());
     loaded.map(|(report, _)| report)
 }
 
@@ -77,7 +78,9 @@ fn what_htslib_accepts_is_loaded_and_comes_back() {
         folder: folder.path().to_owned(),
         copies: HashMap::new(),
     };
-    let storage = Storage::open(folder.path().join("data"), genomdb_storage::Config::default()).unwrap();
+    let database = Database::unchecked(
+        Storage::open(folder.path().join("data"), genomdb_storage::Config::default()).unwrap(),
+    );
     let refused = exceptions("refused");
     let (mut wrong, mut compared) = (Vec::new(), 0);
     let (cases, has_samtools) = (alignments(&root), has_program("samtools"));
@@ -87,7 +90,7 @@ fn what_htslib_accepts_is_loaded_and_comes_back() {
     for (number, case) in accepted.iter().enumerate() {
         let (path, table) = (root.join(&case.path), format!("t{number}"));
         let reference = fastas.find(&path);
-        match load_file(&storage, folder.path(), &path, &table, reference.clone(), false) {
+        match load_file(&database, folder.path(), &path, &table, reference.clone(), false) {
             Err(_) if refused.contains_key(case.path.as_str()) => {}
             Err(error) => wrong.push(format!("{}: {error}", case.path)),
             Ok(_) if refused.contains_key(case.path.as_str()) => {
@@ -96,13 +99,13 @@ fn what_htslib_accepts_is_loaded_and_comes_back() {
             Ok(report) => {
                 let is_compared = has_samtools && !printed_otherwise.contains_key(case.path.as_str());
                 let file = (path.as_path(), reference.as_deref());
-                let checked = check(&storage, folder.path(), &table, &report, case).and_then(|text| {
+                let checked = check(&database, folder.path(), &table, &report, case).and_then(|text| {
                     if !is_compared {
                         return Ok(());
                     }
                     compared += 1;
                     same_text(&text, &samtools_view(file)?)?;
-                    let added = exported.add((&storage, &table), (&case.path, &text), file);
+                    let added = exported.add((&database, &table), (&case.path, &text), file);
                     added.map_err(|reason| format!("as BAM, {reason}"))
                 });
                 wrong.extend(checked.err().map(|reason| format!("{}: {reason}", case.path)));
@@ -118,20 +121,20 @@ fn what_htslib_accepts_is_loaded_and_comes_back() {
 
 /// Checks the count of loaded records, and returns their text.
 fn check(
-    storage: &Storage,
+    database: &Database,
     folder: &Path,
     table: &str,
     report: &LoadReport,
     case: &Case,
 ) -> Result<Vec<u8>, String> {
-    let catalog = read_catalog(storage).unwrap();
+    let catalog = read_catalog(database).unwrap();
     let entry = catalog.table("main", table).ok_or("its table is missing")?;
     if (Some(entry.records()), entry.records()) != (case.records, report.records) {
         return Err(format!("{} records, {:?} expected", entry.records(), case.records));
     }
     let (place, config, cancel) = (("main", table, &*report.name), config(folder), CancelToken::new());
     let mut out = Vec::new();
-    write_source(storage, &catalog, place, &Export::default(), (&config, &cancel), &mut out)
+    write_source(database, &catalog, place, &Export::default(), (&config, &cancel), &mut out)
         .map_err(|error| error.to_string())?;
     Ok(out)
 }
@@ -167,7 +170,9 @@ fn samtools_view((path, reference): (&Path, Option<&Path>)) -> Result<Vec<u8>, S
 fn what_is_wrong_leaves_nothing() {
     let Some(root) = root() else { return };
     let folder = tempfile::tempdir().unwrap();
-    let storage = Storage::open(folder.path().join("data"), genomdb_storage::Config::default()).unwrap();
+    let database = Database::unchecked(
+        Storage::open(folder.path().join("data"), genomdb_storage::Config::default()).unwrap(),
+    );
     let loaded = exceptions("loaded");
     let mut wrong = Vec::new();
     let cases = alignments(&root);
@@ -176,11 +181,11 @@ fn what_is_wrong_leaves_nothing() {
         let strict = case.is_failed();
         let is_cram = case.path.ends_with(".cram");
         let listed = loaded.contains_key(case.path.as_str());
-        match load_file(&storage, folder.path(), &root.join(&case.path), "reads", None, strict) {
+        match load_file(&database, folder.path(), &root.join(&case.path), "reads", None, strict) {
             // htslib may have refused a CRAM because of the network, not of the file; or the file is good
             // after all.
             Ok(_) if listed || is_cram => {
-                genomdb_loader::drop_table(&storage, "main", "reads").unwrap().collect().unwrap();
+                genomdb_loader::drop::drop_table(&database, "main", "reads").unwrap().collect().unwrap();
             }
             Ok(_) => wrong.push(format!("{}: was loaded", case.path)),
             Err(error) if listed => wrong.push(format!("{}: take it off the list ({error})", case.path)),
@@ -193,8 +198,8 @@ fn what_is_wrong_leaves_nothing() {
             }
         }
         // Only the root of the catalog is left, and the page of its dataset.
-        let keys = storage.scan_keys_blocking(&KeyRange::all(), ScanLimit::default()).unwrap().entries;
-        if !read_catalog(&storage).unwrap().tables.is_empty() || keys.len() > 2 {
+        let keys = database.scan_keys_blocking(&KeyRange::all(), ScanLimit::default()).unwrap().entries;
+        if !read_catalog(&database).unwrap().tables.is_empty() || keys.len() > 2 {
             wrong.push(format!("{}: it left something behind", case.path));
             break;
         }

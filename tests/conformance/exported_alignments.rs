@@ -8,8 +8,7 @@ use std::{
 };
 
 use flate2::read::MultiGzDecoder;
-use genomdb_loader::{Export, SourceForm};
-use genomdb_storage::Storage;
+use genomdb_loader::{Database, Export, SourceForm};
 use rand::{Rng as _, SeedableRng as _, rngs::StdRng, seq::IndexedRandom as _};
 
 use crate::conformance::{
@@ -98,7 +97,7 @@ impl ExportedBams {
     /// samtools prints of the file; its header has all contigs.
     pub(crate) fn add(
         &mut self,
-        table: (&Storage, &str),
+        table: (&Database, &str),
         (source, text): (&str, &[u8]),
         (file, reference): (&Path, Option<&Path>),
     ) -> Result<(), String> {

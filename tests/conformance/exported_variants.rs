@@ -8,8 +8,7 @@ use std::{
     process::Command,
 };
 
-use genomdb_loader::{Export, SourceForm, read_catalog};
-use genomdb_storage::Storage;
+use genomdb_loader::{Database, Export, SourceForm, catalog::read_catalog};
 use genomdb_test_support::{Missing, skip};
 use rand::{Rng as _, SeedableRng as _, rngs::StdRng, seq::IndexedRandom as _};
 
@@ -54,12 +53,12 @@ impl ExportedVariants {
     /// be refused.
     pub(crate) fn add(
         &mut self,
-        storage: &Storage,
+        database: &Database,
         table: &str,
         source: &Path,
         has_bcf: bool,
     ) -> Result<(), String> {
-        let catalog = read_catalog(storage).unwrap();
+        let catalog = read_catalog(database).unwrap();
         let entry = catalog.table("main", table).unwrap();
         let (samples, all) = (&entry.sources[0].samples, entry.records() as usize);
         if all * samples.len() > CALLS_MAX {
@@ -68,7 +67,7 @@ impl ExportedVariants {
         }
         let write = |form, ending| {
             let path = self.folder.join(format!("{table}.{ending}"));
-            let index = export((storage, table), Export { form, ..Export::default() }, &path)?;
+            let index = export((database, table), Export { form, ..Export::default() }, &path)?;
             Ok::<_, String>(Written { path, index, records: all })
         };
         let vcf = write(SourceForm::Text, "vcf.gz")?;

@@ -9,23 +9,24 @@ use std::{
 };
 
 use genomdb_formats::BgzfWriter;
-use genomdb_loader::{CancelToken, Config, Export, read_catalog, write_source};
-use genomdb_storage::Storage;
+use genomdb_loader::{
+    CancelToken, Config, Database, Export, catalog::read_catalog, read::export::write_source,
+};
 
 /// Writes the only source of a table as a file, and its index under another name than that of the tools. Returns the
 /// path of the index; `None` if the records are in an order that allows none.
 pub(crate) fn export(
-    (storage, table): (&Storage, &str),
+    (database, table): (&Database, &str),
     export: Export,
     path: &Path,
 ) -> Result<Option<PathBuf>, String> {
-    let catalog = read_catalog(storage).unwrap();
+    let catalog = read_catalog(database).unwrap();
     let source = &catalog.table("main", table).unwrap().sources[0].name;
     let (config, cancel) = (Config::default(), CancelToken::new());
     let export = Export { has_index: true, ..export };
     let mut file = BgzfWriter::new(File::create(path).unwrap());
     let place = ("main", table, source.as_str());
-    let written = write_source(storage, &catalog, place, &export, (&config, &cancel), &mut file);
+    let written = write_source(database, &catalog, place, &export, (&config, &cancel), &mut file);
     let index = written.map_err(|error| error.to_string())?.index.ok_or("it has no index")?;
     file.flush().unwrap();
     let beside = path.with_extension(format!("ours.{}", index.extension()));

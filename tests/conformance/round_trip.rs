@@ -5,14 +5,14 @@ use std::path::Path;
 use crate::conformance::{
     alignments::same_text,
     corpus::{Case, exceptions, root, unpacked},
-    variant_queries::Database,
+    variant_queries::TestNode,
     variants::load_file,
 };
 
 /// Checks that files are loaded with the right number of records and come back byte for byte, but for the exceptions.
 pub(crate) fn come_back(cases: fn(&Path) -> Vec<Case>) {
     let Some(root) = root() else { return };
-    let database = Database::new();
+    let node = TestNode::new();
     let (refused, counted) = (exceptions("refused"), exceptions("counted otherwise"));
     let (otherwise, ends_otherwise) = (exceptions("printed otherwise"), exceptions("ends otherwise"));
     let (cases, mut wrong) = (cases(&root), Vec::new());
@@ -20,7 +20,7 @@ pub(crate) fn come_back(cases: fn(&Path) -> Vec<Case>) {
         let (path, table) = (root.join(&case.path), format!("t{number}"));
         let is_refused = case.records.is_none() || refused.contains_key(case.path.as_str());
         let is_counted = !counted.contains_key(case.path.as_str());
-        match load_file(database.storage(), &path, &table, false) {
+        match load_file(node.database(), &path, &table, false) {
             Err(error) if !is_refused => wrong.push(error.to_string()),
             Err(_) => {}
             Ok(_) if is_refused => wrong.push(format!("{}: was loaded", case.path)),
@@ -33,7 +33,7 @@ pub(crate) fn come_back(cases: fn(&Path) -> Vec<Case>) {
                 if ends_otherwise.contains_key(case.path.as_str()) {
                     expected = [expected.trim_ascii_end(), b"\n"].concat();
                 }
-                if let Err(reason) = same_text(&database.exported(&table), &expected) {
+                if let Err(reason) = same_text(&node.exported(&table), &expected) {
                     wrong.push(format!("{}: {reason}", case.path));
                 }
             }

@@ -8,7 +8,7 @@ use rand::{Rng as _, SeedableRng as _, rngs::StdRng, seq::IndexedRandom as _};
 
 use crate::conformance::{
     corpus::root,
-    variant_queries::{Database, MANY_SAMPLES, bcftools, compare},
+    variant_queries::{MANY_SAMPLES, TestNode, bcftools, compare},
 };
 
 const SAMPLES: usize = 9;
@@ -126,7 +126,7 @@ impl Simulated {
     }
 
     /// Loads records at random into a table.
-    fn load(&mut self, asked: &Database, table: &str) -> Vec<Record> {
+    fn load(&mut self, asked: &TestNode, table: &str) -> Vec<Record> {
         let records = records(&self.sequence, &mut self.chance);
         let path = self.path(&format!("{table}.vcf"));
         fs::write(&path, vcf(&records, self.sequence.len(), &mut self.chance)).unwrap();
@@ -156,7 +156,7 @@ fn records_are_split_and_normalised_as_by_bcftools() {
         return;
     }
     let mut simulated = Simulated::new();
-    let asked = Database::new();
+    let asked = TestNode::new();
     simulated.load(&asked, "v");
     let (vcf, reference) = (simulated.path("v.vcf"), simulated.path("r.fa"));
     let normalised = |table: &str| format!("normalize({table}, reference => '{reference}')");
@@ -202,7 +202,7 @@ fn conditions_on_samples_are_those_of_bcftools() {
         return;
     }
     let mut simulated = Simulated::new();
-    let asked = Database::new();
+    let asked = TestNode::new();
     simulated.load(&asked, "v");
     let vcf = simulated.path("v.vcf");
     for _ in 0..40 {
@@ -237,7 +237,7 @@ fn many_samples_are_asked_in_parts() {
         return;
     }
     let expected = bcftools(&arguments, &path);
-    let asked = Database::new();
+    let asked = TestNode::new();
     assert!(asked.load(&path, "v"));
     let region = "interval INTERSECTS '22:16050000-16200000'";
     let found = asked.rows(&format!("SELECT pos, count_samples(is_het(GT)) FROM v WHERE {region}"));
@@ -258,7 +258,7 @@ fn changed(sequence: &str, Record { start, alleles }: &Record, allele: &str) -> 
 #[test]
 fn variants_match_if_they_change_the_sequence_alike() {
     let mut simulated = Simulated::new();
-    let asked = Database::new();
+    let asked = TestNode::new();
     let (a, b) = (simulated.load(&asked, "a"), simulated.load(&asked, "b"));
     let (sequence, reference) = (simulated.sequence.clone(), simulated.path("r.fa"));
     let alleles = |records: &[Record]| -> Vec<(String, String)> {

@@ -9,7 +9,7 @@ use genomdb_engine::{
     CancelToken, Config, LoadRequest, Node, Observer, Principal, Session, Silent, Statement, StatementResult,
 };
 use genomdb_formats::FileType;
-use genomdb_storage::Storage;
+use genomdb_loader::Database;
 use genomdb_test_support::has_program;
 use rand::{Rng as _, SeedableRng as _, rngs::StdRng, seq::IndexedRandom as _};
 use tokio::runtime::Runtime;
@@ -35,14 +35,14 @@ const FIELDS: [(&str, bool); 7] = [
 ];
 
 /// A data directory that is asked.
-pub(crate) struct Database {
+pub(crate) struct TestNode {
     runtime: Runtime,
     node: Node,
     session: Session,
     folder: tempfile::TempDir,
 }
 
-impl Database {
+impl TestNode {
     pub(crate) fn new() -> Self {
         let folder = tempfile::tempdir().unwrap();
         let node = Node::open(&folder.path().join("data"), &Config::default()).unwrap();
@@ -58,8 +58,8 @@ impl Database {
         self.runtime.block_on(self.node.load(&request, &observer, &CancelToken::new())).is_ok()
     }
 
-    pub(crate) fn storage(&self) -> &Storage {
-        self.node.storage()
+    pub(crate) fn database(&self) -> &Database {
+        self.node.database()
     }
 
     /// Returns the bytes that `COPY … TO` writes of a table's only source, in its own text format.
@@ -137,7 +137,7 @@ fn the_answers_are_those_of_bcftools() {
         return;
     }
     let samples = bcftools(&["query", "-l"], &path);
-    let asked = Database::new();
+    let asked = TestNode::new();
     assert!(asked.load(&path, "v"));
     let seed = genomdb_test_support::seed();
     let mut chance = StdRng::seed_from_u64(seed);
@@ -205,7 +205,7 @@ fn alleles_are_counted_as_they_are_called() {
         return;
     }
     let Some(root) = root() else { return };
-    let asked = Database::new();
+    let asked = TestNode::new();
     let seed = genomdb_test_support::seed();
     let (mut compared, mut cases) = (0, variants(&root));
     cases.retain(|case| case.records.is_some());

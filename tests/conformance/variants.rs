@@ -9,7 +9,7 @@
 use std::{collections::HashMap, path::Path, process::Command};
 
 use genomdb_formats::{Source, Tolerance};
-use genomdb_loader::{CancelToken, LoadError, LoadReport, LoadRequest, load};
+use genomdb_loader::{CancelToken, Database, LoadError, LoadReport, LoadRequest, load};
 use genomdb_storage::Storage;
 use genomdb_test_support::has_program;
 
@@ -17,18 +17,18 @@ use crate::conformance::{
     corpus::{exceptions, root, variants},
     exported_variants::ExportedVariants,
     exports::printed,
-    variant_queries::Database,
+    variant_queries::TestNode,
 };
 
 pub(crate) fn load_file(
-    storage: &Storage,
+    database: &Database,
     path: &Path,
     table: &str,
     strict: bool,
 ) -> Result<LoadReport, LoadError> {
     let tolerance = Tolerance { strict, ..Tolerance::default() };
     let request = LoadRequest { tolerance, ..LoadRequest::new(Source::Path(path.to_owned()), "main", table) };
-    load(storage, request, &|_| {}, &CancelToken::new())
+    load(database, request, &|_| {}, &CancelToken::new())
 }
 
 /// Returns the text that a file must give again: what bcftools prints of a BCF, the lines of a VCF.
@@ -47,7 +47,7 @@ fn expected(path: &Path, has_bcftools: bool) -> Option<Vec<u8>> {
 fn what_htslib_accepts_is_loaded_and_comes_back() {
     let Some(root) = root() else { return };
     let directory = tempfile::tempdir().unwrap();
-    let database = Database::new();
+    let node = TestNode::new();
     let (refused, otherwise) = (exceptions("refused"), exceptions("printed otherwise"));
     let (mut wrong, mut compared) = (Vec::new(), 0);
     let (cases, has_bcftools) = (variants(&root), has_program("bcftools"));
@@ -57,7 +57,7 @@ fn what_htslib_accepts_is_loaded_and_comes_back() {
     for (number, case) in accepted.iter().enumerate() {
         let (path, table) = (root.join(&case.path), format!("t{number}"));
         let is_refused = refused.contains_key(case.path.as_str());
-        match load_file(database.storage(), &path, &table, false) {
+        match load_file(node.database(), &path, &table, false) {
             Err(error) if !is_refused => wrong.push(format!("{}: {error}", case.path)),
             Err(_) => {}
             Ok(_) if is_refused => wrong.push(format!("{}: was loaded, take it off the list", case.path)),
@@ -67,14 +67,14 @@ fn what_htslib_accepts_is_loaded_and_comes_back() {
             Ok(_) => {
                 if has_bcftools {
                     let has_bcf = !unexported.contains_key(case.path.as_str());
-                    let reason = exported.add(database.storage(), &table, &path, has_bcf).err();
+                    let reason = exported.add(node.database(), &table, &path, has_bcf).err();
                     wrong.extend(reason.map(|reason| format!("{}: {reason}", case.path)));
                 }
                 let expected =
                     expected(&path, has_bcftools).filter(|_| !otherwise.contains_key(case.path.as_str()));
                 let Some(expected) = expected else { continue };
                 compared += 1;
-                if let Err(reason) = super::alignments::same_text(&database.exported(&table), &expected) {
+                if let Err(reason) = super::alignments::same_text(&node.exported(&table), &expected) {
                     wrong.push(format!("{}: {reason}", case.path));
                 }
             }
@@ -91,7 +91,9 @@ fn what_htslib_accepts_is_loaded_and_comes_back() {
 fn a_strict_load_refuses_what_is_wrong() {
     let Some(root) = root() else { return };
     let directory = tempfile::tempdir().unwrap();
-    let storage = Storage::open(directory.path().join("data"), genomdb_storage::Config::default()).unwrap();
+    let database = Database::unchecked(
+        Storage::open(directory.path().join("data"), genomdb_storage::Config::default()).unwrap(),
+    );
     let (loaded, refused) = (exceptions("loaded"), exceptions("refused strictly"));
     let mut wrong = Vec::new();
     let cases = variants(&root);
@@ -101,7 +103,7 @@ fn a_strict_load_refuses_what_is_wrong() {
         let is_right = if case.is_failed() { is_listed(&loaded) } else { !is_listed(&refused) };
         let text = std::fs::read_to_string(root.join(&case.path)).unwrap_or_default();
         let cause = text.lines().find_map(|line| line.strip_prefix("##CauseOfFailure=")).unwrap_or_default();
-        match load_file(&storage, &root.join(&case.path), &format!("t{number}"), true) {
+        match load_file(&database, &root.join(&case.path), &format!("t{number}"), true) {
             Ok(_) if !is_right => wrong.push(format!("{} was loaded: {cause}", case.path)),
             Err(error) if is_right => wrong.push(error.to_string()),
             _ => {}

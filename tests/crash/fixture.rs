@@ -4,7 +4,8 @@ use std::{fmt::Write, io, path::Path};
 
 use genomdb_formats::{Header, Source, sam};
 use genomdb_loader::{
-    CancelToken, Config, LoadError, LoadReport, LoadRequest, Progress, load, read_catalog, read_source,
+    CancelToken, Config, Database, LoadError, LoadReport, LoadRequest, Progress, catalog::read_catalog, load,
+    read::read_source,
 };
 use genomdb_storage::{KeyRange, ScanLimit, Storage};
 use rand::{Rng, SeedableRng, rngs::StdRng};
@@ -28,25 +29,25 @@ pub(crate) fn sam(count: usize, sorted: bool, seed: u64) -> String {
 }
 
 /// Opens a data directory whose files stay small.
-pub(crate) fn open(directory: &Path) -> Storage {
+pub(crate) fn open(directory: &Path) -> Database {
     let config = genomdb_storage::Config {
         segment_bytes: 1 << 20,
         checkpoint_bytes: 1 << 20,
         disk_reserve_bytes: 1 << 20,
         ..genomdb_storage::Config::default()
     };
-    Storage::open(directory.join("data"), config).unwrap()
+    Database::unchecked(Storage::open(directory.join("data"), config).unwrap())
 }
 
 /// Tells whether a load has begun to write, and is not finished.
-pub(crate) fn has_journal(storage: &Storage) -> bool {
+pub(crate) fn has_journal(database: &Database) -> bool {
     let journals = KeyRange::prefix(genomdb_layout::key::journals_prefix());
-    !storage.scan_keys_blocking(&journals, ScanLimit::default()).unwrap().entries.is_empty()
+    !database.scan_keys_blocking(&journals, ScanLimit::default()).unwrap().entries.is_empty()
 }
 
 /// Loads text as the file `name`; a spill goes into `directory`.
 pub(crate) fn load_from(
-    storage: &Storage,
+    database: &Database,
     directory: &Path,
     reader: impl io::Read + Send + 'static,
     name: &str,
@@ -62,19 +63,19 @@ pub(crate) fn load_from(
     };
     config.block.records_max = 100;
     let request = LoadRequest { config, ..LoadRequest::new(source, "main", "reads") };
-    load(storage, request, on_progress, &CancelToken::new())
+    load(database, request, on_progress, &CancelToken::new())
 }
 
 /// Loads a text that cannot fail.
-pub(crate) fn load_text(storage: &Storage, directory: &Path, text: &str, name: &str) -> LoadReport {
+pub(crate) fn load_text(database: &Database, directory: &Path, text: &str, name: &str) -> LoadReport {
     let reader = io::Cursor::new(text.as_bytes().to_vec());
-    load_from(storage, directory, reader, name, &|_| {}).unwrap()
+    load_from(database, directory, reader, name, &|_| {}).unwrap()
 }
 
 /// Returns a source as SAM text.
-pub(crate) fn dump(storage: &Storage, source: &str) -> String {
-    let catalog = read_catalog(storage).unwrap();
-    let mut reader = read_source(storage, &catalog, "main", "reads", source, Config::default()).unwrap();
+pub(crate) fn dump(database: &Database, source: &str) -> String {
+    let catalog = read_catalog(database).unwrap();
+    let mut reader = read_source(database, &catalog, "main", "reads", source, Config::default()).unwrap();
     let header = Header { text: reader.header_text().to_vec(), ..Header::default() };
     let mut writer = sam::Writer::new(Vec::new());
     writer.write_header(&header).unwrap();
@@ -87,18 +88,18 @@ pub(crate) fn dump(storage: &Storage, source: &str) -> String {
 }
 
 /// Returns the names of the sources of the table.
-pub(crate) fn sources(storage: &Storage) -> Vec<String> {
-    let catalog = read_catalog(storage).unwrap();
+pub(crate) fn sources(database: &Database) -> Vec<String> {
+    let catalog = read_catalog(database).unwrap();
     let tables = catalog.tables.iter();
     tables.flat_map(|table| table.sources.iter().map(|source| source.name.clone())).collect()
 }
 
 /// Counts every key.
-pub(crate) fn key_count(storage: &Storage) -> usize {
+pub(crate) fn key_count(database: &Database) -> usize {
     let mut count = 0;
     let mut next = Some(KeyRange::all());
     while let Some(range) = next {
-        let page = storage.scan_keys_blocking(&range, ScanLimit::default()).unwrap();
+        let page = database.scan_keys_blocking(&range, ScanLimit::default()).unwrap();
         // The history of the catalog expires by itself.
         count += page.entries.iter().filter(|key| key.first() != Some(&12)).count();
         next = page.next;

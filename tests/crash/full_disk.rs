@@ -2,7 +2,7 @@
 
 use std::io::Cursor;
 
-use genomdb_loader::collect_leftovers;
+use genomdb_loader::leftovers::collect_leftovers;
 use genomdb_test_support::SmallDisk;
 
 use crate::crash::fixture::{dump, key_count, load_from, load_text, open, sam, sources};
@@ -11,23 +11,23 @@ fn check(sorted: bool) {
     let directory = tempfile::tempdir().unwrap();
     let folder = directory.path();
     let Some(disk) = SmallDisk::mount(folder, 6) else { return };
-    let storage = open(folder);
+    let database = open(folder);
     let (earlier, late) = (sam(300, true, 1), sam(20_000, sorted, 2));
-    load_text(&storage, folder, &earlier, "earlier");
-    let keys = key_count(&storage);
+    load_text(&database, folder, &earlier, "earlier");
+    let keys = key_count(&database);
     let reader = Cursor::new(late.clone().into_bytes());
-    let error = load_from(&storage, folder, reader, "late", &|_| {}).unwrap_err().to_string();
+    let error = load_from(&database, folder, reader, "late", &|_| {}).unwrap_err().to_string();
     let says_so = ["full", "No space left"].iter().any(|part| error.contains(part));
     assert!(says_so && error.contains(&*folder.to_string_lossy()), "{error}");
-    assert_eq!(sources(&storage), ["earlier"]);
-    assert!(dump(&storage, "earlier") == earlier);
+    assert_eq!(sources(&database), ["earlier"]);
+    assert!(dump(&database, "earlier") == earlier);
 
     disk.resize(200);
-    collect_leftovers(&storage).unwrap();
-    assert_eq!(key_count(&storage), keys);
-    load_text(&storage, folder, &late, "late");
-    assert!(dump(&storage, "late") == late);
-    storage.close_blocking().unwrap();
+    collect_leftovers(&database).unwrap();
+    assert_eq!(key_count(&database), keys);
+    load_text(&database, folder, &late, "late");
+    assert!(dump(&database, "late") == late);
+    database.close_blocking().unwrap();
 }
 
 #[test]

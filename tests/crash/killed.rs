@@ -7,8 +7,7 @@ use std::{
     process::{Child, Command, Stdio},
 };
 
-use genomdb_loader::{collect_leftovers, drop_source};
-use genomdb_storage::Storage;
+use genomdb_loader::{Database, drop::drop_source, leftovers::collect_leftovers};
 use genomdb_test_support::{eventually, only_test};
 use rand::{Rng, SeedableRng, rngs::StdRng};
 
@@ -21,17 +20,17 @@ const CHILD: &str = "GENOMDB_CRASH_TEST_CHILD";
 const AWAIT_WRITE: &str = "write\n";
 
 /// Tells the parent that the load has come a step further, and waits for its answer, or to be killed.
-pub(crate) fn step(storage: &Storage) {
+pub(crate) fn step(database: &Database) {
     println!("step");
     let mut answer = String::new();
     io::stdin().read_line(&mut answer).unwrap();
     if answer == AWAIT_WRITE {
-        eventually("the load has written", || has_journal(storage));
+        eventually("the load has written", || has_journal(database));
     }
 }
 
 /// A reader that gives its bytes out in small pieces, each a step.
-struct InSteps(Cursor<Vec<u8>>, Storage);
+struct InSteps(Cursor<Vec<u8>>, Database);
 
 impl Read for InSteps {
     fn read(&mut self, buffer: &mut [u8]) -> io::Result<usize> {
@@ -46,10 +45,12 @@ impl Read for InSteps {
 #[ignore = "child process"]
 fn child() {
     let Some(directory) = env::var_os(CHILD).map(PathBuf::from) else { return };
-    let storage = open(&directory);
+    let database = open(&directory);
     let text = fs::read(directory.join("late.sam")).unwrap();
-    load_from(&storage, &directory, InSteps(Cursor::new(text), storage.clone()), "late", &|_| step(&storage))
-        .unwrap();
+    load_from(&database, &directory, InSteps(Cursor::new(text), database.clone()), "late", &|_| {
+        step(&database)
+    })
+    .unwrap();
     println!("loaded");
 }
 
@@ -93,9 +94,9 @@ fn check(sorted: bool, seed: u64) {
     let (earlier, late) = (sam(300, true, seed), sam(3_000, sorted, seed + 1));
     fs::write(directory.join("late.sam"), &late).unwrap();
     let keys = {
-        let storage = open(directory);
-        load_text(&storage, directory, &earlier, "earlier");
-        key_count(&storage)
+        let database = open(directory);
+        load_text(&database, directory, &earlier, "earlier");
+        key_count(&database)
     };
     let mut leftovers = 0;
     for round in 0..5 {
@@ -103,26 +104,26 @@ fn check(sorted: bool, seed: u64) {
         let awaits_write = sorted && round == 0;
         let steps = if awaits_write { 80 } else { random.random_range(1..100) };
         let (loaded, seen) = kill_after(start_child(module_path!(), CHILD, directory), steps, awaits_write);
-        let storage = open(directory);
+        let database = open(directory);
         let context = format!("seed {seed}, round {round}, killed at step {seen}");
-        if sources(&storage) == ["earlier", "late"] {
-            assert!(dump(&storage, "late") == late, "a partial load; {context}");
-            drop_source(&storage, "main", "reads", "late").unwrap().collect().unwrap();
+        if sources(&database) == ["earlier", "late"] {
+            assert!(dump(&database, "late") == late, "a partial load; {context}");
+            drop_source(&database, "main", "reads", "late").unwrap().collect().unwrap();
             continue;
         }
         assert!(!loaded, "a load that was reported is gone; {context}");
-        assert_eq!(sources(&storage), ["earlier"], "{context}");
-        leftovers += collect_leftovers(&storage).unwrap();
-        assert_eq!(key_count(&storage), keys, "leftovers; {context}");
-        assert!(dump(&storage, "earlier") == earlier, "the earlier source has changed; {context}");
+        assert_eq!(sources(&database), ["earlier"], "{context}");
+        leftovers += collect_leftovers(&database).unwrap();
+        assert_eq!(key_count(&database), keys, "leftovers; {context}");
+        assert!(dump(&database, "earlier") == earlier, "the earlier source has changed; {context}");
         let spilled = fs::read_dir(directory.join("spill")).map_or(0, Iterator::count);
         assert_eq!(spilled, 0, "spill files are left; {context}");
     }
     // A sort writes nothing before it has read everything; then there are few steps to be killed at.
     assert!(!sorted || 0 < leftovers, "no kill came between two writes; seed {seed}");
-    let storage = open(directory);
-    load_text(&storage, directory, &late, "late");
-    assert!(dump(&storage, "late") == late, "the next load; seed {seed}");
+    let database = open(directory);
+    load_text(&database, directory, &late, "late");
+    assert!(dump(&database, "late") == late, "the next load; seed {seed}");
 }
 
 #[test]

@@ -4,9 +4,9 @@ use std::{env, path::PathBuf, sync::Arc};
 
 use arrow_array::{ArrayRef, RecordBatch, StringArray, UInt64Array};
 use genomdb_loader::{
-    CancelToken, Config, IngestMode, IngestRequest, LoadError, collect_leftovers, ingest, read_catalog,
+    CancelToken, Config, Database, IngestMode, IngestRequest, LoadError, catalog::read_catalog,
+    ingest::ingest, leftovers::collect_leftovers,
 };
-use genomdb_storage::Storage;
 use rand::{Rng, SeedableRng, rngs::StdRng};
 
 use crate::crash::{
@@ -30,7 +30,7 @@ fn batch(number: u64) -> RecordBatch {
     RecordBatch::try_from_iter([("n", numbers), ("text", texts)]).unwrap()
 }
 
-fn ingest_all(storage: &Storage, mode: IngestMode, before_each: impl Fn()) -> Result<u64, LoadError> {
+fn ingest_all(database: &Database, mode: IngestMode, before_each: impl Fn()) -> Result<u64, LoadError> {
     let config = Config { chunk_bytes: 10_000, write_bytes: 20_000, ..Config::default() };
     let (dataset, table) = ("main".to_owned(), "samples".to_owned());
     let request =
@@ -40,7 +40,7 @@ fn ingest_all(storage: &Storage, mode: IngestMode, before_each: impl Fn()) -> Re
         before_each();
         Ok(numbers.next().map(batch))
     };
-    Ok(ingest(storage, &request, &mut next, &CancelToken::new())?.rows)
+    Ok(ingest(database, &request, &mut next, &CancelToken::new())?.rows)
 }
 
 /// The process that the other test starts and kills; no test of its own.
@@ -48,14 +48,14 @@ fn ingest_all(storage: &Storage, mode: IngestMode, before_each: impl Fn()) -> Re
 #[ignore = "child process"]
 fn child() {
     let Some(directory) = env::var_os(CHILD).map(PathBuf::from) else { return };
-    let storage = open(&directory);
-    ingest_all(&storage, IngestMode::Append, || step(&storage)).unwrap();
+    let database = open(&directory);
+    ingest_all(&database, IngestMode::Append, || step(&database)).unwrap();
     println!("loaded");
 }
 
 /// Returns the number of rows of each source of the table.
-fn sources(storage: &Storage) -> Vec<u64> {
-    let catalog = read_catalog(storage).unwrap();
+fn sources(database: &Database) -> Vec<u64> {
+    let catalog = read_catalog(database).unwrap();
     let table = catalog.table("main", "samples").unwrap();
     table.sources.iter().map(|source| source.records).collect()
 }
@@ -66,30 +66,30 @@ fn a_killed_ingest_leaves_nothing() {
     let directory = tempfile::tempdir().unwrap();
     let directory = directory.path();
     {
-        let storage = open(directory);
-        ingest_all(&storage, IngestMode::Create, || {}).unwrap();
+        let database = open(directory);
+        ingest_all(&database, IngestMode::Create, || {}).unwrap();
     }
     let mut leftovers = 0;
     for round in 0..6 {
         let before = {
-            let storage = open(directory);
-            (sources(&storage), key_count(&storage))
+            let database = open(directory);
+            (sources(&database), key_count(&database))
         };
         let child = start_child(module_path!(), CHILD, directory);
         let steps = if round == 0 { BATCHES as usize } else { random.random_range(1..=BATCHES as usize + 1) };
         let (loaded, seen) = kill_after(child, steps, round == 0);
-        let storage = open(directory);
+        let database = open(directory);
         let context = format!("round {round}, killed at step {seen}");
-        leftovers += collect_leftovers(&storage).unwrap();
-        let after = sources(&storage);
+        leftovers += collect_leftovers(&database).unwrap();
+        let after = sources(&database);
         if after.len() > before.0.len() {
             assert!(after.iter().all(|rows| *rows == BATCHES * ROWS), "a partial ingest; {context}");
         } else {
             assert!(!loaded, "an ingest that was reported is gone; {context}");
-            assert_eq!((after, key_count(&storage)), before, "leftovers; {context}");
+            assert_eq!((after, key_count(&database)), before, "leftovers; {context}");
         }
     }
     assert!(0 < leftovers, "no kill came between two writes");
-    let storage = open(directory);
-    assert_eq!(ingest_all(&storage, IngestMode::Append, || {}).unwrap(), BATCHES * ROWS);
+    let database = open(directory);
+    assert_eq!(ingest_all(&database, IngestMode::Append, || {}).unwrap(), BATCHES * ROWS);
 }

@@ -3,7 +3,7 @@
 use std::{fs, path::PathBuf};
 
 use genomdb_layout::{catalog::unique_keys, history::Action as Change};
-use genomdb_loader::{history_since, read_catalog};
+use genomdb_loader::{catalog::read_catalog, history_since};
 
 use crate::model::{
     Outcome,
@@ -122,7 +122,7 @@ impl World {
 
     pub(crate) fn insert(&mut self, step: Step, statements: usize) -> Outcome {
         let Some(name) = self.plain_table(step) else { return Ok(()) };
-        let (version, mut inserted) = (read_catalog(self.database.node().storage())?.version, Vec::new());
+        let (version, mut inserted) = (read_catalog(self.database.node().database())?.version, Vec::new());
         for _ in 0..statements {
             let rows =
                 self.new_rows(Kind::Rows, if statements == 1 { 1 + step.form % 6 } else { 1 }, step.value);
@@ -144,8 +144,8 @@ impl World {
             self.run(format!("INSERT INTO {name} VALUES {}{conflict}", Vec::from_iter(values).join(", ")))?;
             inserted.push(rows);
         }
-        let storage = self.database.node().storage();
-        let changes = history_since(storage, &*read_catalog(storage)?, version)?
+        let database = self.database.node().database();
+        let changes = history_since(database, &*read_catalog(database)?, version)?
             .into_iter()
             .flat_map(|entry| entry.changes);
         // The history has no uncommitted sources.
@@ -255,7 +255,7 @@ impl World {
     }
 
     fn has_key(&self, name: &str) -> Outcome<bool> {
-        let catalog = read_catalog(self.database.node().storage())?;
+        let catalog = read_catalog(self.database.node().database())?;
         Ok(catalog.table("main", name).is_some_and(|table| !unique_keys(&table.schema).is_empty()))
     }
 
@@ -285,7 +285,7 @@ impl World {
         else {
             return Ok(());
         };
-        let catalog = read_catalog(self.database.node().storage())?;
+        let catalog = read_catalog(self.database.node().database())?;
         let statement = match catalog.value_indexes().find(|(table, _)| table.name == name) {
             Some((_, index)) => format!("DROP INDEX {}", index.name),
             None => format!("CREATE INDEX i{} ON {name} ({})", self.number(), self.table(&name).name_column),

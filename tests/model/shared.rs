@@ -3,7 +3,7 @@
 use std::fs;
 
 use genomdb_engine::CancelToken;
-use genomdb_loader::{LinkRequest, read_catalog, write_source_file};
+use genomdb_loader::{LinkRequest, catalog::read_catalog, source_file::write_source_file};
 
 use crate::model::{
     Outcome,
@@ -103,9 +103,9 @@ impl World {
         self.log.push(format!("pack {}; adopt --into {name}", path.display()));
         self.with_other(|_, job| {
             job.run(&format!("COPY t FROM '{}'", path.display()))?;
-            let (storage, [packed]) = (job.node().storage(), &packed);
-            let table = read_catalog(storage)?.table("main", "t").unwrap().id;
-            Ok(write_source_file(storage, table, packed, &CancelToken::new()).map(drop)?)
+            let (database, [packed]) = (job.node().database(), &packed);
+            let table = read_catalog(database)?.table("main", "t").unwrap().id;
+            Ok(write_source_file(database, table, packed, &CancelToken::new()).map(drop)?)
         })?;
         for expected in [1, 0] {
             let adopted = self.database.node().adopt(&packed, ("main", Some(&name)), unwatched())?.value;

@@ -9,8 +9,14 @@ use super::{
 
 /// The heading in ARCHITECTURE.md under which a row has a crate and its modules.
 const ORDER_HEADING: &str = "### Order of modules";
-/// The files that hold a released value, because a released `const fn` returns a reference to it.
-const HOLD_RELEASED_VALUES: [&str; 2] = ["engine/src/statement.rs", "planner/src/interval_node.rs"];
+/// The files that keep a value for released items: a `const fn` returns a reference to it, or a function that is given
+/// only the store finds its database by it.
+const HOLD_RELEASED_VALUES: [&str; 4] = [
+    "engine/src/statement.rs",
+    "planner/src/interval_node.rs",
+    "loader/src/catalog/database.rs",
+    "storage/src/storage.rs",
+];
 /// The files that need a deprecated item of a dependency.
 const USE_DEPRECATED_DEPENDENCIES: [&str; 2] = ["planner/src/bind/twins.rs", "server/src/http/activity.rs"];
 

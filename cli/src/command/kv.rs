@@ -64,7 +64,7 @@ pub fn run(arguments: &Kv) -> ExitCode {
     {
         return exit::fail(exit::UNREACHABLE, &absent);
     }
-    let kv = KeyValues::new(node.storage().clone());
+    let kv = KeyValues::in_database(node.database().clone());
     let done = runtime.block_on(act(&kv, &arguments.action));
     let closed = runtime.block_on(node.close());
     match (done, closed) {

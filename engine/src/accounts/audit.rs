@@ -9,7 +9,8 @@ use std::sync::{Arc, OnceLock};
 
 use genomdb_executor::SourcesRead;
 use genomdb_layout::access::{AuditEntry, AuditRecord, SampleSet};
-use genomdb_storage::{KeyRange, Storage, WriteBatch};
+use genomdb_loader::Database;
+use genomdb_storage::{KeyRange, WriteBatch};
 use parking_lot::Mutex;
 
 pub(crate) use self::table::tables;
@@ -34,7 +35,7 @@ pub(crate) struct Audit(Arc<Shared>);
 #[derive(Debug, Default)]
 struct Shared {
     /// Set when the log is switched on.
-    storage: OnceLock<Storage>,
+    database: OnceLock<Database>,
     /// The token of entries that have none: the account of the operating system that runs a command.
     operator: OnceLock<String>,
     waiting: Mutex<Waiting>,
@@ -50,7 +51,7 @@ struct Waiting {
 
 impl Audit {
     pub(crate) fn is_on(&self) -> bool {
-        self.0.storage.get().is_some()
+        self.0.database.get().is_some()
     }
 
     /// Adds an entry, with the current time.
@@ -60,8 +61,8 @@ impl Audit {
 
     /// As [`Audit::add`]; the writer finds the samples of the sources.
     pub(crate) fn add_with(&self, record: AuditRecord, reads: Vec<SourcesRead>) {
-        let Some(storage) = self.0.storage.get() else { return };
-        let (record, waiting) = (self.completed(record, storage), &mut *self.0.waiting.lock());
+        let Some(database) = self.0.database.get() else { return };
+        let (record, waiting) = (self.completed(record, database), &mut *self.0.waiting.lock());
         let is_anonymous = record.entry.user.is_empty();
         waiting.anonymous += usize::from(is_anonymous);
         if waiting.records.len() >= WAITING_MAX || (is_anonymous && waiting.anonymous > ANONYMOUS_MAX) {
@@ -71,8 +72,8 @@ impl Audit {
         }
     }
 
-    fn completed(&self, mut record: AuditRecord, storage: &Storage) -> AuditRecord {
-        record.entry.time_ms = storage.now().0;
+    fn completed(&self, mut record: AuditRecord, database: &Database) -> AuditRecord {
+        record.entry.time_ms = database.now().0;
         if let Some(operator) = self.0.operator.get().filter(|_| record.token.is_empty()) {
             record.token.clone_from(operator);
         }
@@ -96,15 +97,16 @@ impl Audit {
     /// Returns the write of an entry that no retention deletes, for a statement that is about to take effect.
     pub(crate) async fn permanent(
         &self,
-        storage: &Storage,
+        database: &Database,
         mut record: AuditRecord,
     ) -> Result<WriteBatch, QueryError> {
         "done".clone_into(&mut record.entry.outcome);
-        let (record, storage, mut batch) =
-            (self.completed(record, storage), storage.clone(), WriteBatch::new());
+        let (record, database, mut batch) =
+            (self.completed(record, database), database.clone(), WriteBatch::new());
         let key = AuditRecord::permanent_key(record.entry.time_ms, random::number() as u16);
-        let has_details =
-            off_reactor(move || Ok::<_, QueryError>(genomdb_loader::all_read_layout_16(&storage)));
+        let has_details = off_reactor(move || {
+            Ok::<_, QueryError>(genomdb_loader::catalog::upgrade::all_read_layout_16(&database))
+        });
         batch.put(key, writer::encoded(vec![record], has_details.await?));
         Ok(batch)
     }
@@ -117,9 +119,9 @@ fn shorten(text: &mut String, bytes_max: usize) {
 }
 
 /// Deletes the entries that are older than the retention.
-pub(crate) async fn expire(storage: &Storage) -> Result<(), QueryError> {
-    let retention_ms = policy::recent::<QueryError>(storage).await?.audit_retention_ms;
-    let oldest_ms = storage.now().0.saturating_sub(retention_ms).max(1);
+pub(crate) async fn expire(database: &Database) -> Result<(), QueryError> {
+    let retention_ms = policy::recent::<QueryError>(database).await?.audit_retention_ms;
+    let oldest_ms = database.now().0.saturating_sub(retention_ms).max(1);
     // An entry may be stored a little after the day of its samples.
     let oldest_set_ms = if retention_ms == 0 { u64::MAX } else { oldest_ms.saturating_sub(3_600_000) };
     let spans = [
@@ -129,7 +131,7 @@ pub(crate) async fn expire(storage: &Storage) -> Result<(), QueryError> {
     for span in spans {
         let mut batch = WriteBatch::new();
         batch.delete_range(span);
-        storage.write(batch).await?;
+        database.write(batch).await?;
     }
     Ok(())
 }

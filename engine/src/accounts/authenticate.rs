@@ -86,7 +86,7 @@ impl Accounts {
     }
 
     async fn policy(&self) -> Result<Arc<Policy>, AccountError> {
-        let read = tokio::time::timeout(READ_TIMEOUT, policy::recent::<QueryError>(&self.storage)).await;
+        let read = tokio::time::timeout(READ_TIMEOUT, policy::recent::<QueryError>(&self.database)).await;
         read.map_err(|_| AccountError::Late)?.map_err(|error| match error.kind() {
             QueryErrorKind::Storage(error) => error.clone().into(),
             _ => StorageError::Refused { reason: error.to_string().into() }.into(),
@@ -121,7 +121,7 @@ impl Accounts {
         let entries = tokio::time::timeout(READ_TIMEOUT, self.entries()).await;
         let tokens = entries.unwrap_or(Err(AccountError::Late)).map(Arc::from);
         // A new token must not meet a policy from before its user was restricted.
-        policy::forget(&self.storage);
+        self.database.forget_policy();
         *self.latest.lock() = Some(Reading { began, tokens: tokens.clone() });
         tokens.map(|tokens| (began, tokens))
     }

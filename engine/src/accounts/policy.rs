@@ -2,74 +2,42 @@
 
 use std::{sync::Arc, time::Instant};
 
-use genomdb_layout::{
-    access::Policy,
-    catalog::{Catalog, StoredCatalog},
+use genomdb_layout::{access::Policy, catalog::StoredCatalog};
+use genomdb_loader::{
+    Database, Draft,
+    catalog::{latest_catalog, note_catalog},
 };
-use genomdb_loader::{Draft, latest_catalog, note_catalog};
-use genomdb_storage::{Freshness, Storage};
-use parking_lot::Mutex;
+use genomdb_storage::Freshness;
 
 use super::FRESH_FOR;
 
-#[derive(Default)]
-struct Cache(Mutex<Latest>);
-
-#[derive(Default)]
-struct Latest {
-    policy: Arc<Policy>,
-    version: u64,
-    /// The policy has all changes from before this moment.
-    read: Option<Instant>,
-    forgotten: Option<Instant>,
-}
-
-/// Notes a catalog whose read or write began at a moment.
-pub(crate) fn note(storage: &Storage, catalog: &Catalog, began: Instant) {
-    let cache = storage.companion::<Cache>();
-    let latest = &mut *cache.0.lock();
-    if catalog.version >= latest.version && Draft::of(storage).is_none() {
-        (latest.policy, latest.version) = (Arc::clone(&catalog.lifecycle.policy), catalog.version);
-        latest.read = latest.read.max(Some(began));
-    }
-}
-
-/// Makes the next request read the policy again.
-pub(super) fn forget(storage: &Storage) {
-    storage.companion::<Cache>().0.lock().forgotten = Some(Instant::now());
-}
-
-pub(crate) async fn recent<E>(storage: &Storage) -> Result<Arc<Policy>, E>
+pub(crate) async fn recent<E>(database: &Database) -> Result<Arc<Policy>, E>
 where
     E: From<genomdb_storage::StorageError> + From<genomdb_layout::LayoutError>,
 {
-    {
-        let cache = storage.companion::<Cache>();
-        let latest = cache.0.lock();
-        if latest.read > latest.forgotten && latest.read.is_some_and(|read| read.elapsed() < FRESH_FOR) {
-            return Ok(Arc::clone(&latest.policy));
-        }
+    if let Some(policy) = database.recent_policy(FRESH_FOR) {
+        return Ok(policy);
     }
-    let stored = read_stored::<E>(&Draft::outside(storage).with_freshness(Freshness::Linearizable)).await?;
+    let stored = read_stored::<E>(&database.outside_draft().with_freshness(Freshness::Linearizable)).await?;
     Ok(Arc::clone(&stored.catalog.lifecycle.policy))
 }
 
 /// Reads the catalog: its root, and more only if that is another. Waits without keeping a thread: its range may have no
 /// leader.
-pub(crate) async fn read_stored<E>(storage: &Storage) -> Result<StoredCatalog, E>
+pub(crate) async fn read_stored<E>(database: &Database) -> Result<StoredCatalog, E>
 where
     E: From<genomdb_storage::StorageError> + From<genomdb_layout::LayoutError>,
 {
-    if Draft::of(storage).is_some() {
-        return Ok(latest_catalog(storage));
+    if Draft::of(database).is_some() {
+        return Ok(latest_catalog(database));
     }
-    let (mut reader, began) = (latest_catalog(storage).reader(), Instant::now());
+    let (mut reader, began) = (latest_catalog(database).reader(), Instant::now());
     loop {
         let keys = reader.keys().into_iter().map(|key| key.to_bytes().into()).collect();
-        let values = storage.batch_get(keys).await?;
+        let values = database.batch_get(keys).await?;
         if let Some(read) = reader.take(values)? {
-            note_catalog(storage, &read);
-            note(storage, &read.catalog, began);
+            note_catalog(database, &read);
+            database.note_policy(&read.catalog, began);
             return Ok(read);
         }
     }

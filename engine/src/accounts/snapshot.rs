@@ -3,23 +3,25 @@
 use std::{collections::BTreeSet, sync::Arc};
 
 use genomdb_layout::catalog::Catalog;
-use genomdb_loader::Draft;
+use genomdb_loader::{Database, Draft};
 use genomdb_planner::{Relation, TableName};
-use genomdb_storage::Storage;
 
 use super::{policy, rights::Rights};
 use crate::{Principal, QueryError, Role};
 
 /// Returns the snapshot of a transaction and the stored catalog, if they differ and the user is no admin.
-async fn versions(storage: &Storage, principal: &Principal) -> Result<Option<[Arc<Catalog>; 2]>, QueryError> {
-    let Some(draft) = Draft::of(storage).filter(|_| principal.role < Role::Admin) else { return Ok(None) };
-    let now = policy::read_stored::<QueryError>(Draft::outside(storage)).await?.catalog;
+async fn versions(
+    database: &Database,
+    principal: &Principal,
+) -> Result<Option<[Arc<Catalog>; 2]>, QueryError> {
+    let Some(draft) = Draft::of(database).filter(|_| principal.role < Role::Admin) else { return Ok(None) };
+    let now = policy::read_stored::<QueryError>(database.outside_draft()).await?.catalog;
     Ok((now.version != draft.base().version).then(|| [Arc::clone(draft.base()), now]))
 }
 
 /// Refuses to go on with a transaction whose user has other grants by now.
-pub(crate) async fn check_grants(storage: &Storage, principal: &Principal) -> Result<(), QueryError> {
-    let Some(versions) = versions(storage, principal).await? else { return Ok(()) };
+pub(crate) async fn check_grants(database: &Database, principal: &Principal) -> Result<(), QueryError> {
+    let Some(versions) = versions(database, principal).await? else { return Ok(()) };
     let [then, now] = versions
         .each_ref()
         .map(|catalog| Rights::of(&catalog.lifecycle.policy, principal).map(|rights| rights.0));
@@ -35,11 +37,11 @@ pub(crate) async fn check_grants(storage: &Storage, principal: &Principal) -> Re
 
 /// Refuses an earlier state of a granted view, as `AS OF` does: it would show the samples whose consent was withdrawn.
 pub(crate) async fn check_views(
-    storage: &Storage,
+    database: &Database,
     principal: &Principal,
     read: impl FnOnce() -> BTreeSet<Relation>,
 ) -> Result<(), QueryError> {
-    let Some([then, now]) = versions(storage, principal).await? else { return Ok(()) };
+    let Some([then, now]) = versions(database, principal).await? else { return Ok(()) };
     let has_changed = |TableName { dataset, name }: &TableName| {
         then.table(dataset, name) != now.table(dataset, name)
             || then.view(dataset, name) != now.view(dataset, name)

@@ -8,9 +8,11 @@ use std::{
 use arrow::compute::kernels::cast_utils::string_to_timestamp_nanos;
 use genomdb_grammar::ast::Moment;
 use genomdb_layout::catalog::{Catalog, TableEntry, ViewEntry};
-use genomdb_loader::{VersionPin, catalog_at_time, catalog_at_version, read_snapshot};
+use genomdb_loader::{
+    Database, VersionPin,
+    history::{catalog_at_time, catalog_at_version, read_snapshot},
+};
 use genomdb_planner::{Relation, TableName};
-use genomdb_storage::Storage;
 
 use super::Pin;
 use crate::{Existence, QueryError, runtime::blocking::off_reactor, statement::bind::BoundStatement};
@@ -19,7 +21,7 @@ impl Pin {
     /// Adds the versions that a statement reads, also through views.
     pub(super) async fn with_earlier_versions(
         mut self,
-        (storage, current): (&Storage, Arc<Catalog>),
+        (database, current): (&Database, Arc<Catalog>),
         bound: &BoundStatement<'_>,
         temporary: Option<&Catalog>,
     ) -> Result<Self, QueryError> {
@@ -32,11 +34,11 @@ impl Pin {
         {
             return Ok(self);
         }
-        let (named, span, storage) =
-            (bound.stored_reads(&self.catalog, temporary), bound.statement.span(), storage.clone());
+        let (named, span, database) =
+            (bound.stored_reads(&self.catalog, temporary), bound.statement.span(), database.clone());
         off_reactor(move || {
             let mut catalog = Catalog::clone(&self.catalog);
-            let earlier = add_earlier_versions(&storage, &current, &mut catalog, named, span)?;
+            let earlier = add_earlier_versions(&database, &current, &mut catalog, named, span)?;
             if !earlier.is_empty() {
                 self.catalog = Arc::new(catalog);
             }
@@ -52,7 +54,7 @@ impl Pin {
 
 /// Adds the versions that some relations read to a catalog; returns their numbers and pins. Blocks.
 pub(super) fn add_earlier_versions(
-    storage: &Storage,
+    database: &Database,
     current: &Catalog,
     catalog: &mut Catalog,
     named: BTreeSet<Relation>,
@@ -69,9 +71,9 @@ pub(super) fn add_earlier_versions(
         let Some((_, moment)) = moments.find(|(_, moment)| !added.contains_key(moment)) else {
             return Ok(added);
         };
-        let earlier = catalog_at(storage, current, &moment, span)?;
+        let earlier = catalog_at(database, current, &moment, span)?;
         add(catalog, &earlier, &moment);
-        added.insert(moment, (earlier.version, VersionPin::of(storage, &earlier)));
+        added.insert(moment, (earlier.version, database.pin(&earlier)));
     }
 }
 
@@ -82,7 +84,7 @@ fn may_name_moment(text: &str) -> bool {
 }
 
 fn catalog_at(
-    storage: &Storage,
+    database: &Database,
     current: &Catalog,
     moment: &Moment,
     span: genomdb_grammar::Span,
@@ -94,7 +96,7 @@ fn catalog_at(
                 format!("there is no version {version} yet; the newest is {}", current.version),
             ));
         }
-        Moment::Version(version) => catalog_at_version(storage, current, *version)?,
+        Moment::Version(version) => catalog_at_version(database, current, *version)?,
         Moment::Timestamp(text) => {
             let wrong = |what| {
                 QueryError::at(span, format!("'{text}' {what}"))
@@ -103,10 +105,10 @@ fn catalog_at(
             let nanoseconds = string_to_timestamp_nanos(text).map_err(|_| wrong("is not a time"))?;
             let time_ms = u64::try_from(nanoseconds / 1_000_000).unwrap_or_default();
             // Later changes would alter the result.
-            if time_ms > storage.now().0.max(current.lifecycle.changed_ms) {
+            if time_ms > database.now().0.max(current.lifecycle.changed_ms) {
                 return Err(wrong("is in the future"));
             }
-            catalog_at_time(storage, current, time_ms)?
+            catalog_at_time(database, current, time_ms)?
         }
         Moment::Snapshot(name) => {
             let unknown = || {
@@ -114,7 +116,7 @@ fn catalog_at(
                     .with_hint("SHOW SNAPSHOTS lists them")
             };
             let snapshot = current.lifecycle.snapshots.iter().find(|snapshot| snapshot.name == *name);
-            Some(read_snapshot(storage, snapshot.ok_or_else(unknown)?)?)
+            Some(read_snapshot(database, snapshot.ok_or_else(unknown)?)?)
         }
     };
     found.ok_or_else(|| {

@@ -8,9 +8,15 @@ use std::{
 };
 
 use genomdb_layout::catalog::Catalog;
-use genomdb_loader::attached;
+use genomdb_loader::{Database, attached::attached};
 use genomdb_planner::{Relation, TableName};
-use genomdb_storage::Storage;
+
+/// The last catalog with attached tables. Queries of one catalog share much.
+#[derive(Debug)]
+pub(crate) struct JoinedCatalog {
+    pub(crate) parts: Vec<Arc<Catalog>>,
+    pub(crate) joined: Arc<Catalog>,
+}
 
 /// The longest wait of a statement for a location that it does not name.
 pub(crate) const STATEMENT_TIMEOUT: Duration = Duration::from_secs(10);
@@ -18,7 +24,7 @@ pub(crate) const STATEMENT_TIMEOUT: Duration = Duration::from_secs(10);
 /// Adds to some catalogs, the last of which is the newest, those of their attached datasets that some views read and
 /// that can be read in a short time. Blocks.
 pub(super) fn joined_for_views<'c, const N: usize>(
-    storage: &Storage,
+    database: &Database,
     catalogs: [&'c Catalog; N],
     views: &BTreeSet<TableName>,
 ) -> [Cow<'c, Catalog>; N] {
@@ -35,9 +41,9 @@ pub(super) fn joined_for_views<'c, const N: usize>(
     let ((sender, receiver), deadline) = (mpsc::channel(), Instant::now() + STATEMENT_TIMEOUT);
     for (position, own) in newest.lifecycle.attachments.iter().cloned().enumerate() {
         if datasets.contains(&own.name) || texts.iter().any(|text| may_name_reference(text, &own.name)) {
-            let (storage, sender) = (storage.clone(), sender.clone());
+            let (database, sender) = (database.clone(), sender.clone());
             std::thread::spawn(move || {
-                sender.send((attached(&storage, (position, &own), false), own)).is_ok()
+                sender.send((attached(&database, (position, &own), false), own)).is_ok()
             });
         }
     }

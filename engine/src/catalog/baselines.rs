@@ -11,9 +11,9 @@ use genomdb_layout::{
     access::ViewBaseline,
     catalog::{Attachment, Catalog, TableEntry, TableKind, ViewEntry},
 };
-use genomdb_loader::{Draft, LoadError};
+use genomdb_loader::{Database, Draft, LoadError};
 use genomdb_planner::{Relation, TableName};
-use genomdb_storage::{Condition, Storage, Transaction, WriteBatch};
+use genomdb_storage::{Condition, Transaction, WriteBatch};
 
 use super::{
     attached::joined_for_views,
@@ -22,33 +22,33 @@ use super::{
 
 /// Returns the fault that changes of attached tables have given a view, if any. The catalog includes these tables.
 pub(crate) fn check(
-    storage: &Storage,
+    database: &Database,
     catalog: &Catalog,
     name: &TableName,
 ) -> Result<Option<String>, LoadError> {
     let (Some(view), Some(now)) = (entry(catalog, name), present(catalog, name)) else { return Ok(None) };
-    let Some((stored, then)) = read(storage, view)? else {
-        advance(storage, Condition::Absent(ViewBaseline::key(view).into()), &now);
+    let Some((stored, then)) = read(database, view)? else {
+        advance(database, Condition::Absent(ViewBaseline::key(view).into()), &now);
         return Ok(None);
     };
     if then == now {
         return Ok(None);
     }
-    match compare(storage, name, [&as_of(catalog, &then), catalog])? {
+    match compare(database, name, [&as_of(catalog, &then), catalog])? {
         Effect::Fault(fault) => {
             return Ok(Some(format!("after a change of its attached tables, view `{name}` {fault}")));
         }
-        Effect::Kept => advance(storage, Condition::Equals(ViewBaseline::key(view).into(), stored), &now),
+        Effect::Kept => advance(database, Condition::Equals(ViewBaseline::key(view).into(), stored), &now),
         Effect::Fails => {}
     }
     Ok(None)
 }
 
 /// Advances the baselines that may advance, before a grant or a `DETACH` takes effect.
-pub(crate) fn settle(storage: &Storage, catalog: &Catalog) -> Result<(), LoadError> {
+pub(crate) fn settle(database: &Database, catalog: &Catalog) -> Result<(), LoadError> {
     let views = readers(catalog, catalog.named_queries().map(name_of));
-    let [joined] = joined_for_views(storage, [catalog], &views);
-    views.iter().try_for_each(|name| check(storage, &joined, name).map(drop))
+    let [joined] = joined_for_views(database, [catalog], &views);
+    views.iter().try_for_each(|name| check(database, &joined, name).map(drop))
 }
 
 /// Checks the views of an attachment that `after` adds or reads anew; returns the faults for which some now fail.
@@ -57,45 +57,45 @@ pub(crate) fn settle(storage: &Storage, catalog: &Catalog) -> Result<(), LoadErr
 ///
 /// If a view without a baseline, such as one of a stored table that had the name, would break VIEW-1.
 pub(crate) fn admit(
-    storage: &Storage,
+    database: &Database,
     [before, after]: [&Catalog; 2],
     dataset: &str,
 ) -> Result<Vec<String>, LoadError> {
     let mut views = readers(after, after.named_queries().map(name_of));
     views.retain(|view| reads(after, view).iter().any(|own| own.name().dataset == dataset));
-    let ([before, after], mut faults) = (joined_for_views(storage, [before, after], &views), Vec::new());
+    let ([before, after], mut faults) = (joined_for_views(database, [before, after], &views), Vec::new());
     for name in &views {
         if let Some(view) = entry(&after, name)
-            && read(storage, view)?.is_none()
-            && let Effect::Fault(fault) = compare(storage, name, [&before, &after])?
+            && read(database, view)?.is_none()
+            && let Effect::Fault(fault) = compare(database, name, [&before, &after])?
         {
             return Err(LoadError::Refused { reason: format!("view `{name}` {fault}") });
         }
-        faults.extend(check(storage, &after, name)?);
+        faults.extend(check(database, &after, name)?);
     }
     Ok(faults)
 }
 
 /// Stores the baselines for a change of views, before it is committed.
-pub(super) fn follow(storage: &Storage, before: &Catalog, after: &Catalog) -> Result<(), LoadError> {
+pub(super) fn follow(database: &Database, before: &Catalog, after: &Catalog) -> Result<(), LoadError> {
     if before.views == after.views {
         return Ok(());
     }
     let (mut new, mut batch) = (BTreeSet::new(), WriteBatch::new());
     for view in after.views.iter().filter(|view| !before.views.contains(view)) {
         let is_renamed = |old: &&ViewEntry| old.text == view.text && !after.views.contains(old);
-        match before.views.iter().find(is_renamed).map(|old| read(storage, old)).transpose()?.flatten() {
+        match before.views.iter().find(is_renamed).map(|old| read(database, old)).transpose()?.flatten() {
             Some((stored, _)) => _ = batch.put(ViewBaseline::key(view), stored),
             None => _ = new.insert(name_of(view)),
         }
     }
     if !after.lifecycle.attachments.is_empty() {
         let views = readers(after, new.iter().cloned().chain(Relation::dependents(after, new.clone())));
-        let [joined] = joined_for_views(storage, [after], &views);
+        let [joined] = joined_for_views(database, [after], &views);
         for name in &views {
             let (Some(view), Some(now)) = (entry(after, name), present(&joined, name)) else { continue };
             // A view over a replaced one may read further objects from now on.
-            let known = if new.contains(name) { None } else { read(storage, view)? };
+            let known = if new.contains(name) { None } else { read(database, view)? };
             let baseline = match known {
                 Some((_, then)) => extended(then, now),
                 None => now,
@@ -103,13 +103,13 @@ pub(super) fn follow(storage: &Storage, before: &Catalog, after: &Catalog) -> Re
             batch.put(ViewBaseline::key(view), baseline.to_bytes());
         }
     }
-    write(storage, batch)
+    write(database, batch)
 }
 
 /// Deletes the baselines of the views that a committed change has removed.
-pub(super) fn forget(storage: &Storage, before: &Catalog, after: &Catalog) {
+pub(super) fn forget(database: &Database, before: &Catalog, after: &Catalog) {
     // A rollback would bring the views back.
-    if before.lifecycle.attachments.is_empty() || before.views == after.views || Draft::of(storage).is_some()
+    if before.lifecycle.attachments.is_empty() || before.views == after.views || Draft::of(database).is_some()
     {
         return;
     }
@@ -117,32 +117,32 @@ pub(super) fn forget(storage: &Storage, before: &Catalog, after: &Catalog) {
     for view in before.views.iter().filter(|view| !after.views.contains(view)) {
         batch.delete(ViewBaseline::key(view));
     }
-    if let Err(error) = write(storage, batch) {
+    if let Err(error) = write(database, batch) {
         tracing::warn!(%error, "the baseline of a dropped view remains");
     }
 }
 
 /// Makes the present attached objects the baseline of a view that was written anew, perhaps with the same text.
-pub(crate) fn renew(storage: &Storage, catalog: &Catalog, name: TableName) -> Result<(), LoadError> {
+pub(crate) fn renew(database: &Database, catalog: &Catalog, name: TableName) -> Result<(), LoadError> {
     let ([joined], mut batch) =
-        (joined_for_views(storage, [catalog], &[name.clone()].into()), WriteBatch::new());
+        (joined_for_views(database, [catalog], &[name.clone()].into()), WriteBatch::new());
     if let (Some(view), Some(now)) = (entry(catalog, &name), present(&joined, &name)) {
         batch.put(ViewBaseline::key(view), now.to_bytes());
     }
-    write(storage, batch)
+    write(database, batch)
 }
 
 /// Adds to two catalogs those objects of a view's baseline that both lack, so that a change of its stored tables is
 /// checked also while an attachment is missing.
 pub(super) fn completed<'c>(
-    storage: &Storage,
+    database: &Database,
     catalogs: [&'c Catalog; 2],
     name: &TableName,
 ) -> Result<[Cow<'c, Catalog>; 2], LoadError> {
     let [_, after] = catalogs;
     let lacks_any = reads(after, name).iter().any(|own| matches!(own, Relation::Other(_)));
     let known =
-        entry(after, name).filter(|_| lacks_any).map(|view| read(storage, view)).transpose()?.flatten();
+        entry(after, name).filter(|_| lacks_any).map(|view| read(database, view)).transpose()?.flatten();
     let Some((_, mut lacking)) = known else { return Ok(catalogs.map(Cow::Borrowed)) };
     lacking.tables.retain(|own| !catalogs.iter().any(|catalog| catalog.has_name(&own.dataset, &own.name)));
     lacking.views.retain(|own| !catalogs.iter().any(|catalog| catalog.has_name(&own.dataset, &own.name)));
@@ -226,30 +226,30 @@ fn numbered<'b>(tables: impl Iterator<Item = &'b TableEntry>) -> Vec<Arc<TableEn
 }
 
 /// Returns the baseline of a view, and its stored bytes.
-fn read(storage: &Storage, view: &ViewEntry) -> Result<Option<(Bytes, ViewBaseline)>, LoadError> {
-    let Some(stored) = storage.block_on(Draft::outside(storage).get(ViewBaseline::key(view)))? else {
+fn read(database: &Database, view: &ViewEntry) -> Result<Option<(Bytes, ViewBaseline)>, LoadError> {
+    let Some(stored) = database.block_on(database.outside_draft().get(ViewBaseline::key(view)))? else {
         return Ok(None);
     };
     let baseline = ViewBaseline::from_bytes(&stored)?;
     Ok(Some((stored, baseline)))
 }
 
-fn write(storage: &Storage, batch: WriteBatch) -> Result<(), LoadError> {
+fn write(database: &Database, batch: WriteBatch) -> Result<(), LoadError> {
     if !batch.is_empty() {
-        Draft::outside(storage).write_blocking(batch)?;
+        database.outside_draft().write_blocking(batch)?;
     }
     Ok(())
 }
 
 /// Replaces the baseline that a condition names. If that fails, the next statement compares again.
-fn advance(storage: &Storage, unchanged: Condition, now: &ViewBaseline) {
+fn advance(database: &Database, unchanged: Condition, now: &ViewBaseline) {
     // The snapshot of a transaction may lack a grant of the view.
-    if storage.is_read_only() || Draft::of(storage).is_some() {
+    if database.is_read_only() || Draft::of(database).is_some() {
         return;
     }
     let mut batch = WriteBatch::new();
     batch.put(unchanged.key().clone(), now.to_bytes());
-    if let Err(error) = storage.transact_blocking(Transaction { conditions: vec![unchanged], batch }) {
+    if let Err(error) = database.transact_blocking(Transaction { conditions: vec![unchanged], batch }) {
         tracing::warn!(%error, "the baseline of a view was not stored");
     }
 }

@@ -7,8 +7,11 @@ use genomdb_layout::{
     catalog::TableEntry,
     value_index::{Puts, ValueIndex},
 };
-use genomdb_loader::{CancelToken, Draft, TieredStore, VersionPin, latest_catalog, read_catalog};
-use genomdb_storage::{Storage, StorageError, ValueStore as _, WriteBatch};
+use genomdb_loader::{
+    CancelToken, Database, Draft, TieredStorage,
+    catalog::{latest_catalog, read_catalog},
+};
+use genomdb_storage::{StorageError, ValueStore as _, WriteBatch};
 
 use crate::QueryError;
 
@@ -17,26 +20,26 @@ const BATCH_BYTES_MAX: u64 = 2 << 20;
 
 /// Returns for each source of a table whether it has an index. Blocks.
 pub(crate) fn built(
-    storage: &Storage,
+    database: &Database,
     table: &TableEntry,
     index: &ValueIndex,
 ) -> Result<Vec<bool>, StorageError> {
     let keys: Vec<Bytes> = table.sources.iter().map(|source| index.root_key(source.id).into()).collect();
-    let store = TieredStore(storage.clone());
+    let store = TieredStorage::clone(database);
     let roots = keys.chunks(1024).map(|keys| store.values(keys));
     Ok(roots.collect::<Result<Vec<_>, _>>()?.iter().flatten().map(Option::is_some).collect())
 }
 
 /// Builds what is missing of the indexes that are `wanted`. Blocks.
 pub(crate) fn build(
-    (executor, storage): (&Executor, &Storage),
+    (executor, database): (&Executor, &Database),
     wanted: &dyn Fn(&TableEntry, &ValueIndex) -> bool,
     cancel: &CancelToken,
 ) -> Result<(), QueryError> {
     // A source that is dropped meanwhile is erased afterwards, with its index.
-    let _known = VersionPin::before_reading(storage);
-    let catalog = read_catalog(storage)?;
-    let _pin = VersionPin::of(storage, &catalog);
+    let _known = database.pin_before_reading();
+    let catalog = read_catalog(database)?;
+    let _pin = database.pin(&catalog);
     let mut write = |puts: Puts| {
         if cancel.is_cancelled() {
             return exec_err!("the index was cancelled");
@@ -44,7 +47,7 @@ pub(crate) fn build(
         let (mut batch, count) = (WriteBatch::new(), puts.len());
         for (place, (key, value)) in puts.into_iter().enumerate() {
             if batch.put(key, value).bytes() >= BATCH_BYTES_MAX || place + 1 == count {
-                let written = storage.write_blocking(std::mem::take(&mut batch));
+                let written = database.write_blocking(std::mem::take(&mut batch));
                 written.map_err(|error| DataFusionError::from(ExecutorError::from(error)))?;
             }
         }
@@ -56,7 +59,7 @@ pub(crate) fn build(
             continue;
         }
         for (source, _) in
-            built(storage, table, index)?.into_iter().enumerate().filter(|(_, is_built)| !is_built)
+            built(database, table, index)?.into_iter().enumerate().filter(|(_, is_built)| !is_built)
         {
             executor.build_index(&catalog, (table, source), index, &mut write)?;
         }
@@ -66,7 +69,7 @@ pub(crate) fn build(
 
 /// Indexes the new sources of tables. A failure only costs speed, so that it does not fail their load. Blocks.
 pub(crate) fn update(
-    node: (&Executor, &Storage),
+    node: (&Executor, &Database),
     tables: &dyn Fn(&TableEntry) -> bool,
     cancel: &CancelToken,
 ) {

@@ -13,16 +13,15 @@ use genomdb_layout::{
     access::{Grant, Grantee},
     catalog::{Catalog, TableEntry, TableKind, ViewEntry},
 };
-use genomdb_loader::{LoadError, history_since};
+use genomdb_loader::{Database, LoadError, history_since};
 use genomdb_planner::{Meanings, Relation, TableName, with_large_stack};
-use genomdb_storage::Storage;
 
 use super::{as_of::add_earlier_versions, attached, baselines};
 
 const AGAIN: &str = "DROP the view, and create it again afterwards";
 
 /// Refuses a change that breaks VIEW-1. Blocks.
-pub(crate) fn check_views(storage: &Storage, before: &Catalog, after: &Catalog) -> Result<(), LoadError> {
+pub(crate) fn check_views(database: &Database, before: &Catalog, after: &Catalog) -> Result<(), LoadError> {
     let changed = redefined(before, after);
     if changed.is_empty() {
         return Ok(());
@@ -32,11 +31,11 @@ pub(crate) fn check_views(storage: &Storage, before: &Catalog, after: &Catalog) 
         if views.is_empty() {
             return Ok(());
         }
-        let (refused, executor) = (|reason| LoadError::Refused { reason }, executor(storage)?);
-        let joined = attached::joined_for_views(storage, [before, after], &views);
+        let (refused, executor) = (|reason| LoadError::Refused { reason }, executor(database)?);
+        let joined = attached::joined_for_views(database, [before, after], &views);
         for name in &views {
-            let view = View { storage, executor: &executor, name };
-            let [before, after] = &baselines::completed(storage, [&joined[0], &joined[1]], name)?;
+            let view = View { database, executor: &executor, name };
+            let [before, after] = &baselines::completed(database, [&joined[0], &joined[1]], name)?;
             let Some(now) = view.plan(after) else { continue };
             let Some(fault) = view.fault(&now, before, after)? else { continue };
             // The author of the change may be a restricted user, who must not learn of the view.
@@ -66,20 +65,20 @@ pub(super) enum Effect {
 
 /// Compares a view in two catalogs. Blocks.
 pub(super) fn compare(
-    storage: &Storage,
+    database: &Database,
     name: &TableName,
     [before, after]: [&Catalog; 2],
 ) -> Result<Effect, LoadError> {
     with_large_stack(|| {
-        let view = View { storage, executor: &executor(storage)?, name };
+        let view = View { database, executor: &executor(database)?, name };
         let Some(now) = view.plan(after) else { return Ok(Effect::Fails) };
         Ok(view.fault(&now, before, after)?.map_or(Effect::Kept, Effect::Fault))
     })
 }
 
 /// Returns an executor that opens no files.
-fn executor(storage: &Storage) -> Result<Executor, LoadError> {
-    Executor::new(storage.clone(), Default::default())
+fn executor(database: &Database) -> Result<Executor, LoadError> {
+    Executor::new(database.storage().clone(), Default::default())
         .map_err(|error| LoadError::Refused { reason: error.to_string() })
 }
 
@@ -133,7 +132,7 @@ fn redefined(before: &Catalog, after: &Catalog) -> Vec<TableName> {
 }
 
 struct View<'a> {
-    storage: &'a Storage,
+    database: &'a Database,
     executor: &'a Executor,
     name: &'a TableName,
 }
@@ -222,7 +221,7 @@ impl View<'_> {
         let query = parse_query(text).ok()??;
         let named = |catalog: &Catalog| Relation::named_by(catalog, &query, text);
         let mut whole = catalog.clone();
-        add_earlier_versions(self.storage, catalog, &mut whole, named(catalog), query.at.0).ok()?;
+        add_earlier_versions(self.database, catalog, &mut whole, named(catalog), query.at.0).ok()?;
         let bound = self.executor.meanings(&Arc::new(whole), &query, text).ok()?;
         let macros = named(catalog).into_iter().filter_map(|relation| match relation {
             Relation::Macro(name) => catalog.view(&name.dataset, &name.name).cloned(),
@@ -239,7 +238,7 @@ impl View<'_> {
             return Ok(Some(planned));
         }
         let mut catalog = current.clone();
-        for change in history_since(self.storage, current, current.lifecycle.oldest)?.iter().rev() {
+        for change in history_since(self.database, current, current.lifecycle.oldest)?.iter().rev() {
             let later = catalog.clone();
             if change.undo(&mut catalog).is_err() || self.entry(&catalog) != self.entry(current) {
                 break;

@@ -37,12 +37,12 @@ pub(crate) async fn run(context: &Context<'_>, statement: &Access) -> Result<Vec
         }
         _ if is_of_database => {
             query.noted.lock().request = context.statement.audited_text(context.session.is_of_client());
-            writes = node.queries().audit().permanent(node.storage(), query.audit_record()).await?;
+            writes = node.queries().audit().permanent(node.database(), query.audit_record()).await?;
         }
         Access::Grant { .. } | Access::Revoke { .. } => node.catalogs().settle_views().await?,
         _ => {}
     }
-    let (tokens, now_ms) = (node.accounts().list_with_users().await?, node.storage().now().0);
+    let (tokens, now_ms) = (node.accounts().list_with_users().await?, node.database().now().0);
     let change = node.catalogs().update_with(writes, |catalog| {
         let mut policy = Policy::clone(&catalog.lifecycle.policy);
         policy.grants.retain(|grant| grant.grantee().1.is_none_or(|end_ms| now_ms < end_ms));
@@ -55,7 +55,7 @@ pub(crate) async fn run(context: &Context<'_>, statement: &Access) -> Result<Vec
     let (warnings, has_changed) = change.await?;
     if is_of_database {
         query.noted.lock().is_recorded = has_changed;
-        audit::expire(node.storage()).await?;
+        audit::expire(node.database()).await?;
     }
     Ok(warnings)
 }
@@ -68,7 +68,7 @@ async fn forget_user(Context { node, .. }: &Context<'_>, name: &str) -> Result<(
     request_key(name, b"").inspect(|prefix| _ = batches[1].delete_range(KeyRange::prefix(prefix.clone())));
     for mut batch in batches {
         batch.for_deleting();
-        node.storage().write(batch).await?;
+        node.database().write(batch).await?;
     }
     Ok(())
 }

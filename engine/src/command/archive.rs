@@ -18,9 +18,9 @@ pub(crate) async fn archive(
 ) -> Result<StatementResult, QueryError> {
     let (count, address) = (move_sources(context, what, target, after).await?, address(target)?);
     let mut warnings = clean_archives(context).await?;
-    let of_target = context.write(move |storage, _| {
-        let shared = loader::shared_archive_warning(storage, &address)?;
-        Ok((shared, loader::nested_targets(storage, |own| own == address)?))
+    let of_target = context.write(move |database, _| {
+        let shared = loader::archiving::shared_archive_warning(database, &address)?;
+        Ok((shared, loader::nested_targets(database, |own| own == address)?))
     });
     let (shared, nested) = of_target.await?;
     warnings.extend(shared.filter(|shared| !warnings.contains(shared)).into_iter().chain(nested));
@@ -37,16 +37,16 @@ async fn move_sources(
     table(&*context.node.catalog().await?, &what.table)?;
     let Some(after) = after else {
         return context
-            .write(move |storage, cancel| loader::archive(storage, &sources, &address, cancel))
+            .write(move |database, cancel| loader::archiving::archive(database, &sources, &address, cancel))
             .await;
     };
     if what.source.is_some() {
         return Err(QueryError::at(after.at.0, "AFTER is a rule of a table, not of one source"));
     }
     let rule = (address.clone(), duration_ms(after)?);
-    context.write(move |storage, _| Ok(loader::create_archive(storage, &address)?)).await?;
+    context.write(move |database, _| Ok(loader::archives::create_archive(database, &address)?)).await?;
     set_rule(context, what, Some(rule)).await?;
-    context.write(loader::apply_archive_rules).await
+    context.write(loader::archiving::apply_archive_rules).await
 }
 
 pub(crate) async fn unarchive(
@@ -58,7 +58,9 @@ pub(crate) async fn unarchive(
     }
     let (sources, catalog) = (sources(what)?, context.node.catalog().await?);
     let id = table(&catalog, &what.table)?.id;
-    let count = context.write(move |storage, cancel| loader::unarchive(storage, &sources, cancel)).await?;
+    let count = context
+        .write(move |database, cancel| loader::archiving::unarchive(database, &sources, cancel))
+        .await?;
     let rule = catalog.lifecycle.archive_rules.iter().find(|rule| rule.table == id);
     let warning = rule
         .map(|_| "the table's rule will archive the source again; UNARCHIVE TABLE ends the rule".to_owned());
@@ -68,7 +70,7 @@ pub(crate) async fn unarchive(
 
 /// Deletes the packs that a move has left; returns a warning for each archive in which they stay.
 async fn clean_archives(context: &Context<'_>) -> Result<Vec<String>, QueryError> {
-    let cleaned = context.write(|storage, _| loader::clean_archives(storage)).await?;
+    let cleaned = context.write(|database, _| loader::archiving::clean_archives(database)).await?;
     Ok([cleaned.value, cleaned.warnings].concat())
 }
 

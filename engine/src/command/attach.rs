@@ -3,7 +3,7 @@
 use genomdb_executor::SYSTEM_DATASET;
 use genomdb_grammar::ast::Text;
 use genomdb_layout::catalog::{Attachment, Catalog};
-use genomdb_loader::attached;
+use genomdb_loader::attached::attached;
 use genomdb_planner::{Relation, TableName};
 
 use crate::{
@@ -46,16 +46,19 @@ pub(crate) async fn attach(
     if if_not_exists && catalog.attachment(&new.name).is_some() {
         return Ok(StatementResult::done("ATTACH"));
     }
-    let (storage, files, own) =
-        (context.node.storage().clone(), context.session.files().clone(), (position(&catalog)?, new.clone()));
+    let (database, files, own) = (
+        context.node.database().clone(),
+        context.session.files().clone(),
+        (position(&catalog)?, new.clone()),
+    );
     let mut next = Catalog::clone(&catalog);
     if own.0 == next.lifecycle.attachments.len() {
         next.lifecycle.attachments.push(new.clone());
     }
     let read = off_reactor(move || {
         files.check_location(&own.1.location)?;
-        attached(&storage, (own.0, &own.1), true)?;
-        Ok::<_, QueryError>(baselines::admit(&storage, [&catalog, &next], &own.1.name)?)
+        attached(&database, (own.0, &own.1), true)?;
+        Ok::<_, QueryError>(baselines::admit(&database, [&catalog, &next], &own.1.name)?)
     });
     let warnings = context.registration.unless_stopped(read).await?;
     let change = context.node.catalogs().update(|catalog| {

@@ -122,17 +122,20 @@ pub(super) async fn run_once(
         return Ok(edited.iter().map(EditedRows::chosen).sum());
     }
     let cancel = CancelToken::new();
-    if let Some((draft, request)) = Draft::of(node.storage()).zip(context.session.request()) {
-        draft.defer(request.once(node.storage()));
+    if let Some((draft, request)) = Draft::of(node.database()).zip(context.session.request()) {
+        draft.defer(request.once(node.database()));
     }
     let rewrite =
         Rewrite { table: entry, schema, transaction: Default::default(), config: node.loader_config() };
     // The query keeps its permit until its rows are written.
     let Started { rows, permit: _permit, .. } = context.start_once(&prepared, pin.clone()).await?;
     let (sender, mut receiver) = mpsc::channel(1);
-    let writer = node.run_writer(Some(context.identity()), &cancel, move |storage, cancel| {
-        let garbage =
-            rewrite.edit(storage, &mut || receiver.blocking_recv().ok_or(LoadError::Cancelled), cancel)?;
+    let writer = node.run_writer(Some(context.identity()), &cancel, move |database, cancel| {
+        let garbage = rewrite.edit_rows(
+            database,
+            &mut || receiver.blocking_recv().ok_or(LoadError::Cancelled),
+            cancel,
+        )?;
         drop(pin);
         garbage.into_iter().for_each(retain);
         Ok(())

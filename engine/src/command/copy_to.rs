@@ -23,7 +23,7 @@ use genomdb_grammar::ast::{
     OptionValue, Query, TableFactor, Text,
 };
 use genomdb_layout::catalog::{Catalog, TableEntry, TableKind};
-use genomdb_loader::{CancelToken, known_references};
+use genomdb_loader::{CancelToken, references::known_references};
 use genomdb_planner::Relation;
 use tokio::task::JoinHandle;
 
@@ -163,7 +163,7 @@ fn tags(names: &str) -> Result<Vec<TagKey>, String> {
 /// Returns the settings of a CRAM: the store knows references, and all processors encode.
 fn cram_options(context: &Context<'_>, options: &Options) -> CramOptions {
     CramOptions {
-        known: Some(known_references(context.node.storage())),
+        known: Some(known_references(context.node.database())),
         threads: std::thread::available_parallelism().map_or(1, std::num::NonZero::get),
         ..options.cram.clone()
     }

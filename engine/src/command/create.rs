@@ -226,7 +226,7 @@ async fn create_from(
     if let Some(kind) = copy_to::table::kind_of(prepared.schema()).filter(|_| !create.temporary) {
         match copy_to::table::create(context, pin.clone(), query, kind, request.clone()).await {
             Ok(Some(count)) => {
-                let catalog = genomdb_loader::latest_catalog(context.node.storage()).catalog;
+                let catalog = genomdb_loader::catalog::latest_catalog(context.node.database()).catalog;
                 let copy = catalog.table(&dataset, &table).filter(|_| count > 0);
                 return Ok(StatementResult::wrote(done, count)
                     .with_warnings(copy.and_then(|copy| copy_to::table::lost_samples(&prepared, copy))));

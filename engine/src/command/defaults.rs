@@ -28,8 +28,9 @@ pub(crate) async fn check_nodes(context: &Context<'_>) -> Result<(), QueryError>
     if !stores_default || context.bound.changes_only(&context.session.temporary()) {
         return Ok(());
     }
-    let storage = context.node.storage().clone();
-    off_reactor(move || genomdb_loader::expect_layout_16(&storage, "defaults of columns")).await
+    let database = context.node.database().clone();
+    off_reactor(move || genomdb_loader::catalog::upgrade::expect_layout_16(&database, "defaults of columns"))
+        .await
 }
 
 fn select(values: impl IntoIterator<Item = Expr>, at: At) -> Query {

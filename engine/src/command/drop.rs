@@ -4,7 +4,7 @@ use std::collections::BTreeSet;
 
 use genomdb_grammar::ast::{Drop, DropKind, Name, Text};
 use genomdb_layout::catalog::Catalog;
-use genomdb_loader::{LoadError, drop_source};
+use genomdb_loader::{LoadError, drop::drop_source};
 use genomdb_planner::{DEFAULT_DATASET, Relation, TableName};
 
 use super::{
@@ -72,7 +72,7 @@ async fn drop_source_of(node: &Node, source: &Text, name: &Name, if_exists: bool
     let catalog = node.catalog().await?;
     let entry = table(&catalog, name)?;
     let (dataset, table, dropped) = (entry.dataset.clone(), entry.name.clone(), source.value.clone());
-    match node.drop_rows(move |storage| drop_source(storage, &dataset, &table, &dropped)).await {
+    match node.drop_rows(move |database| drop_source(database, &dataset, &table, &dropped)).await {
         Err(error) if matches!(error.kind(), QueryErrorKind::Load(LoadError::UnknownSource { .. })) => {
             if if_exists {
                 return Ok(());
@@ -102,7 +102,7 @@ async fn drop_table(
     let dropped = TableName::new(Some(&dataset), &table);
     let views = droppable_dependents(&catalog, dropped, session);
     refuse_dependents(&views, cascade, name)?;
-    node.drop_rows(move |storage| genomdb_loader::drop_table(storage, &dataset, &table)).await?;
+    node.drop_rows(move |database| genomdb_loader::drop::drop_table(database, &dataset, &table)).await?;
     // The views go last: if the drop of the table fails, they are still there.
     if cascade == Some(true) { remove_views(node, &views).await } else { Ok(()) }
 }
@@ -158,7 +158,8 @@ async fn drop_dataset(
     if cascade == Some(true) {
         // The tables are dropped one by one; after an interruption, the statement can be repeated.
         for TableName { dataset, name } in tables {
-            node.drop_rows(move |storage| genomdb_loader::drop_table(storage, &dataset, &name)).await?;
+            node.drop_rows(move |database| genomdb_loader::drop::drop_table(database, &dataset, &name))
+                .await?;
         }
         remove_views(node, &views).await?;
     }

@@ -1,11 +1,10 @@
 //! `ERASE SAMPLE`. Once the erasure is stored, a step that fails is a row of the report, and an error follows the rows.
 
-use std::sync::Arc;
-
 use datafusion::{error::DataFusionError, physical_plan::stream::RecordBatchStreamAdapter};
 use genomdb_grammar::ast::Text;
 use genomdb_loader::{
-    CancelToken, Erasures, LoadError, VersionPin, expect_layout_16, expect_layout_18,
+    CancelToken, Erasures, LoadError,
+    catalog::upgrade::{expect_layout_16, expect_layout_18},
     people::{Choice, listed},
 };
 
@@ -18,18 +17,13 @@ use crate::{
     },
 };
 
-/// The erasures of one process wait for each other, since each would keep the other's dropped data from being erased.
-#[derive(Default)]
-struct Turn(tokio::sync::Mutex<()>);
-
 pub(crate) async fn run(
     context: &Context<'_>,
     samples: &[Text],
     is_dry: bool,
 ) -> Result<StatementResult, QueryError> {
-    let turn: Arc<Turn> = context.node.storage().companion();
-    let _turn =
-        context.registration.unless_stopped(async { Ok::<_, QueryError>(turn.0.lock().await) }).await?;
+    let turn = &context.node.locks.erasure;
+    let _turn = context.registration.unless_stopped(async { Ok::<_, QueryError>(turn.lock().await) }).await?;
     // The report counts the readers so far.
     let _later = context.node.flush_audit().await;
     let eraser = Eraser::of(context.node);
@@ -59,9 +53,9 @@ fn erase(
     is_dry: bool,
     cancel: &CancelToken,
 ) -> Result<(ErasureRequest, Report), LoadError> {
-    let (storage, state) = (&eraser.storage, if is_dry { "to erase" } else { "erased" });
-    let ((pin, catalog), mut report) = (VersionPin::newest(storage)?, Report::default());
-    let (tables, earlier) = (eraser.census(&catalog, |_| true, cancel)?, Erasures::read(storage, &catalog)?);
+    let (database, state) = (&eraser.database, if is_dry { "to erase" } else { "erased" });
+    let ((pin, catalog), mut report) = (database.pin_newest()?, Report::default());
+    let (tables, earlier) = (eraser.census(&catalog, |_| true, cancel)?, Erasures::read(database, &catalog)?);
     let Choice { erasures, own_names, all_names, unknown, namesakes, shared } =
         Choice::of(&catalog, &tables, given, &earlier)?;
     // An interrupted erasure may have forgotten the names by which the statement found its people.
@@ -80,9 +74,9 @@ fn erase(
     if is_dry {
         planned.iter().for_each(|found| report.add_traces(state, found));
     } else {
-        expect_layout_16(storage, "ERASE SAMPLE")?;
-        expect_layout_18(storage, "ERASE SAMPLE")?;
-        request.erasures.store(storage, None)?;
+        expect_layout_16(database, "ERASE SAMPLE")?;
+        expect_layout_18(database, "ERASE SAMPLE")?;
+        request.erasures.store(database, None)?;
         drop(pin);
         let erased = eraser.erase(&request, |_| true, cancel)?;
         erased.found.iter().for_each(|found| report.add_traces(state, found));
@@ -116,7 +110,7 @@ fn finish(
         left.warnings.into_iter().for_each(|warning| report.add(REMAINS, "dropped data", "", warning));
         left.failures.iter().for_each(|failure| report.fail("dropped data", "", failure));
     }
-    if let Some((_pin, catalog)) = report.attempt("table", "", VersionPin::newest(&eraser.storage)) {
+    if let Some((_pin, catalog)) = report.attempt("table", "", eraser.database.pin_newest()) {
         Search { eraser, request, cancel }.remains(&catalog, &[], &mut report)?;
     }
     Ok(report)

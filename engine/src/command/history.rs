@@ -9,7 +9,7 @@ use genomdb_layout::{
     history::{Action, Change},
     pack::ArchiveState,
 };
-use genomdb_loader::{self as loader, archives, history_since};
+use genomdb_loader::{self as loader, archives::archives, history_since};
 
 use super::{names::qualified, options::duration_ms};
 use crate::{
@@ -26,8 +26,8 @@ pub(super) async fn show_history(
     of: Option<&Name>,
 ) -> Result<StatementResult, QueryError> {
     let rights = Rights::of(&catalog.lifecycle.policy, session.principal());
-    let (of, catalog, storage) = (of.map(qualified).transpose()?, catalog.clone(), node.storage().clone());
-    let entries = off_reactor(move || history_since(&storage, &catalog, catalog.lifecycle.oldest)).await?;
+    let (of, catalog, database) = (of.map(qualified).transpose()?, catalog.clone(), node.database().clone());
+    let entries = off_reactor(move || history_since(&database, &catalog, catalog.lifecycle.oldest)).await?;
     let mut rows: Vec<_> =
         entries.iter().flat_map(|entry| entry.changes.iter().map(move |change| (entry, change))).collect();
     rows.retain(|(entry, change)| {
@@ -83,8 +83,8 @@ pub(super) async fn show_archives(
 ) -> Result<StatementResult, QueryError> {
     let mut rows = Vec::new();
     for table in tables {
-        let (storage, id) = (node.storage().clone(), table.id);
-        let mut entries = off_reactor(move || archives(&storage, id)).await?;
+        let (database, id) = (node.database().clone(), table.id);
+        let mut entries = off_reactor(move || archives(&database, id)).await?;
         let rule = catalog.lifecycle.archive_rules.iter().find(|rule| rule.table == id);
         for source in &table.sources {
             let (state, target) = match (entries.remove(&source.id), rule) {
@@ -119,16 +119,16 @@ const fn state_name(state: ArchiveState) -> &'static str {
 
 pub(crate) async fn undrop(context: &Context<'_>, what: &TableOrSource) -> Result<(), QueryError> {
     let ((dataset, table), source) = (qualified(&what.table)?, what.source.clone());
-    let undrop = context.write(move |storage, _| match source {
-        Some(source) => loader::undrop_source(storage, &dataset, &table, &source.value),
-        None => loader::undrop_table(storage, &dataset, &table),
+    let undrop = context.write(move |database, _| match source {
+        Some(source) => loader::history::undrop_source(database, &dataset, &table, &source.value),
+        None => loader::history::undrop_table(database, &dataset, &table),
     });
     undrop.await
 }
 
 pub(crate) async fn undrop_view(context: &Context<'_>, name: &Name) -> Result<(), QueryError> {
     let (dataset, view) = qualified(name)?;
-    context.write(move |storage, _| loader::undrop_view(storage, &dataset, &view)).await
+    context.write(move |database, _| loader::history::undrop_view(database, &dataset, &view)).await
 }
 
 pub(crate) async fn create_snapshot(
@@ -137,7 +137,9 @@ pub(crate) async fn create_snapshot(
     if_not_exists: bool,
 ) -> Result<(), QueryError> {
     let name = value.clone();
-    if !context.write(move |storage, _| loader::create_snapshot(storage, &name)).await? && !if_not_exists {
+    if !context.write(move |database, _| loader::history::create_snapshot(database, &name)).await?
+        && !if_not_exists
+    {
         return Err(QueryError::of_name(
             at.0,
             Existence::Taken,
@@ -153,10 +155,11 @@ pub(crate) async fn drop_snapshot(
     if_exists: bool,
 ) -> Result<(), QueryError> {
     let name = value.clone();
-    if !context.write(move |storage, _| loader::drop_snapshot(storage, &name)).await? && !if_exists {
+    if !context.write(move |database, _| loader::history::drop_snapshot(database, &name)).await? && !if_exists
+    {
         return Err(QueryError::of_name(at.0, Existence::Missing, format!("unknown snapshot `{value}`")));
     }
-    context.write(|storage, _| loader::expire_history(storage)).await.map(drop)
+    context.write(|database, _| loader::history::expire_history(database)).await.map(drop)
 }
 
 pub(crate) async fn set_retention(context: &Context<'_>, time: &Text) -> Result<(), QueryError> {
@@ -166,5 +169,5 @@ pub(crate) async fn set_retention(context: &Context<'_>, time: &Text) -> Result<
         Ok(())
     });
     set.await?;
-    context.write(|storage, _| loader::expire_history(storage)).await.map(drop)
+    context.write(|database, _| loader::history::expire_history(database)).await.map(drop)
 }

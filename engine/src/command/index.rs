@@ -24,8 +24,8 @@ pub(crate) async fn create(context: &Context<'_>, create: &CreateIndex) -> Resul
     });
     let (index, is_new) = define.await?;
     let (executor, wanted) = (context.node.executor().clone(), index.clone());
-    let build = context.write(move |storage, cancel| {
-        Ok(value_indexes::build((&executor, storage), &|_, index| *index == wanted, cancel))
+    let build = context.write(move |database, cancel| {
+        Ok(value_indexes::build((&executor, database), &|_, index| *index == wanted, cancel))
     });
     let built = build.await.flatten();
     if built.is_err()
@@ -93,7 +93,7 @@ async fn remove(node: &Node, index: &ValueIndex) -> Result<(), QueryError> {
             sources
                 .iter()
                 .for_each(|source| _ = batch.delete_range(KeyRange::prefix(index.root_key(source.id))));
-            node.storage().write(batch).await?;
+            node.database().write(batch).await?;
         }
     }
     forget(node, |_, other| other == index).await
@@ -124,8 +124,8 @@ pub(super) async fn show(
     for (table, index) in
         catalog.value_indexes().filter(|(table, _)| tables.iter().any(|own| own.id == table.id))
     {
-        let (storage, own) = (node.storage().clone(), (std::sync::Arc::clone(table), index.clone()));
-        let built = off_reactor(move || value_indexes::built(&storage, &own.0, &own.1)).await?;
+        let (database, own) = (node.database().clone(), (std::sync::Arc::clone(table), index.clone()));
+        let built = off_reactor(move || value_indexes::built(&database, &own.0, &own.1)).await?;
         rows.push((table, index, built));
     }
     StatementResult::from_columns([

@@ -5,7 +5,9 @@ use std::collections::{BTreeSet, HashMap, HashSet};
 use genomdb_genome::pseudonyms::Pseudonyms;
 use genomdb_grammar::ast::{Name, Text};
 use genomdb_layout::catalog::{SourceSummary, TableEntry};
-use genomdb_loader::{LoadError, lineages, people::listed, rename_read_groups, rename_samples};
+use genomdb_loader::{
+    LoadError, lineages, load::rename_read_groups, people::listed, samples::rename_samples,
+};
 
 use super::names::table;
 use crate::{
@@ -27,14 +29,14 @@ pub(crate) async fn drop(
     let present = context.write(move |_, cancel| own.samples_of(&read, cancel)).await?;
     let names =
         samples.iter().map(|sample| known(&entry, &present, sample)).collect::<Result<Vec<_>, _>>()?;
-    let dropped = context.write(move |storage, cancel| {
+    let dropped = context.write(move |database, cancel| {
         let is_in = &|_: &SourceSummary, name: &String| names.contains(name);
         let alleles = eraser.withdraw(&entry, &Withdrawal { samples: &names, is_in, names: &[], keeps_alleles }, cancel)?;
         let (catalog, mut warnings) = (pin.catalog(), Vec::new());
         if alleles > 0 {
             warnings.push(format!("alleles that no other sample of their file has were removed too: {alleles}; KEEP ALLELES keeps them"));
         }
-        let origins = lineages(storage)?;
+        let origins = lineages(database)?;
         let is_copy = |table: &TableEntry| origins.get(&table.id).is_some_and(|own| own.parents.contains(&name_of(&entry)) && names.iter().any(|name| own.may_have(name)));
         let copies = Vec::from_iter(catalog.tables.iter().filter(|table| table.id != entry.id && is_copy(table)).map(|table| name_of(table)));
         if !copies.is_empty() {
@@ -66,14 +68,14 @@ pub(crate) async fn rename(
         }
     }
     let (entry, config) = (entry.clone(), context.node.loader_config());
-    let renamed = context.write(move |storage, cancel| {
-        rename_samples(storage, (&entry.dataset, &entry.name), &names)?;
+    let renamed = context.write(move |database, cancel| {
+        rename_samples(database, (&entry.dataset, &entry.name), &names)?;
         let having =
             entry.sources.iter().filter(|source| source.samples.iter().any(|name| names.contains_key(name)));
         let (ids, former) = (HashSet::<_>::from_iter(having.clone().map(|source| source.id)), names.iter());
         let former = former.map(|(old, new)| (new.clone(), old.clone())).collect();
         let mut warnings = rename_read_groups(
-            storage,
+            database,
             (entry.id, &|own| ids.contains(&own.id)),
             &former,
             (&config, cancel),

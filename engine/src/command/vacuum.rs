@@ -15,23 +15,23 @@ use crate::{
 pub(crate) async fn run(context: &Context<'_>) -> Result<Vec<String>, QueryError> {
     let (config, eraser) = (context.node.loader_config(), Eraser::of(context.node));
     index::forget_dropped(context.node).await?;
-    let work = context.write(move |storage, cancel| {
+    let work = context.write(move |database, cancel| {
         // On a full disk, only the erasure can succeed.
-        if let Err(error) = upkeep::tidy(storage, &config, cancel) {
+        if let Err(error) = upkeep::tidy(database, &config, cancel) {
             tracing::debug!(%error, "tables were not compacted");
         }
-        let catalog = loader::read_catalog(storage)?;
-        let all = Erasures::read(storage, &catalog)?;
+        let catalog = loader::catalog::read_catalog(database)?;
+        let all = Erasures::read(database, &catalog)?;
         let unfinished = all.unfinished_in(&all);
         let complete =
             || eraser.complete(&unfinished, &eraser.newest_census(|_| true, cancel)?, |_| true, cancel);
         let failure = (!unfinished.is_empty()).then(|| complete().err()).flatten();
         let mut left = purge(&eraser, Some(&unfinished).filter(|_| failure.is_none()), cancel)?;
         left.failures.extend(failure.map(|error| error.to_string()));
-        let Some(current) = storage.config().disk.keys().map(|keys| keys.current().0) else {
+        let Some(current) = database.config().disk.keys().map(|keys| keys.current().0) else {
             return Ok(left);
         };
-        for (address, _) in loader::archive_uses(storage, true)?
+        for (address, _) in loader::backup::targets::archive_uses(database, true)?
             .iter()
             .filter(|(_, own)| own.keys.iter().any(|key| *key != current))
         {

@@ -7,9 +7,10 @@ use genomdb_layout::{
     key::TableId,
 };
 use genomdb_loader::{
-    CancelToken, Erasures, LoadError, latest_catalog, lineages,
+    CancelToken, Erasures, LoadError,
+    catalog::{latest_catalog, read_catalog},
+    lineages,
     people::{listed, namesake_warning},
-    read_catalog,
 };
 
 use super::{Eraser, ErasureRequest, name_of};
@@ -17,8 +18,8 @@ use super::{Eraser, ErasureRequest, name_of};
 impl Eraser {
     /// Removes the samples with erased ids from some tables of a transaction; returns a warning for each that had any.
     pub(crate) fn remove_erased(&self, tables: &[TableId]) -> Result<Vec<String>, LoadError> {
-        let (catalog, cancel, mut warnings) = (read_catalog(&self.storage)?, CancelToken::new(), Vec::new());
-        let erasures = Erasures::read(&self.storage, &catalog)?;
+        let (catalog, cancel, mut warnings) = (read_catalog(&self.database)?, CancelToken::new(), Vec::new());
+        let erasures = Erasures::read(&self.database, &catalog)?;
         for table in catalog.tables.iter().filter(|table| tables.contains(&table.id)) {
             let of_ids = erasures.of_ids_in(&self.identify(&catalog, table, &[], &cancel)?);
             if let Some(found) = self.erase_from(table.id, &ErasureRequest::new(of_ids, &[], &[]), &cancel)? {
@@ -27,16 +28,16 @@ impl Eraser {
                     .push(format!("erased samples were removed from `{}` again: {count}", name_of(table)));
             }
         }
-        erasures.forget(&self.storage, |table| tables.contains(&table))?;
+        erasures.forget(&self.database, |table| tables.contains(&table))?;
         Ok(warnings)
     }
 
     /// Warns of the rows of a transaction that an erasure since its beginning could not see, and that have no erased id.
     pub(crate) fn overtaken(&self, [base, own]: [&Catalog; 2]) -> Result<Vec<String>, LoadError> {
-        if latest_catalog(&self.storage).catalog.people().erasures == base.people().erasures {
+        if latest_catalog(&self.database).catalog.people().erasures == base.people().erasures {
             return Ok(Vec::new());
         }
-        let (erasures, lineages) = (Erasures::read(&self.storage, base)?, lineages(&self.storage)?);
+        let (erasures, lineages) = (Erasures::read(&self.database, base)?, lineages(&self.database)?);
         let sources = |catalog: &'_ Catalog| {
             Vec::from_iter(catalog.tables.iter().flat_map(|table| &table.sources).map(|source| source.id))
         };

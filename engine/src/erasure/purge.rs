@@ -27,14 +27,14 @@ impl Left {
 
 /// Erases the history and the dropped data; if all of it is gone, erasures that were applied are finished. Blocks.
 pub(crate) fn purge(
-    Eraser { storage, .. }: &Eraser,
+    Eraser { database, .. }: &Eraser,
     applied: Option<&Erasures>,
     cancel: &CancelToken,
 ) -> Result<Left, LoadError> {
     let mut left = Left::default();
-    loader::collect_leftovers(storage)?;
-    loader::forget_departed(storage)?;
-    for RetainedSource { table, source, holder } in loader::purge_history(storage)?.kept {
+    loader::leftovers::collect_leftovers(database)?;
+    loader::forget_departed(database)?;
+    for RetainedSource { table, source, holder } in loader::history::purge_history(database)?.kept {
         let (list, reason) = match holder {
             RetentionReason::Snapshot(name) => (&mut left.warnings, format!("snapshot `{name}` has it")),
             RetentionReason::Reader => (
@@ -48,16 +48,16 @@ pub(crate) fn purge(
         list.push(format!("source '{source}' of `{table}` is not erased: {reason}"));
     }
     cancel.check()?;
-    let cleaned = loader::clean_archives(storage)?;
+    let cleaned = loader::archiving::clean_archives(database)?;
     left.failures.extend(cleaned.value);
     left.warnings.extend(cleaned.warnings);
-    loader::note_purge(storage)?;
-    let nodes = storage.block_on(storage.vacuum())?.into_iter();
+    loader::history::note_purge(database)?;
+    let nodes = database.block_on(database.vacuum())?.into_iter();
     left.failures.extend(nodes.filter_map(|done| {
         Some(format!("node {} may still hold dropped data: {}", done.node, done.bytes.err()?))
     }));
     if let Some(applied) = applied.filter(|_| left.failures.is_empty()) {
-        applied.store(storage, Some(loader::read_catalog(storage)?.version))?;
+        applied.store(database, Some(loader::catalog::read_catalog(database)?.version))?;
     }
     Ok(left)
 }

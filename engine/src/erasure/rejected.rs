@@ -5,7 +5,7 @@ use std::sync::Arc;
 use arrow::array::{AsArray as _, BooleanArray, RecordBatch};
 use genomdb_formats::{has_word, is_distinctive};
 use genomdb_layout::catalog::TableEntry;
-use genomdb_loader::{CancelToken, EditedRows, LoadError, VersionPin, has_rejected_records, rows_of};
+use genomdb_loader::{CancelToken, EditedRows, LoadError, has_rejected_records, ingest::rows_of};
 
 use super::Eraser;
 
@@ -28,7 +28,7 @@ pub(super) fn count(
     table: &TableEntry,
     is_chosen: &IsChosen<'_>,
 ) -> Result<usize, LoadError> {
-    rows_of(&eraser.storage, table)?.map(|rows| Ok(chosen(&rows?, is_chosen).true_count())).sum()
+    rows_of(&eraser.database, table)?.map(|rows| Ok(chosen(&rows?, is_chosen).true_count())).sum()
 }
 
 fn delete_chosen(
@@ -37,7 +37,7 @@ fn delete_chosen(
     is_chosen: &IsChosen<'_>,
     cancel: &CancelToken,
 ) -> Result<(), LoadError> {
-    let (_pin, catalog) = VersionPin::newest(&eraser.storage)?;
+    let (_pin, catalog) = eraser.database.pin_newest()?;
     for table in catalog.tables.iter().filter(|table| is_table(table) && has_rejected_records(table)) {
         eraser.rewrite(table, Arc::clone(&table.schema), cancel, |rows| {
             let gone = chosen(&rows, is_chosen);
@@ -73,7 +73,7 @@ pub(super) fn delete(
     (table, sources): (&TableEntry, &[String]),
     cancel: &CancelToken,
 ) -> Result<(), LoadError> {
-    let catalog = genomdb_loader::read_catalog(&eraser.storage)?;
+    let catalog = genomdb_loader::catalog::read_catalog(&eraser.database)?;
     delete_chosen(eraser, |own| own.dataset == table.dataset, &of_sources(&catalog, table, sources), cancel)
 }
 

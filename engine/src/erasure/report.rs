@@ -15,9 +15,14 @@ use genomdb_layout::{
     key::client_prefix,
 };
 use genomdb_loader::{
-    CancelToken, LoadError, archive_uses, backup_targets, has_rejected_records, lineages,
+    CancelToken, LoadError,
+    backup::targets::{archive_uses, backup_targets, publication_targets},
+    has_rejected_records,
+    history::read_snapshot,
+    ingest::rows_of,
+    lineages,
     people::{TableSamples, listed},
-    publication_targets, read_snapshot, rows_of, values_with_prefix,
+    values_with_prefix,
 };
 use genomdb_storage::{Key, Value};
 
@@ -159,7 +164,7 @@ impl Search<'_> {
         report: &mut Report,
     ) -> Result<(), LoadError> {
         let lineages =
-            report.attempt("derived table", "", lineages(&self.eraser.storage)).unwrap_or_default();
+            report.attempt("derived table", "", lineages(&self.eraser.database)).unwrap_or_default();
         let mut unknown = Vec::new();
         for table in &catalog.tables {
             let searched =
@@ -249,7 +254,7 @@ impl Search<'_> {
                 );
             }
         } else if table.kind == TableKind::Rows && planned.is_none() {
-            for rows in rows_of(&self.eraser.storage, table)? {
+            for rows in rows_of(&self.eraser.database, table)? {
                 self.cancel.check()?;
                 columns.extend(mentions::in_columns(&rows?, &self.request.all_names).cloned());
             }
@@ -262,10 +267,10 @@ impl Search<'_> {
 
     fn in_snapshots(&self, catalog: &Catalog, report: &mut Report) -> Result<(), LoadError> {
         for snapshot in &catalog.lifecycle.snapshots {
-            let then = read_snapshot(&self.eraser.storage, snapshot)?;
+            let then = read_snapshot(&self.eraser.database, snapshot)?;
             let mut tables = Vec::new();
             for table in &then.tables {
-                let all = TableSamples::read(&self.eraser.storage, catalog, table, [], &[])?;
+                let all = TableSamples::read(&self.eraser.database, catalog, table, [], &[])?;
                 let has = !self.request.erasures.erased_in(&all, &self.request.given).is_empty()
                     || all.iter().any(|sample| self.request.names.iter().any(|name| name == sample.name));
                 tables.extend(has.then(|| name_of(table)));
@@ -281,7 +286,7 @@ impl Search<'_> {
 
     fn in_targets(&self, catalog: &Catalog, report: &mut Report) -> Result<(), LoadError> {
         let detail = "publish it again, with a retention of 0 to delete the replaced packs, or delete it; its readers may have cached them";
-        for target in publication_targets(&self.eraser.storage)? {
+        for target in publication_targets(&self.eraser.database)? {
             report.add(REMAINS, "publication", &target.address, detail);
         }
         for attachment in &catalog.lifecycle.attachments {
@@ -293,11 +298,11 @@ impl Search<'_> {
             );
         }
         let detail = "make a backup, which records the erasure for restores; a prune deletes the earlier ones. Delete a target that is no longer written";
-        for target in backup_targets(&self.eraser.storage)? {
+        for target in backup_targets(&self.eraser.database)? {
             report.add(REMAINS, "backups", &target.address, detail);
         }
         for (address, _) in
-            archive_uses(&self.eraser.storage, false)?.iter().filter(|(_, own)| own.keeps_versions)
+            archive_uses(&self.eraser.database, false)?.iter().filter(|(_, own)| own.keeps_versions)
         {
             report.add(
                 REMAINS,
@@ -311,7 +316,7 @@ impl Search<'_> {
 
     /// Returns the stored keys that have a prefix, with their values.
     fn stored(&self, prefix: Vec<u8>) -> impl Iterator<Item = Result<(Key, Value), LoadError>> {
-        values_with_prefix(&self.eraser.storage, prefix).map(|found| self.cancel.check().and(Ok(found?)))
+        values_with_prefix(&self.eraser.database, prefix).map(|found| self.cancel.check().and(Ok(found?)))
     }
 
     fn in_keys(&self, report: &mut Report) -> Result<(), LoadError> {

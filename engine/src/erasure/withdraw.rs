@@ -5,8 +5,10 @@ use std::{collections::BTreeSet, sync::Arc};
 use arrow::{array::RecordBatch, datatypes::SchemaRef};
 use genomdb_layout::catalog::{SourceSummary, TableEntry};
 use genomdb_loader::{
-    CancelToken, DropSamples, EditedRows, LoadError, Rewrite, columns_of, people::has_samples,
-    remove_samples, rows_of,
+    CancelToken, DropSamples, EditedRows, LoadError, Rewrite,
+    ingest::{columns_of, rows_of},
+    people::has_samples,
+    samples::remove_samples,
 };
 use genomdb_planner::alleles::CopiedRecords;
 
@@ -34,7 +36,7 @@ impl Eraser {
         let Some(copy) = CopiedRecords::of(table) else { return Ok(BTreeSet::new()) };
         let mut all = CopiedRecords::listed_samples(table).map(str::to_owned).collect();
         let (columns, of_columns) = copy.of_samples_alone().map_err(refused)?;
-        for rows in columns_of(&self.storage, table, &columns)? {
+        for rows in columns_of(&self.database, table, &columns)? {
             cancel.check()?;
             of_columns.add_samples(&rows?, &mut all).map_err(refused)?;
         }
@@ -79,12 +81,12 @@ impl Eraser {
                 let request =
                     DropSamples { dataset, table: name, samples: samples.to_vec(), keeps_alleles, config };
                 let (alleles, garbage) =
-                    remove_samples(&self.storage, (&request, Some(table)), (is_in, names), cancel)?;
+                    remove_samples(&self.database, (&request, Some(table)), (is_in, names), cancel)?;
                 retain(garbage);
                 alleles
             }
         };
-        value_indexes::update((&self.executor, &self.storage), &|own| own.id == table.id, cancel);
+        value_indexes::update((&self.executor, &self.database), &|own| own.id == table.id, cancel);
         Ok(alleles)
     }
 
@@ -113,15 +115,15 @@ impl Eraser {
         cancel: &CancelToken,
         mut change: impl FnMut(RecordBatch) -> Result<EditedRows, LoadError>,
     ) -> Result<(), LoadError> {
-        let mut rows = rows_of(&self.storage, table)?;
+        let mut rows = rows_of(&self.database, table)?;
         let rewrite = Rewrite {
             table: table.clone(),
             schema,
             transaction: Default::default(),
             config: self.config.clone(),
         };
-        let garbage = rewrite.edit_in_place(
-            &self.storage,
+        let garbage = rewrite.edit_rows_in_place(
+            &self.database,
             &mut || rows.next().map(|rows| change(rows?)).transpose(),
             cancel,
         )?;

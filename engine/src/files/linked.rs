@@ -30,13 +30,13 @@ impl DataFiles {
 
     /// Returns the function that gives an executor the files of linked tables.
     pub(crate) fn linked_tables(&self) -> OpenLinked {
-        let (files, store) = (self.clone(), (self.storage.clone(), self.config.clone()));
+        let (files, store) = (self.clone(), (self.database.clone(), self.config.clone()));
         let find: genomdb_loader::FindFile = Arc::new(move |address| {
             let found = files.to_link(address)?.into_iter().find(|(own, _)| own == address);
             found.map(|(_, place)| place).ok_or_else(|| LoadError::NoFile { name: redacted(address) })
         });
         OpenLinked::new(move |entry| {
-            Arc::new(Linked(LinkedTable::new(entry, store.clone(), Arc::clone(&find))))
+            Arc::new(Linked(LinkedTable::in_database(entry, store.clone(), Arc::clone(&find))))
         })
     }
 }

@@ -77,7 +77,7 @@ impl Node {
 
     pub(crate) fn key_values_in(&self, sender: Arc<Mutex<Identity>>) -> KeyValues {
         let user = User { sender, accounts: Arc::clone(&self.accounts), audit: self.queries().audit() };
-        KeyValues { storage: self.storage().clone(), user: Some(user) }
+        KeyValues { database: self.database().clone(), user: Some(user) }
     }
 }
 
@@ -131,7 +131,7 @@ impl KeyValues {
         if principal.role == Role::Admin {
             return Ok(());
         }
-        let policy = policy::recent::<KvError>(&self.storage).await?;
+        let policy = policy::recent::<KvError>(&self.database).await?;
         let Some(rights) = Rights::of(&policy, principal) else { return Ok(()) };
         let Some(lacked) = touched.iter().find(|one| !rights.may_use_keys(&one.keys(), one.is_changed()))
         else {
@@ -147,7 +147,7 @@ impl KeyValues {
 
     /// Returns the prefixes of the keys with a prefix that the user may read, in order; none includes another.
     pub(super) async fn readable_prefixes(&self, prefix: Vec<u8>) -> Result<Vec<Vec<u8>>, KvError> {
-        let policy = policy::recent::<KvError>(&self.storage).await?;
+        let policy = policy::recent::<KvError>(&self.database).await?;
         let Some(rights) = self.user.as_ref().and_then(|user| Rights::of(&policy, &user.sender.lock()))
         else {
             return Ok(vec![prefix]);

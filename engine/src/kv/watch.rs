@@ -63,7 +63,7 @@ impl KeyValues {
         self.guarded(
             "watch",
             vec![super::Touched::ReadSpan(range.clone())],
-            self.storage.watch_from_now(range),
+            self.database.watch_from_now(range),
         )
         .await
     }
@@ -74,7 +74,7 @@ impl KeyValues {
     ///
     /// If the store is closed.
     pub async fn watch_token(&self, positions: &[Position]) -> Result<Vec<u8>, KvError> {
-        Ok(position::to_stamped_bytes(positions, self.storage.watch_stamp().await?))
+        Ok(position::to_stamped_bytes(positions, self.database.watch_stamp().await?))
     }
 
     /// Returns the positions of a [token](Self::watch_token).
@@ -85,7 +85,7 @@ impl KeyValues {
     pub async fn resume_watch(&self, token: &[u8]) -> Result<Vec<Position>, KvError> {
         let (positions, stamp) = position::from_stamped_bytes(token)?;
         if let Some(stamp) = stamp {
-            self.storage.check_positions(&positions, stamp).await?;
+            self.database.check_positions(&positions, stamp).await?;
         }
         Ok(positions)
     }
@@ -113,7 +113,7 @@ impl KeyValues {
         };
         let page = tokio::select! {
             biased;
-            page = self.storage.watch(positions, wait) => page,
+            page = self.database.watch(positions, wait) => page,
             refusal = denied => {
                 self.record("watch", &spans, Err(&refusal));
                 return Err(refusal);

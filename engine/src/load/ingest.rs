@@ -101,13 +101,13 @@ impl Node {
             genomdb_loader::IngestRequest { dataset, table, mode, schema, name, file: None, config };
         // `None` is the end; a channel that closes without it belongs to a future that was dropped.
         let (sender, mut receiver) = mpsc::channel(BATCHES_WAITING_MAX);
-        let (storage, watched) = (self.storage().clone(), cancel.clone());
+        let (database, watched) = (self.database().clone(), cancel.clone());
         let work = tokio::task::spawn_blocking(move || {
             let _running = running;
             let mut next = || receiver.blocking_recv().unwrap_or(Err(LoadError::Cancelled));
             let mut report = match conversion {
-                Some(conversion) => conversion().append(&storage, &request, &mut next, &watched)?,
-                None => genomdb_loader::ingest(&storage, &request, &mut next, &watched)?,
+                Some(conversion) => conversion().append_rows(&database, &request, &mut next, &watched)?,
+                None => genomdb_loader::ingest::ingest(&database, &request, &mut next, &watched)?,
             };
             report.garbage.take().into_iter().for_each(crate::catalog::retain);
             Ok(report)

@@ -48,15 +48,15 @@ impl Node {
     /// Switches the audit log on, and returns the endless work that writes it.
     pub fn start_audit(&self) -> impl Future<Output = ()> + Send + use<> {
         // A data directory is node 1.
-        self.queries().audit().start(self.storage(), self.peers().map_or(Some(1), |peers| peers.own_id()))
+        self.queries().audit().start(self.database(), self.peers().map_or(Some(1), |peers| peers.own_id()))
     }
 
     /// Records the statements of this process, which is no node, if the servers of its cluster keep a log. Blocks.
     pub(crate) fn join_audit(&self) {
         /// Any replica knows: the mark is never removed.
         const ANY: Freshness = Freshness::Stale(Duration::from_secs(3600));
-        let storage = self.storage().with_freshness(ANY);
-        if !storage.block_on(storage.get(AuditWriter::prefix())).is_ok_and(|mark| mark.is_some()) {
+        let database = self.database().with_freshness(ANY);
+        if !database.block_on(database.get(AuditWriter::prefix())).is_ok_and(|mark| mark.is_some()) {
             return;
         }
         self.queries().audit().name_operator();
@@ -83,6 +83,6 @@ impl Node {
     ///
     /// If the store does not take them.
     pub async fn end_audit(&self) -> Result<(), QueryError> {
-        self.queries().audit().end(self.storage()).await
+        self.queries().audit().end(self.database()).await
     }
 }

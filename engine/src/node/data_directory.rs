@@ -2,7 +2,8 @@
 
 use std::{io, path::Path, sync::Arc};
 
-use genomdb_storage::{Storage, StorageError};
+use genomdb_loader::Database;
+use genomdb_storage::StorageError;
 
 use crate::{
     Node,
@@ -33,7 +34,7 @@ impl Node {
     /// Finds out whether the data directory is a copy, which must not delete from the archives of the original.
     /// [`Node::open`] and [`Node::share`] do so; after [`Node::within`], it is for the only node of a cluster. Blocks.
     pub fn note_directory(&self, directory: &Path) {
-        if let Err(error) = genomdb_loader::note_directory(self.storage(), directory) {
+        if let Err(error) = genomdb_loader::archiving::note_directory(self.database(), directory) {
             tracing::warn!(%error, "the location of the data directory was not noted");
         }
     }
@@ -41,15 +42,15 @@ impl Node {
     /// Notes the directory, and only then removes leftovers, which may be in archives.
     pub(crate) fn in_directory(self, directory: &Path) -> Self {
         self.note_directory(directory);
-        if !self.storage().is_read_only() {
-            collect_leftovers(self.storage());
+        if !self.database().is_read_only() {
+            collect_leftovers(self.database());
         }
         self
     }
 }
 
-pub(crate) fn collect_leftovers(storage: &Storage) {
-    if let Err(error) = genomdb_loader::collect_leftovers(storage) {
+pub(crate) fn collect_leftovers(database: &Database) {
+    if let Err(error) = genomdb_loader::leftovers::collect_leftovers(database) {
         // A full disk must not keep anybody from reading.
         tracing::warn!(%error, "leftovers of an unfinished load were not removed");
     }

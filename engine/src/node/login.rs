@@ -12,7 +12,7 @@ impl Node {
     ///
     /// If it is that of no user and claims no group, or the catalog cannot be read or written.
     pub async fn log_in(&self, claims: &LoginClaims) -> Result<Identity, QueryError> {
-        let policy = policy::recent::<QueryError>(self.storage()).await?;
+        let policy = policy::recent::<QueryError>(self.database()).await?;
         match claims.identity(&policy) {
             None => self.store_login(claims).await,
             Some(identity) if claims.is_stored(&policy) => Ok(identity),

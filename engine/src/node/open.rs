@@ -8,7 +8,7 @@ use std::{
 };
 
 use genomdb_executor::Executor;
-use genomdb_loader::TieredStore;
+use genomdb_loader::{Database, TieredStorage};
 use genomdb_storage::{ClusterNode, ClusterTls, Freshness, Storage};
 
 use super::{
@@ -21,7 +21,7 @@ use crate::{
     catalog::{CatalogStore, check_views},
     distributed::{Peers, check_nodes},
     files::{DataFiles, lines_of, open_bucket, open_location, packed_lines_of},
-    queries::{Queries, admission::Admission},
+    queries::{Queries, admission::Admission, quota::Ledger},
     runtime::heavy::HeavyThreads,
     temporary::Budget,
 };
@@ -51,7 +51,7 @@ impl Node {
         let storage = Storage::open(folder, config.storage.clone())?;
         let mut loader = config.loader.clone();
         loader.spill_folder = folder.join("spill");
-        Ok(Self::new(storage.clone(), storage, loader, config)?.in_directory(folder))
+        Ok(Self::new(storage, Freshness::default(), loader, config)?.in_directory(folder))
     }
 
     /// Opens a data directory together with the other processes of its user on this machine: it does not matter
@@ -69,7 +69,7 @@ impl Node {
         storage.wait_for_connection(CONNECT_TIMEOUT)?;
         let mut loader = config.loader.clone();
         loader.spill_folder = folder.join("spill");
-        Ok(Self::new(storage.clone(), storage, loader, config)?.in_directory(folder))
+        Ok(Self::new(storage, Freshness::default(), loader, config)?.in_directory(folder))
     }
 
     /// Opens a data directory to read it, as it was within the last second. Nothing is written there.
@@ -80,7 +80,7 @@ impl Node {
     pub fn share_read_only(folder: &Path, config: &Config) -> Result<Self, OpenError> {
         check_data_directory(folder)?;
         let storage = Storage::share_read_only(folder, config.storage.clone())?;
-        Self::new(storage.clone(), storage, config.loader.clone(), config)
+        Self::new(storage, Freshness::default(), config.loader.clone(), config)
     }
 
     /// Connects to a cluster through one of its nodes ("host:port"). The temporary files of a load go to the directory
@@ -107,10 +107,9 @@ impl Node {
         const CONNECT_TIMEOUT: Duration = Duration::from_secs(5);
         let storage = Storage::connect_with(addresses, config.storage.clone(), tls)?;
         storage.wait_for_connection(CONNECT_TIMEOUT)?;
-        genomdb_loader::check_archives_with(&storage, check_nodes);
         let peers = storage.admin().map(|admin| Arc::new(Peers::new(admin, None)));
-        let node = Self { peers, ..Self::new(storage.clone(), storage, config.loader.clone(), config)? };
-        data_directory::collect_leftovers(&node.storage);
+        let node = Self { peers, ..Self::new(storage, Freshness::default(), config.loader.clone(), config)? };
+        data_directory::collect_leftovers(&node.database);
         node.join_audit();
         Ok(node)
     }
@@ -125,18 +124,20 @@ impl Node {
     /// If the session cannot be made.
     pub fn within(cluster: &ClusterNode, folder: &Path, config: &Config) -> Result<Self, OpenError> {
         let storage = cluster.storage();
-        genomdb_loader::check_archives_with(&storage, check_nodes);
         let mut loader = config.loader.clone();
         loader.spill_folder = folder.join("spill");
-        let nearby = storage.with_freshness(Freshness::LinearizableNearby);
         let heavy = HeavyThreads::start(None).map_err(|error| OpenError::Session(error.into()))?;
         let peers = storage.admin().map(|admin| Arc::new(Peers::new(admin, Some(cluster.id()))));
-        Ok(Self { heavy: Some(Arc::new(heavy)), peers, ..Self::new(storage, nearby, loader, config)? })
+        Ok(Self {
+            heavy: Some(Arc::new(heavy)),
+            peers,
+            ..Self::new(storage, Freshness::LinearizableNearby, loader, config)?
+        })
     }
 
     fn new(
         storage: Storage,
-        scanned: Storage,
+        scans: Freshness,
         loader: genomdb_loader::Config,
         config: &Config,
     ) -> Result<Self, OpenError> {
@@ -150,40 +151,48 @@ impl Node {
             cache = (loader.spill_folder != config.loader.spill_folder)
                 .then(|| loader.spill_folder.with_file_name("cache"));
         }
-        genomdb_loader::check_changes_with(&storage, check_views);
-        let has_directory = !storage.is_read_only() && loader.spill_folder != config.loader.spill_folder;
+        let database = Database::new(storage, check_views, check_nodes);
+        let has_directory = !database.is_read_only() && loader.spill_folder != config.loader.spill_folder;
         let own_cache = has_directory.then(|| loader.spill_folder.with_file_name("cache"));
-        genomdb_loader::configure_attachments(&storage, open_location, own_cache.or_else(cache_of_user));
-        genomdb_loader::configure_archives(&storage, open_bucket, cache);
-        let executor = Executor::new(scanned.clone(), queries).map_err(OpenError::Session)?;
-        let files = DataFiles::new(storage.clone(), loader.clone());
+        genomdb_loader::attached::configure_attachments(
+            &database,
+            open_location,
+            own_cache.or_else(cache_of_user),
+        );
+        genomdb_loader::archives::configure_archives(&database, open_bucket, cache);
+        let scanned = database.with_freshness(scans);
+        let executor = Executor::new(scanned.storage().clone(), queries).map_err(OpenError::Session)?;
+        let files = DataFiles::new(database.clone(), loader.clone());
         let executor = executor
             .with_linked_files(files.linked_tables())
             .with_lines(lines_of)
             .with_packed_lines(packed_lines_of)
-            .with_blocks(Arc::new(TieredStore(scanned)));
+            .with_blocks(Arc::new(TieredStorage::clone(&scanned)));
         let executor = with_settings(executor, &config.settings)?;
         let users = config.users.iter().map(|(user, settings)| {
             Ok::<_, OpenError>((user.clone(), with_settings(executor.clone(), settings)?))
         });
         let users = users.collect::<Result<_, _>>()?;
         Ok(Self {
-            catalogs: CatalogStore::new(storage.clone()),
+            catalogs: CatalogStore::new(database.clone()),
             upkeep: Arc::default(),
+            locks: Arc::default(),
+            joined: Arc::default(),
+            quotas: Ledger::new(database.clone()),
             executor,
             loads: Arc::new(Turns::new(LOADS_MAX)),
             ingests: Arc::new(Turns::new(INGESTS_MAX)),
             load_folders: config.load_folders.clone(),
             files,
             queries: Queries::default(),
-            accounts: Arc::new(Accounts::new(storage.clone())),
+            accounts: Arc::new(Accounts::new(database.clone())),
             temporary_budget: Budget::pool(&config.executor),
             admission: Admission::new(config.admission.clone()),
             users,
             heavy: None,
             deep: Default::default(),
             peers: None,
-            storage,
+            database,
             loader,
         })
     }

@@ -8,7 +8,7 @@ use datafusion::{
 };
 use futures::TryStreamExt as _;
 use genomdb_layout::{catalog::Catalog, erasure::Purge, key::TableId};
-use genomdb_loader::{Draft, latest_catalog};
+use genomdb_loader::catalog::latest_catalog;
 
 use crate::{
     Identity, Interruption, Node, QueryError, Role, RunningQuery,
@@ -43,14 +43,14 @@ impl Node {
             query.filter(|_| sender.role < Role::Admin).map(|query| query.noted.lock().rights.clone());
         let Some(needed) = needed.filter(|needed| !needed.is_empty()) else { return Ok(()) };
         let is_met = |policy: &_| {
-            let catalog = latest_catalog(Draft::outside(self.storage())).catalog;
+            let catalog = latest_catalog(self.database().outside_draft()).catalog;
             Rights::of(policy, sender)
                 .is_none_or(|rights| needed.iter().all(|need| remains(&rights, &catalog, need)))
         };
         // The query may have seen a newer grant than this node has.
-        if is_met(&*policy::recent::<QueryError>(self.storage()).await?)
+        if is_met(&*policy::recent::<QueryError>(self.database()).await?)
             || is_met(
-                &policy::read_stored::<QueryError>(Draft::outside(self.storage()))
+                &policy::read_stored::<QueryError>(self.database().outside_draft())
                     .await?
                     .catalog
                     .lifecycle
@@ -104,7 +104,7 @@ impl Node {
     ///
     /// If the store does not respond.
     pub async fn erased_results(&self) -> Result<impl Fn(&RunningQuery) -> bool + use<>, QueryError> {
-        let stored = self.storage().get(Purge::key()).await?;
+        let stored = self.database().get(Purge::key()).await?;
         let oldest = stored.as_deref().map(Purge::from_bytes).transpose()?.unwrap_or_default().version;
         Ok(move |query: &RunningQuery| query.noted.lock().version.is_some_and(|version| version < oldest))
     }

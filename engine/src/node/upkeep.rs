@@ -3,8 +3,7 @@
 use std::{sync::Arc, time::Duration};
 
 use genomdb_loader as loader;
-use genomdb_loader::{CancelToken, Config, LoadError};
-use genomdb_storage::Storage;
+use genomdb_loader::{CancelToken, Config, Database, LoadError};
 use tokio::sync::OwnedSemaphorePermit;
 
 use crate::Node;
@@ -14,9 +13,9 @@ const PERIOD: Duration = Duration::from_secs(60);
 const POSTPONED_SOURCES_MAX: usize = 1024;
 
 /// Merges small sources, and completes the catalog's summaries of indexes. Blocks.
-pub(crate) fn tidy(storage: &Storage, config: &Config, cancel: &CancelToken) -> Result<(), LoadError> {
-    loader::compact(storage, config, cancel)?;
-    loader::summarize_indexes(storage)
+pub(crate) fn tidy(database: &Database, config: &Config, cancel: &CancelToken) -> Result<(), LoadError> {
+    loader::ingest::compact(database, config, cancel)?;
+    loader::catalog::summarize_indexes(database)
 }
 
 impl Node {
@@ -24,12 +23,12 @@ impl Node {
     pub async fn keep_up(&self) {
         while tokio::time::timeout(PERIOD, self.upkeep.cancel.cancelled()).await.is_err() {
             let (config, turn) = (self.loader_config(), self.turn_to_compact());
-            let work = self.run_writer(None, &self.upkeep.cancel, move |storage, cancel| {
+            let work = self.run_writer(None, &self.upkeep.cancel, move |database, cancel| {
                 let (tidied, expired) = (
-                    turn.map_or(Ok(()), |_turn| tidy(storage, &config, cancel)),
-                    loader::expire_history(storage),
+                    turn.map_or(Ok(()), |_turn| tidy(database, &config, cancel)),
+                    loader::history::expire_history(database),
                 );
-                loader::apply_archive_rules(storage, cancel).and(expired).and(tidied)
+                loader::archiving::apply_archive_rules(database, cancel).and(expired).and(tidied)
             });
             match work.await {
                 // Another node came first.
@@ -41,7 +40,7 @@ impl Node {
 
     fn turn_to_compact(&self) -> Option<OwnedSemaphorePermit> {
         let turn = Arc::clone(&self.upkeep.compacting).try_acquire_owned().ok()?;
-        let catalog = loader::latest_catalog(self.storage()).catalog;
+        let catalog = loader::catalog::latest_catalog(self.database()).catalog;
         let is_urgent = catalog.tables.iter().any(|table| {
             table.sources.len() > POSTPONED_SOURCES_MAX && loader::small_sources(table).is_some()
         });
@@ -50,17 +49,17 @@ impl Node {
 
     /// Begins to merge small sources in the background, if a table has enough of them. Closing the node waits for it.
     pub(crate) fn compact_if_due(&self) {
-        let catalog = loader::latest_catalog(self.storage()).catalog;
-        if loader::Draft::of(self.storage()).is_some()
+        let catalog = loader::catalog::latest_catalog(self.database()).catalog;
+        if loader::Draft::of(self.database()).is_some()
             || catalog.tables.iter().all(|table| loader::small_sources(table).is_none())
         {
             return;
         }
         let Some(turns) = self.turn_to_compact().zip(self.try_begin_load()) else { return };
-        let (storage, config) = (self.storage().clone(), self.loader_config());
+        let (database, config) = (self.database().clone(), self.loader_config());
         drop(tokio::task::spawn_blocking(move || {
             let _turns = turns;
-            if let Err(error) = loader::compact(&storage, &config, &CancelToken::new()) {
+            if let Err(error) = loader::ingest::compact(&database, &config, &CancelToken::new()) {
                 tracing::debug!(%error, "small sources were not merged");
             }
         }));

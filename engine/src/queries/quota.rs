@@ -8,7 +8,8 @@ use std::{collections::HashMap, fmt::Display, sync::Arc, time::Duration};
 
 use datafusion::error::DataFusionError;
 use genomdb_layout::access::{Counter, Grantee, Policy, QuotaUse, Quotas, Rate};
-use genomdb_storage::{Condition, Key, Outcome, Storage, Transaction};
+use genomdb_loader::Database;
+use genomdb_storage::{Condition, Key, Outcome, Transaction};
 use parking_lot::Mutex;
 
 pub(crate) use self::meter::{admit_query, charge, measure};
@@ -19,21 +20,31 @@ use crate::{
 /// A node reserves one part in this many of a period's requests at a time, so that few requests wait for a write.
 const RESERVED_PART: u64 = 50;
 
-/// For each grantee, the turn of this node to change its record.
-#[derive(Default)]
-struct Turns(Mutex<HashMap<Grantee, Arc<tokio::sync::Mutex<Reserved>>>>);
+/// The stored use of quotas.
+#[derive(Clone, Debug)]
+pub(crate) struct Ledger {
+    database: Database,
+    /// For each grantee, the turn of this node to change its record.
+    turns: Arc<Mutex<HashMap<Grantee, Arc<tokio::sync::Mutex<Reserved>>>>>,
+}
+
+impl Ledger {
+    pub(crate) fn new(database: Database) -> Self {
+        Self { database, turns: Arc::default() }
+    }
+
+    fn turn(&self, holder: &Grantee) -> Arc<tokio::sync::Mutex<Reserved>> {
+        Arc::clone(self.turns.lock().entry(holder.clone()).or_default())
+    }
+}
 
 /// The requests that this node may admit without a write to the store.
-#[derive(Default)]
+#[derive(Debug, Default)]
 struct Reserved {
     /// The rate, and the end of the period, for which they were reserved.
     of: Option<(Rate, u64)>,
     left: u64,
     is_exhausted: bool,
-}
-
-fn turn(storage: &Storage, holder: &Grantee) -> Arc<tokio::sync::Mutex<Reserved>> {
-    Arc::clone(storage.companion::<Turns>().0.lock().entry(holder.clone()).or_default())
 }
 
 /// Returns the quotas that apply to a user: its own first, so that a user beyond them does not spend its tenant's.
@@ -52,13 +63,13 @@ pub(crate) struct Record {
 
 /// Reads a grantee's record, and stores it if `change` changes it; `change` runs again if another node came first.
 pub(crate) async fn update<T>(
-    storage: &Storage,
+    database: &Database,
     holder: &Grantee,
     change: impl Fn(&mut Record, u64) -> T,
 ) -> Result<T, QueryError> {
     let key = Key::from(QuotaUse::key(holder));
     loop {
-        let (stored, now_ms) = (storage.get(key.clone()).await?, storage.now().0);
+        let (stored, now_ms) = (database.get(key.clone()).await?, database.now().0);
         let (used, cpu_time) =
             stored.as_deref().map(QuotaUse::with_cpu_time).transpose()?.unwrap_or_default();
         let mut record = Record { used, cpu_time };
@@ -73,7 +84,7 @@ pub(crate) async fn update<T>(
         let mut transaction = Transaction { conditions: vec![is_same], ..Transaction::default() };
         // On a full disk, users must still be able to read and to drop.
         transaction.batch.put(key.clone(), record.used.to_bytes_with(record.cpu_time)).for_deleting();
-        if storage.transact(transaction).await? == Outcome::Committed {
+        if database.transact(transaction).await? == Outcome::Committed {
             return Ok(result);
         }
     }
@@ -92,15 +103,16 @@ fn refusal(reason: String, wait_ms: u64) -> QueryError {
 }
 
 /// Counts a request of a user, unless it has none left.
-pub(crate) async fn admit_request(storage: &Storage, principal: &Principal) -> Result<(), QueryError> {
+pub(crate) async fn admit_request(ledger: &Ledger, principal: &Principal) -> Result<(), QueryError> {
     if principal.role == Role::Admin {
         return Ok(());
     }
-    let policy = policy::recent::<QueryError>(storage).await?;
+    let database = &ledger.database;
+    let policy = policy::recent::<QueryError>(database).await?;
     for (holder, quotas) in of_user(&policy, principal) {
         let Some(rate) = quotas.requests else { continue };
-        let mut reserved = turn(storage, &holder).lock_owned().await;
-        let now_ms = storage.now().0;
+        let mut reserved = ledger.turn(&holder).lock_owned().await;
+        let now_ms = database.now().0;
         let of = Some((rate, rate.end_ms(now_ms)));
         if reserved.of != of || (reserved.left == 0 && !reserved.is_exhausted) {
             let reserve = |Record { used: QuotaUse { requests, .. }, .. }: &mut Record, now_ms| {
@@ -109,7 +121,7 @@ pub(crate) async fn admit_request(storage: &Storage, principal: &Principal) -> R
                 requests.add(taken, rate, now_ms);
                 taken
             };
-            let left = update(storage, &holder, reserve).await?;
+            let left = update(database, &holder, reserve).await?;
             *reserved = Reserved { of, left, is_exhausted: left == 0 };
         }
         let refuse =

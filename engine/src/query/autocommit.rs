@@ -1,10 +1,8 @@
 //! A change outside of `BEGIN` and `COMMIT` is a transaction of one statement, which starts again after a conflict (TXN-4).
 
-mod turn;
-
 use std::time::Instant;
 
-use genomdb_loader::{LoadError, latest_catalog};
+use genomdb_loader::{LoadError, catalog::latest_catalog};
 use genomdb_planner::TableName;
 
 use super::path::{Begun, begin};
@@ -23,7 +21,7 @@ const APPEND_ATTEMPTS_MAX: u32 = 16;
 impl Commit {
     fn new(Context { node, bound, statement, .. }: &Context<'_>) -> Self {
         match statement.properties().commit {
-            Self::Append if !bound.reads(&latest_catalog(node.storage()).catalog).is_empty() => Self::Draft,
+            Self::Append if !bound.reads(&latest_catalog(node.database()).catalog).is_empty() => Self::Draft,
             commit => commit,
         }
     }
@@ -43,13 +41,11 @@ impl Commit {
 
 /// Runs an admitted statement that changes stored data, and returns its registration.
 pub(super) async fn run(mut context: Context<'_>) -> (Result<Begun, QueryError>, Registration) {
-    let (commit, storage) = (Commit::new(&context), context.node.storage());
+    let (commit, locks) = (Commit::new(&context), &context.node.locks);
     let table: Option<&TableName> = context.bound.needs.iter().find_map(Need::changed);
     let waiting = async {
         let table = table.filter(|_| commit == Commit::DraftInTurn);
-        Ok::<_, QueryError>(
-            futures::future::OptionFuture::from(table.map(|table| turn::take(storage, table))).await,
-        )
+        Ok::<_, QueryError>(futures::future::OptionFuture::from(table.map(|table| locks.table(table))).await)
     };
     let _turn = match context.registration.unless_stopped(waiting).await {
         Ok(turn) => turn,

@@ -26,7 +26,7 @@ pub(super) fn execute<'a>(context: &'a mut Context<'_>) -> Running<'a> {
     // A node without a data directory would keep these changes only in memory.
     let stored = |running: Running<'a>| {
         async move {
-            node.storage().expect_directory()?;
+            node.database().expect_directory()?;
             running.await
         }
         .boxed()

@@ -10,20 +10,21 @@ use genomdb_layout::{
     erasure::Lineage,
 };
 use genomdb_loader::{
-    Draft, latest_catalog,
+    Database, Draft,
+    catalog::latest_catalog,
     people::{Copied, Parent, derivation_warning, has_samples, note_copy},
     redacted,
 };
 use genomdb_planner::{Relation, TableName, alleles::CopiedRecords};
-use genomdb_storage::{Condition, Key, Outcome, Storage, Transaction};
+use genomdb_storage::{Condition, Key, Outcome, Transaction};
 
 use crate::{Context, QueryError, catalog::Pin, erasure::Eraser, statement::bind::Action};
 
 /// The most parents that are named; the samples of further ones still count.
 const PARENTS_MAX: usize = 64;
 
-async fn stored(storage: &Storage, key: Vec<u8>) -> Result<Option<Lineage>, QueryError> {
-    Ok(storage.get(key).await?.as_deref().map(Lineage::from_bytes).transpose()?)
+async fn stored(database: &Database, key: Vec<u8>) -> Result<Option<Lineage>, QueryError> {
+    Ok(database.get(key).await?.as_deref().map(Lineage::from_bytes).transpose()?)
 }
 
 /// Returns the relations that a statement reads, also through views.
@@ -74,7 +75,7 @@ pub(crate) async fn of_query(
                 let Some(table) = table_of(catalog, name) else { continue };
                 lineage
                     .add_samples(table.sources.iter().flat_map(|source| &source.samples).map(String::as_str));
-                stored(context.node.storage(), Lineage::key(table.id))
+                stored(context.node.database(), Lineage::key(table.id))
                     .await?
                     .inspect(|own| lineage.inherit(own));
             }
@@ -91,14 +92,14 @@ pub(crate) async fn record(
     target: &TableName,
     more: &Lineage,
 ) -> Result<(), QueryError> {
-    let (catalog, storage) = (context.node.catalog().await?, Draft::outside(context.node.storage()));
+    let (catalog, database) = (context.node.catalog().await?, context.node.database().outside_draft());
     let table =
         catalog.table(&target.dataset, &target.name).filter(|_| !context.session.temporary().has(target));
     let Some(key) = table.map(|table| Key::from(Lineage::key(table.id))) else { return Ok(()) };
     let is_uncommitted =
         |draft: &Draft| table.is_some_and(|table| draft.base().tables.iter().all(|own| own.id != table.id));
     loop {
-        let old = storage.get(key.clone()).await?;
+        let old = database.get(key.clone()).await?;
         let mut lineage = old.as_deref().map(Lineage::from_bytes).transpose()?.unwrap_or_default();
         lineage.inherit(more);
         lineage
@@ -106,7 +107,7 @@ pub(crate) async fn record(
             .extend(more.parents.iter().take(PARENTS_MAX.saturating_sub(lineage.parents.len())).cloned());
         let new = lineage.to_bytes();
         // VACUUM deletes the origin of a table that it does not see.
-        if let Some(draft) = Draft::of(context.node.storage()).filter(|draft| is_uncommitted(draft)) {
+        if let Some(draft) = Draft::of(context.node.database()).filter(|draft| is_uncommitted(draft)) {
             let mut again = Transaction::default();
             again.batch.put(key.clone(), new.clone());
             draft.defer(again);
@@ -117,7 +118,7 @@ pub(crate) async fn record(
         let is_same = old.map_or(Condition::Absent(key.clone()), |old| Condition::Equals(key.clone(), old));
         let mut transaction = Transaction { conditions: vec![is_same], ..Transaction::default() };
         transaction.batch.put(key.clone(), new).for_deleting();
-        if storage.transact(transaction).await? == Outcome::Committed {
+        if database.transact(transaction).await? == Outcome::Committed {
             return Ok(());
         }
     }
@@ -130,7 +131,7 @@ pub(crate) async fn note_samples(
     pin: Pin,
     name: &TableName,
 ) -> Result<Option<String>, QueryError> {
-    let catalog = latest_catalog(context.node.storage()).catalog;
+    let catalog = latest_catalog(context.node.database()).catalog;
     let table = catalog.table(&name.dataset, &name.name).filter(|table| {
         has_samples(table)
             || CopiedRecords::of(table).is_some()
@@ -143,16 +144,16 @@ pub(crate) async fn note_samples(
             return Ok(None);
         }
         let parents = parents(context, &pin, name);
-        return context.write(move |storage, _| derivation_warning(storage, pin.catalog(), &parents)).await;
+        return context.write(move |database, _| derivation_warning(database, pin.catalog(), &parents)).await;
     };
     let known = HashSet::<_>::from_iter(old.iter().flat_map(|old| &old.sources).map(|source| source.id));
     table.sources.retain(|source| !known.contains(&source.id));
     let (parents, eraser) = (parents(context, &pin, name), Eraser::of(context.node));
     let is_whole = matches!(context.bound.action, Action::CreateTable);
-    let noted = context.write(move |storage, cancel| {
+    let noted = context.write(move |database, cancel| {
         let names_in_rows = eraser.names_in_rows(&table, cancel)?;
         note_copy(
-            storage,
+            database,
             &Copied { read: pin.catalog(), parents: &parents, table: &table, names_in_rows, is_whole },
         )
     });

@@ -7,7 +7,7 @@ use futures::{StreamExt as _, future::BoxFuture};
 use genomdb_executor::AssumedTags;
 use genomdb_grammar::ast;
 use genomdb_layout::erasure::Lineage;
-use genomdb_loader::{Draft, latest_catalog};
+use genomdb_loader::{Draft, catalog::latest_catalog};
 use genomdb_planner::{Parameters, TableName};
 
 use super::{autocommit, dispatch::execute, lineage, missing_directory};
@@ -34,12 +34,12 @@ impl Context<'_> {
     /// If the statement is wrong or fails before its first row; later failures come out of the stream, and
     /// [`Statement::error`] makes them point into the text.
     pub async fn run(self) -> Result<StatementResult, QueryError> {
-        let storage = self.node.storage();
-        if let Err(error) = missing_directory::check(storage, self.statement.kind()) {
+        let database = self.node.database();
+        if let Err(error) = missing_directory::check(database, self.statement.kind()) {
             self.registration.query().fail(&error);
             return Err(error);
         }
-        run(self).await.map_err(|error| missing_directory::explain(storage, error))
+        run(self).await.map_err(|error| missing_directory::explain(database, error))
     }
 }
 
@@ -102,7 +102,7 @@ fn run(context: Context<'_>) -> BoxFuture<'_, Result<StatementResult, QueryError
         {
             (context.bound.role, context.bound.needs) = (Role::Reader, Vec::new());
         }
-        let commits_itself = access == Access::Write && Draft::of(context.node.storage()).is_none();
+        let commits_itself = access == Access::Write && Draft::of(context.node.database()).is_none();
         let (begun, registration) = match admit(&mut context).await {
             Ok(()) if commits_itself => autocommit::run(context).await,
             Ok(()) => (begin(&mut context).await, { context }.registration),
@@ -166,7 +166,7 @@ pub(super) async fn admit(context: &mut Context<'_>) -> Result<(), QueryError> {
     }
     context.session.allow(bound).and(granted)?;
     if context.statement.properties().commit == Commit::Irreversible
-        && Draft::of(context.node.storage()).is_some()
+        && Draft::of(context.node.database()).is_some()
     {
         return Err(QueryError::at(context.statement.span(), "this statement cannot run in a transaction"));
     }
@@ -213,7 +213,7 @@ async fn begin_with_origin(context: &mut Context<'_>) -> Result<Begun, QueryErro
         tracing::warn!(%error, "the origin of a new table was not recorded");
     }
     if context.statement.effect() == Effect::Report {
-        let version = latest_catalog(context.node.storage()).catalog.version;
+        let version = latest_catalog(context.node.database()).catalog.version;
         context.registration.query().noted.lock().show_version(version);
     }
     match (begun?, origin) {

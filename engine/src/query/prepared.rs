@@ -239,7 +239,7 @@ impl Node {
         values: Parameters,
     ) -> Result<Prepared, QueryError> {
         let prepared = self.plan_query(session, statement, values).await;
-        prepared.map_err(|error| missing_directory::explain(self.storage(), statement.error(error)))
+        prepared.map_err(|error| missing_directory::explain(self.database(), statement.error(error)))
     }
 
     async fn plan_query(

@@ -248,8 +248,9 @@ impl Node {
     /// Returns whether this node is encrypted, and why it could not read an archive. Blocks.
     fn verdict(&self, ArchiveProbe { target, key, is_alone }: &ArchiveProbe) -> ArchiveVerdict {
         let directory = self.spill_directory().parent().filter(|_| *is_alone);
-        let expected = genomdb_loader::expect_archive(self.storage(), (target, key.map(KeyId)), directory);
-        let is_encrypted = self.storage().config().disk.keys().is_some();
+        let expected =
+            genomdb_loader::archives::expect_archive(self.database(), (target, key.map(KeyId)), directory);
+        let is_encrypted = self.database().config().disk.keys().is_some();
         ArchiveVerdict {
             is_encrypted,
             fault: expected.err().map(|error| error.to_string()).unwrap_or_default(),

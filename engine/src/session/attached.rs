@@ -4,17 +4,15 @@ use std::{error::Error, sync::Arc, time::Duration};
 
 use genomdb_grammar::statement::parse_query;
 use genomdb_layout::catalog::{Attachment, Catalog};
-use genomdb_loader::attached;
+use genomdb_loader::{Database, attached::attached};
 use genomdb_planner::{Relation, TableName, Warning, WarningCode};
-use genomdb_storage::Storage;
-use parking_lot::Mutex;
 
 use crate::{
     ErrorClass, Node, QueryError, Session,
     accounts::rights::Rights,
     catalog::{
         Pin,
-        attached::{STATEMENT_TIMEOUT, add, may_name_reference, view_definitions},
+        attached::{JoinedCatalog, STATEMENT_TIMEOUT, add, may_name_reference, view_definitions},
         baselines,
     },
     files::DataFiles,
@@ -39,13 +37,6 @@ pub(crate) enum Demand {
 
 /// Tells the need for a dataset, by its name.
 pub(crate) type Demands<'a> = &'a (dyn Fn(&str) -> Option<Demand> + Sync);
-
-/// The last catalog with attached tables. Queries of one catalog share much.
-#[derive(Debug)]
-struct Latest {
-    parts: Vec<Arc<Catalog>>,
-    joined: Arc<Catalog>,
-}
 
 impl Node {
     /// Adds the attached datasets that a statement reads, also through views.
@@ -85,9 +76,9 @@ impl Node {
         if views.is_empty() || rights.is_none() && !bound.reads_rows() {
             return Ok(catalog);
         }
-        let (storage, whole) = (self.storage().clone(), Arc::clone(&catalog));
+        let (database, whole) = (self.database().clone(), Arc::clone(&catalog));
         let faults = off_reactor(move || {
-            let check = |view| Ok(baselines::check(&storage, &whole, &view)?.map(|fault| (view, fault)));
+            let check = |view| Ok(baselines::check(&database, &whole, &view)?.map(|fault| (view, fault)));
             views
                 .into_iter()
                 .filter_map(|view| check(view).transpose())
@@ -157,7 +148,7 @@ impl Node {
         let wanted = Vec::from_iter(attachments.filter_map(|own| Some((own, demand(&own.1.name)?))));
         let reads = Vec::from_iter(wanted.iter().map(|(own, demand)| {
             let timeout = (*demand != Demand::Named).then_some(STATEMENT_TIMEOUT);
-            read(self.storage(), Some(session.files().clone()), *own, timeout)
+            read(self.database(), Some(session.files().clone()), *own, timeout)
         }));
         let found = futures::future::join_all(reads).await;
         let rights = Rights::of(&catalog.lifecycle.policy, session.principal());
@@ -183,7 +174,7 @@ impl Node {
     pub(crate) async fn with_reachable_attachments(&self, catalog: Arc<Catalog>) -> Arc<Catalog> {
         let attachments = catalog.lifecycle.attachments.iter().enumerate();
         let reads =
-            Vec::from_iter(attachments.map(|own| read(self.storage(), None, own, Some(LISTING_TIMEOUT))));
+            Vec::from_iter(attachments.map(|own| read(self.database(), None, own, Some(LISTING_TIMEOUT))));
         let parts = futures::future::join_all(reads).await.into_iter().filter_map(|part| {
             part.inspect_err(|error| tracing::warn!(%error, "an attached dataset is not listed")).ok()
         });
@@ -194,32 +185,31 @@ impl Node {
         if parts.is_empty() {
             return catalog;
         }
-        let latest = self.storage().companion::<Mutex<Option<Latest>>>();
-        let mut latest = latest.lock();
+        let mut latest = self.joined.lock();
         let is_same = |known: &[Arc<Catalog>]| {
             known.iter().map(Arc::as_ptr).eq(parts.iter().chain([&catalog]).map(Arc::as_ptr))
         };
-        if let Some(Latest { joined, .. }) = latest.as_ref().filter(|known| is_same(&known.parts)) {
+        if let Some(JoinedCatalog { joined, .. }) = latest.as_ref().filter(|known| is_same(&known.parts)) {
             return Arc::clone(joined);
         }
         let mut joined = Catalog::clone(&catalog);
         parts.iter().for_each(|part| add(&mut joined, part));
         parts.push(catalog);
-        Arc::clone(&latest.insert(Latest { parts, joined: Arc::new(joined) }).joined)
+        Arc::clone(&latest.insert(JoinedCatalog { parts, joined: Arc::new(joined) }).joined)
     }
 }
 
 /// Reads the objects of an attachment, if `files` allows its location; with a `timeout`, for so long at most.
 fn read(
-    storage: &Storage,
+    database: &Database,
     files: Option<DataFiles>,
     (position, attachment): (usize, &Attachment),
     timeout: Option<Duration>,
 ) -> impl Future<Output = Result<Arc<Catalog>, QueryError>> + use<> {
-    let (storage, attachment) = (storage.clone(), attachment.clone());
+    let (database, attachment) = (database.clone(), attachment.clone());
     let work = move || {
         files.iter().try_for_each(|files| files.check_location(&attachment.location))?;
-        Ok::<_, QueryError>(attached(&storage, (position, &attachment), false)?)
+        Ok::<_, QueryError>(attached(&database, (position, &attachment), false)?)
     };
     async move {
         let Some(timeout) = timeout else { return off_reactor(work).await };

@@ -70,7 +70,7 @@ impl Node {
         }
         if pin.catalog().unrestricted.is_some() {
             let read = || Relation::closure(pin.catalog(), bound.reads(pin.catalog()));
-            snapshot::check_views(self.storage(), principal, read).await?;
+            snapshot::check_views(self.database(), principal, read).await?;
         }
         Ok(pin)
     }
@@ -123,7 +123,7 @@ impl Node {
     /// If the catalog cannot be read.
     pub async fn is_restricted(&self, principal: &Principal) -> Result<bool, QueryError> {
         Ok(principal.role < Role::Admin
-            && policy::recent::<QueryError>(self.storage()).await?.restricts(&principal.name))
+            && policy::recent::<QueryError>(self.database()).await?.restricts(&principal.name))
     }
 
     /// Makes the database one for production, where a token without a user has no rights.
@@ -146,7 +146,7 @@ impl Node {
     /// If the catalog cannot be read.
     pub async fn is_operator(&self, principal: &Principal) -> Result<bool, QueryError> {
         Ok(principal.role == Role::Admin
-            || !policy::recent::<QueryError>(self.storage()).await?.has_or_had(&principal.name))
+            || !policy::recent::<QueryError>(self.database()).await?.has_or_had(&principal.name))
     }
 
     /// Counts a request of a user.
@@ -155,7 +155,7 @@ impl Node {
     ///
     /// If the user or its tenant has no requests left in this period, or the store does not respond.
     pub async fn admit_request(&self, principal: &Principal) -> Result<(), QueryError> {
-        quota::admit_request(self.storage(), principal).await
+        quota::admit_request(&self.quotas, principal).await
     }
 
     /// Refuses a statement that the grants do not allow, and notes its objects for the audit log.
@@ -210,7 +210,7 @@ impl Node {
             audit.add_with(session.identity().record(entry), usage.reads());
         }
         if has_read {
-            quota::charge(self.storage(), quotas, usage).await;
+            quota::charge(&self.quotas, quotas, usage).await;
         }
         planned
     }

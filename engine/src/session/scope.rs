@@ -125,7 +125,7 @@ impl Session {
                 _ if !commits => Ok(None),
                 (Status::Open, None) => Ok(Some(Vec::new())),
                 (Status::Open, Some(transaction)) => {
-                    snapshot::check_grants(transaction.node.storage(), &self.principal).await?;
+                    snapshot::check_grants(transaction.node.database(), &self.principal).await?;
                     transaction.commit().await.map(Some)
                 }
                 _ => Err(QueryError::invalid(
@@ -170,7 +170,7 @@ impl Session {
                 return Err(QueryError::invalid("a statement of a transaction takes no idempotency key"));
             }
             let transaction = block.transaction.get_or_try_init(|| Transaction::begin(node)).await?;
-            snapshot::check_grants(transaction.node.storage(), &self.principal).await?;
+            snapshot::check_grants(transaction.node.database(), &self.principal).await?;
         }
         Ok(scope)
     }

@@ -3,7 +3,7 @@
 use std::sync::Arc;
 
 use genomdb_layout::catalog::{Catalog, TableEntry};
-use genomdb_loader::{CancelToken, CommitError, Draft, Garbage, latest_catalog};
+use genomdb_loader::{CancelToken, CommitError, Draft, Garbage, catalog::latest_catalog};
 
 use crate::{
     Node, QueryError,
@@ -28,18 +28,19 @@ impl Transaction {
     pub(crate) async fn begin(node: &Node) -> Result<Self, QueryError> {
         // A merge of small sources would conflict with the transaction; none begins while it is open.
         let _merged = node.upkeep.compacting.acquire().await;
-        let storage = node.storage().clone();
-        let (draft, storage) = off_reactor(move || Draft::begin(&storage)).await?;
-        Ok(Self { node: node.with_storage(storage), draft })
+        let database = node.database().clone();
+        let (draft, database) = off_reactor(move || database.begin_draft()).await?;
+        Ok(Self { node: node.with_database(database), draft })
     }
 
     /// Makes the changes visible, all or none, and returns warnings. It comes to its end even if the future is dropped.
     pub(crate) async fn commit(&self) -> Result<Vec<String>, QueryError> {
         let (running, draft) =
             (self.node.begin_ingest(None, &CancelToken::new()).await?, Arc::clone(&self.draft));
-        let (executor, storage) = (self.node.executor().clone(), Draft::outside(self.node.storage()).clone());
+        let (executor, database) =
+            (self.node.executor().clone(), self.node.database().outside_draft().clone());
         let (inside, outside) =
-            (Eraser::of(&self.node), Eraser::of(&self.node.with_storage(storage.clone())));
+            (Eraser::of(&self.node), Eraser::of(&self.node.with_database(database.clone())));
         off_reactor(move || {
             let (_running, cancel, mut warnings) = (running, CancelToken::new(), Vec::new());
             let committed = commit_without_erased(&draft, &inside, &mut warnings);
@@ -51,7 +52,7 @@ impl Transaction {
                 let (dataset, name) = (&table.dataset, &table.name);
                 draft.base().table(dataset, name) != own.table(dataset, name)
             };
-            value_indexes::update((&executor, &storage), &has_changed, &cancel);
+            value_indexes::update((&executor, &database), &has_changed, &cancel);
             if let Err(error) = outside.archive_again(&cancel, has_changed) {
                 warnings.push(format!("the new sources are not archived yet, and ARCHIVE goes on: {error}"));
             }
@@ -79,7 +80,7 @@ fn commit_without_erased(
 ) -> Result<Option<(Garbage, Arc<Catalog>)>, QueryError> {
     let mut removals = 0..REMOVALS_MAX;
     loop {
-        let own = latest_catalog(&eraser.storage).catalog;
+        let own = latest_catalog(&eraser.database).catalog;
         match draft.commit_unless_erased() {
             Ok(garbage) => return Ok(garbage.map(|garbage| (garbage, own))),
             Err(CommitError::Erased(tables)) if removals.next().is_some() => {

@@ -120,7 +120,7 @@ async fn an_insert_is_dropped_by_its_name_after_it_was_merged() {
         let sources = test.rows("SHOW SOURCES FROM t").await;
         names.push(sources.last().unwrap().split('|').nth(1).unwrap().to_owned());
     }
-    genomdb_loader::compact(test.node.storage(), &Default::default(), &Default::default()).ok();
+    genomdb_loader::ingest::compact(test.node.database(), &Default::default(), &Default::default()).ok();
     test.query("DELETE FROM t WHERE n < 9 AND k = 1").await.unwrap();
     assert!(test.rows("SHOW SOURCES FROM t").await.len() < 8);
     for n in [3, 20] {

@@ -3,7 +3,7 @@
 use std::{fs, sync::Arc};
 
 use genomdb_engine::{CancelToken, LoadRequest, Observer, Principal, Silent};
-use genomdb_loader::read_source;
+use genomdb_loader::read::read_source;
 
 use crate::node::TestNode;
 
@@ -62,7 +62,7 @@ async fn reads_must_be_of_the_reference_and_keep_their_names() {
     assert_eq!(test.rows("SELECT chrom, pos, mate_chrom FROM reads").await, ["chr1|3|chr2"]);
     let catalog = test.node.catalog().await.unwrap();
     let source = tokio::task::block_in_place(|| {
-        read_source(test.node.storage(), &catalog, "main", "reads", "r.sam", Default::default()).unwrap()
+        read_source(test.node.database(), &catalog, "main", "reads", "r.sam", Default::default()).unwrap()
     });
     let names: Vec<_> = source.contigs().iter().map(|contig| contig.name.to_string()).collect();
     assert_eq!(names, ["1", "2"]);

@@ -1,23 +1,21 @@
 //! The file that marks a target of archives, and the checks that come before packs are written there.
 
 use std::{
-    collections::HashMap,
     io,
     path::Path,
-    sync::{Arc, OnceLock},
+    sync::Arc,
     time::{Duration, Instant},
 };
 
 use bytes::Bytes;
 use genomdb_layout::key::all_archives_prefix;
-use genomdb_storage::{KeyError, KeyId, Storage, StorageError};
-use parking_lot::Mutex;
+use genomdb_storage::{KeyError, KeyId, StorageError};
 
 use super::{directory_of, entries, owner};
 use crate::{
-    Target, location,
+    Target, TieredStorage, location,
     packs::{
-        Tiers, is_absent,
+        is_absent,
         markers::{MARKER, exposure, has_publication},
     },
 };
@@ -28,21 +26,6 @@ const ENCRYPTED: &str = "They are encrypted.\n";
 /// The time for which the nodes are not asked about a target again.
 const CHECK_EVERY: Duration = Duration::from_secs(60);
 
-/// A function that asks the nodes of a store's cluster whether this process may write packs to a target. Blocks.
-pub type CheckNodes = fn(&Storage, &str) -> Result<(), StorageError>;
-
-#[derive(Debug, Default)]
-struct Nodes {
-    check: OnceLock<CheckNodes>,
-    /// The last time at which they accepted each target.
-    accepted: Mutex<HashMap<String, Instant>>,
-}
-
-/// Sets the check that precedes each write to an archive.
-pub fn check_archives_with(storage: &Storage, check: CheckNodes) {
-    storage.companion::<Nodes>().check.get_or_init(|| check);
-}
-
 /// Checks that this node could read packs that are written to a target under a key. The node of a cluster of one gives
 /// its `directory`, whose copies must then not delete them. Blocks.
 ///
@@ -50,7 +33,7 @@ pub fn check_archives_with(storage: &Storage, check: CheckNodes) {
 ///
 /// If it lacks the key, or does not reach the target.
 pub fn expect_archive(
-    storage: &Storage,
+    storage: &TieredStorage,
     (address, key): (&str, Option<KeyId>),
     directory: Option<&Path>,
 ) -> Result<(), StorageError> {
@@ -64,8 +47,8 @@ pub fn expect_archive(
     Ok(())
 }
 
-pub(crate) fn open(storage: &Storage, address: &str) -> Result<Arc<Target>, StorageError> {
-    storage.companion::<Tiers>().target(storage, address)
+pub(crate) fn open(storage: &TieredStorage, address: &str) -> Result<Arc<Target>, StorageError> {
+    storage.tiers.target(storage, address)
 }
 
 pub(crate) fn read(target: &Target) -> Result<Option<Bytes>, StorageError> {
@@ -81,7 +64,7 @@ pub(crate) fn is_archive(target: &Target) -> Result<bool, StorageError> {
 }
 
 /// Returns the marker of a target that must be there: in an absent one, writes and deletes would seem to succeed.
-pub(crate) fn expect_marker(storage: &Storage, address: &str) -> Result<Bytes, StorageError> {
+pub(crate) fn expect_marker(storage: &TieredStorage, address: &str) -> Result<Bytes, StorageError> {
     let target = open(storage, address)?;
     let marker = read(&target)?.ok_or_else(|| not_mounted(&target))?;
     // A process without a key must not add plain packs to an encrypted archive.
@@ -117,7 +100,7 @@ fn not_mounted(target: &Target) -> StorageError {
 /// # Errors
 ///
 /// If it cannot be written, the nodes could not read it, or it should have packs of the database and is empty.
-pub fn create_archive(storage: &Storage, target: &str) -> Result<(), StorageError> {
+pub fn create_archive(storage: &TieredStorage, target: &str) -> Result<(), StorageError> {
     let (address, target) = (target, open(storage, target)?);
     if read(&target)?.is_none() {
         let mut entries = entries::scan(storage, all_archives_prefix())?.into_iter().map(|found| found.entry);
@@ -135,18 +118,18 @@ pub fn create_archive(storage: &Storage, target: &str) -> Result<(), StorageErro
 }
 
 /// Returns the marker of a target that this process and all nodes can read.
-pub(crate) fn check_readable(storage: &Storage, address: &str) -> Result<Bytes, StorageError> {
-    let (marker, nodes) = (expect_marker(storage, address)?, storage.companion::<Nodes>());
-    let is_accepted = nodes.accepted.lock().get(address).is_some_and(|since| since.elapsed() < CHECK_EVERY);
-    if let Some(check) = nodes.check.get().filter(|_| !is_accepted) {
-        check(storage, address)?;
-        nodes.accepted.lock().insert(address.to_owned(), Instant::now());
+pub(crate) fn check_readable(storage: &TieredStorage, address: &str) -> Result<Bytes, StorageError> {
+    let (marker, site) = (expect_marker(storage, address)?, &storage.site);
+    let is_accepted = site.accepted.lock().get(address).is_some_and(|since| since.elapsed() < CHECK_EVERY);
+    if !is_accepted {
+        (site.check_nodes)(storage, address)?;
+        site.accepted.lock().insert(address.to_owned(), Instant::now());
     }
     Ok(marker)
 }
 
 /// Checks that packs which this process writes to a target can be read back, and are encrypted if the database is.
-pub(crate) fn check_writable(storage: &Storage, address: &str) -> Result<(), StorageError> {
+pub(crate) fn check_writable(storage: &TieredStorage, address: &str) -> Result<(), StorageError> {
     let (marker, target) = (check_readable(storage, address)?, open(storage, address)?);
     if target.keys().is_some() && !marker.ends_with(ENCRYPTED.as_bytes()) {
         target.put_raw(MARKER, [&marker, ENCRYPTED.as_bytes()].concat())?;

@@ -12,11 +12,11 @@ use genomdb_layout::{
     key::{leftover_key, versioned_key, writer_key},
     pack::{ArchiveEntry, Writer},
 };
-use genomdb_storage::{Storage, StorageError, WriteBatch};
+use genomdb_storage::{StorageError, WriteBatch};
 
 use super::{directory_of, entries, marker};
 use crate::{
-    location,
+    TieredStorage, location,
     packs::{hexadecimal, split},
     random::random,
     redacted,
@@ -24,21 +24,21 @@ use crate::{
 
 const WRITERS: &str = "archive/writers";
 
-pub(crate) fn stored(storage: &Storage) -> Result<Option<Bytes>, StorageError> {
+pub(crate) fn stored(storage: &TieredStorage) -> Result<Option<Bytes>, StorageError> {
     Ok(storage.batch_get_blocking(&[writer_key().into()])?.pop().flatten())
 }
 
 /// Returns the writer, if the database has ever used an archive.
-pub(crate) fn writer(storage: &Storage) -> Result<Option<Writer>, StorageError> {
+pub(crate) fn writer(storage: &TieredStorage) -> Result<Option<Writer>, StorageError> {
     stored(storage)?.as_deref().map(Writer::from_bytes).transpose().map_err(entries::unreadable)
 }
 
-pub(crate) fn current(storage: &Storage) -> Result<Writer, StorageError> {
+pub(crate) fn current(storage: &TieredStorage) -> Result<Writer, StorageError> {
     update(storage, |_| {})
 }
 
 /// Changes the writer, which is first brought up to date with the location of the directory.
-pub(crate) fn update(storage: &Storage, change: impl Fn(&mut Writer)) -> Result<Writer, StorageError> {
+pub(crate) fn update(storage: &TieredStorage, change: impl Fn(&mut Writer)) -> Result<Writer, StorageError> {
     loop {
         let (key, stored) = (Bytes::from(writer_key()), stored(storage)?);
         let old = stored.as_deref().map(Writer::from_bytes).transpose().map_err(entries::unreadable)?;
@@ -70,7 +70,7 @@ pub(crate) fn update(storage: &Storage, change: impl Fn(&mut Writer)) -> Result<
 /// Makes a restored database the successor of the one that was backed up, if that is gone. The archives that it
 /// `keeps` stay those of the original in any case.
 pub(crate) fn inherit(
-    storage: &Storage,
+    storage: &TieredStorage,
     original: Option<&Writer>,
     keeps: &[String],
 ) -> Result<(), StorageError> {
@@ -90,7 +90,7 @@ pub(crate) fn inherit(
 }
 
 /// Notes that packs which were found at `new` are those of `old`.
-pub(crate) fn follow(storage: &Storage, old: &str, new: &str) -> Result<(), StorageError> {
+pub(crate) fn follow(storage: &TieredStorage, old: &str, new: &str) -> Result<(), StorageError> {
     let has = |writer: &Writer, target: &str| writer.inherited.iter().any(|known| known == target);
     let followed = update(storage, |writer| {
         if has(writer, old) && !has(writer, new) {
@@ -107,7 +107,7 @@ pub(crate) struct Registered {
 }
 
 pub(crate) fn registered(
-    storage: &Storage,
+    storage: &TieredStorage,
     database: u64,
     address: &str,
     writer: &Writer,
@@ -125,7 +125,7 @@ pub(crate) fn registered(
 }
 
 /// Registers the directory in a target that is known to be there; returns whether another one uses it.
-pub(crate) fn register(storage: &Storage, database: u64, address: &str) -> Result<bool, StorageError> {
+pub(crate) fn register(storage: &TieredStorage, database: u64, address: &str) -> Result<bool, StorageError> {
     let mut writer = current(storage)?;
     let Registered { mut own, others } = registered(storage, database, address, &writer)?;
     if own.is_empty() && !others.is_empty() {
@@ -145,7 +145,7 @@ pub(crate) fn register(storage: &Storage, database: u64, address: &str) -> Resul
 /// Deletes the packs of entries of one target, or leaves them if another directory may need them (OWN-2). Adds the
 /// writes that note which it was.
 pub(crate) fn release(
-    storage: &Storage,
+    storage: &TieredStorage,
     database: u64,
     address: &str,
     entries: &[&ArchiveEntry],
@@ -170,7 +170,7 @@ pub(crate) fn release(
 }
 
 /// Ends the registration in a target in which the database has no more packs.
-pub(crate) fn leave_if_unused(storage: &Storage, database: u64, address: &str) {
+pub(crate) fn leave_if_unused(storage: &TieredStorage, database: u64, address: &str) {
     let leave = || match entries::uses(storage, address)? {
         true => Ok(()),
         false => marker::open(storage, address)?

@@ -20,9 +20,9 @@ use parking_lot::RwLock;
 
 use super::files;
 use crate::{
-    LoadError,
+    Database, LoadError, TieredStorage,
+    catalog::{attachments::Location, read_catalog},
     mounts::{self, Mounts, Origin},
-    read_catalog,
 };
 
 /// The memory for pages of another data directory.
@@ -33,7 +33,7 @@ const STATE: &str = "state/0.redb";
 #[derive(Debug)]
 pub(super) struct Directory {
     address: String,
-    storage: Storage,
+    database: Database,
     /// The state file that the address led to. While it is open, no other file gets its inode.
     state: File,
     /// Tells its sources from those of all other openings: copies of a database give one number to different sources.
@@ -46,7 +46,7 @@ pub(super) struct Directory {
 
 impl Directory {
     /// Opens a data directory to read it; an encrypted one with the keys of the reader.
-    pub(super) fn open(own: &Storage, address: &str) -> Result<Self, StorageError> {
+    pub(super) fn open(own: &TieredStorage, address: &str) -> Result<Self, StorageError> {
         static OPENINGS: AtomicU64 = AtomicU64::new(0);
         let directory = Path::new(address);
         let failed = |name: &str, source: std::io::Error| StorageError::Io {
@@ -66,35 +66,36 @@ impl Directory {
         };
         Ok(Self {
             address: address.to_owned(),
-            storage: Storage::share_read_only(directory, config)?,
+            database: Database::unchecked(Storage::share_read_only(directory, config)?),
             state,
             opening: OPENINGS.fetch_add(1, Ordering::Relaxed),
             seen: None,
-            mounts: own.companion(),
+            mounts: Arc::clone(&own.mounts),
             mounted: BTreeSet::new(),
         })
     }
+}
 
+impl Location for Directory {
     /// Whether the directory was deleted, moved or built again. The store itself watches only the files that it has open.
-    pub(super) fn is_replaced(&self) -> bool {
+    fn is_replaced(&self) -> bool {
         let inode = |file: Metadata| (file.dev(), file.ino());
         let present = Path::new(&self.address).join(STATE).metadata().map(inode).ok();
         present.is_none() || present != self.state.metadata().map(inode).ok()
     }
 
-    /// Returns the catalog; the same value, as long as it does not change.
-    pub(super) fn read(&mut self, own: &Storage) -> Result<Arc<Catalog>, LoadError> {
-        let (address, catalog) = (&self.address, read_catalog(&self.storage)?);
+    fn read(&mut self, own: &TieredStorage, _: bool) -> Result<Arc<Catalog>, LoadError> {
+        let (address, catalog) = (&self.address, read_catalog(&self.database)?);
         if let Some([_, mounted]) = self.seen.as_ref().filter(|[known, _]| Arc::ptr_eq(known, &catalog)) {
             return Ok(Arc::clone(mounted));
         }
         if catalog.tables.len() > Attachment::TABLES_MAX {
             return Err(LoadError::refused(format!("{address} has too many tables")));
         }
-        let mounted = Arc::new(mounts::mount(own, address, &catalog, |table, source| {
+        let mounted = Arc::new(mounts::mount(&own.mounts, address, &catalog, |table, source| {
             let origin = Origin::Directory {
                 address: address.clone(),
-                storage: self.storage.clone(),
+                storage: self.database.storage().clone(),
                 table,
                 source: source.id,
             };

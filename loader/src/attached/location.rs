@@ -7,11 +7,12 @@ use std::{
 
 use bytes::Bytes;
 use genomdb_layout::{catalog::Catalog, pack::Publication};
-use genomdb_storage::{Storage, StorageError};
+use genomdb_storage::StorageError;
 
 use super::{directory::Directory, files};
 use crate::{
-    LoadError, OpenUrl, Target,
+    LoadError, OpenUrl, Target, TieredStorage,
+    catalog::attachments::Location,
     clock::now_ms,
     is_url, mounts,
     packs::{
@@ -25,13 +26,7 @@ use crate::{
 const FRESH_MS: u64 = 10_000;
 
 #[derive(Debug)]
-pub(super) enum Location {
-    Published(Published),
-    Directory(Directory),
-}
-
-#[derive(Debug)]
-pub(super) struct Published {
+struct Published {
     address: String,
     open_url: Option<OpenUrl>,
     target: Arc<Target>,
@@ -40,44 +35,30 @@ pub(super) struct Published {
     seen: Option<(Bytes, u64, Arc<Catalog>)>,
 }
 
-impl Location {
-    pub(super) fn open(
-        own: &Storage,
-        address: &str,
-        config: Option<&(OpenUrl, Option<PathBuf>)>,
-    ) -> Result<Self, LoadError> {
-        if is_data_directory(address) {
-            return Ok(Self::Directory(Directory::open(own, address)?));
-        }
-        let (open_url, cache) = (config.map(|(open, _)| *open), config.and_then(|(_, cache)| cache.clone()));
-        let (target, tiers) =
-            (files::target(address, open_url), Tiers::for_location(address, cache, own.config().disk.keys()));
-        Ok(Self::Published(Published { address: address.to_owned(), open_url, target, tiers, seen: None }))
+pub(super) fn open(
+    own: &TieredStorage,
+    address: &str,
+    config: Option<&(OpenUrl, Option<PathBuf>)>,
+) -> Result<Box<dyn Location>, LoadError> {
+    if is_data_directory(address) {
+        return Ok(Box::new(Directory::open(own, address)?));
     }
-
-    /// Whether the address now leads to another data directory, or to another kind of location.
-    pub(super) fn is_replaced(&self) -> bool {
-        match self {
-            Self::Published(published) => is_data_directory(&published.address),
-            Self::Directory(directory) => directory.is_replaced(),
-        }
-    }
-
-    /// Returns the catalog; the same value, as long as it does not change.
-    pub(super) fn read(&mut self, own: &Storage, refreshes: bool) -> Result<Arc<Catalog>, LoadError> {
-        match self {
-            Self::Published(published) => published.read(own, refreshes),
-            Self::Directory(directory) => directory.read(own),
-        }
-    }
+    let (open_url, cache) = (config.map(|(open, _)| *open), config.and_then(|(_, cache)| cache.clone()));
+    let (target, tiers) =
+        (files::target(address, open_url), Tiers::for_location(address, cache, own.config().disk.keys()));
+    Ok(Box::new(Published { address: address.to_owned(), open_url, target, tiers, seen: None }))
 }
 
 fn is_data_directory(address: &str) -> bool {
     !is_url(address) && Path::new(address).join("FORMAT").is_file()
 }
 
-impl Published {
-    fn read(&mut self, own: &Storage, refreshes: bool) -> Result<Arc<Catalog>, LoadError> {
+impl Location for Published {
+    fn is_replaced(&self) -> bool {
+        is_data_directory(&self.address)
+    }
+
+    fn read(&mut self, own: &TieredStorage, refreshes: bool) -> Result<Arc<Catalog>, LoadError> {
         let (now, may_be_old) = (now_ms(), !refreshes && is_url(&self.address));
         let is_fresh =
             |time_ms: u64| may_be_old && now.checked_sub(time_ms).is_some_and(|age| age < FRESH_MS);
@@ -105,9 +86,16 @@ impl Published {
         self.tiers.keep_manifest(&[&now.to_le_bytes()[..], &bytes].concat());
         Ok(catalog)
     }
+}
 
+impl Published {
     /// Returns the catalog of a manifest, and mounts its sources unless it is the last one.
-    fn take(&mut self, own: &Storage, bytes: Bytes, time_ms: u64) -> Result<Arc<Catalog>, StorageError> {
+    fn take(
+        &mut self,
+        own: &TieredStorage,
+        bytes: Bytes,
+        time_ms: u64,
+    ) -> Result<Arc<Catalog>, StorageError> {
         let catalog = match self.seen.as_ref().filter(|(known, ..)| *known == bytes) {
             Some((.., catalog)) => Arc::clone(catalog),
             None => {
@@ -118,7 +106,12 @@ impl Published {
                     self.target = files::target(&self.address, self.open_url);
                 }
                 let directory = PackDirectory { target: Arc::clone(&self.target), path: PACKS.to_owned() };
-                Arc::new(mounts::mount_packs(own, &self.address, &publication, (&self.tiers, &directory)))
+                Arc::new(mounts::mount_packs(
+                    &own.mounts,
+                    &self.address,
+                    &publication,
+                    (&self.tiers, &directory),
+                ))
             }
         };
         self.seen = Some((bytes, time_ms, Arc::clone(&catalog)));

@@ -12,13 +12,12 @@ use genomdb_layout::{
     key::{Key, packs_key, packs_prefix},
     pack::{Backup, PackManifest, PackSummary, source_identity},
 };
-use genomdb_storage::{KeyRange, Storage, StorageError, WriteBatch};
+use genomdb_storage::{KeyRange, StorageError, WriteBatch};
 use xxhash_rust::xxh3::xxh3_128;
 
 use crate::{
-    LoadError, Target,
+    Database, LoadError, Target,
     packs::{PackDirectory, PackFiles, Packer, hexadecimal, split},
-    stored::Stored,
 };
 
 pub(super) const PACKS: &str = "packs";
@@ -87,11 +86,11 @@ impl<'a> Packed<'a> {
     /// Gives all values to `sink`, in the order of the packs.
     pub(crate) fn each_value(
         self,
-        storage: &Storage,
+        database: &Database,
         sink: &mut dyn FnMut(Key, Bytes) -> Result<(), LoadError>,
     ) -> Result<(), LoadError> {
         let Self { table, source, entry } = self;
-        let stored = Stored { storage: storage.clone(), table: table.id, source: source.id };
+        let stored = database.source(table.id, source.id);
         stored.copy_blocks(table.kind, source, sink)?;
         let Some(entry) = entry else { return stored.copy_index(table.kind, source, sink) };
         stored.copy_index(table.kind, &SourceSummary { entry_bytes: 0, ..source.clone() }, sink)?;
@@ -108,10 +107,10 @@ impl<'a> Packed<'a> {
     }
 
     /// Notes the packs; a directory that is read-only or full is read again by its next backup.
-    pub(super) fn note(self, storage: &Storage, packs: &PackManifest) {
+    pub(super) fn note(self, database: &Database, packs: &PackManifest) {
         let mut batch = WriteBatch::new();
         batch.put(self.key(), packs.to_bytes());
-        if let Err(error) = storage.write_blocking(batch) {
+        if let Err(error) = database.write_blocking(batch) {
             tracing::debug!(%error, "the packs of a source were not noted");
         }
     }
@@ -119,13 +118,13 @@ impl<'a> Packed<'a> {
 
 /// Returns the packs of each stored source, if a backup or a restore has noted them.
 pub(super) fn noted(
-    storage: &Storage,
+    database: &Database,
     sources: &[Packed<'_>],
 ) -> Result<Vec<Option<PackManifest>>, StorageError> {
     let mut noted = Vec::with_capacity(sources.len());
     for sources in sources.chunks(KEYS_PER_READ) {
         let keys = Vec::from_iter(sources.iter().map(|source| source.key().into()));
-        let stored = storage.batch_get_blocking(&keys)?.into_iter();
+        let stored = database.batch_get_blocking(&keys)?.into_iter();
         noted.extend(stored.map(|stored| PackManifest::from_bytes(&stored?).ok()));
     }
     Ok(noted)
@@ -136,24 +135,24 @@ pub(super) fn noted(
 /// # Errors
 ///
 /// If the storage fails.
-pub fn forget_packs(storage: &Storage) -> Result<(), StorageError> {
+pub fn forget_packs(database: &Database) -> Result<(), StorageError> {
     let mut batch = WriteBatch::new();
     batch.delete_range(KeyRange::prefix(packs_prefix()));
-    storage.write_blocking(batch)
+    database.write_blocking(batch)
 }
 
 /// Tells whether a stored source has the content of packs.
 pub(super) fn has_content(
-    storage: &Storage,
+    database: &Database,
     table: &TableEntry,
     source: &SourceSummary,
     packs: &PackManifest,
 ) -> Result<bool, LoadError> {
     let (mut packer, source) = (Packer::default(), Packed::whole(table, source));
-    if let Some(own) = noted(storage, &[source])?.pop().flatten() {
+    if let Some(own) = noted(database, &[source])?.pop().flatten() {
         packer.manifest = own;
     } else {
-        source.each_value(storage, &mut |key, value| {
+        source.each_value(database, &mut |key, value| {
             packer.push(key, value);
             Ok(())
         })?;

@@ -13,11 +13,11 @@ use genomdb_layout::{
     key::{client_prefix, tokens_prefix},
     pack::{ClientItem, Publisher},
 };
-use genomdb_storage::{End, KeyRange, ScanLimit, Storage, StorageError, Timestamp, WriteBatch};
+use genomdb_storage::{End, KeyRange, ScanLimit, StorageError, Timestamp, WriteBatch};
 use xxhash_rust::xxh3::{xxh3_64, xxh3_128};
 
 use crate::{
-    CancelToken, LoadError, ObjectInfo, Target,
+    CancelToken, Database, LoadError, ObjectInfo, Target,
     packs::{hexadecimal, split},
     pages::pages,
 };
@@ -94,7 +94,7 @@ impl Files<'_> {
 
 /// Writes the files that the target lacks; returns the checksums of all, and the bytes written.
 pub(super) fn save(
-    storage: &Storage,
+    database: &Database,
     target: &Target,
     verifies: bool,
     cancel: &CancelToken,
@@ -103,9 +103,9 @@ pub(super) fn save(
     let mut files =
         Files { target, present, verifies, items: Vec::new(), bytes: 0, checksums: Vec::new(), written: 0 };
     let push_values = |files: &mut Files<'_>, prefix| {
-        for page in pages(KeyRange::prefix(prefix), |keys| storage.scan_blocking(&keys, limit)) {
+        for page in pages(KeyRange::prefix(prefix), |keys| database.scan_blocking(&keys, limit)) {
             let ((keys, values), mut expiries) = (page?, HashMap::new());
-            for page in pages(keys, |keys| storage.block_on(storage.scan_expiries(keys, limit))) {
+            for page in pages(keys, |keys| database.block_on(database.scan_expiries(keys, limit))) {
                 expiries.extend(page?.1);
             }
             for (key, value) in values {
@@ -122,13 +122,13 @@ pub(super) fn save(
     push_values(&mut files, tokens_prefix())?;
     push_values(&mut files, client_prefix())?;
     for page in
-        pages(KeyRange::prefix(client_prefix()), |keys| storage.block_on(storage.scan_deques(keys, limit)))
+        pages(KeyRange::prefix(client_prefix()), |keys| database.block_on(database.scan_deques(keys, limit)))
     {
         for (key, _) in page?.1 {
             let (mut position, mut length) = (0, 1);
             while position < length {
                 let elements;
-                (length, elements) = storage.block_on(storage.deque(key.clone(), position, limit))?;
+                (length, elements) = database.block_on(database.deque(key.clone(), position, limit))?;
                 for element in elements {
                     files.push(ClientItem::Element(key.clone(), position, element))?;
                     position += 1;
@@ -154,16 +154,16 @@ pub(super) fn save(
 }
 
 /// Tells whether a client has stored anything.
-pub(super) fn has_any(storage: &Storage) -> Result<bool, StorageError> {
+pub(super) fn has_any(database: &Database) -> Result<bool, StorageError> {
     let (keys, limit) = (KeyRange::prefix(client_prefix()), ScanLimit { entries: 1, ..ScanLimit::default() });
-    Ok(!storage.scan_keys_blocking(&keys, limit)?.entries.is_empty()
-        || !storage.block_on(storage.scan_deques(keys, limit))?.entries.is_empty())
+    Ok(!database.scan_keys_blocking(&keys, limit)?.entries.is_empty()
+        || !database.block_on(database.scan_deques(keys, limit))?.entries.is_empty())
 }
 
 /// Replaces the keys of clients by those of files, and adds the other values; of the tokens, those whose names are free
 /// and that were not revoked. `key_of` gives a value its key here, or leaves it out.
 pub(super) fn restore(
-    storage: &Storage,
+    database: &Database,
     target: &Target,
     files: &[u128],
     key_of: impl Fn(Bytes, &Bytes) -> Option<Bytes>,
@@ -172,13 +172,13 @@ pub(super) fn restore(
     // An interrupted restore may have pushed elements.
     let mut batch = WriteBatch::new();
     batch.delete_range(KeyRange::prefix(client_prefix()));
-    storage.write_blocking(batch)?;
-    revocations::restore(storage, target, files)?;
+    database.write_blocking(batch)?;
+    revocations::restore(database, target, files)?;
     let is_left_out = |key: &Bytes, value: &Bytes| {
         Ok::<_, StorageError>(
             key.starts_with(&tokens_prefix())
-                && (storage.block_on(storage.get(key.clone()))?.is_some()
-                    || revocations::has(storage, value)?),
+                && (database.block_on(database.get(key.clone()))?.is_some()
+                    || revocations::has(database, value)?),
         )
     };
     for file in files {
@@ -195,7 +195,7 @@ pub(super) fn restore(
                 ClientItem::Element(key, _, element) => batch.push(key, End::Back, element),
             };
         }
-        storage.write_blocking(batch)?;
+        database.write_blocking(batch)?;
     }
     Ok(())
 }

@@ -10,39 +10,39 @@ use genomdb_layout::{
     key::{known_backup_key, restore_key},
     pack::{Backup, BackupLineage, ClientItem},
 };
-use genomdb_storage::{Storage, StorageError, WriteBatch};
+use genomdb_storage::{StorageError, WriteBatch};
 use xxhash_rust::xxh3::xxh3_128;
 
 use super::{
     items,
     names::{self, Listed},
 };
-use crate::{LoadError, Target, latest_catalog, location};
+use crate::{Database, LoadError, Target, catalog::latest_catalog, location};
 
 const ERASURES_PER_FILE: usize = 4096;
 
 /// Returns the lineage of a new backup. Refuses a target of another database, or one whose owner cannot be read.
 pub(super) fn lineage(
-    storage: &Storage,
+    database: &Database,
     target: &Target,
     earlier: &[Listed],
     takes_over: bool,
 ) -> Result<BackupLineage, LoadError> {
     let Some(Listed { name, .. }) = earlier.last() else { return Ok(BackupLineage::Sole) };
-    let known = storage.batch_get_blocking(&[known_backup_key(name).into()])?.pop().flatten();
+    let known = database.batch_get_blocking(&[known_backup_key(name).into()])?.pop().flatten();
     let newest = names::read(target, name);
     let written_in = newest.as_ref().ok().and_then(|newest| newest.location.as_ref());
-    let is_here = written_in.is_some_and(|then| match location::current(storage) {
+    let is_here = written_in.is_some_and(|then| match location::current(database) {
         Some(now) => then.is_same_directory(&now),
-        None => storage.runs_in(then.path.as_ref()) && location::is_at_its_path(then),
+        None => database.runs_in(then.path.as_ref()) && location::is_at_its_path(then),
     });
     let has_rival =
-        !is_here && written_in.is_some_and(|other| location::exists(storage, other) == Some(true));
+        !is_here && written_in.is_some_and(|other| location::exists(database, other) == Some(true));
     let is_shared = match known {
         Some(was_shared) => was_shared[..] != [0] || has_rival,
         None => {
             let newest = newest.map_err(|error| unreadable(target, &error))?;
-            check_database(storage, target, &newest)?;
+            check_database(database, target, &newest)?;
             // Earlier releases noted nothing, and a read-only directory cannot.
             newest.standing == BackupLineage::Shared || newest.name.is_some() && !is_here
         }
@@ -54,12 +54,12 @@ pub(super) fn lineage(
     })
 }
 
-fn check_database(storage: &Storage, target: &Target, newest: &Backup) -> Result<(), LoadError> {
-    let own = latest_catalog(storage).catalog.lifecycle.database;
+fn check_database(database: &Database, target: &Target, newest: &Backup) -> Result<(), LoadError> {
+    let own = latest_catalog(database).catalog.lifecycle.database;
     if [0, own].contains(&newest.manifest.catalog.lifecycle.database) {
         return Ok(());
     }
-    Err(LoadError::refused(match storage.block_on(storage.get(restore_key()))? {
+    Err(LoadError::refused(match database.block_on(database.get(restore_key()))? {
         Some(_) => {
             "a restore of this database is unfinished; the same `genomdb restore` completes it".to_owned()
         }
@@ -68,21 +68,25 @@ fn check_database(storage: &Storage, target: &Target, newest: &Backup) -> Result
 }
 
 /// Notes that the database knows a backup.
-pub(super) fn note(storage: &Storage, name: &str, is_shared: bool) -> Result<(), StorageError> {
-    if storage.is_read_only() {
+pub(super) fn note(database: &Database, name: &str, is_shared: bool) -> Result<(), StorageError> {
+    if database.is_read_only() {
         return Ok(());
     }
     let mut batch = WriteBatch::new();
     // A full disk is a reason for a backup.
     batch.put(known_backup_key(name), vec![u8::from(is_shared)]).for_deleting();
-    storage.write_blocking(batch)
+    database.write_blocking(batch)
 }
 
 /// Adds the erasures that the database lacks from the target's newest backup to the next one, so that restores still apply
 /// them. Returns a warning if there are any, or they cannot be read.
-pub(super) fn carry_erasures(storage: &Storage, target: &Arc<Target>, backup: &mut Backup) -> Option<String> {
+pub(super) fn carry_erasures(
+    database: &Database,
+    target: &Arc<Target>,
+    backup: &mut Backup,
+) -> Option<String> {
     let address = target.address();
-    let carried = super::restore::erasures_of_target(storage, target).and_then(|(erasures, _)| {
+    let carried = super::restore::erasures_of_target(database, target).and_then(|(erasures, _)| {
         let items = Vec::from_iter(erasures.stored().map(|(key, value)| ClientItem::Value(key, value, None)));
         for items in items.chunks(ERASURES_PER_FILE) {
             let file = ClientItem::to_bytes(items);

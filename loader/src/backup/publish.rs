@@ -20,11 +20,11 @@ use genomdb_layout::{
     pack::{PackSummary, Publication},
     value_index::IndexKey,
 };
-use genomdb_storage::{Storage, StorageError};
+use genomdb_storage::StorageError;
 
 use super::{Copy, Packed, Watch, lock, offline_warning};
 use crate::{
-    LoadError, Target, Warned,
+    Database, LoadError, Target, Warned,
     backup::targets::{address_of, note_target},
     clock::now_ms,
     packs::{
@@ -58,7 +58,7 @@ pub struct Published {
 ///
 /// If the storage or the target fails. The earlier publication is unharmed, and finished packs are not sent again.
 pub fn publish(
-    storage: &Storage,
+    database: &Database,
     target: &Arc<Target>,
     chosen: &Catalog,
     watch: Watch<'_>,
@@ -67,11 +67,11 @@ pub fn publish(
     owner::check_content(target)?;
     lock::holding(target, lock::PUBLISH, || {
         let (mut publication, earlier) = (Publication::new(0, only_objects(chosen)), earlier(target)?);
-        let is_shared = owner::is_shared(storage, target, (earlier.as_ref(), chosen))?;
-        note_target(storage, target, BackupTarget::key_of_publication)?;
-        let mut warnings = nested_targets(storage, |address| address == address_of(target))?;
+        let is_shared = owner::is_shared(database, target, (earlier.as_ref(), chosen))?;
+        note_target(database, target, BackupTarget::key_of_publication)?;
+        let mut warnings = nested_targets(database, |address| address == address_of(target))?;
         warnings.extend(is_shared.then(|| owner::warning(target)));
-        let entries = pseudonyms::apply(storage, (chosen, &mut publication.catalog), &mut warnings)?;
+        let entries = pseudonyms::apply(database, (chosen, &mut publication.catalog), &mut warnings)?;
         let directory = PackDirectory { target: Arc::clone(target), path: PACKS.to_owned() };
         let (files, entries) = (directory.list()?, &entries);
         let sources = publication.catalog.tables.iter().flat_map(|table| {
@@ -79,15 +79,15 @@ pub fn publish(
         });
         let mut written;
         (publication.packs, written) =
-            Copy::all(storage, Arc::clone(&files), &Vec::from_iter(sources), false, watch)?;
-        written += copy_indexes(storage, &files, &mut publication, watch)?;
+            Copy::all(database, Arc::clone(&files), &Vec::from_iter(sources), false, watch)?;
+        written += copy_indexes(database, &files, &mut publication, watch)?;
         publication.time_ms = now_ms();
         let (replaced_ms, retired) =
             earlier.map(|earlier| (earlier.time_ms, earlier.retired)).unwrap_or_default();
         let retention_ms = if is_shared { u64::MAX } else { chosen.lifecycle.retention_ms };
         let expired = retire(target, &mut publication, &retired, retention_ms)?;
         watch.cancel.check()?;
-        owner::note(storage, target, [publication.time_ms, replaced_ms], is_shared)?;
+        owner::note(database, target, [publication.time_ms, replaced_ms], is_shared)?;
         target.put(MANIFEST, publication.to_bytes())?;
         warnings.extend(target.delete(&expired).err().map(|error| format!("replaced packs stay: {error}")));
         warnings.extend(
@@ -126,7 +126,7 @@ fn earlier(target: &Target) -> Result<Option<Publication>, LoadError> {
 
 /// Writes the complete indexes of values, and lists them in the publication; returns the bytes written.
 fn copy_indexes(
-    storage: &Storage,
+    database: &Database,
     files: &Arc<PackFiles>,
     Publication { catalog, indexes, .. }: &mut Publication,
     watch: Watch<'_>,
@@ -136,7 +136,7 @@ fn copy_indexes(
         for source in &table.sources {
             let (root, mut writer) = (index.root_key(source.id), PackWriter::new(Arc::clone(files), false));
             // The root comes first, and is written last.
-            let mut values = values_with_prefix(storage, root.clone()).peekable();
+            let mut values = values_with_prefix(database, root.clone()).peekable();
             let is_complete =
                 values.peek().is_some_and(|first| first.as_ref().map_or(true, |(key, _)| *key == root));
             let Some(number) = IndexKey::parse(&root).filter(|_| is_complete).map(|key| key.index) else {

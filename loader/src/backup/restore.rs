@@ -15,7 +15,7 @@ use genomdb_layout::{
     key::{restore_key, tokens_prefix},
     pack::{Backup, BackupLineage},
 };
-use genomdb_storage::{Storage, WriteBatch};
+use genomdb_storage::WriteBatch;
 
 use self::{
     later::LaterChanges,
@@ -23,9 +23,9 @@ use self::{
 };
 use super::{BackupInfo, Meter, Watch, contents, items, names, owner};
 use crate::{
-    Config, Erasures, LoadError, Target, Warned,
-    catalog::{change_catalog, read_catalog},
-    leftovers, summarize_indexes,
+    Config, Database, Erasures, LoadError, Target, Warned,
+    catalog::{change_catalog, read_catalog, summarize_indexes},
+    leftovers,
 };
 
 pub(super) use later::erasures_of_target;
@@ -51,12 +51,12 @@ pub struct RestoreRequest {
 ///
 /// As [`restore_with`].
 pub fn restore(
-    storage: &Storage,
+    database: &Database,
     target: &Arc<Target>,
     request: (&RestoreRequest, &Config),
     watch: Watch<'_>,
 ) -> Result<BackupInfo, LoadError> {
-    restore_with(storage, target, request, watch).map(|restored| restored.logged().0)
+    restore_with(database, target, request, watch).map(|restored| restored.logged().0)
 }
 
 /// Restores a backup, or one table of it; returns the summary of that part, and false if the database had it. Blocks.
@@ -66,12 +66,12 @@ pub fn restore(
 /// If a name is taken, a file is damaged, or the storage or the target fails. The same call then goes on with the first
 /// source that is missing.
 pub fn restore_with(
-    storage: &Storage,
+    database: &Database,
     target: &Arc<Target>,
     (request, config): (&RestoreRequest, &Config),
     watch: Watch<'_>,
 ) -> Result<Warned<(BackupInfo, bool)>, LoadError> {
-    restore_for_erasures(storage, target, (request, config), watch).map(|(mut restored, erasures)| {
+    restore_for_erasures(database, target, (request, config), watch).map(|(mut restored, erasures)| {
         restored.warnings.extend((!erasures.is_empty()).then(|| {
             "later erasures are not applied yet; VACUUM applies those of a whole backup".to_owned()
         }));
@@ -85,23 +85,23 @@ pub fn restore_with(
 ///
 /// As [`restore_with`].
 pub fn restore_for_erasures(
-    storage: &Storage,
+    database: &Database,
     target: &Arc<Target>,
     (request, config): (&RestoreRequest, &Config),
     watch: Watch<'_>,
 ) -> Result<(Warned<(BackupInfo, bool)>, Erasures), LoadError> {
-    let target = &target.for_store(storage);
+    let target = &target.for_store(database);
     let listed = names::some(target)?;
     let name = names::choose(target, &listed, request.backup.as_deref())?;
     let backup = &names::read(target, &name)?;
     let job = |tables: &[Staged], archived| {
-        leftovers::collect_leftovers(storage)?;
+        leftovers::collect_leftovers(database)?;
         let meter = Meter::new(watch, tables.iter().map(Staged::bytes).sum());
         let files = contents::pack_files(target)?;
-        Ok::<_, LoadError>(Job { storage, target, config, backup, files, archived, meter })
+        Ok::<_, LoadError>(Job { database, target, config, backup, files, archived, meter })
     };
     let (mut part, mut notes) = (backup.manifest.catalog.clone(), Vec::new());
-    let later = LaterChanges::find((storage, target), (&listed, &name, backup), &mut notes)?;
+    let later = LaterChanges::find((database, target), (&listed, &name, backup), &mut notes)?;
     if let Some((dataset, table)) = &request.table {
         let saved = backup.manifest.catalog.table(dataset, table).ok_or_else(|| {
             LoadError::refused(format!(
@@ -111,7 +111,7 @@ pub fn restore_for_erasures(
         let table = Staged::new(saved, request.rename.as_ref());
         let is_changed =
             job(std::slice::from_ref(&table), archives::ArchivedSources::new())?.restore(&table, None)?;
-        summarize_indexes(storage)?;
+        summarize_indexes(database)?;
         part.tables.retain(|known| known.id == saved.id);
         notes.extend(cautions(&name, backup, &part));
         return Ok((Warned::new((BackupInfo::new(&name, &part), is_changed), notes), later.erasures));
@@ -122,12 +122,12 @@ pub fn restore_for_erasures(
         warnings
             .extend(lacking.map(|snapshot| format!("backup `{name}` does not have snapshot `{snapshot}`")));
     }
-    check_empty(storage, &name, backup)?;
-    let archived = archives::keep(storage, backup, request.keeps_archives, &mut warnings)?;
+    check_empty(database, &name, backup)?;
+    let archived = archives::keep(database, backup, request.keeps_archives, &mut warnings)?;
     let mut batch = WriteBatch::new();
     batch.put(restore_key(), Bytes::from(name.clone()));
-    storage.write_blocking(batch)?;
-    archives::inherit(storage, backup, &archived)?;
+    database.write_blocking(batch)?;
+    archives::inherit(database, backup, &archived)?;
     let mut tables =
         Vec::from_iter(part.tables.iter().map(|table| Staged::new(table, request.rename.as_ref())));
     snapshots::add_sources(&mut tables, &backup.snapshots);
@@ -144,18 +144,18 @@ fn restore_all(
     (name, newest): (&str, &str),
     later: &LaterChanges,
 ) -> Result<Vec<String>, LoadError> {
-    let Job { storage, target, backup, .. } = *job;
+    let Job { database, target, backup, .. } = *job;
     let mut filled = snapshots::restore(job, tables)?.into_iter();
     for table in tables {
         job.restore(table, filled.next())?;
     }
-    summarize_indexes(storage)?;
+    summarize_indexes(database)?;
     let standing = if newest == name { Some(backup.standing) } else { lineage_of(target, newest, backup) };
     if let Some(standing) = standing {
-        owner::note(storage, newest, standing == BackupLineage::Shared)?;
+        owner::note(database, newest, standing == BackupLineage::Shared)?;
     }
-    crate::backup::targets::note_target(storage, target, genomdb_layout::erasure::BackupTarget::stored_key)?;
-    finish_all(storage, target, (backup, later), job.meter.watch)
+    crate::backup::targets::note_target(database, target, genomdb_layout::erasure::BackupTarget::stored_key)?;
+    finish_all(database, target, (backup, later), job.meter.watch)
 }
 
 /// Returns the lineage of another backup, if it can be read and is of the same database.
@@ -187,12 +187,12 @@ fn cautions(name: &str, backup: &Backup, part: &Catalog) -> Vec<String> {
 }
 
 /// Checks that the database is empty, or holds an interrupted restore of this backup.
-fn check_empty(storage: &Storage, name: &str, backup: &Backup) -> Result<(), LoadError> {
-    let catalog = read_catalog(storage)?;
+fn check_empty(database: &Database, name: &str, backup: &Backup) -> Result<(), LoadError> {
+    let catalog = read_catalog(database)?;
     let is_empty = catalog.tables.is_empty()
         && catalog.views.is_empty()
         && (catalog.lifecycle.snapshots.is_empty() || backup.snapshots.is_empty());
-    match storage.block_on(storage.get(restore_key()))? {
+    match database.block_on(database.get(restore_key()))? {
         Some(begun) if begun == name => Ok(()),
         Some(begun) => {
             let begun = String::from_utf8_lossy(&begun);
@@ -200,7 +200,7 @@ fn check_empty(storage: &Storage, name: &str, backup: &Backup) -> Result<(), Loa
                 "the restore of backup `{begun}` is unfinished; --backup {begun} completes it"
             )))
         }
-        None if is_empty && !items::has_any(storage)? => Ok(()),
+        None if is_empty && !items::has_any(database)? => Ok(()),
         None => Err(LoadError::refused(
             "the database is not empty; restore into a new one, or one table with --table",
         )),
@@ -209,7 +209,7 @@ fn check_empty(storage: &Storage, name: &str, backup: &Backup) -> Result<(), Loa
 
 /// Restores all but the tables and the snapshots, and ends the restore.
 fn finish_all(
-    storage: &Storage,
+    database: &Database,
     target: &Target,
     (backup, later): (&Backup, &LaterChanges),
     watch: Watch<'_>,
@@ -217,7 +217,7 @@ fn finish_all(
     let saved = &backup.manifest.catalog;
     // A token without its user has all rights, so the users come first.
     let policy = later.policy(saved);
-    let (own, ()) = change_catalog(storage, |catalog, _| {
+    let (own, ()) = change_catalog(database, |catalog, _| {
         restore_users(catalog, &policy);
         Ok(())
     })?;
@@ -232,9 +232,9 @@ fn finish_all(
         }
         None => Some(key),
     };
-    items::restore(storage, target, &backup.manifest.item_files, key_of, watch.cancel)?;
-    later.erasures.store(storage, None)?;
-    let finished = change_catalog(storage, |catalog, transaction| {
+    items::restore(database, target, &backup.manifest.item_files, key_of, watch.cancel)?;
+    later.erasures.store(database, None)?;
+    let finished = change_catalog(database, |catalog, transaction| {
         saved.datasets.iter().for_each(|dataset| catalog.add_dataset(dataset));
         let attachments =
             saved.lifecycle.attachments.iter().filter(|saved| catalog.attachment(&saved.name).is_none());

@@ -3,10 +3,10 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use genomdb_layout::erasure::BackupTarget;
-use genomdb_storage::{KeyId, Keyring, Storage, StorageError, WriteBatch};
+use genomdb_storage::{KeyId, Keyring, StorageError, WriteBatch};
 
 use crate::{
-    LoadError, Target,
+    Database, LoadError, Target,
     archives::{all_archives, directory_of},
     clock::now_ms,
     pages::values_with_prefix,
@@ -30,15 +30,18 @@ pub struct ArchiveUse {
 /// # Errors
 ///
 /// If the storage fails.
-pub fn archive_uses(storage: &Storage, reads_keys: bool) -> Result<BTreeMap<String, ArchiveUse>, LoadError> {
+pub fn archive_uses(
+    database: &Database,
+    reads_keys: bool,
+) -> Result<BTreeMap<String, ArchiveUse>, LoadError> {
     let mut all = BTreeMap::<_, ArchiveUse>::new();
-    for entry in all_archives(storage)?.into_values() {
+    for entry in all_archives(database)?.into_values() {
         let own = all.entry(redacted(&entry.target)).or_default();
         if own.error.is_some() {
             continue;
         }
         let mut read = || {
-            let directory = directory_of(storage, &entry)?;
+            let directory = directory_of(database, &entry)?;
             own.keeps_versions = directory.target.keeps_versions();
             for pack in entry.packs.0.iter().filter(|_| reads_keys) {
                 own.keys.extend(directory.key_of(pack)?.map(|KeyId(id)| id));
@@ -55,8 +58,8 @@ pub fn archive_uses(storage: &Storage, reads_keys: bool) -> Result<BTreeMap<Stri
 /// # Errors
 ///
 /// If the storage fails, or a record is damaged.
-pub fn backup_targets(storage: &Storage) -> Result<Vec<BackupTarget>, LoadError> {
-    targets(storage, BackupTarget::prefix())
+pub fn backup_targets(database: &Database) -> Result<Vec<BackupTarget>, LoadError> {
+    targets(database, BackupTarget::prefix())
 }
 
 /// As [`backup_targets`], for the targets of its publications.
@@ -64,12 +67,12 @@ pub fn backup_targets(storage: &Storage) -> Result<Vec<BackupTarget>, LoadError>
 /// # Errors
 ///
 /// As [`backup_targets`].
-pub fn publication_targets(storage: &Storage) -> Result<Vec<BackupTarget>, LoadError> {
-    targets(storage, BackupTarget::prefix_of_publications())
+pub fn publication_targets(database: &Database) -> Result<Vec<BackupTarget>, LoadError> {
+    targets(database, BackupTarget::prefix_of_publications())
 }
 
-fn targets(storage: &Storage, prefix: Vec<u8>) -> Result<Vec<BackupTarget>, LoadError> {
-    values_with_prefix(storage, prefix).map(|found| Ok(BackupTarget::from_bytes(&found?.1)?)).collect()
+fn targets(database: &Database, prefix: Vec<u8>) -> Result<Vec<BackupTarget>, LoadError> {
+    values_with_prefix(database, prefix).map(|found| Ok(BackupTarget::from_bytes(&found?.1)?)).collect()
 }
 
 /// Returns the absolute path of a target, or its URL without credentials.
@@ -81,7 +84,7 @@ pub(crate) fn address_of(target: &Target) -> String {
 
 /// Records that a target has data of the database; its `key` tells backups from publications.
 pub(crate) fn note_target(
-    storage: &Storage,
+    database: &Database,
     target: &Target,
     key: fn(&BackupTarget) -> Vec<u8>,
 ) -> Result<(), StorageError> {
@@ -92,5 +95,5 @@ pub(crate) fn note_target(
     );
     let mut batch = WriteBatch::new();
     batch.put(key(&record), record.to_bytes()).for_deleting();
-    storage.write_blocking(batch)
+    database.write_blocking(batch)
 }

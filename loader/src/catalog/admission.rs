@@ -6,21 +6,21 @@ use std::{
 };
 
 use genomdb_layout::catalog::{Catalog, TableEntry, people::SampleId};
-use genomdb_storage::{Storage, WriteBatch};
+use genomdb_storage::WriteBatch;
 
 use super::names::is_staging;
-use crate::{Erasures, LoadError, stored::has_samples};
+use crate::{Database, Erasures, LoadError, stored::has_samples};
 
 /// Returns the tables that would get rows with erased ids; a transaction removes them before it commits. A restore copies
 /// whole sources, so its commit makes their erasures unfinished again, and the restore or VACUUM completes them.
 pub(super) fn check(
-    storage: &Storage,
+    database: &Database,
     (before, next): (&Catalog, &Catalog),
     writes: &mut WriteBatch,
 ) -> Result<Vec<Arc<TableEntry>>, LoadError> {
     let (arrivals, mut refused) = (arrivals(before, next), Vec::new());
     let has_records = !arrivals.is_empty() && next.people().erasures > 0;
-    let erasures = if has_records { Erasures::read(storage, next)? } else { Erasures::new(next) };
+    let erasures = if has_records { Erasures::read(database, next)? } else { Erasures::new(next) };
     for Arrival { table, old, mut ids } in arrivals {
         ids.retain(|id| erasures.has_id(*id));
         if old.is_some_and(is_staging) {

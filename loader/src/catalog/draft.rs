@@ -19,7 +19,7 @@ use parking_lot::Mutex;
 
 use self::sources::Sources;
 use super::{change_together, read};
-use crate::{LoadError, VersionPin, catalog::live::Running};
+use crate::{Database, LoadError, VersionPin, catalog::live::Running};
 
 pub use self::commit::CommitError;
 
@@ -30,7 +30,7 @@ const SPARE_NUMBERS_MAX: u32 = 64;
 #[derive(Debug)]
 pub struct Draft {
     /// The store without the draft.
-    storage: Storage,
+    pub(crate) database: Database,
     base: StoredCatalog,
     /// Keeps the version of `base`, so that it finds its history.
     catalog: Mutex<Arc<Catalog>>,
@@ -64,18 +64,18 @@ pub struct DraftReader {
     _draft: Storage,
 }
 
-impl Draft {
-    /// Takes a snapshot of the catalog; returns the draft, and the handle of the store that works on it.
+impl Database {
+    /// Takes a snapshot of the catalog; returns the draft, and the handle of the database that works on it.
     ///
     /// # Errors
     ///
     /// If the catalog cannot be read.
-    pub fn begin(storage: &Storage) -> Result<(Arc<Self>, Storage), LoadError> {
-        let (pin, base) = (VersionPin::newest(storage)?.0, read(storage)?);
+    pub fn begin_draft(&self) -> Result<(Arc<Draft>, Self), LoadError> {
+        let (pin, base) = (self.pin_newest()?.0, read(self)?);
         let Catalog { next_table: tables_end, next_source: sources_end, .. } = *base.catalog;
         let state = State { is_open: true, tables_end, sources_end, pin: Some(pin), ..State::default() };
-        let draft = Arc::new(Self {
-            storage: storage.clone(),
+        let draft = Arc::new(Draft {
+            database: self.clone(),
             catalog: Mutex::new(Arc::clone(&base.catalog)),
             base,
             running: Arc::default(),
@@ -83,9 +83,16 @@ impl Draft {
             readers: Arc::default(),
             state: Mutex::new(state),
         });
-        Ok((Arc::clone(&draft), storage.with_attachment(Some(draft))))
+        Ok((Arc::clone(&draft), self.with_handle(self.with_attachment(Some(draft)))))
     }
 
+    /// Returns the handle that works on the stored catalog. Does not block.
+    pub fn outside_draft(&self) -> &Self {
+        Draft::of(self).map_or(self, |draft| &draft.database)
+    }
+}
+
+impl Draft {
     /// Lifts the limit on the number of sources, for the transaction of a single statement.
     #[doc(hidden)]
     pub fn end_with_statement(&self) {
@@ -103,11 +110,6 @@ impl Draft {
     /// Returns the draft on which a handle works. Does not block.
     pub fn of(storage: &Storage) -> Option<&Self> {
         storage.attachment()
-    }
-
-    /// Returns the handle that works on the stored catalog. Does not block.
-    pub fn outside(storage: &Storage) -> &Storage {
-        Self::of(storage).map_or(storage, |draft| &draft.storage)
     }
 
     /// Registers a query before it reads the catalog of a handle. Does not block.
@@ -152,7 +154,7 @@ impl Draft {
             *self.catalog.lock() = Arc::new(renumbered);
             return Ok(again);
         }
-        let outcome = state.sources.write(&self.storage, writes)?;
+        let outcome = state.sources.write(&self.database, writes)?;
         if outcome == Outcome::Committed {
             *self.catalog.lock() = next;
         }
@@ -168,7 +170,7 @@ impl Draft {
     ) -> Result<Catalog, StorageError> {
         let (tables, sources) =
             (next.next_table - read.next_table, next.next_source - read.next_source + state.spare_numbers);
-        let reserved = change_together(&self.storage, |stored, _| {
+        let reserved = change_together(&self.database, |stored, _| {
             stored.next_table += tables;
             stored.next_source += sources;
             Ok((stored.next_table, stored.next_source))
@@ -197,11 +199,11 @@ impl Draft {
 
 impl Drop for Draft {
     fn drop(&mut self) {
-        let (storage, mut state) = (self.storage.clone(), std::mem::take(self.state.get_mut()));
+        let (database, mut state) = (self.database.clone(), std::mem::take(self.state.get_mut()));
         if state.pin.is_some() || !state.sources.is_empty() {
             // The last owner may be a task, which must not block. Without the thread, the sources are leftovers.
             let _detached = std::thread::Builder::new().name("rollback".to_owned()).spawn(move || {
-                state.sources.erase(&storage, |_| true);
+                state.sources.erase(&database, |_| true);
                 drop(state);
             });
         }

@@ -7,11 +7,10 @@
 use std::{collections::BTreeSet, slice, sync::Arc, thread, time::Duration};
 
 use genomdb_layout::key::{SourceId, TableId};
-use genomdb_storage::Storage;
 use parking_lot::{Condvar, Mutex, MutexGuard};
 
 use crate::{
-    Draft, LoadError,
+    Database, Draft, LoadError,
     lease::{self, Lease},
 };
 
@@ -39,13 +38,13 @@ struct Entry {
     source: SourceId,
     /// Dataset and name of the table that a load will make.
     makes: Option<(String, String)>,
-    lease: Option<(Storage, Lease)>,
+    lease: Option<(Database, Lease)>,
 }
 
 /// Keeps one load or drop on the list; dropping this value takes the entry off, and gives its lease back.
 #[derive(Debug)]
 pub(crate) struct Live {
-    storage: Storage,
+    database: Database,
     running: Arc<Running>,
     source: SourceId,
     lease: Option<Lease>,
@@ -57,64 +56,64 @@ impl Live {
     /// Puts a load on the list; `makes` names its table if that does not exist yet. Its lease, if it needs
     /// one, has been written.
     pub(crate) fn load(
-        storage: &Storage,
+        database: &Database,
         table: TableId,
         source: SourceId,
         makes: Option<(String, String)>,
         lease: Option<Lease>,
     ) -> Self {
-        let running = Running::shared(storage);
-        running.add(storage, table, source, makes, lease.clone());
-        Self { storage: storage.clone(), running, source, lease, has_left: false }
+        let running = Running::shared(database);
+        running.add(database, table, source, makes, lease.clone());
+        Self { database: database.clone(), running, source, lease, has_left: false }
     }
 
     /// Puts the drops of up to [`lease::TOGETHER_MAX`] sources of a table on the list.
     pub(crate) fn drops_of(
-        storage: &Storage,
+        database: &Database,
         table: TableId,
         sources: &[SourceId],
     ) -> Result<Vec<Self>, LoadError> {
         let leases: Option<Vec<_>> =
-            storage.is_shared().then(|| sources.iter().map(|id| Lease::new(table, *id, None)).collect());
+            database.is_shared().then(|| sources.iter().map(|id| Lease::new(table, *id, None)).collect());
         if let Some(leases) = &leases
-            && !lease::take(storage, leases)?
+            && !lease::take(database, leases)?
         {
             // Somebody has one of the leases: a drop of this process, which shares it, or another process.
-            return sources.iter().map(|source| Self::drop_of(storage, table, *source)).collect();
+            return sources.iter().map(|source| Self::drop_of(database, table, *source)).collect();
         }
         let drops = sources.iter().enumerate().map(|(number, source)| {
             let lease = leases.as_ref().and_then(|leases| leases.get(number)).cloned();
-            Self::load(storage, table, *source, None, lease)
+            Self::load(database, table, *source, None, lease)
         });
         Ok(drops.collect())
     }
 
     /// Takes many entries off the list, and gives their leases back in few writes.
     pub(crate) fn end(lives: Vec<Self>) {
-        let Some(storage) = lives.first().map(|live| live.storage.clone()) else { return };
+        let Some(database) = lives.first().map(|live| live.database.clone()) else { return };
         let leases: Vec<_> = lives.into_iter().filter_map(|mut live| live.leave()).collect();
-        give_back(&storage, &leases);
+        give_back(&database, &leases);
     }
 
     /// Puts a drop on the list.
-    fn drop_of(storage: &Storage, table: TableId, source: SourceId) -> Result<Self, LoadError> {
-        let lease = match storage.is_shared() {
+    fn drop_of(database: &Database, table: TableId, source: SourceId) -> Result<Self, LoadError> {
+        let lease = match database.is_shared() {
             false => None,
-            true => Some(Self::lease_of_drop(storage, table, source)?),
+            true => Some(Self::lease_of_drop(database, table, source)?),
         };
-        Ok(Self::load(storage, table, source, None, lease))
+        Ok(Self::load(database, table, source, None, lease))
     }
 
     /// Returns the lease for a drop. Two drops of one source in this process share it, as they write the same
     /// journal.
-    fn lease_of_drop(storage: &Storage, table: TableId, source: SourceId) -> Result<Lease, LoadError> {
-        if let Some(lease) = Running::shared(storage).lease(source)
-            && lease.renew(storage)?
+    fn lease_of_drop(database: &Database, table: TableId, source: SourceId) -> Result<Lease, LoadError> {
+        if let Some(lease) = Running::shared(database).lease(source)
+            && lease.renew(database)?
         {
             return Ok(lease);
         }
         let lease = Lease::new(table, source, None);
-        if lease::take(storage, slice::from_ref(&lease))? {
+        if lease::take(database, slice::from_ref(&lease))? {
             Ok(lease)
         } else {
             Err(LoadError::SourceBusy { source_id: source.0 })
@@ -149,14 +148,14 @@ impl Live {
 impl Drop for Live {
     fn drop(&mut self) {
         if let Some(lease) = self.leave() {
-            give_back(&self.storage, slice::from_ref(&lease));
+            give_back(&self.database, slice::from_ref(&lease));
         }
     }
 }
 
-fn give_back(storage: &Storage, leases: &[Lease]) {
+fn give_back(database: &Database, leases: &[Lease]) {
     for leases in leases.chunks(lease::TOGETHER_MAX) {
-        if let Err(error) = lease::release(storage, leases) {
+        if let Err(error) = lease::release(database, leases) {
             tracing::debug!(%error, "leases were not released; they expire");
         }
     }
@@ -164,19 +163,19 @@ fn give_back(storage: &Storage, leases: &[Lease]) {
 
 impl Running {
     /// Returns the list of a store, or that of its draft.
-    pub(crate) fn shared(storage: &Storage) -> Arc<Self> {
-        Draft::of(storage).map_or_else(|| storage.companion(), |draft| Arc::clone(&draft.running))
+    pub(crate) fn shared(database: &Database) -> Arc<Self> {
+        Arc::clone(Draft::of(database).map_or(&database.state.running, |draft| &draft.running))
     }
 
     fn add(
         self: &Arc<Self>,
-        storage: &Storage,
+        database: &Database,
         table: TableId,
         source: SourceId,
         makes: Option<(String, String)>,
         lease: Option<Lease>,
     ) {
-        let lease = lease.map(|lease| (storage.clone(), lease));
+        let lease = lease.map(|lease| (database.clone(), lease));
         let mut list = self.list.lock();
         if lease.is_some() && !list.is_keeping {
             let running = Arc::clone(self);
@@ -214,12 +213,12 @@ impl Running {
     /// Returns the number of a table that a running load is about to create.
     pub(crate) fn table_in_the_making(
         &self,
-        storage: &Storage,
+        database: &Database,
         dataset: &str,
         table: &str,
     ) -> Result<Option<TableId>, LoadError> {
-        if storage.is_shared() && Draft::of(storage).is_none() {
-            return lease::table_in_the_making(storage, dataset, table);
+        if database.is_shared() && Draft::of(database).is_none() {
+            return lease::table_in_the_making(database, dataset, table);
         }
         let is_it = |entry: &&Entry| {
             let makes = entry.makes.as_ref().map(|(dataset, table)| (dataset.as_str(), table.as_str()));
@@ -242,7 +241,7 @@ impl Running {
         loop {
             self.left.wait_while_for(&mut list, |list| list.has_leases(), pause);
             pause = lease::RENEW_EVERY;
-            let Some((storage, leases)) = list.leases() else {
+            let Some((database, leases)) = list.leases() else {
                 list.is_keeping = false;
                 return;
             };
@@ -251,7 +250,7 @@ impl Running {
             // A table of many inserts is dropped under as many leases: the last ones would expire if each had
             // to wait for the writes of all others.
             for leases in leases.chunks(lease::TOGETHER_MAX) {
-                match lease::renew(&storage, leases) {
+                match lease::renew(&database, leases) {
                     // Some leases were given back, or expired: work under an expired lease fails when it is
                     // to take effect.
                     Ok(held) => {
@@ -264,7 +263,7 @@ impl Running {
                     }
                 }
             }
-            drop(storage);
+            drop(database);
             list = self.list.lock();
         }
     }
@@ -277,9 +276,9 @@ impl List {
 
     /// Returns the store and the leases of this process, each once, also those of a source that is being dropped
     /// twice; `None` if there are none.
-    fn leases(&self) -> Option<(Storage, BTreeSet<Lease>)> {
+    fn leases(&self) -> Option<(Database, BTreeSet<Lease>)> {
         let mut held = self.entries.iter().filter_map(|entry| entry.lease.as_ref()).peekable();
-        let storage = held.peek()?.0.clone();
-        Some((storage, held.map(|(_, lease)| lease.clone()).collect()))
+        let database = held.peek()?.0.clone();
+        Some((database, held.map(|(_, lease)| lease.clone()).collect()))
     }
 }

@@ -11,11 +11,11 @@ use genomdb_layout::{
     catalog::Catalog,
     key::{reader_key, readers_prefix},
 };
-use genomdb_storage::{KeyRange, ScanLimit, Storage, StorageError, Timestamp, WriteBatch};
+use genomdb_storage::{KeyRange, ScanLimit, StorageError, Timestamp, WriteBatch};
 use parking_lot::Mutex;
 
 use crate::{
-    Draft, LoadError,
+    Database, LoadError,
     catalog::{latest_catalog, read_catalog},
     lease::{LIFETIME, RENEW_EVERY},
     random::random,
@@ -36,7 +36,7 @@ pub struct VersionPin {
 
 /// The pins of one store in this process.
 #[derive(Debug, Default)]
-struct Pins {
+pub(super) struct Pins {
     list: Mutex<List>,
     lease: Mutex<Option<Lease>>,
 }
@@ -53,27 +53,27 @@ struct List {
 struct Entry {
     version: u64,
     /// The time from which the pin needs a lease, and the store for it.
-    due: Option<(Instant, Storage)>,
+    due: Option<(Instant, Database)>,
 }
 
 #[derive(Debug)]
 struct Lease {
-    storage: Storage,
+    database: Database,
     key: Vec<u8>,
     version: u64,
     written: Instant,
 }
 
-impl VersionPin {
+impl Database {
     /// Pins the last version that this process has seen, and so the one that it is about to read.
-    pub fn before_reading(storage: &Storage) -> Self {
-        Self::add(storage, latest_catalog(storage).catalog.version, None)
+    pub fn pin_before_reading(&self) -> VersionPin {
+        VersionPin::add(self, latest_catalog(self).catalog.version, None)
     }
 
     /// Pins the version of a catalog that a query reads.
-    pub fn of(storage: &Storage, catalog: &Catalog) -> Self {
+    pub fn pin(&self, catalog: &Catalog) -> VersionPin {
         let delay = (Duration::from_millis(catalog.lifecycle.retention_ms) / 4).min(UNLEASED_MAX);
-        Self::add(storage, catalog.version, (!catalog.tables.is_empty()).then_some(delay))
+        VersionPin::add(self, catalog.version, (!catalog.tables.is_empty()).then_some(delay))
     }
 
     /// Reads the catalog, and pins it for all processes. Blocks, also when it is dropped.
@@ -81,21 +81,23 @@ impl VersionPin {
     /// # Errors
     ///
     /// If the catalog cannot be read.
-    pub fn newest(storage: &Storage) -> Result<(Self, Arc<Catalog>), LoadError> {
-        let mut pin = Self::add(storage, read_catalog(storage)?.version, Some(Duration::ZERO));
+    pub fn pin_newest(&self) -> Result<(VersionPin, Arc<Catalog>), LoadError> {
+        let mut pin = VersionPin::add(self, read_catalog(self)?.version, Some(Duration::ZERO));
         pin.is_blocking = true;
         pin.pins.keep_lease()?;
-        Ok((pin, read_catalog(storage)?))
+        Ok((pin, read_catalog(self)?))
     }
 
     /// Gives back the lease of readers that have ended, before the store is closed. Blocks.
-    pub fn release(storage: &Storage) {
-        storage.companion::<Pins>().try_keep_lease();
+    pub fn release_pins(&self) {
+        self.state.pins.try_keep_lease();
     }
+}
 
-    fn add(storage: &Storage, version: u64, delay: Option<Duration>) -> Self {
-        let pins: Arc<Pins> = storage.companion();
-        let delay = delay.filter(|_| storage.is_shared() && !storage.is_read_only());
+impl VersionPin {
+    fn add(database: &Database, version: u64, delay: Option<Duration>) -> Self {
+        let pins = Arc::clone(&database.state.pins);
+        let delay = delay.filter(|_| database.is_shared() && !database.is_read_only());
         let mut list = pins.list.lock();
         if delay.is_some() && !list.is_keeping {
             let kept = Arc::clone(&pins);
@@ -105,7 +107,7 @@ impl VersionPin {
         }
         list.next += 1;
         let (number, due) =
-            (list.next, delay.map(|delay| (Instant::now() + delay, Draft::outside(storage).clone())));
+            (list.next, delay.map(|delay| (Instant::now() + delay, database.outside_draft().clone())));
         list.entries.insert(number, Entry { version, due });
         drop(list);
         Self { pins, number, is_blocking: false }
@@ -148,14 +150,14 @@ impl Pins {
             let list = self.list.lock();
             let due = list.entries.values().filter_map(|entry| Some((entry.version, entry.due.as_ref()?)));
             let oldest = due.filter(|(_, (due, _))| *due <= now).min_by_key(|(version, _)| *version);
-            oldest.map(|(version, (_, storage))| (version, storage.clone()))
+            oldest.map(|(version, (_, database))| (version, database.clone()))
         };
         let mut batch = WriteBatch::new();
         batch.for_deleting();
-        let Some((version, storage)) = needed else {
-            let Some(Lease { storage, key, .. }) = lease.take() else { return Ok(()) };
+        let Some((version, database)) = needed else {
+            let Some(Lease { database, key, .. }) = lease.take() else { return Ok(()) };
             batch.delete(key);
-            return storage.write_blocking(batch);
+            return database.write_blocking(batch);
         };
         if lease
             .as_ref()
@@ -164,19 +166,19 @@ impl Pins {
             return Ok(());
         }
         let key = lease.as_ref().map_or_else(|| reader_key(random()), |lease| lease.key.clone());
-        let until = Timestamp(storage.now().0.saturating_add(LIFETIME.as_secs() * 1000));
+        let until = Timestamp(database.now().0.saturating_add(LIFETIME.as_secs() * 1000));
         batch.put_until(key.clone(), version.to_be_bytes().to_vec(), until);
-        storage.write_blocking(batch)?;
-        *lease = Some(Lease { storage, key, version, written: now });
+        database.write_blocking(batch)?;
+        *lease = Some(Lease { database, key, version, written: now });
         Ok(())
     }
 }
 
 /// Returns the oldest version that any process is known to read.
-pub(crate) fn oldest_read(storage: &Storage) -> Result<Option<u64>, StorageError> {
-    let pins: Arc<Pins> = storage.companion();
+pub(crate) fn oldest_read(database: &Database) -> Result<Option<u64>, StorageError> {
+    let pins = &database.state.pins;
     let own = pins.lease.lock().as_ref().map(|lease| lease.key.clone());
-    let leases = storage.scan_blocking(&KeyRange::prefix(readers_prefix()), ScanLimit::default())?.entries;
+    let leases = database.scan_blocking(&KeyRange::prefix(readers_prefix()), ScanLimit::default())?.entries;
     let others = leases.iter().filter(|(key, _)| own.as_deref() != Some(key));
     let leased = others.filter_map(|(_, version)| version.first_chunk().copied().map(u64::from_be_bytes));
     let local = pins.list.lock().entries.values().map(|entry| entry.version).min();

@@ -6,9 +6,8 @@ use genomdb_layout::{
     access::Grantee,
     catalog::{Catalog, TableEntry},
 };
-use genomdb_storage::Storage;
 
-use crate::LoadError;
+use crate::{Database, LoadError};
 
 /// Refuses a change of an attached dataset.
 ///
@@ -93,8 +92,8 @@ impl StorageQuota {
 
     /// Returns the smallest quota that counts a table. A new source that exceeds it alone cannot be published,
     /// whatever it replaces.
-    pub(crate) fn for_table(storage: &Storage, dataset: &str, table: &str) -> Option<Self> {
-        let catalog = &super::latest_catalog(storage).catalog;
+    pub(crate) fn for_table(database: &Database, dataset: &str, table: &str) -> Option<Self> {
+        let catalog = &super::latest_catalog(database).catalog;
         let policy = &catalog.lifecycle.policy;
         let counting = policy.quotas.iter().filter(|(holder, _)| policy.may_write(holder, dataset, table));
         let quotas = counting.filter_map(|(holder, own)| Some(Self::new(catalog, holder, own.bytes_stored?)));

@@ -12,17 +12,17 @@ use std::{
 };
 
 use genomdb_layout::catalog::Catalog;
-use genomdb_storage::{Outcome, Storage, StorageError, Transaction};
+use genomdb_storage::{Outcome, StorageError, Transaction};
 use parking_lot::{Condvar, Mutex};
 
 use super::{CatalogTransaction, Change, read};
-use crate::{LoadError, random::random};
+use crate::{Database, LoadError, random::random};
 
 /// The most changes of one transaction.
 const MEMBERS_MAX: usize = 64;
 
 /// The writers that take turns.
-#[derive(Default)]
+#[derive(Debug, Default)]
 pub(super) struct Writers {
     /// The round that still takes members.
     open: Mutex<Option<Arc<Round>>>,
@@ -30,13 +30,13 @@ pub(super) struct Writers {
     pub(super) turn: Mutex<u32>,
 }
 
-#[derive(Default)]
+#[derive(Debug, Default)]
 struct Round {
     state: Mutex<State>,
     changed: Condvar,
 }
 
-#[derive(Default)]
+#[derive(Debug, Default)]
 struct State {
     /// The members that have not made their change yet.
     waiting: usize,
@@ -44,7 +44,7 @@ struct State {
     end: Option<End>,
 }
 
-#[derive(Clone)]
+#[derive(Clone, Debug)]
 enum End {
     /// All changes took effect.
     Committed,
@@ -60,7 +60,7 @@ impl Writers {
     /// Tries a change once; `None` if another change came in between.
     pub(super) fn attempt<T, E: From<LoadError>>(
         &self,
-        storage: &Storage,
+        database: &Database,
         change: &mut Change<'_, T, E>,
     ) -> Result<Option<(Arc<Catalog>, T)>, E> {
         let (round, leads) = self.join();
@@ -68,7 +68,7 @@ impl Writers {
         // The members wait together.
         back_off(turn.as_deref().copied().unwrap_or_default());
         if leads {
-            self.begin(storage, &round)?;
+            self.begin(database, &round)?;
         }
         let made = round.make(change);
         if let Some(refusals) = turn.as_deref_mut() {
@@ -104,9 +104,9 @@ impl Writers {
     }
 
     /// Closes the round and then reads the catalog, so that each member sees all changes from before its call.
-    fn begin(&self, storage: &Storage, round: &Arc<Round>) -> Result<(), LoadError> {
+    fn begin(&self, database: &Database, round: &Arc<Round>) -> Result<(), LoadError> {
         self.open.lock().take_if(|open| Arc::ptr_eq(open, round));
-        let begun = read(storage).map(|stored| CatalogTransaction::begin(storage, stored));
+        let begun = read(database).map(|stored| CatalogTransaction::new(database, stored));
         let mut state = round.state.lock();
         state.end = begun.as_ref().err().map(|error| match error {
             LoadError::Storage(error) => End::Failed(error.clone()),

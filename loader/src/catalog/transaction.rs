@@ -6,15 +6,18 @@ use genomdb_layout::{
     catalog::{Catalog, StoredCatalog},
     key::TableId,
 };
-use genomdb_storage::{Outcome, Storage, StorageError, Transaction};
+use genomdb_storage::{Outcome, StorageError, Transaction};
 
-use super::{Draft, admission, check_change, note_catalog, policy, record, swap, upgrade};
-use crate::{LoadError, expect_layout_16, is_held_back};
+use super::{Draft, admission, note_catalog, policy, record, swap, upgrade};
+use crate::{
+    Database, LoadError,
+    catalog::upgrade::{expect_layout_16, is_held_back},
+};
 
 /// Changes of the catalog that take effect together, unless another transaction came first. All methods block.
 #[derive(Debug)]
 pub struct CatalogTransaction {
-    storage: Storage,
+    database: Database,
     read: StoredCatalog,
     /// The catalog with the changes so far.
     catalog: Arc<Catalog>,
@@ -26,10 +29,11 @@ pub struct CatalogTransaction {
 
 impl CatalogTransaction {
     /// Begins a transaction on a catalog that was read.
-    pub fn begin(storage: &Storage, read: StoredCatalog) -> Self {
-        let (catalog, is_held_back) = (Arc::clone(&read.catalog), is_held_back(storage, &read));
+    #[doc(hidden)]
+    pub fn new(database: &Database, read: StoredCatalog) -> Self {
+        let (catalog, is_held_back) = (Arc::clone(&read.catalog), is_held_back(database, &read));
         let (writes, with_erased) = Default::default();
-        Self { storage: storage.clone(), read, catalog, writes, is_held_back, with_erased }
+        Self { database: database.clone(), read, catalog, writes, is_held_back, with_erased }
     }
 
     /// Returns the catalog with the changes so far.
@@ -44,15 +48,15 @@ impl CatalogTransaction {
     ///
     /// If the change breaks a rule, or a node of the previous release could not read it. Nothing is added then.
     pub fn add(&mut self, next: Catalog, own: Transaction) -> Result<Range<usize>, LoadError> {
-        check_change(&self.storage, &self.catalog, &next)?;
+        (self.database.state.rule)(&self.database, &self.catalog, &next)?;
         if next.lifecycle.policy.needs_identities() && !self.catalog.lifecycle.policy.needs_identities() {
             expect_layout_16(
-                &self.storage,
+                &self.database,
                 "groups, logins, quotas of CPU time and the names of dropped users",
             )?;
         }
         if next.lifecycle.attachments.len() > self.catalog.lifecycle.attachments.len() {
-            expect_layout_16(&self.storage, "ATTACH")?;
+            expect_layout_16(&self.database, "ATTACH")?;
         }
         self.add_checked(next, own)
     }
@@ -63,11 +67,11 @@ impl CatalogTransaction {
         mut next: Catalog,
         mut own: Transaction,
     ) -> Result<Range<usize>, LoadError> {
-        if Draft::of(&self.storage).is_some() {
+        if Draft::of(&self.database).is_some() {
             policy::apply(&self.catalog, &mut next)?;
         } else {
             next.version += 1;
-            let erased = admission::check(&self.storage, (&self.catalog, &next), &mut own.batch)?;
+            let erased = admission::check(&self.database, (&self.catalog, &next), &mut own.batch)?;
             self.with_erased = erased.iter().map(|table| table.id).collect();
             if let Some(table) = erased.first() {
                 return Err(LoadError::refused(format!(
@@ -77,7 +81,7 @@ impl CatalogTransaction {
             }
             next.expire_sample_ids();
             // Without the lists, the ids of files still follow from their headers.
-            if !next.people().is_empty() && !upgrade::all_read_layout_18(&self.storage, &self.catalog) {
+            if !next.people().is_empty() && !upgrade::all_read_layout_18(&self.database, &self.catalog) {
                 next.lifecycle.people = Arc::default();
             }
             record(&mut own, &self.catalog, &mut next, self.is_held_back)?;
@@ -95,17 +99,17 @@ impl CatalogTransaction {
     ///
     /// If the storage fails; after [`StorageError::Unknown`], the changes may still take effect.
     pub fn commit(self) -> Result<Outcome, StorageError> {
-        let Self { storage, read, catalog, mut writes, is_held_back, .. } = self;
+        let Self { database, read, catalog, mut writes, is_held_back, .. } = self;
         if Arc::ptr_eq(&catalog, &read.catalog) {
             return Ok(Outcome::Committed);
         }
-        if let Some(draft) = Draft::of(&storage) {
+        if let Some(draft) = Draft::of(&database) {
             return draft.replace(&read.catalog, catalog, writes);
         }
         let next = swap(&mut writes, &read, Arc::unwrap_or_clone(catalog), is_held_back);
-        let outcome = storage.transact_blocking(writes)?;
+        let outcome = database.transact_blocking(writes)?;
         if outcome == Outcome::Committed {
-            note_catalog(&storage, &next);
+            note_catalog(&database, &next);
         }
         Ok(outcome)
     }

@@ -9,31 +9,32 @@ use genomdb_layout::{
     catalog::{Catalog, StoredCatalog, TableKind, unique_keys},
     history::HistoryEntry,
 };
-use genomdb_storage::{Storage, WriteBatch};
+use genomdb_storage::WriteBatch;
 
 use super::history;
-use crate::{LoadError, catalog::read};
+use crate::{Database, LoadError, catalog::read};
 
 /// Returns whether a catalog must be replaced by one in the layout of the previous release. Blocks.
-pub fn is_held_back(storage: &Storage, stored: &StoredCatalog) -> bool {
-    let may_have_old_node = || storage.admin().is_some_and(|admin| admin.may_have_old_node().unwrap_or(true));
+pub fn is_held_back(database: &Database, stored: &StoredCatalog) -> bool {
+    let may_have_old_node =
+        || database.admin().is_some_and(|admin| admin.may_have_old_node().unwrap_or(true));
     !stored.has_lifecycle() && may_have_old_node()
 }
 
 /// As [`is_held_back`], for the catalog as it is now.
-pub(crate) fn is_held_back_now(storage: &Storage) -> Result<bool, LoadError> {
-    Ok(storage.admin().is_some() && is_held_back(storage, &read(storage)?))
+pub(crate) fn is_held_back_now(database: &Database) -> Result<bool, LoadError> {
+    Ok(database.admin().is_some() && is_held_back(database, &read(database)?))
 }
 
 /// Returns whether all nodes read the values of layout 16, which tell users apart and record erasures. Blocks.
-pub fn all_read_layout_16(storage: &Storage) -> bool {
+pub fn all_read_layout_16(database: &Database) -> bool {
     // Once a node has found that, one that is down does not matter.
     let was_found = || {
-        super::latest_catalog(storage).catalog.lifecycle.policy.needs_identities()
-            || storage.block_on(storage.get(AuditWriter::prefix())).is_ok_and(|mark| mark.is_some())
+        super::latest_catalog(database).catalog.lifecycle.policy.needs_identities()
+            || database.block_on(database.get(AuditWriter::prefix())).is_ok_and(|mark| mark.is_some())
     };
     // No release reads layout 15 but not 16.
-    storage.admin().is_none_or(|admin| was_found() || admin.all_read_layout_15().unwrap_or(false))
+    database.admin().is_none_or(|admin| was_found() || admin.all_read_layout_15().unwrap_or(false))
 }
 
 /// Refuses a feature of layout 16 while a node could not read it. Blocks.
@@ -41,14 +42,14 @@ pub fn all_read_layout_16(storage: &Storage) -> bool {
 /// # Errors
 ///
 /// If a node may run an earlier release.
-pub fn expect_layout_16(storage: &Storage, feature: &str) -> Result<(), LoadError> {
-    if all_read_layout_16(storage) { Ok(()) } else { Err(refusal(feature)) }
+pub fn expect_layout_16(database: &Database, feature: &str) -> Result<(), LoadError> {
+    if all_read_layout_16(database) { Ok(()) } else { Err(refusal(feature)) }
 }
 
 /// Returns whether all nodes read the identities of samples. Blocks.
-pub(crate) fn all_read_layout_18(storage: &Storage, catalog: &Catalog) -> bool {
+pub(crate) fn all_read_layout_18(database: &Database, catalog: &Catalog) -> bool {
     !catalog.people().is_empty()
-        || storage.admin().is_none_or(|admin| admin.all_read_layout_18().unwrap_or(false))
+        || database.admin().is_none_or(|admin| admin.all_read_layout_18().unwrap_or(false))
 }
 
 /// Refuses a feature that needs the identities of samples while a node could not read them. Blocks.
@@ -56,8 +57,8 @@ pub(crate) fn all_read_layout_18(storage: &Storage, catalog: &Catalog) -> bool {
 /// # Errors
 ///
 /// If a node may run an earlier release.
-pub fn expect_layout_18(storage: &Storage, feature: &str) -> Result<(), LoadError> {
-    if all_read_layout_18(storage, &read(storage)?.catalog) { Ok(()) } else { Err(refusal(feature)) }
+pub fn expect_layout_18(database: &Database, feature: &str) -> Result<(), LoadError> {
+    if all_read_layout_18(database, &read(database)?.catalog) { Ok(()) } else { Err(refusal(feature)) }
 }
 
 /// Returns the error of a feature that the previous release could not read.

@@ -128,7 +128,7 @@ pub fn load_with(
         ..FileLoad::default()
     };
     own.read.header = header;
-    load_file(storage, source, options.added_to(own), config, on_progress, cancel)
+    load_file(&crate::Database::in_store(storage), source, options.added_to(own), config, on_progress, cancel)
 }
 
 impl LoadOptions {

@@ -19,16 +19,16 @@ use genomdb_layout::{
     catalog::{Catalog, Link, SourceEntry, SourceSummary, TableEntry, TableKind},
     key::SourceId,
 };
-use genomdb_storage::{Storage, Transaction};
+use genomdb_storage::Transaction;
 
 use self::known::{LinkStatus, meet_all};
 use super::{FileLocation, Stopped, data_file::unreadable, distinct_names, linked};
 use crate::{
-    Config, LoadError, Warned, Watch,
+    Config, Database, LoadError, Warned, Watch,
     address::names_version,
     catalog::{
-        change_together, names::free_name, policy::expect_own_dataset, settled, source_numbered,
-        upgrade::expect_layout_16,
+        change_together, names::free_name, policy::expect_own_dataset, read_catalog, settled,
+        source_numbered, upgrade::expect_layout_16,
     },
     clock::now_ms,
     load::{publish::samples, reserve::Destination},
@@ -37,7 +37,7 @@ use crate::{
         admission::{NewFile, admit_file},
         names::Predecessor,
     },
-    read_catalog, redacted,
+    redacted,
 };
 
 /// The files that are opened before their headers are counted.
@@ -97,22 +97,22 @@ struct FileDescription {
 ///
 /// If a file cannot be read, has no index or does not fit the table; earlier ones may then be linked.
 pub fn link(
-    storage: &Storage,
+    database: &Database,
     files: &[(String, FileLocation)],
     request: &LinkRequest,
     (config, watch): (&Config, Watch<'_>),
 ) -> Result<Warned<Linked>, LoadError> {
-    expect_layout_16(storage, "linked files")?;
+    expect_layout_16(database, "linked files")?;
     let names = distinct_names(&Vec::from_iter(files.iter().map(|(_, location)| location.address())));
     let (mut linked, mut warnings, mut pending) = (Linked::default(), Vec::new(), Vec::new());
     for some in Vec::from_iter(files.iter().zip(&names)).chunks(OPENED_AT_ONCE) {
         watch.cancel.check()?;
         pending.extend(requested(some, false, |(file, name)| {
-            FileDescription::read(storage, file, name, (request, config))
+            FileDescription::read(database, file, name, (request, config))
         })?);
         let is_last = linked.sources + linked.skipped + pending.len() == files.len();
         if is_last || pending.iter().map(|own| own.header.len()).sum::<usize>() >= HEADER_BYTES_MAX {
-            warnings.extend(commit(storage, std::mem::take(&mut pending), request, &mut linked)?);
+            warnings.extend(commit(database, std::mem::take(&mut pending), request, &mut linked)?);
         }
     }
     Ok(Warned::new(linked, warnings))
@@ -120,7 +120,7 @@ pub fn link(
 
 /// Adds the files that the table lacks in one transaction; returns their warnings.
 fn commit(
-    storage: &Storage,
+    database: &Database,
     files: Vec<FileDescription>,
     request: &LinkRequest,
     linked: &mut Linked,
@@ -129,9 +129,9 @@ fn commit(
         let usual = files.first().map(|first| first.kind.usual_table().to_owned());
         linked.table = request.table.clone().or(usual).unwrap_or_default();
     }
-    let (catalog, count) = (read_catalog(storage)?, files.len());
+    let (catalog, count) = (read_catalog(database)?, files.len());
     let table = catalog.table(&request.dataset, &linked.table).filter(|table| table.is_linked());
-    let (met, mut new, mut warnings) = (meet_all(storage, table, &files, request)?, Vec::new(), Vec::new());
+    let (met, mut new, mut warnings) = (meet_all(database, table, &files, request)?, Vec::new(), Vec::new());
     for (mut file, met) in files.into_iter().zip(met) {
         match met {
             LinkStatus::Again => {}
@@ -145,7 +145,7 @@ fn commit(
     if !new.is_empty() {
         // Successors come first, and so keep their names.
         new.sort_by_key(|(_, replaced)| replaced.is_none());
-        warnings = add(storage, (request, &linked.table), &new)?;
+        warnings = add(database, (request, &linked.table), &new)?;
     }
     (linked.sources, linked.skipped) = (linked.sources + new.len(), linked.skipped + count - new.len());
     Ok(warnings)
@@ -153,20 +153,20 @@ fn commit(
 
 /// Adds files to a table, each in the place of a source or none; returns their warnings.
 fn add(
-    storage: &Storage,
+    database: &Database,
     (request, name): (&LinkRequest, &str),
     files: &[(FileDescription, Option<SourceId>)],
 ) -> Result<Vec<String>, LoadError> {
     let (dataset, mut warnings) = (request.dataset.as_str(), Vec::new());
     let changed = || LoadError::TableChanged { dataset: dataset.to_owned(), table: name.to_owned() };
     let mut last = None;
-    let added = change_together(storage, |catalog, transaction| {
+    let added = change_together(database, |catalog, transaction| {
         expect_own_dataset(catalog, dataset)?;
         let old = BTreeSet::from_iter(files.iter().filter_map(|(_, old)| *old));
         let (mut predecessors, mut erasures) = (HashMap::new(), None);
         if let Some(table) = catalog.table(dataset, name) {
             for source in table.sources.iter().filter(|source| old.contains(&source.id)) {
-                predecessors.insert(source.id, Predecessor::read(storage, catalog, (table, source))?);
+                predecessors.insert(source.id, Predecessor::read(database, catalog, (table, source))?);
             }
         }
         warnings.clear();
@@ -205,7 +205,7 @@ fn add(
                 is_named: request.sample.is_some(),
                 is_forced: request.force,
             };
-            let admitted = admit_file(storage, catalog, &mut erasures, &new)?;
+            let admitted = admit_file(database, catalog, &mut erasures, &new)?;
             warnings.extend(admitted.lines(&shown, is_numbered.then_some(&file.summary.name)));
         }
         Ok(())
@@ -214,13 +214,13 @@ fn add(
         let (table, id, checksum) = last?;
         (source_numbered(catalog, table, id)?.checksum == checksum).then_some(())
     };
-    settled(storage, added, find)?;
+    settled(database, added, find)?;
     Ok(warnings)
 }
 
 impl FileDescription {
     fn read(
-        storage: &Storage,
+        database: &Database,
         (address, location): &(String, FileLocation),
         name: &str,
         (request, config): (&LinkRequest, &Config),
@@ -229,7 +229,7 @@ impl FileDescription {
         let reference = request.reference.as_ref().map(|path| path.to_string_lossy().into_owned());
         // A change during the following reads must count as one.
         let (version, bytes) = (linked::version(location), location.size());
-        let file = linked::open(storage, config, location.clone(), reference.as_deref())?;
+        let file = linked::open(database, config, location.clone(), reference.as_deref())?;
         if !matches!(file.format, Format::Bam | Format::Cram | Format::Vcf | Format::Bcf) {
             return Err(refused("only BAM, CRAM, VCF and BCF files can be linked"));
         }

@@ -7,10 +7,9 @@ use genomdb_layout::{
     block::Field,
     catalog::{Attachment, TableEntry},
 };
-use genomdb_storage::Storage;
 
 use super::{FileLocation, FileOptions, FileParts, OnWarning, Stopped, data_file::DataFile, parts};
-use crate::{Config, LoadError, redacted, stored::source_link};
+use crate::{Config, Database, LoadError, redacted, stored::source_link};
 
 /// Finds the file of an address.
 pub type FindFile = Arc<dyn Fn(&str) -> Result<FileLocation, LoadError> + Send + Sync>;
@@ -19,7 +18,7 @@ pub type FindFile = Arc<dyn Fn(&str) -> Result<FileLocation, LoadError> + Send +
 #[derive(Clone)]
 pub struct LinkedTable {
     entry: Arc<TableEntry>,
-    storage: Storage,
+    database: Database,
     config: Config,
     find: FindFile,
 }
@@ -39,20 +38,25 @@ pub(super) fn version(location: &FileLocation) -> Option<String> {
 
 /// Opens a file with the rights of whoever links it.
 pub(super) fn open(
-    storage: &Storage,
+    database: &Database,
     config: &Config,
     location: FileLocation,
     reference: Option<&str>,
 ) -> Result<DataFile, LoadError> {
-    let mut settings = FileOptions::default().settings(storage, config, &location);
+    let mut settings = FileOptions::default().settings(database, config, &location);
     settings.options.reference = reference.map(Into::into);
     DataFile::open(location, settings, &(Arc::new(|| false) as Stopped), None)
 }
 
 impl LinkedTable {
     /// Returns the table, without opening a file.
-    pub fn new(entry: Arc<TableEntry>, (storage, config): (Storage, Config), find: FindFile) -> Self {
-        Self { entry, storage, config, find }
+    #[doc(hidden)]
+    pub fn in_database(
+        entry: Arc<TableEntry>,
+        (database, config): (Database, Config),
+        find: FindFile,
+    ) -> Self {
+        Self { entry, database, config, find }
     }
 
     /// Returns its entry in the catalog.
@@ -87,7 +91,7 @@ impl LinkedTable {
         let source = source.ok_or_else(|| {
             LoadError::refused(format!("the attached table `{name}` has linked files; link them yourself"))
         })?;
-        let (entry, link) = source_link(&self.storage, self.entry.id, source)?;
+        let (entry, link) = source_link(&self.database, self.entry.id, source)?;
         let refused = |fault: &str| {
             LoadError::refused(format!(
                 "{}, which is linked in `{name}`, {fault}; `genomdb load --link --replace` links it again, and DROP SOURCE \
@@ -105,7 +109,7 @@ impl LinkedTable {
             }
             Some(_) => {}
         }
-        let mut file = open(&self.storage, &self.config, location, link.reference.as_deref())?;
+        let mut file = open(&self.database, &self.config, location, link.reference.as_deref())?;
         if file.has_stale_index()? {
             return Err(refused("has an index that does not match its records, and needs a new one"));
         }

@@ -6,20 +6,20 @@ use genomdb_layout::{
     index::IndexPage,
     key::{Key, SourceId, TableId, table_prefixes},
 };
-use genomdb_storage::{KeyRange, ScanLimit, Storage, WriteBatch};
+use genomdb_storage::{KeyRange, ScanLimit, WriteBatch};
 
-use crate::{LoadError, catalog::live::Live, lease::TOGETHER_MAX, stored::Stored};
+use crate::{Database, LoadError, catalog::live::Live, lease::TOGETHER_MAX};
 
 /// Names the keys of all sources of a table, which no version shows any more.
-pub(crate) fn mark(storage: &Storage, table: &TableEntry) -> Result<Vec<Live>, LoadError> {
+pub(crate) fn mark(database: &Database, table: &TableEntry) -> Result<Vec<Live>, LoadError> {
     let mut marked = Vec::with_capacity(table.sources.len());
     // A table of many inserts has as many sources: few writes must do for all of them.
     for sources in table.sources.chunks(TOGETHER_MAX) {
         let ids: Vec<_> = sources.iter().map(|summary| summary.id).collect();
         // LOAD-3: the leases come before the journals that they protect.
-        marked.extend(Live::drops_of(storage, table.id, &ids)?);
+        marked.extend(Live::drops_of(database, table.id, &ids)?);
         let batch = WriteBatch::new();
-        let mut marks = Marks { storage, table: table.id, source: SourceId(0), parts: 0, batch };
+        let mut marks = Marks { database, table: table.id, source: SourceId(0), parts: 0, batch };
         for summary in sources {
             (marks.source, marks.parts) = (summary.id, 0);
             match marks.write_indexed(table, summary) {
@@ -37,7 +37,7 @@ pub(crate) fn mark(storage: &Storage, table: &TableEntry) -> Result<Vec<Live>, L
 
 /// The journals of drops, one after the other.
 struct Marks<'a> {
-    storage: &'a Storage,
+    database: &'a Database,
     table: TableId,
     source: SourceId,
     /// The number of journal entries of this source.
@@ -50,7 +50,7 @@ impl Marks<'_> {
     /// Names the keys to which the index of the source leads, and the keys of the index.
     fn write_indexed(&mut self, table: &TableEntry, summary: &SourceSummary) -> Result<(), LoadError> {
         let (kind, table, source) = (table.kind, table.id, self.source);
-        let stored = Stored { storage: self.storage.clone(), table, source };
+        let stored = self.database.source(table, source);
         let mut pages = Vec::new();
         let mut write_blocks =
             |page: &IndexPage| self.write(page.entries().map(|entry| entry.prefix(table, source)));
@@ -71,7 +71,7 @@ impl Marks<'_> {
         for prefix in table_prefixes(self.table) {
             let mut next = Some(KeyRange::prefix(prefix));
             while let Some(range) = next {
-                let page = self.storage.scan_keys_blocking(&range, ScanLimit::default())?;
+                let page = self.database.scan_keys_blocking(&range, ScanLimit::default())?;
                 let mut found: Vec<_> = page.entries.iter().filter_map(|key| self.name_of(key)).collect();
                 // The pieces of a block are stored together and have one name.
                 found.dedup();
@@ -108,6 +108,6 @@ impl Marks<'_> {
     fn flush(&mut self) -> Result<(), LoadError> {
         // The batch prepares a deletion, which must work on a full disk.
         self.batch.for_deleting();
-        Ok(self.storage.write_blocking(std::mem::take(&mut self.batch))?)
+        Ok(self.database.write_blocking(std::mem::take(&mut self.batch))?)
     }
 }

@@ -4,10 +4,10 @@ use genomdb_layout::{
     catalog::{Catalog, SnapshotEntry},
     key::Record,
 };
-use genomdb_storage::{Storage, WriteBatch};
+use genomdb_storage::WriteBatch;
 
 use crate::{
-    LoadError,
+    Database, LoadError,
     catalog::{change_catalog, read_catalog, records},
     clock::now_ms,
 };
@@ -17,8 +17,8 @@ use crate::{
 /// # Errors
 ///
 /// If the storage fails.
-pub fn create_snapshot(storage: &Storage, name: &str) -> Result<bool, LoadError> {
-    let created = change_catalog(storage, |catalog, transaction| {
+pub fn create_snapshot(database: &Database, name: &str) -> Result<bool, LoadError> {
+    let created = change_catalog(database, |catalog, transaction| {
         let is_free = catalog.lifecycle.snapshots.iter().all(|snapshot| snapshot.name != name);
         if is_free {
             let version = catalog.version;
@@ -39,12 +39,12 @@ pub fn create_snapshot(storage: &Storage, name: &str) -> Result<bool, LoadError>
 
 /// Adds a snapshot of a backup, and raises the version of the catalog to at least a later one.
 pub(crate) fn add_snapshot(
-    storage: &Storage,
+    database: &Database,
     snapshot: &SnapshotEntry,
     saved: &Catalog,
     later_version: u64,
 ) -> Result<(), LoadError> {
-    let added = change_catalog(storage, |catalog, transaction| {
+    let added = change_catalog(database, |catalog, transaction| {
         let snapshots = &mut catalog.lifecycle.snapshots;
         if let Some(other) =
             snapshots.iter().find(|own| own.name == snapshot.name || own.version >= snapshot.version)
@@ -67,12 +67,12 @@ pub(crate) fn add_snapshot(
 /// # Errors
 ///
 /// If the storage fails.
-pub fn drop_snapshot(storage: &Storage, name: &str) -> Result<bool, LoadError> {
-    let (_, is_dropped) = change_catalog(storage, |catalog, transaction| {
+pub fn drop_snapshot(database: &Database, name: &str) -> Result<bool, LoadError> {
+    let (_, is_dropped) = change_catalog(database, |catalog, transaction| {
         transaction.batch.for_deleting();
         Ok(catalog.lifecycle.snapshots.extract_if(.., |snapshot| snapshot.name == name).count() > 0)
     })?;
-    delete_unnamed(storage).map(|()| is_dropped)
+    delete_unnamed(database).map(|()| is_dropped)
 }
 
 /// Returns the catalog of a snapshot. Blocks.
@@ -80,15 +80,15 @@ pub fn drop_snapshot(storage: &Storage, name: &str) -> Result<bool, LoadError> {
 /// # Errors
 ///
 /// If the storage fails, or the snapshot was dropped meanwhile.
-pub fn read_snapshot(storage: &Storage, snapshot: &SnapshotEntry) -> Result<Catalog, LoadError> {
-    let found = records::scan(storage, Record::Snapshot, snapshot.version..=snapshot.version).next();
+pub fn read_snapshot(database: &Database, snapshot: &SnapshotEntry) -> Result<Catalog, LoadError> {
+    let found = records::scan(database, Record::Snapshot, snapshot.version..=snapshot.version).next();
     let dropped = || LoadError::refused(format!("snapshot `{}` was dropped", snapshot.name));
     Ok(Catalog::from_bytes(&found.ok_or_else(dropped)??.1)?)
 }
 
 /// Deletes the catalogs of dropped snapshots.
-pub(super) fn delete_unnamed(storage: &Storage) -> Result<(), LoadError> {
-    let catalog = read_catalog(storage)?;
+pub(super) fn delete_unnamed(database: &Database) -> Result<(), LoadError> {
+    let catalog = read_catalog(database)?;
     let (mut first, mut batch) = (0, WriteBatch::new());
     // A snapshot that is being created has the current version, or a later one.
     for kept in catalog.lifecycle.snapshots.iter().map(|snapshot| snapshot.version).chain([catalog.version]) {
@@ -97,5 +97,5 @@ pub(super) fn delete_unnamed(storage: &Storage) -> Result<(), LoadError> {
         }
         first = kept + 1;
     }
-    Ok(storage.write_blocking(batch)?)
+    Ok(database.write_blocking(batch)?)
 }

@@ -7,12 +7,11 @@ use genomdb_layout::{
     history::{Action, Change, Retired},
     key::{Record, SourceId, TableId},
 };
-use genomdb_storage::{Storage, Transaction};
+use genomdb_storage::Transaction;
 
 use crate::{
-    LoadError,
-    catalog::{change_catalog, history::history_since, names::is_staging, records},
-    summarize_indexes,
+    Database, LoadError,
+    catalog::{change_catalog, history::history_since, names::is_staging, records, summarize_indexes},
 };
 
 /// Brings back the table of this name that was dropped last. Blocks.
@@ -20,22 +19,22 @@ use crate::{
 /// # Errors
 ///
 /// If the history has none, or the name is taken.
-pub fn undrop_table(storage: &Storage, dataset: &str, name: &str) -> Result<(), LoadError> {
-    change_catalog(storage, |catalog, transaction| {
+pub fn undrop_table(database: &Database, dataset: &str, name: &str) -> Result<(), LoadError> {
+    change_catalog(database, |catalog, transaction| {
         make_room(catalog, dataset, name)?;
         // A drop that was undone does not count: its table exists, or a later change has retired its sources.
         let is_drop = |change: &Change, before: &Catalog, later: &HashSet<TableId>| {
             change.is(Action::DropTable, dataset, name)
                 && before.table(dataset, name).is_some_and(|table| !later.contains(&table.id))
         };
-        let found = last_change(storage, catalog, is_drop)?
+        let found = last_change(database, catalog, is_drop)?
             .and_then(|(version, before, _)| Some((version, before.table(dataset, name)?.clone())));
         let (version, table) = found.ok_or_else(|| not_retained(&format!("table `{name}`")))?;
-        unretire(storage, transaction, version, &table.sources.iter().map(|source| source.id).collect())?;
+        unretire(database, transaction, version, &table.sources.iter().map(|source| source.id).collect())?;
         catalog.tables.push(Arc::new(table));
         Ok(())
     })?;
-    summarize_indexes(storage)
+    summarize_indexes(database)
 }
 
 /// Brings back the view of this name that was dropped last. Blocks.
@@ -43,11 +42,11 @@ pub fn undrop_table(storage: &Storage, dataset: &str, name: &str) -> Result<(), 
 /// # Errors
 ///
 /// As [`undrop_table`].
-pub fn undrop_view(storage: &Storage, dataset: &str, name: &str) -> Result<(), LoadError> {
-    let undropped = change_catalog(storage, |catalog, _| {
+pub fn undrop_view(database: &Database, dataset: &str, name: &str) -> Result<(), LoadError> {
+    let undropped = change_catalog(database, |catalog, _| {
         make_room(catalog, dataset, name)?;
         let is_drop = |change: &Change, _: &Catalog, _: &_| change.is(Action::DropView, dataset, name);
-        let view = last_change(storage, catalog, is_drop)?
+        let view = last_change(database, catalog, is_drop)?
             .and_then(|(_, before, _)| before.view(dataset, name).cloned());
         catalog.views.push(view.ok_or_else(|| not_retained(&format!("view `{name}`")))?);
         Ok(())
@@ -60,9 +59,9 @@ pub fn undrop_view(storage: &Storage, dataset: &str, name: &str) -> Result<(), L
 /// # Errors
 ///
 /// If the history has none, the name is taken, or the table has changed so that the source does not fit.
-pub fn undrop_source(storage: &Storage, dataset: &str, table: &str, name: &str) -> Result<(), LoadError> {
+pub fn undrop_source(database: &Database, dataset: &str, table: &str, name: &str) -> Result<(), LoadError> {
     let position_in = |table: &TableEntry| table.sources.iter().position(|source| source.name == name);
-    change_catalog(storage, |catalog, transaction| {
+    change_catalog(database, |catalog, transaction| {
         let unknown = || LoadError::UnknownTable { dataset: dataset.to_owned(), table: table.to_owned() };
         let current = catalog.table(dataset, table).ok_or_else(unknown)?;
         if position_in(current).is_some() {
@@ -76,7 +75,7 @@ pub fn undrop_source(storage: &Storage, dataset: &str, table: &str, name: &str) 
             earlier(before).is_some_and(|old| position_in(&old).is_some())
         };
         // The table still has the rows that a compaction removed, and may have those that a restore left to snapshots.
-        let found = last_change(storage, catalog, had_it)?.filter(|(_, before, action)| {
+        let found = last_change(database, catalog, had_it)?.filter(|(_, before, action)| {
             *action != Action::Compact && earlier(before).is_some_and(|old| !is_staging(&old))
         });
         let (version, before, _) = found.ok_or_else(|| not_retained(&format!("source '{name}'")))?;
@@ -94,11 +93,11 @@ pub fn undrop_source(storage: &Storage, dataset: &str, table: &str, name: &str) 
             ))
         })?;
         let id = old.sources.iter().filter(|source| source.name == name).map(|source| source.id);
-        unretire(storage, transaction, version, &id.collect())?;
+        unretire(database, transaction, version, &id.collect())?;
         *catalog.table_mut(dataset, table).ok_or_else(unknown)? = restored;
         Ok(())
     })?;
-    summarize_indexes(storage)
+    summarize_indexes(database)
 }
 
 /// Returns the table with a source of its older form, at its old position; `None` if it does not fit any more.
@@ -142,12 +141,12 @@ fn make_room(catalog: &mut Catalog, dataset: &str, name: &str) -> Result<(), Loa
 /// Finds the last change that `is_wanted`, given the catalog before it and the tables of all versions after it. Returns
 /// its version, that catalog and its action.
 fn last_change(
-    storage: &Storage,
+    database: &Database,
     catalog: &Catalog,
     is_wanted: impl Fn(&Change, &Catalog, &HashSet<TableId>) -> bool,
 ) -> Result<Option<(u64, Catalog, Action)>, LoadError> {
     let (mut before, mut later) = (catalog.clone(), HashSet::new());
-    for entry in history_since(storage, catalog, catalog.lifecycle.oldest)?.iter().rev() {
+    for entry in history_since(database, catalog, catalog.lifecycle.oldest)?.iter().rev() {
         later.extend(before.tables.iter().map(|table| table.id));
         entry.undo(&mut before)?;
         if let Some(change) = entry.changes.iter().find(|change| is_wanted(change, &before, &later)) {
@@ -159,13 +158,13 @@ fn last_change(
 
 /// Takes sources off the list of those that a version removed (HISTORY-1).
 fn unretire(
-    storage: &Storage,
+    database: &Database,
     transaction: &mut Transaction,
     version: u64,
     ids: &HashSet<SourceId>,
 ) -> Result<(), LoadError> {
     // Without a list, the version removed no source, or has just expired: then the transaction fails.
-    let Some(record) = records::scan(storage, Record::Retired, version..=version).next().transpose()? else {
+    let Some(record) = records::scan(database, Record::Retired, version..=version).next().transpose()? else {
         return Ok(());
     };
     let mut retired = Retired::from_bytes(&record.1)?;

@@ -11,17 +11,16 @@ use genomdb_layout::{
     history::compacted_name,
     rows::index_from_bytes,
 };
-use genomdb_storage::Storage;
 
 use super::{IngestMode, IngestRequest, merged::MergedInserts, write};
 use crate::{
-    CancelToken, Config, LoadError,
+    CancelToken, Config, Database, LoadError,
     catalog::{
         change_together,
         names::{is_staging, is_unnamed},
         read_catalog, settled, source_numbered,
     },
-    stored::{Stored, values_of_sources},
+    stored::values_of_sources,
 };
 
 /// The fewest and the most adjacent small sources that are merged.
@@ -54,19 +53,19 @@ pub fn small_sources(table: &TableEntry) -> Option<&[SourceSummary]> {
 /// # Errors
 ///
 /// If the storage fails, or a table changes meanwhile; it is then as it was.
-pub fn compact(storage: &Storage, config: &Config, cancel: &CancelToken) -> Result<(), LoadError> {
+pub fn compact(database: &Database, config: &Config, cancel: &CancelToken) -> Result<(), LoadError> {
     loop {
-        let catalog = read_catalog(storage)?;
+        let catalog = read_catalog(database)?;
         let Some((table, run)) = catalog.tables.iter().find_map(|table| Some((table, small_sources(table)?)))
         else {
             return Ok(());
         };
-        merge(storage, table, run, config, cancel)?;
+        merge(database, table, run, config, cancel)?;
     }
 }
 
 fn merge(
-    storage: &Storage,
+    database: &Database,
     table: &TableEntry,
     run: &[SourceSummary],
     config: &Config,
@@ -78,10 +77,10 @@ fn merge(
     let (mode, config) = (IngestMode::Append, config.clone());
     let request = IngestRequest { dataset, table: name, mode, schema, name: None, file: None, config };
     let (inserts, mut blocks) =
-        (MergedInserts::for_merge(storage, table, run)?, blocks(storage, table, run)?);
-    let rows = write(storage, &request, &mut || blocks.next().transpose(), cancel)?;
+        (MergedInserts::for_merge(database, table, run)?, blocks(database, table, run)?);
+    let rows = write(database, &request, &mut || blocks.next().transpose(), cancel)?;
     let (id, source) = (rows.job.reservation.table, rows.job.reservation.source);
-    let published = change_together(storage, |catalog, transaction| {
+    let published = change_together(database, |catalog, transaction| {
         rows.add_to(catalog, transaction)?;
         let sources = &mut catalog.table_mut(&table.dataset, &table.name).ok_or_else(changed)?.sources;
         let merged = sources.pop().filter(|merged| merged.id == source).ok_or_else(changed)?;
@@ -95,7 +94,7 @@ fn merge(
         );
         Ok(())
     });
-    let published = settled(storage, published, |catalog| source_numbered(catalog, id, source).map(drop));
+    let published = settled(database, published, |catalog| source_numbered(catalog, id, source).map(drop));
     published.map(drop).inspect_err(|error| rows.undo(error))
 }
 
@@ -105,10 +104,10 @@ fn merge(
 ///
 /// If a stored value cannot be read.
 pub fn rows_of<'a>(
-    storage: &Storage,
+    database: &Database,
     table: &'a TableEntry,
 ) -> Result<impl Iterator<Item = Result<RecordBatch, LoadError>> + use<'a>, LoadError> {
-    blocks(storage, table, &table.sources)
+    blocks(database, table, &table.sources)
 }
 
 /// As [`rows_of`], and decodes only the columns with some indexes, which ascend.
@@ -117,29 +116,28 @@ pub fn rows_of<'a>(
 ///
 /// As [`rows_of`].
 pub fn columns_of<'a>(
-    storage: &Storage,
+    database: &Database,
     table: &'a TableEntry,
     columns: &'a [usize],
 ) -> Result<impl Iterator<Item = Result<RecordBatch, LoadError>> + use<'a>, LoadError> {
-    projected_blocks(storage, (table, Some(columns)), &table.sources)
+    projected_blocks(database, (table, Some(columns)), &table.sources)
 }
 
 /// Reads the rows of sources, a block at a time, with few requests.
 pub(super) fn blocks<'a>(
-    storage: &Storage,
+    database: &Database,
     table: &'a TableEntry,
     sources: &[SourceSummary],
 ) -> Result<impl Iterator<Item = Result<RecordBatch, LoadError>> + use<'a>, LoadError> {
-    projected_blocks(storage, (table, None), sources)
+    projected_blocks(database, (table, None), sources)
 }
 
 fn projected_blocks<'a>(
-    storage: &Storage,
+    database: &Database,
     (table, columns): (&'a TableEntry, Option<&'a [usize]>),
     sources: &[SourceSummary],
 ) -> Result<impl Iterator<Item = Result<RecordBatch, LoadError>> + use<'a>, LoadError> {
-    let stored =
-        |source: &SourceSummary| Stored { storage: storage.clone(), table: table.id, source: source.id };
+    let stored = |source: &SourceSummary| database.source(table.id, source.id);
     let wanted: Vec<_> =
         sources.iter().map(|source| (stored(source), source.index_root_keys(table.id))).collect();
     let mut blocks = Vec::new();

@@ -6,11 +6,10 @@ use genomdb_layout::catalog::{
     Catalog, TableEntry,
     people::{Listed, NameHash, Roster},
 };
-use genomdb_storage::Storage;
 
 use super::{IngestMode, IngestReport, IngestRequest, NextRows, Unpublished, write};
 use crate::{
-    CancelToken, Garbage, LoadError,
+    CancelToken, Database, Garbage, LoadError,
     catalog::{change_catalog, settled, source_numbered},
     ingest::columns::check_columns,
 };
@@ -37,9 +36,10 @@ impl<'a> Conversion<'a> {
     /// # Errors
     ///
     /// As [`ingest`](super::ingest); [`LoadError::TableChanged`] if another client has changed the table.
-    pub fn append(
+    #[doc(hidden)]
+    pub fn append_rows(
         mut self,
-        storage: &Storage,
+        database: &Database,
         request: &IngestRequest,
         next: &mut dyn FnMut() -> Result<Option<RecordBatch>, LoadError>,
         cancel: &CancelToken,
@@ -47,24 +47,24 @@ impl<'a> Conversion<'a> {
         check_columns(&self.schema, &request.schema).map_err(|mismatch| request.columns(mismatch))?;
         let request =
             IngestRequest { mode: IngestMode::Replace, schema: self.schema.clone(), ..request.clone() };
-        let new = write(storage, &request, next, cancel)?;
+        let new = write(database, &request, next, cancel)?;
         if new.written.rows == 0 {
             new.undo(&LoadError::Cancelled);
             return Ok(new.report(None, None));
         }
-        let old = write(storage, &request, &mut self.rows, cancel).inspect_err(|error| new.undo(error))?;
-        let published = cancel.check().and_then(|()| self.publish(storage, &old, &new));
+        let old = write(database, &request, &mut self.rows, cancel).inspect_err(|error| new.undo(error))?;
+        let published = cancel.check().and_then(|()| self.publish(database, &old, &new));
         published.inspect_err(|error| [&old, &new].into_iter().for_each(|rows| rows.undo(error)))
     }
 
     fn publish(
         &self,
-        storage: &Storage,
+        database: &Database,
         old: &Unpublished<'_>,
         new: &Unpublished<'_>,
     ) -> Result<IngestReport, LoadError> {
         let TableEntry { id, dataset, name, .. } = &self.table;
-        let changed = change_catalog(storage, |catalog, transaction| {
+        let changed = change_catalog(database, |catalog, transaction| {
             if catalog.table(dataset, name) != Some(&self.table) || new.job.reservation.table != *id {
                 return Err(LoadError::TableChanged { dataset: dataset.clone(), table: name.clone() });
             }
@@ -75,8 +75,8 @@ impl<'a> Conversion<'a> {
         let find = |catalog: &Catalog| {
             source_numbered(catalog, *id, new.job.reservation.source).map(|source| Some(source.name.clone()))
         };
-        let (catalog, source) = settled(storage, changed, find)?;
-        Ok(new.report(source, Some(Garbage::new(storage, catalog.version))))
+        let (catalog, source) = settled(database, changed, find)?;
+        Ok(new.report(source, Some(Garbage::new(database, catalog.version))))
     }
 }
 

@@ -5,10 +5,9 @@ use std::collections::VecDeque;
 use arrow_array::{BooleanArray, RecordBatch};
 use arrow_select::filter::filter_record_batch;
 use genomdb_layout::catalog::{SourceSummary, TableEntry};
-use genomdb_storage::Storage;
 
 use super::{merged::MergedInserts, rewrite::Step};
-use crate::LoadError;
+use crate::{Database, LoadError};
 
 /// The bytes of a source that are held back while none of its rows is chosen.
 const HELD_BYTES_MAX: usize = 16 << 20;
@@ -66,7 +65,7 @@ impl EditedRows {
 
 /// The steps of a rewrite, from the edited rows.
 pub(super) struct Steps<'a, 'n> {
-    storage: &'a Storage,
+    database: &'a Database,
     table: &'a TableEntry,
     next: &'a mut NextEdited<'n>,
     /// The rows of the last batch that belong to later sources.
@@ -87,11 +86,11 @@ struct SourceEdit<'a> {
 
 impl<'a, 'n> Steps<'a, 'n> {
     pub(super) const fn new(
-        storage: &'a Storage,
+        database: &'a Database,
         table: &'a TableEntry,
         next: &'a mut NextEdited<'n>,
     ) -> Self {
-        Self { storage, table, next, rest: None, ready: VecDeque::new(), source: None }
+        Self { database, table, next, rest: None, ready: VecDeque::new(), source: None }
     }
 
     /// Returns the next step of a source; after its end, the next call is for another source.
@@ -103,7 +102,7 @@ impl<'a, 'n> Steps<'a, 'n> {
             let mut source = match self.source.take() {
                 Some(source) => source,
                 None => {
-                    let inserts = MergedInserts::read(self.storage, self.table, summary)?;
+                    let inserts = MergedInserts::read(self.database, self.table, summary)?;
                     SourceEdit {
                         summary,
                         rows_read: 0,

@@ -11,10 +11,9 @@ use genomdb_layout::{
     catalog::{SourceSummary, TableKind, unique_keys},
     key::TableId,
 };
-use genomdb_storage::Storage;
 use xxhash_rust::xxh3::xxh3_128;
 
-use crate::{LoadError, stored::Stored};
+use crate::{Database, LoadError};
 
 /// The most rows that one statement writes to a table with a key; each takes about 32 bytes of memory.
 const ROWS_MAX: usize = 25_000_000;
@@ -71,11 +70,11 @@ impl Keys {
     /// Fails if a stored source has the key of a new row. Blocks.
     pub(super) fn check(
         &self,
-        storage: &Storage,
+        database: &Database,
         table: TableId,
         source: &SourceSummary,
     ) -> Result<(), LoadError> {
-        let stored = Stored { storage: storage.clone(), table, source: source.id };
+        let stored = database.source(table, source.id);
         self.0.iter().try_for_each(|key| {
             stored.each_block(TableKind::Rows, source, &mut |entry| {
                 let block =

@@ -6,13 +6,13 @@ use genomdb_layout::{
     catalog::{SourceEntry, SourceSummary, TableEntry},
     key::{Key, SourceId, TableId},
 };
-use genomdb_storage::{Storage, WriteBatch};
+use genomdb_storage::WriteBatch;
 
-use crate::{LoadError, stored::Stored};
+use crate::{Database, LoadError};
 
 /// The former sources in a merged one, in the order of their rows; none if they are not known.
 #[derive(Debug, Default)]
-pub(super) struct MergedInserts(Vec<Insert>);
+pub(crate) struct MergedInserts(Vec<Insert>);
 
 #[derive(Debug)]
 struct Insert {
@@ -25,14 +25,13 @@ struct Insert {
 impl MergedInserts {
     /// Reads the list, which is the header of the source: a line of name, tab and number of rows for each.
     pub(super) fn read(
-        storage: &Storage,
+        database: &Database,
         table: &TableEntry,
         source: &SourceSummary,
     ) -> Result<Self, LoadError> {
         let mut inserts = Self::default();
         if source.entry_bytes > 0 {
-            let entry =
-                Stored { storage: storage.clone(), table: table.id, source: source.id }.entry(source)?;
+            let entry = database.source(table.id, source.id).entry(source)?;
             for (name, rows) in
                 String::from_utf8_lossy(&entry.header).lines().filter_map(|line| line.split_once('\t'))
             {
@@ -44,13 +43,13 @@ impl MergedInserts {
 
     /// Returns the list for the merge of sources.
     pub(super) fn for_merge(
-        storage: &Storage,
+        database: &Database,
         table: &TableEntry,
         sources: &[SourceSummary],
     ) -> Result<Self, LoadError> {
         let mut inserts = Self::default();
         for source in sources {
-            match Self::read(storage, table, source)?.0.as_slice() {
+            match Self::read(database, table, source)?.0.as_slice() {
                 [] => inserts.push(&source.name, source.records),
                 own => own.iter().for_each(|insert| inserts.push(&insert.name, insert.remaining())),
             }

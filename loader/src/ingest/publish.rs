@@ -11,7 +11,7 @@ use genomdb_storage::{StorageError, Transaction};
 
 use super::{IngestMode, Job, Unpublished, Written, compact::is_merged};
 use crate::{
-    Draft, Garbage, LoadError, VersionPin,
+    Draft, Garbage, LoadError,
     catalog::{names::free_name, read_catalog, settled, source_numbered, try_change_together},
     clock::now_ms,
     lease::Lease,
@@ -41,7 +41,7 @@ pub(super) fn publish(
     let mut checked = HashSet::new();
     let changed = loop {
         job.check_keys(written, replaced, &mut checked)?;
-        let changed = try_change_together(job.storage, &mut |catalog, transaction| {
+        let changed = try_change_together(job.database, &mut |catalog, transaction| {
             if let Some(others) = others {
                 others.add_to(catalog, transaction)?;
             }
@@ -67,9 +67,9 @@ pub(super) fn publish(
         None if job.may_be_merged(catalog) => unknown.map(Err),
         found => found.map(Ok),
     };
-    let (catalog, name) = settled(job.storage, changed.map(|(catalog, name)| (catalog, Ok(name))), find)?;
+    let (catalog, name) = settled(job.database, changed.map(|(catalog, name)| (catalog, Ok(name))), find)?;
     let name = name?;
-    Ok((name, (job.request.mode == IngestMode::Replace).then(|| Garbage::new(job.storage, catalog.version))))
+    Ok((name, (job.request.mode == IngestMode::Replace).then(|| Garbage::new(job.database, catalog.version))))
 }
 
 impl Job<'_> {
@@ -104,11 +104,11 @@ impl Job<'_> {
         if written.keys.is_empty() {
             return Ok(());
         }
-        let _unerased = VersionPin::before_reading(self.storage);
-        let mut catalog = Catalog::clone(&*read_catalog(self.storage)?);
+        let _unerased = self.database.pin_before_reading();
+        let mut catalog = Catalog::clone(&*read_catalog(self.database)?);
         replaced.inspect(|replaced| replaced.remove(&mut catalog));
         for source in self.unchecked(&catalog, written, checked) {
-            written.keys.check(self.storage, self.reservation.table, &source)?;
+            written.keys.check(self.database, self.reservation.table, &source)?;
             checked.insert(source.id);
         }
         Ok(())
@@ -164,7 +164,7 @@ impl Job<'_> {
         }
         if self.request.mode == IngestMode::Replace {
             *table = TableEntry::new(table.id, dataset, name, TableKind::Rows);
-            Draft::of(self.storage).inspect(|draft| _ = draft.replaced.lock().insert(table.id));
+            Draft::of(self.database).inspect(|draft| _ = draft.replaced.lock().insert(table.id));
         }
         table.schema = self.schema.clone();
         Ok(self.push_source(catalog, transaction, (written, source_name)))

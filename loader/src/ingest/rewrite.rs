@@ -8,14 +8,14 @@ use genomdb_layout::{
     catalog::{Catalog, SourceSummary, TableEntry, unique_keys},
     index::IndexSummary,
 };
-use genomdb_storage::{Storage, Transaction};
+use genomdb_storage::Transaction;
 
 use super::{
     EditedRows, IngestMode, IngestRequest, Keys, Unpublished, compact, edit::Steps, merged::MergedInserts,
     write_by_rule,
 };
 use crate::{
-    CancelToken, Config, Garbage, LoadError, VersionPin,
+    CancelToken, Config, Database, Garbage, LoadError,
     catalog::{change_catalog, names::is_unnamed, settled, source_numbered},
     write::carry_over,
 };
@@ -45,7 +45,7 @@ pub enum Rewritten {
 }
 
 /// As [`Rewritten`], with the INSERTs that remain in a changed source.
-pub(super) enum Step {
+pub(crate) enum Step {
     Rows(RecordBatch),
     Changed(MergedInserts),
     Unchanged,
@@ -58,77 +58,59 @@ type NextStep<'s, 'a> = dyn FnMut(Option<&'s SourceSummary>) -> Result<Step, Loa
 type Copies<'a> = Vec<(&'a SourceSummary, Unpublished<'a>, MergedInserts)>;
 
 impl Rewrite {
-    /// Writes the copies and makes them visible, all or none; returns the data of the old sources. Blocks.
+    /// Writes copies from all rows of the table in their order, and makes them visible, all or none; returns the data of
+    /// the old sources. Blocks.
     ///
-    /// A copy keeps the index and the name of its source; one without rows removes it.
-    ///
-    /// # Errors
-    ///
-    /// [`LoadError::TableChanged`] if another client has changed the table; if the rows repeat a key; if `next` or
-    /// the storage fails; if cancelled.
-    pub fn run(
-        &self,
-        storage: &Storage,
-        next: &mut dyn FnMut() -> Result<Rewritten, LoadError>,
-        cancel: &CancelToken,
-    ) -> Result<Option<Garbage>, LoadError> {
-        let mut next = |source: Option<&SourceSummary>| {
-            Ok(match source.map(|_| next()).transpose()? {
-                Some(Rewritten::Rows(batch)) => Step::Rows(batch),
-                Some(Rewritten::Changed) => Step::Changed(MergedInserts::default()),
-                Some(Rewritten::Unchanged) | None => Step::Unchanged,
-            })
-        };
-        self.run_steps(storage, (&mut next, false), cancel)
-    }
-
-    /// As [`Rewrite::run`], from all rows of the table in their order. Sources without a chosen row stay.
+    /// A copy keeps the index and the name of its source; one without rows removes it. Sources without a chosen row stay.
     ///
     /// # Errors
     ///
-    /// As [`Rewrite::run`]; if the rows are more or fewer than those of the table.
-    pub fn edit(
+    /// [`LoadError::TableChanged`] if another client has changed the table; if the rows repeat a key, or are more or
+    /// fewer than those of the table; if `next` or the storage fails; if cancelled.
+    #[doc(hidden)]
+    pub fn edit_rows(
         &self,
-        storage: &Storage,
+        database: &Database,
         next: &mut dyn FnMut() -> Result<Option<EditedRows>, LoadError>,
         cancel: &CancelToken,
     ) -> Result<Option<Garbage>, LoadError> {
-        self.edit_sources(storage, (&|_| true, false), next, cancel)
+        self.edit_sources(database, (&|_| true, false), next, cancel)
     }
 
-    /// As [`Rewrite::edit`]; [`finish_archiving`](crate::finish_archiving) then archives the copies of archived sources.
+    /// As [`Rewrite::edit_rows`]; [`finish_archiving`](crate::archiving::finish_archiving) then archives the copies of archived sources.
     ///
     /// # Errors
     ///
-    /// As [`Rewrite::edit`].
-    pub fn edit_in_place(
+    /// As [`Rewrite::edit_rows`].
+    #[doc(hidden)]
+    pub fn edit_rows_in_place(
         &self,
-        storage: &Storage,
+        database: &Database,
         next: &mut dyn FnMut() -> Result<Option<EditedRows>, LoadError>,
         cancel: &CancelToken,
     ) -> Result<Option<Garbage>, LoadError> {
-        self.edit_sources(storage, (&|_| true, true), next, cancel)
+        self.edit_sources(database, (&|_| true, true), next, cancel)
     }
 
     fn edit_sources(
         &self,
-        storage: &Storage,
+        database: &Database,
         (is_edited, keeps_archives): (&dyn Fn(&SourceSummary) -> bool, bool),
         next: &mut dyn FnMut() -> Result<Option<EditedRows>, LoadError>,
         cancel: &CancelToken,
     ) -> Result<Option<Garbage>, LoadError> {
-        let mut steps = Steps::new(storage, &self.table, next);
+        let mut steps = Steps::new(database, &self.table, next);
         let mut next = |source| match source {
             Some(source) if is_edited(source) => steps.next(source),
             Some(_) => Ok(Step::Unchanged),
             None => steps.finish().map(|()| Step::Unchanged),
         };
-        self.run_steps(storage, (&mut next, keeps_archives), cancel)
+        self.run_steps(database, (&mut next, keeps_archives), cancel)
     }
 
-    fn run_steps<'s>(
+    pub(crate) fn run_steps<'s>(
         &'s self,
-        storage: &Storage,
+        database: &Database,
         (next, keeps_archives): (&mut NextStep<'s, '_>, bool),
         cancel: &CancelToken,
     ) -> Result<Option<Garbage>, LoadError> {
@@ -137,14 +119,14 @@ impl Rewrite {
         let request = IngestRequest { dataset, table, mode, schema, name: None, file: None, config };
         let mut copies = Vec::new();
         let done = self
-            .write((storage, &request), (next, keeps_archives), &mut copies, cancel)
-            .and_then(|()| self.publish(storage, &copies, keeps_archives));
+            .write((database, &request), (next, keeps_archives), &mut copies, cancel)
+            .and_then(|()| self.publish(database, &copies, keeps_archives));
         done.inspect_err(|error| copies.iter().for_each(|(_, copy, _)| copy.undo(error)))
     }
 
     fn write<'s: 'a, 'a>(
         &'s self,
-        (storage, request): (&'a Storage, &'a IngestRequest),
+        (database, request): (&'a Database, &'a IngestRequest),
         (next, keeps_archives): (&mut NextStep<'s, '_>, bool),
         copies: &mut Copies<'a>,
         cancel: &CancelToken,
@@ -164,20 +146,20 @@ impl Rewrite {
                 }
                 Step::Unchanged => Ok(None),
             };
-            let copy = write_by_rule((storage, request), !keeps_archives, &mut rows, cancel)?;
+            let copy = write_by_rule((database, request), !keeps_archives, &mut rows, cancel)?;
             match changed {
                 Some(inserts) => copies.push((source, copy, inserts)),
                 None => copy.undo(&LoadError::Cancelled),
             }
         }
         next(None)?;
-        unread.into_iter().try_for_each(|source| keys.check(storage, self.table.id, source))?;
+        unread.into_iter().try_for_each(|source| keys.check(database, self.table.id, source))?;
         cancel.check()
     }
 
     fn publish(
         &self,
-        storage: &Storage,
+        database: &Database,
         copies: &Copies<'_>,
         keeps_archives: bool,
     ) -> Result<Option<Garbage>, LoadError> {
@@ -186,11 +168,11 @@ impl Rewrite {
         }
         let kept = copies.iter().filter(|(_, copy, _)| keeps_archives && copy.written.rows > 0);
         let archives = carry_over(
-            storage,
+            database,
             self.table.id,
             kept.map(|(old, copy, _)| (old.id, copy.job.reservation.source)),
         )?;
-        let changed = change_catalog(storage, |catalog, transaction| {
+        let changed = change_catalog(database, |catalog, transaction| {
             transaction.batch.append(archives.clone());
             transaction.conditions.extend(self.transaction.conditions.iter().cloned());
             transaction.batch.append(self.transaction.batch.clone());
@@ -204,7 +186,7 @@ impl Rewrite {
             let table = catalog.tables.iter().find(|table| table.id == self.table.id)?;
             (table.schema == self.schema && copies.iter().all(is_in_place)).then_some(())
         };
-        Ok(Some(Garbage::new(storage, settled(storage, changed, find)?.0.version)))
+        Ok(Some(Garbage::new(database, settled(database, changed, find)?.0.version)))
     }
 
     /// Whether the change applies to the table as it is now. Rows that were inserted meanwhile count as inserted
@@ -251,15 +233,15 @@ impl Rewrite {
 
 /// Removes the rows of an INSERT whose source has been merged with others; `None` if the table has no such rows.
 pub(crate) fn drop_merged_insert(
-    storage: &Storage,
+    database: &Database,
     (dataset, table): (&str, &str),
     name: &str,
 ) -> Result<Option<Garbage>, LoadError> {
-    let (_pin, catalog) = VersionPin::newest(storage)?;
+    let (_pin, catalog) = database.pin_newest()?;
     let Some(table) = catalog.table(dataset, table) else { return Ok(None) };
     for source in table.sources.iter().filter(|source| compact::is_merged(source) && is_unnamed(source)) {
-        let Some(dropped) = MergedInserts::read(storage, table, source)?.rows_of(name) else { continue };
-        let (mut blocks, mut start) = (compact::blocks(storage, table, std::slice::from_ref(source))?, 0);
+        let Some(dropped) = MergedInserts::read(database, table, source)?.rows_of(name) else { continue };
+        let (mut blocks, mut start) = (compact::blocks(database, table, std::slice::from_ref(source))?, 0);
         let mut next = || {
             let Some(batch) = blocks.next().transpose()? else { return Ok(None) };
             let rows = start..start + batch.num_rows() as u64;
@@ -271,7 +253,7 @@ pub(crate) fn drop_merged_insert(
         let rewrite =
             Rewrite { table: table.clone(), schema: Arc::clone(&table.schema), transaction, config };
         return rewrite.edit_sources(
-            storage,
+            database,
             (&|known| known.id == source.id, false),
             &mut next,
             &CancelToken::new(),

@@ -9,11 +9,11 @@ use genomdb_layout::{
     catalog::{Catalog, TableEntry},
     rows::rows_bytes,
 };
-use genomdb_storage::{Storage, StorageError, WriteBatch};
+use genomdb_storage::{StorageError, WriteBatch};
 
 use super::{IngestMode, IngestReport, IngestRequest, Job, NextRows, Unpublished, Written};
 use crate::{
-    CancelToken, Draft, LoadError,
+    CancelToken, Database, Draft, LoadError,
     catalog::{change_together, latest_catalog, live::Live},
     write::{Failure, journaled::JournaledWriter, reservation::Reservation},
 };
@@ -32,12 +32,13 @@ pub(super) struct Head {
 impl Head {
     /// Reads batches until they are too many for one transaction; none if the table is not known to take them.
     pub(super) fn read(
-        storage: &Storage,
+        database: &Database,
         request: &IngestRequest,
         next: &mut NextRows<'_>,
     ) -> Result<Self, LoadError> {
         let (mut head, mut bytes) = (Self::default(), 0);
-        if Draft::of(storage).is_some() || destination(request, &latest_catalog(storage).catalog).is_none() {
+        if Draft::of(database).is_some() || destination(request, &latest_catalog(database).catalog).is_none()
+        {
             return Ok(head);
         }
         while bytes <= ROWS_BYTES_MAX && !head.is_all {
@@ -60,21 +61,21 @@ impl Head {
     /// Adds the rows to the table if they are all; `None` if they have to be written as a load writes them.
     pub(super) fn ingest(
         &self,
-        storage: &Storage,
+        database: &Database,
         request: &IngestRequest,
         cancel: &CancelToken,
     ) -> Result<Option<IngestReport>, LoadError> {
         if !self.is_all {
             return Ok(None);
         }
-        let (_, taken) = change_together(storage, |catalog, _| {
+        let (_, taken) = change_together(database, |catalog, _| {
             let table = destination(request, catalog).map(|table| (table.id, table.schema.clone()));
             Ok(table.map(|table| (table, catalog.take_source_id())))
         })?;
         let Some(((table, schema), source)) = taken else { return Ok(None) };
-        let live = Live::load(storage, table, source, None, None);
+        let live = Live::load(database, table, source, None, None);
         let reservation = Reservation { table, source, table_exists: true, live };
-        let job = Job { storage, request, schema, reservation };
+        let job = Job { database, request, schema, reservation };
         let (pending, failure) = (RefCell::new(WriteBatch::new()), Failure::default());
         let keep = |batch| _ = pending.borrow_mut().append(batch);
         let mut batches = self.batches.iter().cloned();

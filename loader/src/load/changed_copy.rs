@@ -11,15 +11,15 @@ use genomdb_formats::{
 };
 use genomdb_genome::alignment::{Record, tag::tags};
 use genomdb_layout::catalog::{Catalog, SourceSummary, TableEntry, TableKind};
-use genomdb_storage::{Storage, TempFile};
+use genomdb_storage::TempFile;
 
 use crate::{
-    CancelToken, Config, Export, ExportError, LoadError, Recipient, SourceReader, StoredHeader,
-    write_with_notes,
+    CancelToken, Config, Database, Export, ExportError, LoadError, Recipient, SourceReader, StoredHeader,
+    read::export::write_with_notes,
 };
 
 pub(crate) struct Request<'a> {
-    pub(crate) storage: &'a Storage,
+    pub(crate) database: &'a Database,
     pub(crate) table: &'a TableEntry,
     pub(crate) source: &'a SourceSummary,
     pub(crate) header: &'a StoredHeader,
@@ -87,7 +87,7 @@ impl Request<'_> {
         };
         let source = (dataset.as_str(), table.as_str(), self.source.name.as_str());
         write_with_notes(
-            self.storage,
+            self.database,
             &catalog,
             source,
             (&Export::default(), Recipient::Table),
@@ -101,7 +101,7 @@ impl Request<'_> {
     }
 
     fn write_reads(&self, file: &mut BufWriter<TempFile>, cancel: &CancelToken) -> Result<(), ExportError> {
-        let mut reader = SourceReader::open(self.storage, self.table, self.source, self.config.clone())?;
+        let mut reader = SourceReader::open(self.database, self.table, self.source, self.config.clone())?;
         let groups = self.source.read_groups.iter().map(|group| (group.id.as_str(), group.sample.as_deref()));
         let (gone, kept): (BTreeMap<_, _>, BTreeMap<_, _>) = groups.partition(|(_, sample)| {
             sample.is_some_and(|sample| self.gone.iter().any(|name| name == sample))

@@ -4,24 +4,23 @@ use std::{collections::HashMap, sync::Arc};
 
 use genomdb_genome::{Contig, ContigId, Contigs, other_names};
 use genomdb_layout::catalog::{MergedContigs, merge_contigs};
-use genomdb_storage::Storage;
 
-use crate::{ContigMismatch, LoadError, catalog::read_catalog, stored::Stored};
+use crate::{ContigMismatch, Database, LoadError, catalog::read_catalog};
 
 /// Returns the contigs of a file under the names that its table has for them. Only a table that names a reference
 /// knows other names: those of the reference.
 pub(crate) fn as_named(
-    storage: &Storage,
+    database: &Database,
     (dataset, table): (&str, &str),
     file: &Contigs,
 ) -> Result<Contigs, LoadError> {
-    let catalog = read_catalog(storage)?;
+    let catalog = read_catalog(database)?;
     let table = catalog.table(dataset, table);
     let reference = table.and_then(|table| Some((table, catalog.reference_of(table)?)));
     let Some((table, reference)) = reference else { return Ok(file.clone()) };
     let mut others = HashMap::new();
     for summary in &reference.sources {
-        let stored = Stored { storage: storage.clone(), table: reference.id, source: summary.id };
+        let stored = database.source(reference.id, summary.id);
         let header = stored.entry(summary)?.header;
         others
             .extend(other_names(&header).map(|(contig, other)| (other.to_owned(), Arc::<str>::from(contig))));

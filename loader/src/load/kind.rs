@@ -57,10 +57,10 @@ pub(crate) enum Layout {
 
 impl Layout {
     /// Asks the nodes of a cluster. Blocks.
-    pub(crate) fn read(storage: &genomdb_storage::Storage) -> Result<Self, crate::LoadError> {
-        Ok(if crate::catalog::upgrade::is_held_back_now(storage)? {
+    pub(crate) fn read(database: &crate::Database) -> Result<Self, crate::LoadError> {
+        Ok(if crate::catalog::upgrade::is_held_back_now(database)? {
             Self::Version8
-        } else if storage.admin().is_none_or(|admin| admin.all_read_layout_15().unwrap_or(false)) {
+        } else if database.admin().is_none_or(|admin| admin.all_read_layout_15().unwrap_or(false)) {
             Self::Current
         } else {
             Self::Version13

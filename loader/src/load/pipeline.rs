@@ -71,7 +71,7 @@ pub(crate) fn write_blocks<E: Encoder>(
         let writes = Arc::new(Mutex::new(writes));
         for _ in 0..config.writes_in_flight.max(1) {
             let writes = writes.clone();
-            scope.spawn(move || write_batches(&writes, &target.storage, failure));
+            scope.spawn(move || write_batches(&writes, &target.database, failure));
         }
         drop(writes);
         let collector = scope.spawn(move || collect(&blocks, &permit, &write, target, config, failure));
@@ -150,7 +150,7 @@ fn collect(
     let send = sending(writes);
     let writer = JournaledWriter::new((target.table, target.source), config.write_bytes, &send, failure);
     let Ok(writer) =
-        writer.archiving(&target.storage, target.follows_rule).map_err(|error| failure.set(error.into()))
+        writer.archiving(&target.database, target.follows_rule).map_err(|error| failure.set(error.into()))
     else {
         return Written::default();
     };

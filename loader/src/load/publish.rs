@@ -8,10 +8,10 @@ use genomdb_genome::{
     alignment::tag::{TagKey, TagType},
 };
 use genomdb_layout::catalog::{Catalog, MergedContigs, ReadGroupEntry, SourceSummary, TableEntry, TableKind};
-use genomdb_storage::{Storage, Transaction};
+use genomdb_storage::Transaction;
 
 use crate::{
-    LoadError,
+    Database, LoadError,
     catalog::{
         change_together,
         names::{free_name, is_free},
@@ -49,17 +49,17 @@ pub(crate) struct Finished<'a> {
 ///
 /// LOAD-1: this one transaction makes the load visible, and all values that it names are written before.
 pub(crate) fn publish(
-    storage: &Storage,
+    database: &Database,
     load: &Finished<'_>,
     rejected: Option<&Unpublished<'_>>,
 ) -> Result<(String, Admitted), LoadError> {
     let (Reservation { table, source, .. }, mut admitted) = (load.reservation, Admitted::default());
-    let changed = change_together(storage, |catalog, transaction| {
+    let changed = change_together(database, |catalog, transaction| {
         if let Some(rows) = rejected {
             rows.add_to(catalog, transaction)?;
         }
         let predecessor =
-            load.replaced.map(|replaced| replaced.predecessor(storage, catalog)).transpose()?.flatten();
+            load.replaced.map(|replaced| replaced.predecessor(database, catalog)).transpose()?.flatten();
         load.replaced.inspect(|replaced| replaced.remove(catalog));
         let name = load.add_to(catalog, transaction)?;
         let file = NewFile {
@@ -70,11 +70,11 @@ pub(crate) fn publish(
             is_named: load.sample.is_some(),
             is_forced: load.force,
         };
-        admitted = admit_file(storage, catalog, &mut None, &file)?;
+        admitted = admit_file(database, catalog, &mut None, &file)?;
         Ok(name)
     });
     let find = |catalog: &Catalog| Some(source_numbered(catalog, *table, *source)?.name.clone());
-    let (_, name) = settled(storage, changed, find)?;
+    let (_, name) = settled(database, changed, find)?;
     Ok((name, admitted))
 }
 

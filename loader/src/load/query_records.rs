@@ -7,11 +7,11 @@ use genomdb_layout::{
     catalog::{Attachment, Catalog, TableEntry, TableKind},
     key::{SourceId, TableId},
 };
-use genomdb_storage::{Storage, TempFile};
+use genomdb_storage::TempFile;
 
 use super::{Job, LoadSettings};
 use crate::{
-    CancelToken, Config, Garbage, IngestMode, LoadError,
+    CancelToken, Config, Database, Garbage, IngestMode, LoadError,
     catalog::{change_together, settled, source_numbered},
     leftovers,
     load::{
@@ -55,23 +55,23 @@ pub struct RecordsFile {
 ///
 /// If the records contradict the table, or the table is not as the mode wants it; if the storage fails; if cancelled.
 pub fn load_records(
-    storage: &Storage,
+    database: &Database,
     records: QueryRecords,
     cancel: &CancelToken,
 ) -> Result<Option<Garbage>, LoadError> {
     let mut reserved = Vec::new();
     let loaded = match records.table.kind {
-        TableKind::Alignments => load::<AlignmentCodec>(storage, records, &mut reserved, cancel),
-        TableKind::Variants => load::<VariantCodec>(storage, records, &mut reserved, cancel),
-        _ => load::<FeatureCodec>(storage, records, &mut reserved, cancel),
+        TableKind::Alignments => load::<AlignmentCodec>(database, records, &mut reserved, cancel),
+        TableKind::Variants => load::<VariantCodec>(database, records, &mut reserved, cancel),
+        _ => load::<FeatureCodec>(database, records, &mut reserved, cancel),
     };
     loaded.inspect_err(|error| {
-        reserved.into_iter().for_each(|(table, source)| leftovers::undo(storage, table, source, error));
+        reserved.into_iter().for_each(|(table, source)| leftovers::undo(database, table, source, error));
     })
 }
 
 fn load<K: Kind>(
-    storage: &Storage,
+    database: &Database,
     mut records: QueryRecords,
     reserved: &mut Vec<(TableId, SourceId)>,
     cancel: &CancelToken,
@@ -82,12 +82,12 @@ fn load<K: Kind>(
         let mut read = ReadOptions::default();
         read.format = Some(format);
         let (dataset, table) = (planned.dataset.clone(), planned.name.clone());
-        let settings = LoadSettings::to_read(storage, &records.config, read, None);
+        let settings = LoadSettings::to_read(database, &records.config, read, None);
         let settings = LoadSettings { dataset, table, name, sample, ..settings };
         let name = settings.name.clone().unwrap_or_else(|| "the result".to_owned());
         let input = Input::Temporary { name, file };
         let (mut job, reader) =
-            Job::<K>::prepare(storage, (input, settings), Some(&planned), Reporter::new(&|_| ()), cancel)?;
+            Job::<K>::prepare(database, (input, settings), Some(&planned), Reporter::new(&|_| ()), cancel)?;
         // Packed lines are short; a block gets as many as would fill it with their columns.
         let block = &mut job.settings.config.block;
         block.records_max = block.records_max.min(block.bytes_max / (4 * job.target.samples).max(1) + 1);
@@ -103,7 +103,7 @@ fn load<K: Kind>(
     cancel.check()?;
     let loads: Vec<_> =
         jobs.iter().map(|(job, written, content)| records.finished(job, written, content)).collect();
-    loads.first().map_or(Ok(None), |first| records.publish(storage, first, &loads))
+    loads.first().map_or(Ok(None), |first| records.publish(database, first, &loads))
 }
 
 impl QueryRecords {
@@ -123,12 +123,12 @@ impl QueryRecords {
     /// LOAD-1: one transaction makes all new sources visible, and all replaced ones invisible.
     fn publish(
         &self,
-        storage: &Storage,
+        database: &Database,
         first: &Finished<'_>,
         loads: &[Finished<'_>],
     ) -> Result<Option<Garbage>, LoadError> {
         let Destination { dataset, table: name, .. } = first.to;
-        let changed = change_together(storage, |catalog, transaction| {
+        let changed = change_together(database, |catalog, transaction| {
             let replaces = self.make_table(catalog, first)?;
             loads.iter().try_for_each(|load| load.add_to(catalog, transaction).map(drop))?;
             // A field keeps its type and its place, whichever sources and records the query selected.
@@ -142,8 +142,8 @@ impl QueryRecords {
         let find = |catalog: &Catalog| {
             source_numbered(catalog, table, source).map(|_| self.mode == IngestMode::Replace)
         };
-        let (catalog, replaces) = settled(storage, changed, find)?;
-        Ok(replaces.then(|| Garbage::new(storage, catalog.version)))
+        let (catalog, replaces) = settled(database, changed, find)?;
+        Ok(replaces.then(|| Garbage::new(database, catalog.version)))
     }
 
     /// Makes the table ready for the sources; returns whether they replace others.

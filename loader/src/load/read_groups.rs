@@ -8,11 +8,10 @@ use genomdb_layout::{
     catalog::{SourceSummary, TableKind},
     key::TableId,
 };
-use genomdb_storage::Storage;
 
 use super::{Successor, changed_copy, replace_sources, target::Target};
 use crate::{
-    CancelToken, Config, LoadError, StoredHeader,
+    CancelToken, Config, Database, LoadError, StoredHeader,
     catalog::read_catalog,
     people::admission::{Admitted, warning},
 };
@@ -24,17 +23,17 @@ use crate::{
 ///
 /// If the table changes meanwhile; if the storage fails; if cancelled.
 pub fn rename_read_groups(
-    storage: &Storage,
+    database: &Database,
     (table, is_chosen): (TableId, &dyn Fn(&SourceSummary) -> bool),
     renamed: &HashMap<String, String>,
     (config, cancel): (&Config, &CancelToken),
 ) -> Result<Vec<String>, LoadError> {
-    let (catalog, mut changes, mut warnings) = (read_catalog(storage)?, Vec::new(), Vec::new());
+    let (catalog, mut changes, mut warnings) = (read_catalog(database)?, Vec::new(), Vec::new());
     let table = catalog.tables.iter().find(|own| own.id == table && own.kind == TableKind::Alignments);
     let Some(table) = table else { return Ok(warnings) };
     for source in table.sources.iter().filter(|source| is_chosen(source)) {
         let [sample] = source.samples.as_slice() else { continue };
-        let header = StoredHeader::of(storage, table, source)?;
+        let header = StoredHeader::read(database, table, source)?;
         let former = header.samples.iter().chain(renamed.get(sample)).chain([sample]);
         let pseudonyms = Pseudonyms::new(former.map(|name| (name.as_bytes(), sample.as_str())));
         let mut read_groups = source.read_groups.clone();
@@ -53,7 +52,7 @@ pub fn rename_read_groups(
             continue;
         }
         let copy = changed_copy::Request {
-            storage,
+            database,
             table,
             source,
             header: &header,
@@ -67,7 +66,7 @@ pub fn rename_read_groups(
         changes.push((source, Some((file, Successor { samples: source.samples.clone(), ids, read_groups }))));
     }
     if !changes.is_empty() {
-        replace_sources(storage, table, changes, (config, cancel))?.retain()?;
+        replace_sources(database, table, changes, (config, cancel))?.retain()?;
     }
     Ok(warnings)
 }
@@ -78,7 +77,7 @@ impl Admitted {
         if self.has_pseudonyms {
             let is_new = |source: &SourceSummary| source.id == target.source;
             let renamed = rename_read_groups(
-                &target.storage,
+                &target.database,
                 (target.table, &is_new),
                 &HashMap::new(),
                 (config, &CancelToken::new()),

@@ -14,10 +14,10 @@ use arrow_array::{ArrayRef, RecordBatch, StringArray, UInt64Array};
 use arrow_schema::{DataType, Field, Schema, SchemaRef};
 use genomdb_formats::RejectedRecord;
 use genomdb_layout::catalog::Catalog;
-use genomdb_storage::{Storage, TempFile};
+use genomdb_storage::TempFile;
 
 use crate::{
-    CancelToken, Config, IngestMode, IngestRequest, LoadError, RejectedRecords,
+    CancelToken, Config, Database, IngestMode, IngestRequest, LoadError, RejectedRecords,
     catalog::read_catalog,
     ingest::{self, Unpublished},
 };
@@ -149,7 +149,7 @@ impl Origin<'_> {
 
 /// Writes the rows of a load whose source has the name `source`; nobody sees them yet.
 fn write<'a>(
-    storage: &'a Storage,
+    database: &'a Database,
     request: &'a IngestRequest,
     origin: Origin<'_>,
     source: &str,
@@ -169,12 +169,12 @@ fn write<'a>(
         }
         Ok((!records.is_empty()).then(|| origin.batch(source, &records)))
     };
-    ingest::write(storage, request, &mut next, cancel)
+    ingest::write(database, request, &mut next, cancel)
 }
 
 /// A load that rejected records.
 pub(crate) struct Incomplete<'a> {
-    pub(crate) storage: &'a Storage,
+    pub(crate) database: &'a Database,
     pub(crate) config: &'a Config,
     pub(crate) origin: Origin<'a>,
     /// Whether the user named the source.
@@ -196,8 +196,8 @@ impl Incomplete<'_> {
         let request = self.origin.rows(self.config);
         for _ in 0..ATTEMPTS_MAX {
             // The rows have the name of the source, so it is needed before they are written.
-            let name = name_in(&*read_catalog(self.storage)?)?;
-            let rows = write(self.storage, &request, self.origin, &name, log, self.cancel)?;
+            let name = name_in(&*read_catalog(self.database)?)?;
+            let rows = write(self.database, &request, self.origin, &name, log, self.cancel)?;
             match publish(&name, &rows) {
                 Ok(done) => {
                     return Ok((done, RejectedRecords { records: log.records, table: request.table }));

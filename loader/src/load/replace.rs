@@ -1,10 +1,9 @@
 //! A load that replaces the source with its name, in the transaction that makes it visible.
 
 use genomdb_formats::{FormatWarning, RecordLocation};
-use genomdb_storage::Storage;
 
 use crate::{
-    LoadError,
+    Database, LoadError,
     catalog::{names::name_taken, read_catalog},
     load::{LoadSettings, input::Input},
 };
@@ -14,9 +13,9 @@ pub(crate) const NAME_TAKEN: &str = "name of the source";
 
 impl LoadSettings {
     /// Finds the source that the load replaces, if the table has one of its name.
-    pub(crate) fn find_replaced(&self, storage: &Storage) -> Result<(), LoadError> {
+    pub(crate) fn find_replaced(&self, database: &Database) -> Result<(), LoadError> {
         let Some((replaced, name)) = self.replaced.as_ref().zip(self.name.as_ref()) else { return Ok(()) };
-        let catalog = read_catalog(storage)?;
+        let catalog = read_catalog(database)?;
         if let Some(table) = catalog.table(&self.dataset, &self.table) {
             let numbered = format!("{name}#");
             if !replaced.is_named && table.sources.iter().any(|source| source.name.starts_with(&numbered)) {

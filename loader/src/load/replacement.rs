@@ -8,11 +8,11 @@ use genomdb_layout::{
     },
     key::{SourceId, TableId},
 };
-use genomdb_storage::{Storage, TempFile};
+use genomdb_storage::TempFile;
 
 use super::{Job, LoadSettings};
 use crate::{
-    CancelToken, Config, Garbage, LoadError,
+    CancelToken, Config, Database, Garbage, LoadError,
     catalog::{change_together, settled, source_numbered},
     leftovers,
     load::{input::Input, kind::Kind, progress::Reporter},
@@ -32,7 +32,7 @@ pub(crate) struct Successor {
 
 /// Removes sources of a table. A file that stands for one gets its index, name, format, checksum and archive. Blocks.
 pub(crate) fn replace_sources(
-    storage: &Storage,
+    database: &Database,
     table: &TableEntry,
     changes: Vec<Change<'_>>,
     limits: (&Config, &CancelToken),
@@ -40,13 +40,13 @@ pub(crate) fn replace_sources(
     let mut reserved = Vec::new();
     let replace =
         if table.kind == TableKind::Alignments { replace::<AlignmentCodec> } else { replace::<VariantCodec> };
-    replace(storage, (table, changes), &mut reserved, limits).inspect_err(|error| {
-        reserved.into_iter().for_each(|(table, source)| leftovers::undo(storage, table, source, error));
+    replace(database, (table, changes), &mut reserved, limits).inspect_err(|error| {
+        reserved.into_iter().for_each(|(table, source)| leftovers::undo(database, table, source, error));
     })
 }
 
 fn replace<K: Kind>(
-    storage: &Storage,
+    database: &Database,
     (table, changes): (&TableEntry, Vec<Change<'_>>),
     reserved: &mut Vec<(TableId, SourceId)>,
     (config, cancel): (&Config, &CancelToken),
@@ -54,7 +54,7 @@ fn replace<K: Kind>(
     let mut loads = Vec::new();
     for (old, file) in changes {
         let load = file.map(|(file, successor)| {
-            let settings = LoadSettings::to_read(storage, config, ReadOptions::default(), None);
+            let settings = LoadSettings::to_read(database, config, ReadOptions::default(), None);
             let settings = LoadSettings {
                 dataset: table.dataset.clone(),
                 table: table.name.clone(),
@@ -64,7 +64,7 @@ fn replace<K: Kind>(
             };
             let input = Input::Temporary { name: old.name.clone(), file };
             let (mut job, reader) =
-                Job::<K>::prepare(storage, (input, settings), None, Reporter::new(&|_| ()), cancel)?;
+                Job::<K>::prepare(database, (input, settings), None, Reporter::new(&|_| ()), cancel)?;
             job.target.follows_rule = false;
             reserved.push((job.target.table, job.target.source));
             job.write(reader).map(|(written, content, _)| (job, written, content, successor))
@@ -73,8 +73,8 @@ fn replace<K: Kind>(
     }
     cancel.check()?;
     let copies = loads.iter().filter_map(|(old, load)| Some((old.id, load.as_ref()?.0.target.source)));
-    let archives = carry_over(storage, table.id, copies)?;
-    let changed = change_together(storage, |catalog, transaction| {
+    let archives = carry_over(database, table.id, copies)?;
+    let changed = change_together(database, |catalog, transaction| {
         transaction.batch.append(archives.clone());
         for (old, load) in &loads {
             let new = load.as_ref().map(|(job, written, content, _)| job.finished(written, content));
@@ -86,7 +86,7 @@ fn replace<K: Kind>(
     let find = |catalog: &Catalog| {
         loads.iter().all(|(old, _)| source_numbered(catalog, table.id, old.id).is_none()).then_some(())
     };
-    Ok(Garbage::new(storage, settled(storage, changed, find)?.0.version))
+    Ok(Garbage::new(database, settled(database, changed, find)?.0.version))
 }
 
 /// Removes a source, and moves the last one to its index if that is its `successor`.

@@ -2,10 +2,9 @@
 
 use genomdb_genome::Contigs;
 use genomdb_layout::catalog::{Catalog, MergedContigs, TableEntry, TableKind};
-use genomdb_storage::Storage;
 
 use crate::{
-    LoadError,
+    Database, LoadError,
     catalog::policy::expect_stored,
     error::OtherKind,
     load::contigs::reconcile,
@@ -26,12 +25,12 @@ pub(crate) struct Destination<'a> {
 /// Checks the contigs of a file against its table's and takes the numbers. A `planned` table is one that the load's
 /// transaction will have changed or created by the time of this file.
 pub(crate) fn reserve(
-    storage: &Storage,
+    database: &Database,
     to: Destination<'_>,
     contigs: &Contigs,
     planned: Option<&TableEntry>,
 ) -> Result<(Reservation, MergedContigs), LoadError> {
-    take_numbers(storage, (to.dataset, to.table), |catalog| {
+    take_numbers(database, (to.dataset, to.table), |catalog| {
         let known = if planned.is_some() { catalog.table(to.dataset, to.table) } else { to.find(catalog)? };
         known.map_or(Ok(()), |table| expect_stored(table, "store records too"))?;
         Ok((known.map(|table| table.id), to.reconcile(planned.or(known), contigs)?))

@@ -10,10 +10,10 @@ use genomdb_formats::{
     TabularLayout, TabularReader, is_named_as_features,
 };
 use genomdb_layout::catalog::{Catalog, TableEntry, TableKind, column_default};
-use genomdb_storage::Storage;
 
 use crate::{
-    CancelToken, IngestMode, IngestReport, IngestRequest, LoadError, LoadReport, RejectedRecords, RowsFile,
+    CancelToken, Database, IngestMode, IngestReport, IngestRequest, LoadError, LoadReport, RejectedRecords,
+    RowsFile,
     catalog::{names::free_name, read_catalog},
     ingest::{self, Unpublished},
     load::{
@@ -27,11 +27,11 @@ use crate::{
 /// Whether a file that looks like features is loaded as a tabular file: into an existing plain table, or with an option
 /// that only tabular files have.
 pub(crate) fn is_for_rows(
-    storage: &Storage,
+    database: &Database,
     input: &Input,
     settings: &LoadSettings,
 ) -> Result<bool, LoadError> {
-    let catalog = read_catalog(storage)?;
+    let catalog = read_catalog(database)?;
     let is_requested = || {
         settings.read.header.is_some()
             && settings.read.format.is_none()
@@ -152,7 +152,7 @@ impl Rows {
 
 /// Loads a file of rows into a table, which is made if there is none.
 pub(crate) fn load(
-    storage: &Storage,
+    database: &Database,
     (input, mut settings): (Input, LoadSettings),
     format: Format,
     mut reporter: Reporter<'_>,
@@ -163,7 +163,7 @@ pub(crate) fn load(
         settings.table = table_of(&input.name());
     }
     let path = input.path();
-    let catalog = read_catalog(storage)?;
+    let catalog = read_catalog(database)?;
     let origin = Origin { dataset: &settings.dataset, table: &settings.table, file: &path };
     if settings.tolerance.on_bad_record == OnBadRecord::Skip {
         origin.check(&catalog)?;
@@ -203,9 +203,9 @@ pub(crate) fn load(
         reporter.report(Progress { phase, records, records_total, bytes_read, bytes_total });
         Ok(batch)
     };
-    let written = ingest::write(storage, &request, &mut next, cancel)?;
+    let written = ingest::write(database, &request, &mut next, cancel)?;
     let load =
-        Incomplete { storage, config: &request.config, origin, is_named: request.name.is_some(), cancel };
+        Incomplete { database, config: &request.config, origin, is_named: request.name.is_some(), cancel };
     let published =
         cancel.check().and_then(|()| publish(&written, (&request, &settings), load, &mut rejected));
     let (report, rejected) = published.inspect_err(|error| written.undo(error))?;
@@ -235,7 +235,7 @@ fn publish(
     load: Incomplete<'_>,
     rejected: &mut Log,
 ) -> Result<(IngestReport, Option<RejectedRecords>), LoadError> {
-    settings.find_replaced(load.storage)?;
+    settings.find_replaced(load.database)?;
     let replaced = settings.replaced.as_deref();
     if rejected.records() == 0 {
         return Ok((written.publish(request.name.as_deref(), None, replaced)?, None));

@@ -9,10 +9,9 @@ use genomdb_layout::{
     catalog::SourceEntry,
     key::{SourceId, TableId},
 };
-use genomdb_storage::Storage;
 
 use super::kind::Layout;
-use crate::{catalog::policy::StorageQuota, load::kind::BlockForm};
+use crate::{Database, catalog::policy::StorageQuota, load::kind::BlockForm};
 
 /// The storage, the numbers of table and source, and the source's entry.
 #[derive(Clone, Debug)]
@@ -22,7 +21,7 @@ pub(crate) struct Target {
     pub(crate) format: Format,
     /// The number of samples whose calls appear in the file.
     pub(crate) samples: usize,
-    pub(crate) storage: Storage,
+    pub(crate) database: Database,
     pub(crate) table: TableId,
     pub(crate) source: SourceId,
     pub(crate) entry: SourceEntry,

@@ -15,14 +15,13 @@ use genomdb_layout::{
     },
     key::{SourceId, TableId},
 };
-use genomdb_storage::Storage;
 
 use super::{
     listed,
     names::{Predecessor, rename_in, swapped},
 };
 use crate::{
-    Erasures, LoadError, StoredHeader,
+    Database, Erasures, LoadError, StoredHeader,
     catalog::{names::name_taken, source_numbered},
     random::random,
     stored::has_samples,
@@ -80,7 +79,7 @@ pub fn namesake_warning(names: impl IntoIterator<Item = impl AsRef<str>>) -> Opt
 /// Gives the samples of a file their ids, and the names that they had in its predecessor. Refuses a file that was erased
 /// from its table, and warns of other samples with a name of an erased person.
 pub(crate) fn admit_file(
-    storage: &Storage,
+    database: &Database,
     catalog: &mut Catalog,
     erasures: &mut Option<Erasures>,
     new: &NewFile<'_>,
@@ -91,7 +90,7 @@ pub(crate) fn admit_file(
     };
     let erasures = match erasures {
         Some(erasures) => erasures,
-        None => erasures.insert(Erasures::read(storage, catalog)?),
+        None => erasures.insert(Erasures::read(database, catalog)?),
     };
     let header = StoredHeader::from_text(new.header.to_vec(), table.kind, source);
     let has_others = table.sources.len() > 1 || new.predecessor.is_some();

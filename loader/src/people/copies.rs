@@ -9,10 +9,9 @@ use genomdb_layout::catalog::{
     Attachment, Catalog, SourceSummary, TableEntry,
     people::{Listed, NameHash, Roster, SampleId},
 };
-use genomdb_storage::Storage;
 
 use super::{Sample, TableSamples, namesake_warning};
-use crate::{Erasures, LoadError, change_catalog, stored::has_samples};
+use crate::{Database, Erasures, LoadError, catalog::change_catalog, stored::has_samples};
 
 /// The rows that a statement has written.
 #[derive(Debug)]
@@ -38,6 +37,13 @@ pub struct Parent {
     pub version: Option<u64>,
     /// Whether the written rows are known to come from it, and not only to be chosen by it.
     pub is_copied: bool,
+}
+
+impl Parent {
+    /// Returns the erasures that have not reached its version.
+    fn later(&self, erasures: &Erasures) -> Erasures {
+        erasures.after(self.version.unwrap_or(u64::MAX))
+    }
 }
 
 /// A sample of a parent.
@@ -105,13 +111,13 @@ impl<'a> Origins<'a> {
 ///
 /// If the storage fails.
 pub fn derivation_warning(
-    storage: &Storage,
+    database: &Database,
     read: &Catalog,
     parents: &[Parent],
 ) -> Result<Option<String>, LoadError> {
-    let erasures = Erasures::read(storage, read)?;
+    let erasures = Erasures::read(database, read)?;
     let has_erased = |parent: &&Parent| {
-        let later = erasures.after(parent.version.unwrap_or(u64::MAX));
+        let later = parent.later(&erasures);
         let mut names = parent.table.sources.iter().flat_map(|source| &source.samples);
         let roster = read.people().rosters.get(&parent.table.id);
         names.any(|name| later.knows_name(name))
@@ -131,7 +137,7 @@ pub fn derivation_warning(
 /// # Errors
 ///
 /// If the storage fails.
-pub fn note_copy(storage: &Storage, copied: &Copied<'_>) -> Result<Option<String>, LoadError> {
+pub fn note_copy(database: &Database, copied: &Copied<'_>) -> Result<Option<String>, LoadError> {
     let Copied { read, parents, table, names_in_rows, is_whole } = copied;
     let sources = table.sources.iter().filter(|source| has_samples(table) && !source.samples.is_empty());
     let names = sources.clone().flat_map(|source| &source.samples).chain(names_in_rows);
@@ -139,11 +145,11 @@ pub fn note_copy(storage: &Storage, copied: &Copied<'_>) -> Result<Option<String
     // A publication has pseudonyms and no ids, so its samples are new data, as those of a file are.
     let parents = parents.iter().filter(|parent| !Attachment::has_table(parent.table.id));
     let samples =
-        parents.clone().map(|parent| TableSamples::with_names(storage, read, &parent.table, &names));
+        parents.clone().map(|parent| TableSamples::with_names(database, read, &parent.table, &names));
     let samples = samples.collect::<Result<Vec<_>, _>>()?;
-    let (erasures, mut origins) = (Erasures::read(storage, read)?, Origins::default());
+    let (erasures, mut origins) = (Erasures::read(database, read)?, Origins::default());
     for (index, (parent, samples)) in parents.zip(&samples).enumerate() {
-        origins.add((index, parent.is_copied), samples, &erasures.after(parent.version.unwrap_or(u64::MAX)));
+        origins.add((index, parent.is_copied), samples, &parent.later(&erasures));
     }
     let mut listed = Vec::new();
     for source in sources.filter(|source| source.samples.iter().any(|name| !origins.get(name).is_empty())) {
@@ -157,7 +163,7 @@ pub fn note_copy(storage: &Storage, copied: &Copied<'_>) -> Result<Option<String
         roster.extend(origins.ids_in_rows(name).map(|id| (NameHash::new(name), id)));
     }
     if !listed.is_empty() || old.map_or(!roster.is_empty(), |old| *old.ids != roster) {
-        change_catalog(storage, |catalog, _| {
+        change_catalog(database, |catalog, _| {
             let people = catalog.people_mut();
             people.sources.extend(listed.iter().cloned());
             people.rosters.remove(&table.id);

@@ -9,10 +9,9 @@ use genomdb_layout::{
     },
     key::TableId,
 };
-use genomdb_storage::Storage;
 
 use crate::{
-    Draft, LoadError,
+    Database, Draft, LoadError,
     catalog::{change_catalog, read_catalog},
     erasures::Erasures,
     stored::has_samples,
@@ -25,8 +24,8 @@ impl Erasures {
     ///
     /// If the storage fails.
     #[doc(hidden)]
-    pub fn announce(storage: &Storage) -> Result<(), LoadError> {
-        change_people(storage, |catalog| catalog.people_mut().erasures += 1)
+    pub fn announce(database: &Database) -> Result<(), LoadError> {
+        change_people(database, |catalog| catalog.people_mut().erasures += 1)
     }
 
     /// Removes the erased people from the catalog, and the strings of their names from those of others. A table keeps them
@@ -36,8 +35,12 @@ impl Erasures {
     ///
     /// If the storage fails.
     #[doc(hidden)]
-    pub fn forget(&self, storage: &Storage, is_finished: impl Fn(TableId) -> bool) -> Result<(), LoadError> {
-        change_people(storage, |catalog: &mut Catalog| {
+    pub fn forget(
+        &self,
+        database: &Database,
+        is_finished: impl Fn(TableId) -> bool,
+    ) -> Result<(), LoadError> {
+        change_people(database, |catalog: &mut Catalog| {
             let people = catalog.people_mut();
             people.renamed.retain(|_, person| !person.ids.iter().any(|id| self.has_id(*id)));
             people.forget_names(|_, name| name.text.as_ref().is_some_and(|text| self.knows_name(text)));
@@ -54,7 +57,7 @@ impl Erasures {
 /// # Errors
 ///
 /// If the storage fails.
-pub fn forget_departed(storage: &Storage) -> Result<(), LoadError> {
+pub fn forget_departed(database: &Database) -> Result<(), LoadError> {
     let forget = |catalog: &mut Catalog| {
         if catalog.people().renamed.is_empty() {
             return;
@@ -69,19 +72,19 @@ pub fn forget_departed(storage: &Storage) -> Result<(), LoadError> {
         }
         catalog.people_mut().forget_names(|person, _| !person.ids.iter().any(|id| present.contains(id)));
     };
-    change_people(storage, forget)
+    change_people(database, forget)
 }
 
 /// Changes the identities in the catalog, also on a full disk, unless that would change nothing.
-fn change_people(storage: &Storage, change: impl Fn(&mut Catalog)) -> Result<(), LoadError> {
-    let before = read_catalog(storage)?;
+fn change_people(database: &Database, change: impl Fn(&mut Catalog)) -> Result<(), LoadError> {
+    let before = read_catalog(database)?;
     let mut after = Catalog::clone(&before);
     change(&mut after);
     if after.people() == before.people() {
         return Ok(());
     }
-    let changed = change_catalog(storage, |catalog, transaction| {
-        if Draft::of(storage).is_none() {
+    let changed = change_catalog(database, |catalog, transaction| {
+        if Draft::of(database).is_none() {
             transaction.batch.for_deleting();
         }
         change(catalog);

@@ -9,10 +9,9 @@ use genomdb_layout::catalog::{
     Catalog, SourceSummary, TableEntry,
     people::{Listed, NameHash, People, Person, SampleId, SampleName},
 };
-use genomdb_storage::Storage;
 
 use super::{Sample, SourceSamples};
-use crate::{LoadError, clock::now_ms};
+use crate::{Database, LoadError, clock::now_ms};
 
 /// The time of a name that a load or an earlier release has given.
 const UNKNOWN_TIME_MS: u64 = 1;
@@ -35,7 +34,7 @@ pub(crate) fn rename_in(source: &mut SourceSummary, names: &HashMap<String, Stri
 
 /// Records the ids and the new names of samples of a table that are about to be renamed.
 pub(crate) fn note_renames(
-    storage: &Storage,
+    database: &Database,
     catalog: &mut Catalog,
     table: &TableEntry,
     names: &HashMap<String, String>,
@@ -43,7 +42,7 @@ pub(crate) fn note_renames(
     let sources =
         table.sources.iter().filter(|source| source.samples.iter().any(|name| names.contains_key(name)));
     let sources =
-        sources.map(|source| Ok((source, SourceSamples::read(storage, catalog, (table, source), &[])?)));
+        sources.map(|source| Ok((source, SourceSamples::read(database, catalog, (table, source), &[])?)));
     let (sources, before) =
         (sources.collect::<Result<Vec<_>, LoadError>>()?, Arc::clone(&catalog.lifecycle.people));
     let (known, mut seen) = (before.by_id(), HashSet::new());
@@ -94,12 +93,12 @@ pub(crate) struct Predecessor {
 
 impl Predecessor {
     pub(crate) fn read(
-        storage: &Storage,
+        database: &Database,
         catalog: &Catalog,
         (table, source): (&TableEntry, &SourceSummary),
     ) -> Result<Self, LoadError> {
         Ok(Self {
-            samples: SourceSamples::read(storage, catalog, (table, source), &[])?,
+            samples: SourceSamples::read(database, catalog, (table, source), &[])?,
             source: source.clone(),
         })
     }

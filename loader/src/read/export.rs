@@ -18,11 +18,9 @@ use genomdb_formats::{
 };
 use genomdb_genome::{alignment::tag::TagKey, pseudonyms::Pseudonyms};
 use genomdb_layout::catalog::{Catalog, SourceSummary, TableKind};
-use genomdb_storage::Storage;
 
 use crate::{
-    CancelToken, Config, LoadError, OtherKind, catalog::names::find_source, read::SourceReader,
-    stored::Stored,
+    CancelToken, Config, Database, LoadError, OtherKind, catalog::names::find_source, read::SourceReader,
 };
 
 /// The form in which a source is written.
@@ -118,12 +116,12 @@ pub fn named_header_within<'a>(
 ///
 /// If there is no such source, or it cannot be read.
 pub fn used_names(
-    storage: &Storage,
+    database: &Database,
     catalog: &Catalog,
     (dataset, table, source): (&str, &str, &str),
 ) -> Result<UsedNames, LoadError> {
     let (entry, summary) = find_source(catalog, dataset, table, source)?;
-    lines::used_names(&Stored { storage: storage.clone(), table: entry.id, source: summary.id }, summary)
+    lines::used_names(&database.source(entry.id, summary.id), summary)
 }
 
 /// Writes the header and the records of a source, in the order of its file. Blocks.
@@ -132,14 +130,14 @@ pub fn used_names(
 ///
 /// If there is no such source, it has no text, or it cannot be read; if the output refuses the bytes; if cancelled.
 pub fn write_source(
-    storage: &Storage,
+    database: &Database,
     catalog: &Catalog,
     source: (&str, &str, &str),
     export: &Export,
     control: (&Config, &CancelToken),
     output: &mut dyn Write,
 ) -> Result<Written, ExportError> {
-    write_with_notes(storage, catalog, source, (export, Recipient::User), control, output)
+    write_with_notes(database, catalog, source, (export, Recipient::User), control, output)
 }
 
 /// As [`write_source`], for a reader that may be a part of this program.
@@ -148,7 +146,7 @@ pub fn write_source(
 ///
 /// As [`write_source`].
 pub fn write_with_notes(
-    storage: &Storage,
+    database: &Database,
     catalog: &Catalog,
     (dataset, table, source): (&str, &str, &str),
     (export, recipient): (&Export, Recipient),
@@ -156,11 +154,11 @@ pub fn write_with_notes(
     output: &mut dyn Write,
 ) -> Result<Written, ExportError> {
     let (entry, summary) = find_source(catalog, dataset, table, source)?;
-    let stored = Stored { storage: storage.clone(), table: entry.id, source: summary.id };
+    let stored = database.source(entry.id, summary.id);
     let (pseudonyms, mut index) = (catalog.people().pseudonyms(entry), None);
     match entry.kind {
         TableKind::Alignments => {
-            let mut reader = SourceReader::open(storage, entry, summary, config.clone())?;
+            let mut reader = SourceReader::open(database, entry, summary, config.clone())?;
             let header = named_header_within(&pseudonyms, entry.kind, summary, reader.header_text());
             let file = AlignmentFile {
                 form: match &export.form {

@@ -15,12 +15,15 @@ use genomdb_layout::{
     index::IndexSummary,
     key::{SourceId, TableId, contig_number},
 };
-use genomdb_storage::{Storage, Transaction};
+use genomdb_storage::Transaction;
 
 use crate::{
-    Config, Erasures, LoadError, StoredHeader, Warned, Watch,
+    Config, Database, Erasures, LoadError, StoredHeader, Warned, Watch,
     backup::Meter,
-    catalog::{change_together, names::free_name, policy::StorageQuota, settled, source_numbered, upgrade},
+    catalog::{
+        change_together, names::free_name, policy::StorageQuota, read_catalog, settled, source_numbered,
+        upgrade,
+    },
     clock::now_ms,
     leftovers,
     load::{
@@ -31,7 +34,6 @@ use crate::{
         reserve::{Destination, reserve},
     },
     people::admission::{NewFile, admit_file},
-    read_catalog,
     stored::{Stored, has_samples},
     write::{journaled::JournaledWriter, reservation::Reservation, write_source},
 };
@@ -76,31 +78,31 @@ struct Copied<'a> {
 ///
 /// If a file is damaged or does not fit the table; if the storage fails; if cancelled.
 pub fn adopt(
-    storage: &Storage,
+    database: &Database,
     paths: &[PathBuf],
     (dataset, table): (&str, Option<&str>),
     (config, watch): (&Config, Watch<'_>),
 ) -> Result<Warned<Adopted>, LoadError> {
-    if Layout::read(storage)? != Layout::Current {
+    if Layout::read(database)? != Layout::Current {
         return Err(upgrade::refusal("source files"));
     }
-    let files = paths.iter().map(|path| SourceFile::open(storage, path)).collect::<Result<Vec<_>, _>>()?;
+    let files = paths.iter().map(|path| SourceFile::open(database, path)).collect::<Result<Vec<_>, _>>()?;
     let first = &files.first().ok_or_else(|| LoadError::refused("no file is given"))?.table;
-    let (name, catalog) = (table.unwrap_or(&first.name).to_owned(), read_catalog(storage)?);
+    let (name, catalog) = (table.unwrap_or(&first.name).to_owned(), read_catalog(database)?);
     let mut planned = catalog
         .table(dataset, &name)
         .cloned()
         .unwrap_or_else(|| TableEntry::new(TableId(0), dataset, &name, first.kind));
     files.first().map(|first| first.destination((dataset, &name)).find(&catalog)).transpose()?;
     let mut warnings = Vec::new();
-    let files = new_files((storage, &catalog), files, &planned, &mut warnings)?;
+    let files = new_files((database, &catalog), files, &planned, &mut warnings)?;
     // Each file so far that has a warning is left out, but not because the table has it.
     let skipped = paths.len() - files.len() - warnings.len();
-    leftovers::tidy(storage);
+    leftovers::tidy(database);
     let meter = Meter::new(watch, files.iter().map(|file| file.source.bytes).sum());
     let mut reserved = Vec::new();
     let copied = files.iter().map(|file| {
-        let copied = file.copy(storage, &planned, (config, &meter), &mut reserved)?;
+        let copied = file.copy(database, &planned, (config, &meter), &mut reserved)?;
         warnings.extend(file.warnings(&catalog, &planned));
         planned.contigs = copied.contigs.contigs.clone();
         copied.join(&mut planned)?;
@@ -108,11 +110,11 @@ pub fn adopt(
     });
     let published = copied.collect::<Result<Vec<_>, LoadError>>().and_then(|copied| {
         watch.cancel.check()?;
-        warnings.extend(publish(storage, (dataset, &name), &copied)?);
+        warnings.extend(publish(database, (dataset, &name), &copied)?);
         Ok(copied.iter().map(|own| own.summary.records).sum())
     });
     let records = published.inspect_err(|error| {
-        reserved.into_iter().for_each(|(table, source)| leftovers::undo(storage, table, source, error));
+        reserved.into_iter().for_each(|(table, source)| leftovers::undo(database, table, source, error));
     })?;
     Ok(Warned::new(Adopted { table: name, sources: files.len(), records, skipped }, warnings))
 }
@@ -120,12 +122,12 @@ pub fn adopt(
 /// Leaves out the files of repeated jobs and commands: those with the content and the name of a source, and with a warning
 /// those that were erased.
 fn new_files(
-    (storage, catalog): (&Storage, &Catalog),
+    (database, catalog): (&Database, &Catalog),
     files: Vec<SourceFile>,
     table: &TableEntry,
     warnings: &mut Vec<String>,
 ) -> Result<Vec<SourceFile>, LoadError> {
-    let erasures = Erasures::read(storage, catalog)?;
+    let erasures = Erasures::read(database, catalog)?;
     let mut known: HashMap<_, _> =
         table.sources.iter().map(|source| (source.checksum, source.name.clone())).collect();
     // Such a source may be an earlier version of a file.
@@ -137,7 +139,7 @@ fn new_files(
         let (SourceSummary { name, checksum, samples, .. }, kind) = (&file.source, file.table.kind);
         let header = StoredHeader::from_text(file.header.clone(), kind, &file.source);
         let has_samples_of = |old: &SourceSummary| match has_samples(table) {
-            true => StoredHeader::of(storage, table, old).map(|header| header.has_samples(old, samples)),
+            true => StoredHeader::read(database, table, old).map(|header| header.has_samples(old, samples)),
             false => Ok(old.samples == *samples),
         };
         let reason = match known.get(checksum) {
@@ -169,13 +171,13 @@ fn new_files(
 
 /// LOAD-1: one transaction makes all sources visible. Returns their warnings.
 fn publish(
-    storage: &Storage,
+    database: &Database,
     (dataset, table): (&str, &str),
     copied: &[Copied<'_>],
 ) -> Result<Vec<String>, LoadError> {
     let mut warnings = Vec::new();
     let Some(Copied { reservation: first, .. }) = copied.first() else { return Ok(warnings) };
-    let changed = change_together(storage, |catalog, transaction| {
+    let changed = change_together(database, |catalog, transaction| {
         let mut erasures = None;
         warnings.clear();
         for own in copied {
@@ -184,24 +186,24 @@ fn publish(
                 (own.file, (own.reservation.table, own.summary.id));
             let file =
                 NewFile { file: path, ids, header, predecessor: None, is_named: true, is_forced: false };
-            let admitted = admit_file(storage, catalog, &mut erasures, &file)?;
+            let admitted = admit_file(database, catalog, &mut erasures, &file)?;
             let is_numbered =
                 source_numbered(catalog, ids.0, ids.1).is_some_and(|added| added.name != source.name);
             warnings.extend(admitted.lines(path, is_numbered.then_some(&source.name)));
         }
         Ok(())
     });
-    settled(storage, changed, |catalog| source_numbered(catalog, first.table, first.source).map(drop))?;
+    settled(database, changed, |catalog| source_numbered(catalog, first.table, first.source).map(drop))?;
     Ok(warnings)
 }
 
 impl SourceFile {
-    fn open(storage: &Storage, path: &std::path::Path) -> Result<Self, LoadError> {
-        let mut table = super::open(storage, path)?;
+    fn open(database: &Database, path: &std::path::Path) -> Result<Self, LoadError> {
+        let mut table = super::open(database, path)?;
         let (path, source) = (path.display().to_string(), table.sources.pop());
         match source.filter(|_| table.kind != TableKind::Sequences) {
             Some(source) => {
-                let stored = Stored { storage: storage.clone(), table: table.id, source: source.id };
+                let stored = database.source(table.id, source.id);
                 let header = if source.samples.is_empty() || !has_samples(&table) {
                     Vec::new()
                 } else {
@@ -213,8 +215,8 @@ impl SourceFile {
         }
     }
 
-    fn stored(&self, storage: &Storage) -> Stored {
-        Stored { storage: storage.clone(), table: self.table.id, source: self.source.id }
+    fn stored(&self, database: &Database) -> Stored {
+        database.source(self.table.id, self.source.id)
     }
 
     fn destination<'a>(&'a self, (dataset, table): (&'a str, &'a str)) -> Destination<'a> {
@@ -254,16 +256,18 @@ impl SourceFile {
     /// Writes the values of the source for a table, which the transaction will have changed or created by then.
     fn copy(
         &self,
-        storage: &Storage,
+        database: &Database,
         planned: &TableEntry,
         (config, meter): (&Config, &Meter<'_>),
         reserved: &mut Vec<(TableId, SourceId)>,
     ) -> Result<Copied<'_>, LoadError> {
         let to = self.destination((&planned.dataset, &planned.name));
-        let named = as_named(storage, (to.dataset, to.table), &self.table.contigs)?;
-        let (reservation, contigs) = reserve(storage, to, &named, Some(planned))?;
-        let (ids, quota) =
-            ((reservation.table, reservation.source), StorageQuota::for_table(storage, to.dataset, to.table));
+        let named = as_named(database, (to.dataset, to.table), &self.table.contigs)?;
+        let (reservation, contigs) = reserve(database, to, &named, Some(planned))?;
+        let (ids, quota) = (
+            (reservation.table, reservation.source),
+            StorageQuota::for_table(database, to.dataset, to.table),
+        );
         reserved.push(ids);
         let summary = SourceSummary { id: reservation.source, loaded_at_ms: now_ms(), ..self.source.clone() };
         let mut copied = Copied {
@@ -275,9 +279,9 @@ impl SourceFile {
             index: IndexSummary::of_rows(0),
             journal_parts: 0,
         };
-        write_source(storage, ids, config, |writer| match self.table.kind {
-            TableKind::Rows => copied.write_rows(&self.stored(storage), writer.within(quota), meter),
-            _ => copied.write_records(&self.stored(storage), writer.within(quota), meter),
+        write_source(database, ids, config, |writer| match self.table.kind {
+            TableKind::Rows => copied.write_rows(&self.stored(database), writer.within(quota), meter),
+            _ => copied.write_records(&self.stored(database), writer.within(quota), meter),
         })?;
         Ok(copied)
     }

@@ -3,10 +3,8 @@
 use genomdb_formats::{has_word, is_distinctive};
 use genomdb_genome::{header_lines, pseudonyms::samples_of_vcf};
 use genomdb_layout::catalog::{SourceSummary, TableEntry, TableKind};
-use genomdb_storage::Storage;
 
-use super::Stored;
-use crate::LoadError;
+use crate::{LoadError, TieredStorage};
 
 /// The header of a source as its file had it, with the names that its samples had before they were renamed.
 #[derive(Debug)]
@@ -22,9 +20,13 @@ impl StoredHeader {
     /// # Errors
     ///
     /// If it cannot be read.
-    pub fn of(storage: &Storage, table: &TableEntry, source: &SourceSummary) -> Result<Self, LoadError> {
-        let text =
-            Stored { storage: storage.clone(), table: table.id, source: source.id }.entry(source)?.header;
+    #[doc(hidden)]
+    pub fn read(
+        storage: &TieredStorage,
+        table: &TableEntry,
+        source: &SourceSummary,
+    ) -> Result<Self, LoadError> {
+        let text = storage.source(table.id, source.id).entry(source)?.header;
         Ok(Self::from_text(text, table.kind, source))
     }
 

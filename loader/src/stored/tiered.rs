@@ -7,9 +7,10 @@ use genomdb_layout::{
     key::{Key, SourceId, TableId, archive_key},
     pack::ArchiveEntry,
 };
-use genomdb_storage::{Storage, StorageError, ValueStore};
+use genomdb_storage::{StorageError, ValueStore};
 
 use crate::{
+    TieredStorage,
     archives::{directory_of, entries::unreadable, marker},
     mounts,
     packs::PackReader,
@@ -18,22 +19,18 @@ use crate::{
 /// The most times that a source is looked for, while it moves between the store and an archive.
 const ATTEMPTS: usize = 3;
 
-/// The store with the archives of its sources, and with the sources that are attached to it.
-#[derive(Clone, Debug)]
-pub struct TieredStore(pub Storage);
-
-impl ValueStore for TieredStore {
+impl ValueStore for TieredStorage {
     fn values(&self, keys: &[Bytes]) -> Result<Vec<Option<Bytes>>, StorageError> {
         match keys.iter().any(mounts::has_key) {
-            true => mounts::values(&self.0, keys, |own| self.own_values(own)),
+            true => mounts::values(&self.mounts, keys, |own| self.own_values(own)),
             false => self.own_values(keys),
         }
     }
 }
 
-impl TieredStore {
+impl TieredStorage {
     fn own_values(&self, keys: &[Bytes]) -> Result<Vec<Option<Bytes>>, StorageError> {
-        let mut values = self.0.values(keys)?;
+        let mut values = self.storage.values(keys)?;
         let mut missing: BTreeMap<_, (Vec<Bytes>, Vec<&mut Option<Bytes>>)> = BTreeMap::new();
         for (key, value) in keys.iter().zip(&mut values).filter(|(_, value)| value.is_none()) {
             if let Ok(block @ (Key::Block(_) | Key::Chunk(_))) = Key::from_bytes(key)
@@ -58,19 +55,18 @@ impl TieredStore {
         let key = [Bytes::from(archive_key(table, source))];
         let (mut found, mut before) = (Ok(Vec::new()), None);
         for _ in 0..ATTEMPTS {
-            let stored = self.0.values(&key)?.pop().flatten();
+            let stored = self.storage.values(&key)?.pop().flatten();
             if before.as_ref() == Some(&stored) {
                 break;
             }
             let entry = stored.as_deref().map(ArchiveEntry::from_bytes).transpose().map_err(unreadable)?;
             found = match entry.filter(|entry| entry.state.needs_packs()) {
                 Some(entry) => {
-                    let (tiers, directory): (Arc<_>, _) =
-                        (self.0.companion(), directory_of(&self.0, &entry)?);
+                    let (tiers, directory) = (Arc::clone(&self.tiers), directory_of(self, &entry)?);
                     let reader = PackReader { tiers, directory, manifest: entry.packs };
                     reader.values(keys).map_err(|error| marker::explained(&reader.directory.target, error))
                 }
-                None => self.0.values(keys),
+                None => self.storage.values(keys),
             };
             if found.as_ref().is_ok_and(|values| values.iter().all(Option::is_some)) {
                 break;

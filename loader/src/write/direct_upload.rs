@@ -6,11 +6,12 @@ use genomdb_layout::{
     key::{SourceId, TableId, archive_key},
     pack::{ArchiveEntry, ArchiveState},
 };
-use genomdb_storage::{Storage, StorageError, WriteBatch};
+use genomdb_storage::{StorageError, WriteBatch};
 
 use crate::{
+    Database,
     archives::{directory_to_write, new_entry},
-    latest_catalog,
+    catalog::latest_catalog,
     packs::PackWriter,
 };
 
@@ -25,25 +26,25 @@ pub(crate) struct DirectUpload {
 impl DirectUpload {
     /// Begins the upload if the table's rule requires it. The first part of the journal names the archive.
     pub(crate) fn begin(
-        storage: &Storage,
+        database: &Database,
         table: TableId,
         source: SourceId,
     ) -> Result<Option<Self>, StorageError> {
-        let catalog = latest_catalog(storage).catalog;
+        let catalog = latest_catalog(database).catalog;
         let mut rules = catalog.lifecycle.archive_rules.iter();
         let Some(rule) = rules.find(|rule| rule.table == table && rule.after_ms == 0) else {
             return Ok(None);
         };
         let (entry, key) = (new_entry(&rule.target), archive_key(table, source));
         let writer =
-            PackWriter::new(directory_to_write(storage, catalog.lifecycle.database, &entry)?.list()?, true);
+            PackWriter::new(directory_to_write(database, catalog.lifecycle.database, &entry)?.list()?, true);
         let mut batch = WriteBatch::new();
         batch.put(
             JournalEntry::key(table, source, 0).to_bytes(),
             JournalEntry { prefixes: vec![key.clone()] }.to_bytes(),
         );
         batch.put(key, entry.to_bytes());
-        storage.write_blocking(batch)?;
+        database.write_blocking(batch)?;
         Ok(Some(Self { ids: (table, source), entry, writer }))
     }
 

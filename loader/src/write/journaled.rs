@@ -6,9 +6,10 @@ use genomdb_layout::{
     catalog::JournalEntry,
     key::{Key, SourceId, TableId},
 };
-use genomdb_storage::{Storage, StorageError, WriteBatch};
+use genomdb_storage::{StorageError, WriteBatch};
 
 use crate::{
+    Database,
     catalog::policy::StorageQuota,
     write::{Failure, direct_upload::DirectUpload},
 };
@@ -53,8 +54,9 @@ impl<'a> JournaledWriter<'a> {
     }
 
     /// Sends blocks straight into the archive of the table, if its rule requires that and is followed.
-    pub(crate) fn archiving(self, storage: &Storage, follows_rule: bool) -> Result<Self, StorageError> {
-        let upload = if follows_rule { DirectUpload::begin(storage, self.table, self.source)? } else { None };
+    pub(crate) fn archiving(self, database: &Database, follows_rule: bool) -> Result<Self, StorageError> {
+        let upload =
+            if follows_rule { DirectUpload::begin(database, self.table, self.source)? } else { None };
         Ok(Self { next_part: u32::from(upload.is_some()), upload, ..self })
     }
 

@@ -4,10 +4,11 @@ use genomdb_layout::{
     catalog::Catalog,
     key::{SourceId, TableId},
 };
-use genomdb_storage::Storage;
 use parking_lot::Mutex;
 
-use crate::{Garbage, LoadError, catalog::source_numbered, people::names::Predecessor, stored::has_samples};
+use crate::{
+    Database, Garbage, LoadError, catalog::source_numbered, people::names::Predecessor, stored::has_samples,
+};
 
 /// The source that a load replaces, once it is found.
 #[derive(Debug)]
@@ -25,13 +26,13 @@ impl Replaced {
     /// Returns the source with its samples, if it can have any.
     pub(crate) fn predecessor(
         &self,
-        storage: &Storage,
+        database: &Database,
         catalog: &Catalog,
     ) -> Result<Option<Predecessor>, LoadError> {
         let Some((table, source)) = *self.old.lock() else { return Ok(None) };
         let entry = catalog.tables.iter().find(|known| known.id == table && has_samples(known));
         let old = entry.zip(source_numbered(catalog, table, source));
-        old.map(|(table, source)| Predecessor::read(storage, catalog, (table, source))).transpose()
+        old.map(|(table, source)| Predecessor::read(database, catalog, (table, source))).transpose()
     }
 
     /// Removes the source in the transaction that publishes its successor.
@@ -44,7 +45,9 @@ impl Replaced {
     }
 
     /// Returns the data of the source after the load has become visible.
-    pub(crate) fn garbage(&self, storage: &Storage) -> Option<Garbage> {
-        self.old.lock().map(|_| Garbage::new(storage, crate::latest_catalog(storage).catalog.version))
+    pub(crate) fn garbage(&self, database: &Database) -> Option<Garbage> {
+        self.old
+            .lock()
+            .map(|_| Garbage::new(database, crate::catalog::latest_catalog(database).catalog.version))
     }
 }

@@ -4,10 +4,10 @@ use genomdb_layout::{
     catalog::{Catalog, JournalEntry},
     key::{SourceId, TableId},
 };
-use genomdb_storage::{Storage, Transaction};
+use genomdb_storage::Transaction;
 
 use crate::{
-    Draft, LoadError,
+    Database, Draft, LoadError,
     catalog::{
         change_together, latest_catalog,
         live::{Live, Running},
@@ -31,11 +31,11 @@ pub(crate) struct Reservation {
 ///
 /// Only the counters of the catalog change: nothing is visible yet.
 pub(crate) fn take_numbers<T>(
-    storage: &Storage,
+    database: &Database,
     (dataset, table): (&str, &str),
     check: impl Fn(&Catalog) -> Result<(Option<TableId>, T), LoadError>,
 ) -> Result<(Reservation, T), LoadError> {
-    let (running, draft) = (Running::shared(storage), Draft::of(storage));
+    let (running, draft) = (Running::shared(database), Draft::of(database));
     // Loads outside of a draft do not join a table that it creates.
     let public = |makes: &Option<(String, String)>| makes.clone().filter(|_| draft.is_none());
     let take = |catalog: &mut Catalog, transaction: &mut Transaction, may_make: bool| {
@@ -45,7 +45,7 @@ pub(crate) fn take_numbers<T>(
             return Ok(None);
         }
         let in_the_making = match known {
-            None => running.table_in_the_making(storage, dataset, table)?,
+            None => running.table_in_the_making(database, dataset, table)?,
             Some(_) => None,
         };
         let id = known.or(in_the_making).unwrap_or_else(|| {
@@ -55,26 +55,27 @@ pub(crate) fn take_numbers<T>(
         let source = catalog.take_source_id();
         let makes = known.is_none().then(|| (dataset.to_owned(), table.to_owned()));
         // The lease is written with the numbers, so that others never take the source for a leftover.
-        let lease = storage.is_shared().then(|| Lease::new(id, source, public(&makes)));
+        let lease = database.is_shared().then(|| Lease::new(id, source, public(&makes)));
         if let Some(lease) = &lease {
-            lease.put_first(storage, &mut transaction.batch);
+            lease.put_first(database, &mut transaction.batch);
         }
         Ok(Some(((id, source, makes, lease), known.is_some(), checked)))
     };
     // Loads that make a table take turns, as each has to see the lease of the one before.
     let mut turn =
-        latest_catalog(storage).catalog.table(dataset, table).is_none().then(|| running.reserving());
+        latest_catalog(database).catalog.table(dataset, table).is_none().then(|| running.reserving());
     let reserved = loop {
-        match change_together(storage, |catalog, transaction| take(catalog, transaction, turn.is_some()))?.1 {
+        match change_together(database, |catalog, transaction| take(catalog, transaction, turn.is_some()))?.1
+        {
             Some(reserved) => break reserved,
             None => turn = Some(running.reserving()),
         }
     };
     let ((table, source, makes, lease), table_exists, checked) = reserved;
-    let mut live = Live::load(Draft::outside(storage), table, source, public(&makes), lease);
+    let mut live = Live::load(database.outside_draft(), table, source, public(&makes), lease);
     // A wrong clock is found here, not when hours of work are to be published.
     if let Some(lease) = live.lease()
-        && !lease.renew(storage)?
+        && !lease.renew(database)?
     {
         return Err(LoadError::LeaseLost);
     }
@@ -82,7 +83,7 @@ pub(crate) fn take_numbers<T>(
         draft.hold(
             table,
             source,
-            std::mem::replace(&mut live, Live::load(storage, table, source, makes, None)),
+            std::mem::replace(&mut live, Live::load(database, table, source, makes, None)),
         )?;
     }
     Ok((Reservation { table, source, table_exists, live }, checked))

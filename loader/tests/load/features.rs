@@ -10,18 +10,20 @@ use genomdb_layout::{
     index::{IndexPage, IndexRoot},
     key::Key,
 };
-use genomdb_loader::{CancelToken, LoadError, LoadReport, LoadRequest, drop_source, load, read_catalog};
-use genomdb_storage::{Storage, testing::SimulatedDisk};
+use genomdb_loader::{
+    CancelToken, Database, LoadError, LoadReport, LoadRequest, catalog::read_catalog, drop::drop_source, load,
+};
+use genomdb_storage::testing::SimulatedDisk;
 use rand::{Rng, SeedableRng, rngs::StdRng};
 
 use crate::fixture::{Order, keys, load_text, open, sam, shown, tiny};
 
 /// Loads a file into the table that its records usually are in.
-fn load_features(storage: &Storage, text: &str, name: &str) -> Result<LoadReport, LoadError> {
+fn load_features(database: &Database, text: &str, name: &str) -> Result<LoadReport, LoadError> {
     let reader = Box::new(Cursor::new(text.as_bytes().to_vec()));
     let source = Source::Reader { name: name.to_owned(), reader };
     let request = LoadRequest { config: tiny(), ..LoadRequest::new(source, "main", "") };
-    load(storage, request, &|_| {}, &CancelToken::new())
+    load(database, request, &|_| {}, &CancelToken::new())
 }
 
 /// Generates a BED of three contigs, with comments between its features.
@@ -42,13 +44,13 @@ fn bed(count: usize, seed: u64) -> String {
 }
 
 /// Returns the lines of a source in the order of its file.
-fn lines(storage: &Storage, source: &str) -> String {
+fn lines(database: &Database, source: &str) -> String {
     let get = |keys: Vec<Key>| {
         let keys: Vec<_> = keys.iter().map(|key| key.to_bytes().into()).collect();
-        let values = storage.batch_get_blocking(&keys).unwrap();
+        let values = database.batch_get_blocking(&keys).unwrap();
         values.into_iter().map(Option::unwrap).collect::<Vec<_>>()
     };
-    let catalog = read_catalog(storage).unwrap();
+    let catalog = read_catalog(database).unwrap();
     let table = catalog.table("main", "features").unwrap();
     let summary = table.sources.iter().find(|summary| summary.name == source).unwrap();
     let format = FeatureFormat::of_name(&summary.format).unwrap();
@@ -87,49 +89,49 @@ fn lines(storage: &Storage, source: &str) -> String {
 
 #[test]
 fn a_file_in_any_order_comes_back_line_by_line() {
-    let storage = open(&SimulatedDisk::new());
+    let database = open(&SimulatedDisk::new());
     let text = bed(1_500, 7);
-    let report = load_features(&storage, &text, "a.bed").unwrap();
+    let report = load_features(&database, &text, "a.bed").unwrap();
     assert!(report.sorted_here);
     assert_eq!((report.records, report.table_name.as_str()), (1_500, "features"));
-    assert_eq!(lines(&storage, "a.bed"), text);
+    assert_eq!(lines(&database, "a.bed"), text);
     let gff = "c1\tx\tgene\t2\t9\t.\t+\t.\tID=a\nc1\tx\tCDS\t2\t9\t0.50\t+\t0\tParent=a;Note=b%2C\n";
-    let report = load_features(&storage, gff, "b.gff3").unwrap();
+    let report = load_features(&database, gff, "b.gff3").unwrap();
     assert!(!report.sorted_here);
-    assert_eq!(lines(&storage, "b.gff3"), gff);
-    assert!(keys(&storage).iter().all(|key| key[0] != 3), "a journal is left");
+    assert_eq!(lines(&database, "b.gff3"), gff);
+    assert!(keys(&database).iter().all(|key| key[0] != 3), "a journal is left");
 }
 
 #[test]
 fn contigs_may_be_new_and_in_another_order_but_not_spelled_differently() {
-    let storage = open(&SimulatedDisk::new());
-    load_features(&storage, "chr2\t1\t2\nchr1\t1\t2\n", "a").unwrap();
-    load_features(&storage, "chr1\t1\t3\nchr2\t1\t2\n", "b").unwrap();
-    load_features(&storage, "chrX\t1\t3\n", "c").unwrap();
-    let error = load_features(&storage, "1\t1\t3\n", "d").unwrap_err();
+    let database = open(&SimulatedDisk::new());
+    load_features(&database, "chr2\t1\t2\nchr1\t1\t2\n", "a").unwrap();
+    load_features(&database, "chr1\t1\t3\nchr2\t1\t2\n", "b").unwrap();
+    load_features(&database, "chrX\t1\t3\n", "c").unwrap();
+    let error = load_features(&database, "1\t1\t3\n", "d").unwrap_err();
     assert!(error.to_string().contains("the file calls `1` what the table calls `chr1`"), "{error}");
-    let error = load_features(&storage, "chrX\t1\t3\n", "e").unwrap_err();
+    let error = load_features(&database, "chrX\t1\t3\n", "e").unwrap_err();
     assert!(error.to_string().contains("has the content of e already, as source `c`"), "{error}");
-    let catalog = read_catalog(&storage).unwrap();
+    let catalog = read_catalog(&database).unwrap();
     let table = catalog.table("main", "features").unwrap();
     let names: Vec<_> = table.contigs.iter().map(|contig| &*contig.name).collect();
     assert_eq!((names.as_slice(), table.kind), (&["chr2", "chr1", "chrX"][..], TableKind::Features));
-    assert_eq!(lines(&storage, "b"), "chr1\t1\t3\nchr2\t1\t2\n");
+    assert_eq!(lines(&database, "b"), "chr1\t1\t3\nchr2\t1\t2\n");
 }
 
 #[test]
 fn features_and_alignments_are_stored_in_tables_of_their_own() {
-    let storage = open(&SimulatedDisk::new());
-    load_text(&storage, &sam(10, Order::Sorted, 1), "a.sam").unwrap();
-    let alone = keys(&storage);
+    let database = open(&SimulatedDisk::new());
+    load_text(&database, &sam(10, Order::Sorted, 1), "a.sam").unwrap();
+    let alone = keys(&database);
     let reader = Box::new(Cursor::new(b"chr1\t1\t2\n".to_vec()));
     let source = Source::Reader { name: "a.bed".to_owned(), reader };
     let request = LoadRequest { config: tiny(), ..LoadRequest::new(source, "main", "reads") };
-    let error = load(&storage, request, &|_| {}, &CancelToken::new()).unwrap_err();
+    let error = load(&database, request, &|_| {}, &CancelToken::new()).unwrap_err();
     assert!(matches!(error, LoadError::WrongKind { .. }), "{error}");
-    assert_eq!(keys(&storage), alone);
-    load_features(&storage, "chr1\t1\t2\n", "a.bed").unwrap();
-    assert_eq!(shown(&storage), "reads: a.sam; features: a.bed");
-    drop_source(&storage, "main", "features", "a.bed").unwrap().collect().unwrap();
-    assert_eq!(keys(&storage), alone);
+    assert_eq!(keys(&database), alone);
+    load_features(&database, "chr1\t1\t2\n", "a.bed").unwrap();
+    assert_eq!(shown(&database), "reads: a.sam; features: a.bed");
+    drop_source(&database, "main", "features", "a.bed").unwrap().collect().unwrap();
+    assert_eq!(keys(&database), alone);
 }

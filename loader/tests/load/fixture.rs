@@ -5,7 +5,8 @@ use std::{fmt::Write, io::Cursor, sync::Arc};
 use genomdb_formats::{Header, Source, sam};
 use genomdb_layout::block::BlockConfig;
 use genomdb_loader::{
-    CancelToken, Config, LoadError, LoadReport, LoadRequest, load, read_catalog, read_source,
+    CancelToken, Config, Database, LoadError, LoadReport, LoadRequest, catalog::read_catalog, load,
+    read::read_source,
 };
 use genomdb_storage::{KeyRange, ScanLimit, Storage, testing::SimulatedDisk};
 use rand::{Rng, SeedableRng, rngs::StdRng};
@@ -81,12 +82,12 @@ pub(crate) fn request(text: &str, name: &str) -> LoadRequest {
     LoadRequest { config: tiny(), ..LoadRequest::new(source, "main", "reads") }
 }
 
-pub(crate) fn load_text(storage: &Storage, text: &str, name: &str) -> Result<LoadReport, LoadError> {
-    load(storage, request(text, name), &|_| {}, &CancelToken::new())
+pub(crate) fn load_text(database: &Database, text: &str, name: &str) -> Result<LoadReport, LoadError> {
+    load(database, request(text, name), &|_| {}, &CancelToken::new())
 }
 
 /// Opens the store of a disk in memory.
-pub(crate) fn open(disk: &SimulatedDisk) -> Storage {
+pub(crate) fn open(disk: &SimulatedDisk) -> Database {
     let config = genomdb_storage::Config {
         disk: Arc::new(disk.clone()),
         disk_reserve_bytes: 1 << 16,
@@ -94,21 +95,21 @@ pub(crate) fn open(disk: &SimulatedDisk) -> Storage {
         segment_bytes: 1 << 16,
         ..genomdb_storage::Config::default()
     };
-    Storage::open("/data", config).unwrap()
+    Database::unchecked(Storage::open("/data", config).unwrap())
 }
 
 /// Checks that a source gives its file back; shows the first line that differs.
-pub(crate) fn check_dump(storage: &Storage, source: &str, expected: &str) {
-    let found = dump(storage, source);
+pub(crate) fn check_dump(database: &Database, source: &str, expected: &str) {
+    let found = dump(database, source);
     let lines = found.lines().zip(expected.lines());
     lines.for_each(|(found, expected)| assert_eq!(found, expected, "{source}"));
     assert_eq!(found.len(), expected.len(), "{source}");
 }
 
 /// Returns a source as SAM text.
-pub(crate) fn dump(storage: &Storage, source: &str) -> String {
-    let catalog = read_catalog(storage).unwrap();
-    let mut reader = read_source(storage, &catalog, "main", "reads", source, tiny()).unwrap();
+pub(crate) fn dump(database: &Database, source: &str) -> String {
+    let catalog = read_catalog(database).unwrap();
+    let mut reader = read_source(database, &catalog, "main", "reads", source, tiny()).unwrap();
     let header = Header { text: reader.header_text().to_vec(), ..Header::default() };
     let mut writer = sam::Writer::new(Vec::new());
     writer.write_header(&header).unwrap();
@@ -121,11 +122,11 @@ pub(crate) fn dump(storage: &Storage, source: &str) -> String {
 }
 
 /// Returns every key but those of the catalog and its history.
-pub(crate) fn keys(storage: &Storage) -> Vec<Vec<u8>> {
+pub(crate) fn keys(database: &Database) -> Vec<Vec<u8>> {
     let mut keys = Vec::new();
     let mut next = Some(KeyRange::all());
     while let Some(range) = next {
-        let page = storage.scan_keys_blocking(&range, ScanLimit::default()).unwrap();
+        let page = database.scan_keys_blocking(&range, ScanLimit::default()).unwrap();
         keys.extend(page.entries.iter().map(|key| key.to_vec()).filter(|key| !matches!(key[0], 1 | 11 | 12)));
         next = page.next;
     }
@@ -133,8 +134,8 @@ pub(crate) fn keys(storage: &Storage) -> Vec<Vec<u8>> {
 }
 
 /// Returns tables with their sources, as `reads: a b`.
-pub(crate) fn shown(storage: &Storage) -> String {
-    let catalog = read_catalog(storage).unwrap();
+pub(crate) fn shown(database: &Database) -> String {
+    let catalog = read_catalog(database).unwrap();
     let table = |table: &genomdb_layout::catalog::TableEntry| {
         let sources: Vec<_> = table.sources.iter().map(|source| source.name.as_str()).collect();
         format!("{}: {}", table.name, sources.join(" "))

@@ -17,11 +17,16 @@ use genomdb_layout::{
     rows::{CHUNK_ROWS_MAX, index_from_bytes},
 };
 use genomdb_loader::{
-    CancelToken, IngestMode, IngestReport, IngestRequest, LoadError, Rewrite, Rewritten, collect_leftovers,
-    drop_source, drop_table, ingest, load, read_catalog, read_source,
+    CancelToken, Database, IngestMode, IngestReport, IngestRequest, LoadError, Rewrite, Rewritten,
+    catalog::read_catalog,
+    drop::{drop_source, drop_table},
+    ingest::ingest,
+    leftovers::collect_leftovers,
+    load,
+    read::read_source,
 };
 use genomdb_storage::{
-    Storage, Transaction, WriteBatch,
+    Transaction, WriteBatch,
     testing::{Fault, SimulatedDisk},
 };
 
@@ -54,24 +59,24 @@ fn request(schema: SchemaRef, mode: IngestMode) -> IngestRequest {
 }
 
 fn ingest_all(
-    storage: &Storage,
+    database: &Database,
     batches: &[RecordBatch],
     mode: IngestMode,
 ) -> Result<IngestReport, LoadError> {
     let mut batches = batches.iter().cloned();
     let request = request(rows(0..0).schema(), mode);
-    let report = ingest(storage, &request, &mut || Ok(batches.next()), &CancelToken::new())?;
+    let report = ingest(database, &request, &mut || Ok(batches.next()), &CancelToken::new())?;
     Ok(report)
 }
 
 /// Reads a table of rows: the batches of its blocks.
-fn read(storage: &Storage) -> Vec<RecordBatch> {
-    let catalog = read_catalog(storage).unwrap();
+fn read(database: &Database) -> Vec<RecordBatch> {
+    let catalog = read_catalog(database).unwrap();
     let table = catalog.table("main", "samples").unwrap();
     assert_eq!(table.kind, TableKind::Rows);
     let get = |keys: Vec<Key>| {
         let keys: Vec<Bytes> = keys.into_iter().map(|key| key.to_bytes().into()).collect();
-        storage.batch_get_blocking(&keys).unwrap().into_iter().map(Option::unwrap).collect::<Vec<_>>()
+        database.batch_get_blocking(&keys).unwrap().into_iter().map(Option::unwrap).collect::<Vec<_>>()
     };
     let mut batches = Vec::new();
     for source in &table.sources {
@@ -90,40 +95,40 @@ fn read(storage: &Storage) -> Vec<RecordBatch> {
     batches
 }
 
-fn check_rows(storage: &Storage, expected: &[std::ops::Range<i64>]) {
-    let found = arrow_select::concat::concat_batches(&rows(0..0).schema(), &read(storage)).unwrap();
+fn check_rows(database: &Database, expected: &[std::ops::Range<i64>]) {
+    let found = arrow_select::concat::concat_batches(&rows(0..0).schema(), &read(database)).unwrap();
     let expected: Vec<RecordBatch> = expected.iter().cloned().map(rows).collect();
     assert_eq!(found, arrow_select::concat::concat_batches(&rows(0..0).schema(), &expected).unwrap());
 }
 
 #[test]
 fn rows_come_back_in_their_order_whatever_the_batches() {
-    let storage = open(&SimulatedDisk::new());
+    let database = open(&SimulatedDisk::new());
     let batches = [rows(0..1), rows(1..1), rows(1..3_000), rows(3_000..3_010), rows(3_010..3_011)];
-    let report = ingest_all(&storage, &batches, IngestMode::Create).unwrap();
+    let report = ingest_all(&database, &batches, IngestMode::Create).unwrap();
     assert_eq!((report.rows, report.source.as_deref()), (3_011, Some("ingest-1")));
-    check_rows(&storage, &[0..3_011]);
-    assert!(read(&storage).len() > 20);
-    ingest_all(&storage, &[rows(5..6)], IngestMode::Append).unwrap();
-    check_rows(&storage, &[0..3_011, 5..6]);
-    assert_eq!(shown(&storage), "samples: ingest-1 ingest-2");
+    check_rows(&database, &[0..3_011]);
+    assert!(read(&database).len() > 20);
+    ingest_all(&database, &[rows(5..6)], IngestMode::Append).unwrap();
+    check_rows(&database, &[0..3_011, 5..6]);
+    assert_eq!(shown(&database), "samples: ingest-1 ingest-2");
     // No journal, and nothing that the catalog does not lead to.
-    assert!(keys(&storage).iter().all(|key| [4, 8].contains(&key[0])));
-    drop_source(&storage, "main", "samples", "ingest-1").unwrap().collect().unwrap();
-    check_rows(&storage, &[5..6]);
-    drop_table(&storage, "main", "samples").unwrap().collect().unwrap();
-    assert_eq!((keys(&storage).len(), shown(&storage).as_str()), (0, ""));
+    assert!(keys(&database).iter().all(|key| [4, 8].contains(&key[0])));
+    drop_source(&database, "main", "samples", "ingest-1").unwrap().collect().unwrap();
+    check_rows(&database, &[5..6]);
+    drop_table(&database, "main", "samples").unwrap().collect().unwrap();
+    assert_eq!((keys(&database).len(), shown(&database).as_str()), (0, ""));
 }
 
 #[test]
 fn a_rewrite_keeps_replaces_and_removes_sources() {
-    let storage = open(&SimulatedDisk::new());
+    let database = open(&SimulatedDisk::new());
     for (numbers, mode) in
         [(0..2, IngestMode::Create), (2..4, IngestMode::Append), (4..6, IngestMode::Append)]
     {
-        ingest_all(&storage, &[rows(numbers)], mode).unwrap();
+        ingest_all(&database, &[rows(numbers)], mode).unwrap();
     }
-    let table = read_catalog(&storage).unwrap().table("main", "samples").unwrap().clone();
+    let table = read_catalog(&database).unwrap().table("main", "samples").unwrap().clone();
     let (schema, transaction) = (table.schema.clone(), Transaction::default());
     let mut steps = [
         Rewritten::Rows(rows(7..8)),
@@ -135,22 +140,22 @@ fn a_rewrite_keeps_replaces_and_removes_sources() {
     ]
     .into_iter();
     let rewrite = Rewrite { table, schema, transaction, config: tiny() };
-    rewrite.run(&storage, &mut || Ok(steps.next().unwrap()), &CancelToken::new()).unwrap();
-    check_rows(&storage, &[0..2, 10..13]);
-    assert_eq!(shown(&storage), "samples: ingest-1 ingest-2");
+    rewrite.run(&database, &mut || Ok(steps.next().unwrap()), &CancelToken::new()).unwrap();
+    check_rows(&database, &[0..2, 10..13]);
+    assert_eq!(shown(&database), "samples: ingest-1 ingest-2");
 }
 
 #[test]
 fn narrow_rows_fill_a_chunk_and_no_more() {
-    let storage = open(&SimulatedDisk::new());
+    let database = open(&SimulatedDisk::new());
     let many = CHUNK_ROWS_MAX as i64 + 5;
     let numbers: ArrayRef = Arc::new(Int64Array::from_iter_values(0..many));
     let batch = RecordBatch::try_from_iter([("n", numbers)]).unwrap();
     let mut request = request(batch.schema(), IngestMode::Create);
     request.config.chunk_bytes = 64 << 20;
     let mut batches = [batch.slice(0, 4), batch.slice(4, many as usize - 4)].into_iter();
-    ingest(&storage, &request, &mut || Ok(batches.next()), &CancelToken::new()).unwrap();
-    let read = read(&storage);
+    ingest(&database, &request, &mut || Ok(batches.next()), &CancelToken::new()).unwrap();
+    let read = read(&database);
     assert!(read.iter().all(|chunk| chunk.num_rows() <= CHUNK_ROWS_MAX) && read.len() <= 3);
     assert_eq!(arrow_select::concat::concat_batches(&batch.schema(), &read).unwrap(), batch);
 }
@@ -158,7 +163,7 @@ fn narrow_rows_fill_a_chunk_and_no_more() {
 /// Small dictionaries whose values together are more than their keys can number.
 #[test]
 fn dictionaries_that_cannot_be_joined_stay_apart() {
-    let storage = open(&SimulatedDisk::new());
+    let database = open(&SimulatedDisk::new());
     let batch = |from: usize| {
         let strings: Vec<String> = (from..from + 100).map(|n| format!("value {n}")).collect();
         let keys: DictionaryArray<Int8Type> = strings.iter().map(String::as_str).collect();
@@ -168,46 +173,46 @@ fn dictionaries_that_cannot_be_joined_stay_apart() {
     let mut request = request(batches[0].schema(), IngestMode::Create);
     request.config.chunk_bytes = 1 << 20;
     let mut next = batches.iter().cloned();
-    ingest(&storage, &request, &mut || Ok(next.next()), &CancelToken::new()).unwrap();
+    ingest(&database, &request, &mut || Ok(next.next()), &CancelToken::new()).unwrap();
     let text = |batch: &RecordBatch| {
         let column = batch.column(0).as_dictionary::<Int8Type>().downcast_dict::<StringArray>().unwrap();
         column.into_iter().flatten().map(str::to_owned).collect::<Vec<_>>()
     };
-    let found: Vec<String> = read(&storage).iter().flat_map(text).collect();
+    let found: Vec<String> = read(&database).iter().flat_map(text).collect();
     assert_eq!(found, (0..300).map(|n| format!("value {n}")).collect::<Vec<_>>());
 }
 
 #[test]
 fn a_batch_of_other_columns_than_announced() {
-    let storage = open(&SimulatedDisk::new());
+    let database = open(&SimulatedDisk::new());
     let other: ArrayRef = Arc::new(Int64Array::from(vec![1]));
     let other = RecordBatch::try_from_iter([("n", other)]).unwrap();
-    let error = ingest_all(&storage, &[rows(0..500), other], IngestMode::Create).unwrap_err();
+    let error = ingest_all(&database, &[rows(0..500), other], IngestMode::Create).unwrap_err();
     let expected = "the rows do not fit table `main.samples`: column `text` of type Utf8 is missing";
     assert_eq!(error.to_string(), expected);
-    assert_eq!((keys(&storage).len(), shown(&storage).as_str()), (0, ""));
+    assert_eq!((keys(&database).len(), shown(&database).as_str()), (0, ""));
 }
 
 #[test]
 fn files_and_rows_do_not_meet() {
-    let storage = open(&SimulatedDisk::new());
-    ingest_all(&storage, &[rows(0..5)], IngestMode::Create).unwrap();
+    let database = open(&SimulatedDisk::new());
+    ingest_all(&database, &[rows(0..5)], IngestMode::Create).unwrap();
     let text = sam(20, Order::Sorted, 1);
     let mut into = load_request(&text, "a.sam");
     into.table = "samples".to_owned();
-    let error = load(&storage, into, &|_| {}, &CancelToken::new()).unwrap_err();
+    let error = load(&database, into, &|_| {}, &CancelToken::new()).unwrap_err();
     assert_eq!(error.to_string(), "`main.samples` is a table of rows, alignments cannot be loaded into it");
-    let catalog = read_catalog(&storage).unwrap();
-    let error = read_source(&storage, &catalog, "main", "samples", "ingest-1", tiny()).unwrap_err();
+    let catalog = read_catalog(&database).unwrap();
+    let error = read_source(&database, &catalog, "main", "samples", "ingest-1", tiny()).unwrap_err();
     assert_eq!(error.to_string(), "`main.samples` is a table of rows, alignments cannot be loaded into it");
-    check_rows(&storage, &[0..5]);
+    check_rows(&database, &[0..5]);
 }
 
 #[test]
 fn an_ingest_that_is_cancelled() {
-    let storage = open(&SimulatedDisk::new());
-    ingest_all(&storage, &[rows(0..50)], IngestMode::Create).unwrap();
-    let before = keys(&storage);
+    let database = open(&SimulatedDisk::new());
+    ingest_all(&database, &[rows(0..50)], IngestMode::Create).unwrap();
+    let before = keys(&database);
     for mode in [IngestMode::Append, IngestMode::Replace] {
         for stop_at in 0..4 {
             let (cancel, requests) = (CancelToken::new(), Cell::new(0));
@@ -218,10 +223,10 @@ fn an_ingest_that_is_cancelled() {
                 }
                 Ok((requests.get() <= 3).then(|| rows(0..400)))
             };
-            let result = ingest(&storage, &request(rows(0..0).schema(), mode), &mut next, &cancel);
+            let result = ingest(&database, &request(rows(0..0).schema(), mode), &mut next, &cancel);
             assert!(matches!(result, Err(LoadError::Cancelled)), "{stop_at}: {result:?}");
-            assert_eq!(keys(&storage), before, "{stop_at}");
-            check_rows(&storage, &[0..50]);
+            assert_eq!(keys(&database), before, "{stop_at}");
+            check_rows(&database, &[0..50]);
         }
     }
 }
@@ -230,44 +235,44 @@ fn an_ingest_that_is_cancelled() {
 #[test]
 fn a_table_that_changes_meanwhile() {
     let end = Cell::new(400);
-    let check = |mode, meanwhile: &dyn Fn(&Storage), expected: Result<&[std::ops::Range<i64>], &str>| {
-        let storage = open(&SimulatedDisk::new());
-        ingest_all(&storage, &[rows(0..5)], IngestMode::Create).unwrap();
+    let check = |mode, meanwhile: &dyn Fn(&Database), expected: Result<&[std::ops::Range<i64>], &str>| {
+        let database = open(&SimulatedDisk::new());
+        ingest_all(&database, &[rows(0..5)], IngestMode::Create).unwrap();
         let mut left = 2;
         let mut next = || {
             left -= 1;
             if left == 0 {
-                meanwhile(&storage);
+                meanwhile(&database);
             }
             Ok((left > 0).then(|| rows(10..end.get())))
         };
         let request = request(rows(0..0).schema(), mode);
-        let result = ingest(&storage, &request, &mut next, &CancelToken::new());
+        let result = ingest(&database, &request, &mut next, &CancelToken::new());
         match (result, expected) {
             (Ok(report), Ok(ranges)) => {
-                check_rows(&storage, ranges);
+                check_rows(&database, ranges);
                 report.garbage.into_iter().for_each(|garbage| garbage.collect().unwrap());
             }
             (Err(error), Err(expected)) => assert_eq!(error.to_string(), expected),
             (result, expected) => panic!("{result:?}, expected {expected:?}"),
         }
         // In every case, no unknown keys are left.
-        let before = keys(&storage);
-        collect_leftovers(&storage).unwrap();
-        assert_eq!(keys(&storage), before);
+        let before = keys(&database);
+        collect_leftovers(&database).unwrap();
+        assert_eq!(keys(&database), before);
         assert!(before.iter().all(|key| key[0] != 3), "a journal is left");
     };
-    let append = |storage: &Storage| drop(ingest_all(storage, &[rows(7..9)], IngestMode::Append).unwrap());
-    let drop_it = |storage: &Storage| drop_table(storage, "main", "samples").unwrap().collect().unwrap();
-    let replace = |storage: &Storage| {
-        let report = ingest_all(storage, &[rows(7..9)], IngestMode::Replace).unwrap();
+    let append = |database: &Database| drop(ingest_all(database, &[rows(7..9)], IngestMode::Append).unwrap());
+    let drop_it = |database: &Database| drop_table(database, "main", "samples").unwrap().collect().unwrap();
+    let replace = |database: &Database| {
+        let report = ingest_all(database, &[rows(7..9)], IngestMode::Replace).unwrap();
         report.garbage.unwrap().collect().unwrap();
     };
-    let other = |storage: &Storage| {
+    let other = |database: &Database| {
         let batch = RecordBatch::try_from_iter([("x", rows(0..3).column(0).clone())]).unwrap();
         let request = request(batch.schema(), IngestMode::Replace);
         let mut batches = [batch].into_iter();
-        let report = ingest(storage, &request, &mut || Ok(batches.next()), &CancelToken::new()).unwrap();
+        let report = ingest(database, &request, &mut || Ok(batches.next()), &CancelToken::new()).unwrap();
         report.garbage.unwrap().collect().unwrap();
     };
     let changed = Err("table `main.samples` was changed by another client during the load; load again");
@@ -289,21 +294,21 @@ fn a_table_that_changes_meanwhile() {
 
 #[test]
 fn a_table_whose_chunk_index_is_missing_is_replaced_and_dropped() {
-    let storage = open(&SimulatedDisk::new());
+    let database = open(&SimulatedDisk::new());
     let lose_index = || {
         let mut batch = WriteBatch::new();
-        keys(&storage).into_iter().filter(|key| key[0] == 4).for_each(|key| _ = batch.delete(key));
-        storage.write_blocking(batch).unwrap();
+        keys(&database).into_iter().filter(|key| key[0] == 4).for_each(|key| _ = batch.delete(key));
+        database.write_blocking(batch).unwrap();
     };
-    ingest_all(&storage, &[rows(0..900)], IngestMode::Create).unwrap();
-    ingest_all(&storage, &[rows(0..900)], IngestMode::Append).unwrap();
+    ingest_all(&database, &[rows(0..900)], IngestMode::Create).unwrap();
+    ingest_all(&database, &[rows(0..900)], IngestMode::Append).unwrap();
     lose_index();
-    let report = ingest_all(&storage, &[rows(7..9)], IngestMode::Replace).unwrap();
+    let report = ingest_all(&database, &[rows(7..9)], IngestMode::Replace).unwrap();
     report.garbage.unwrap().collect().unwrap();
-    check_rows(&storage, &[7..9]);
+    check_rows(&database, &[7..9]);
     lose_index();
-    drop_table(&storage, "main", "samples").unwrap().collect().unwrap();
-    assert_eq!((keys(&storage).len(), shown(&storage).as_str()), (0, ""));
+    drop_table(&database, "main", "samples").unwrap().collect().unwrap();
+    assert_eq!((keys(&database).len(), shown(&database).as_str()), (0, ""));
 }
 
 /// A power cut, or the end of the process, after any number of disk operations (LOAD-1, LOAD-2).
@@ -312,9 +317,9 @@ fn a_crash_at_any_moment_of_an_ingest() {
     for mode in [IngestMode::Append, IngestMode::Replace] {
         let disk = SimulatedDisk::new();
         let before = {
-            let storage = open(&disk);
-            ingest_all(&storage, &[rows(0..60)], IngestMode::Create).unwrap();
-            keys(&storage)
+            let database = open(&disk);
+            ingest_all(&database, &[rows(0..60)], IngestMode::Create).unwrap();
+            keys(&database)
         };
         let after: &[std::ops::Range<i64>] =
             if mode == IngestMode::Append { &[0..60, 100..500] } else { &[100..500] };
@@ -322,28 +327,28 @@ fn a_crash_at_any_moment_of_an_ingest() {
         while survived < 2 {
             let disk = disk.after_kill();
             disk.inject(Fault::Crash(crash_at));
-            let storage = open(&disk);
-            let done = ingest_all(&storage, &[rows(100..300), rows(300..500)], mode).is_ok();
+            let database = open(&disk);
+            let done = ingest_all(&database, &[rows(100..300), rows(300..500)], mode).is_ok();
             let cut = if crash_at % 2 == 0 { disk.after_power_cut(crash_at) } else { disk.after_kill() };
-            drop(storage);
+            drop(database);
 
-            let storage = open(&cut);
-            collect_leftovers(&storage).unwrap();
-            genomdb_loader::purge_history(&storage).unwrap();
+            let database = open(&cut);
+            collect_leftovers(&database).unwrap();
+            genomdb_loader::history::purge_history(&database).unwrap();
             let context = format!("{mode:?}, crash at {crash_at}");
-            let sources = read_catalog(&storage).unwrap().table("main", "samples").unwrap().sources.len();
+            let sources = read_catalog(&database).unwrap().table("main", "samples").unwrap().sources.len();
             let is_old = sources == 1
-                && read(&storage)[0].column(0).as_primitive::<arrow_array::types::Int64Type>().value(0) == 0;
+                && read(&database)[0].column(0).as_primitive::<arrow_array::types::Int64Type>().value(0) == 0;
             if is_old {
                 assert!(!done, "an ingest that was reported is gone; {context}");
-                assert_eq!(keys(&storage), before, "leftovers; {context}");
-                check_rows(&storage, &[0..60]);
-                let report = ingest_all(&storage, &[rows(100..500)], mode).unwrap();
+                assert_eq!(keys(&database), before, "leftovers; {context}");
+                check_rows(&database, &[0..60]);
+                let report = ingest_all(&database, &[rows(100..500)], mode).unwrap();
                 report.garbage.into_iter().for_each(|garbage| garbage.collect().unwrap());
             }
-            check_rows(&storage, after);
+            check_rows(&database, after);
             let known = |key: &Vec<u8>| [4, 8].contains(&key[0]);
-            assert!(keys(&storage).iter().all(known), "leftovers; {context}");
+            assert!(keys(&database).iter().all(known), "leftovers; {context}");
             survived += u32::from(done);
             crash_at += 1;
         }
@@ -354,21 +359,21 @@ fn a_crash_at_any_moment_of_an_ingest() {
 #[test]
 fn a_full_disk_in_the_middle_of_an_ingest() {
     let disk = SimulatedDisk::new();
-    let storage = open(&disk);
-    ingest_all(&storage, &[rows(0..60)], IngestMode::Create).unwrap();
-    load_text(&storage, &sam(60, Order::Sorted, 1), "earlier").unwrap();
-    let before = keys(&storage);
+    let database = open(&disk);
+    ingest_all(&database, &[rows(0..60)], IngestMode::Create).unwrap();
+    load_text(&database, &sam(60, Order::Sorted, 1), "earlier").unwrap();
+    let before = keys(&database);
     let capacity = disk.used_bytes() + (300 << 10);
     disk.set_capacity(capacity, true);
-    let error = ingest_all(&storage, &[rows(0..40_000)], IngestMode::Append).unwrap_err();
+    let error = ingest_all(&database, &[rows(0..40_000)], IngestMode::Append).unwrap_err();
     assert!(matches!(error, LoadError::Storage(_)), "{error}");
     disk.set_capacity(1 << 40, true);
-    drop(storage);
-    let storage = open(&disk);
-    collect_leftovers(&storage).unwrap();
-    assert_eq!(keys(&storage), before);
-    check_rows(&storage, &[0..60]);
-    let stored = ingest_all(&storage, &[rows(0..40_000)], IngestMode::Append).unwrap().bytes;
+    drop(database);
+    let database = open(&disk);
+    collect_leftovers(&database).unwrap();
+    assert_eq!(keys(&database), before);
+    check_rows(&database, &[0..60]);
+    let stored = ingest_all(&database, &[rows(0..40_000)], IngestMode::Append).unwrap().bytes;
     assert!(stored > capacity, "{stored} bytes may fit into {capacity}, once a checkpoint has freed the log");
-    check_rows(&storage, &[0..60, 0..40_000]);
+    check_rows(&database, &[0..60, 0..40_000]);
 }

@@ -13,7 +13,7 @@ use std::{
 
 use genomdb_formats::Source;
 use genomdb_layout::key::journals_prefix;
-use genomdb_loader::{CancelToken, LoadError, LoadRequest, collect_leftovers, load};
+use genomdb_loader::{CancelToken, Database, LoadError, LoadRequest, leftovers::collect_leftovers, load};
 use genomdb_storage::{Clock, ClusterNode, Config, NodeConfig, Storage, SystemClock, Timestamp};
 
 use crate::fixture::{Order, check_dump, keys, load_text, sam, shown, tiny};
@@ -63,13 +63,13 @@ impl Shared {
     }
 
     /// Connects to the store as another process does.
-    fn storage(&self) -> Storage {
+    fn database(&self) -> Database {
         self.storage_with(Arc::clone(&self.clock))
     }
 
-    fn storage_with(&self, clock: Arc<Forward>) -> Storage {
+    fn storage_with(&self, clock: Arc<Forward>) -> Database {
         let config = Config { clock, ..Config::default() };
-        Storage::connect(&[self.node.address().to_string()], config).unwrap()
+        Database::unchecked(Storage::connect(&[self.node.address().to_string()], config).unwrap())
     }
 
     /// Begins a load that has written much when this returns, and waits for the end of its input.
@@ -78,10 +78,10 @@ impl Shared {
         let reader = Box::new(Waiting(Cursor::new(text.as_bytes().to_vec()), wait));
         let source = Source::Reader { name: "slow".to_owned(), reader };
         let request = LoadRequest { config: tiny(), ..LoadRequest::new(source, "main", "reads") };
-        let storage = self.storage();
-        let loading = thread::spawn(move || load(&storage, request, &|_| {}, &CancelToken::new()).map(drop));
-        let (storage, wait) = (self.storage(), genomdb_test_support::Wait::new());
-        while !has_journals(&storage) {
+        let database = self.database();
+        let loading = thread::spawn(move || load(&database, request, &|_| {}, &CancelToken::new()).map(drop));
+        let (database, wait) = (self.database(), genomdb_test_support::Wait::new());
+        while !has_journals(&database) {
             assert!(!loading.is_finished(), "the load has ended");
             wait.pause("nothing is written");
         }
@@ -89,8 +89,8 @@ impl Shared {
     }
 }
 
-fn has_journals(storage: &Storage) -> bool {
-    keys(storage).iter().any(|key| key.starts_with(&journals_prefix()))
+fn has_journals(database: &Database) -> bool {
+    keys(database).iter().any(|key| key.starts_with(&journals_prefix()))
 }
 
 #[test]
@@ -98,7 +98,7 @@ fn what_another_process_loads_is_left_alone() {
     let shared = Shared::start();
     let text = sam(3000, Order::Sorted, 1);
     let (rest, loading) = shared.begin_load(&text);
-    let other = shared.storage();
+    let other = shared.database();
     assert_eq!(collect_leftovers(&other).unwrap(), 0);
     // Another load looks for leftovers, too.
     load_text(&other, &sam(50, Order::Sorted, 2), "other").unwrap();
@@ -114,7 +114,7 @@ fn what_another_process_loads_is_left_alone() {
 fn what_a_load_wrote_that_slept_for_too_long_is_collected_and_never_seen() {
     let shared = Shared::start();
     let (rest, loading) = shared.begin_load(&sam(3000, Order::Sorted, 1));
-    let other = shared.storage();
+    let other = shared.database();
     shared.clock.1.store(61_000, Ordering::Relaxed);
     assert_eq!(collect_leftovers(&other).unwrap(), 1);
     drop(rest);

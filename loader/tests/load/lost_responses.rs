@@ -7,7 +7,7 @@ use std::{
     time::Duration,
 };
 
-use genomdb_loader::{CancelToken, LoadError, Phase, Progress, collect_leftovers, load};
+use genomdb_loader::{CancelToken, Database, LoadError, Phase, Progress, leftovers::collect_leftovers, load};
 use genomdb_storage::{ClusterNode, Config, Disk, DiskFile, LocalDisk, NodeConfig, Storage, StorageError};
 
 use crate::fixture::{Order, check_dump, keys, load_text, request, sam, shown};
@@ -109,12 +109,13 @@ fn a_load_that_becomes_visible_after_it_was_given_up() {
         ..NodeConfig::new(directory.path())
     };
     let node = ClusterNode::start(config).unwrap();
-    let patient = Storage::connect(&[node.address().to_string()], Config::default()).unwrap();
+    let patient =
+        Database::unchecked(Storage::connect(&[node.address().to_string()], Config::default()).unwrap());
     // The first write waits until the node leads.
     load_text(&patient, &sam(50, Order::Sorted, 1), "earlier").unwrap();
 
     let config = Config { request_timeout: Duration::from_secs(3), ..Config::default() };
-    let hasty = Storage::connect(&[node.address().to_string()], config).unwrap();
+    let hasty = Database::unchecked(Storage::connect(&[node.address().to_string()], config).unwrap());
     let text = sam(300, Order::Sorted, 2);
     let stall = |progress: Progress| {
         if progress.phase == Phase::Publishing {

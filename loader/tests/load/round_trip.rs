@@ -6,21 +6,21 @@ use std::{
 };
 
 use genomdb_layout::catalog::TableKind;
-use genomdb_loader::{CancelToken, Phase, load, read_catalog};
+use genomdb_loader::{CancelToken, Database, Phase, catalog::read_catalog, load};
 use genomdb_storage::{Config, Storage, testing::SimulatedDisk};
 
 use crate::fixture::{HEADER, Order, check_dump, keys, load_text, open, request, sam, shown};
 
 fn check(count: usize, order: Order, sorted_here: bool) {
-    let storage = open(&SimulatedDisk::new());
+    let database = open(&SimulatedDisk::new());
     let text = sam(count, order, 7);
-    let report = load_text(&storage, &text, "a.sam").unwrap();
+    let report = load_text(&database, &text, "a.sam").unwrap();
     assert_eq!(report.sorted_here, sorted_here, "{count} {order:?}");
     let records = text.lines().count() - HEADER.lines().count();
     assert_eq!(report.records, records as u64);
-    check_dump(&storage, "a.sam", &text);
+    check_dump(&database, "a.sam", &text);
     // Only blocks, index, header: the journal is gone.
-    assert!(keys(&storage).iter().all(|key| key[0] != 3), "a journal is left");
+    assert!(keys(&database).iter().all(|key| key[0] != 3), "a journal is left");
 }
 
 #[test]
@@ -34,10 +34,10 @@ fn a_source_comes_back_as_it_was() {
 
 #[test]
 fn the_catalog_tells_what_was_loaded() {
-    let storage = open(&SimulatedDisk::new());
+    let database = open(&SimulatedDisk::new());
     let text = sam(300, Order::Sorted, 1);
-    let report = load_text(&storage, &text, "folder/a.sam").unwrap();
-    let catalog = read_catalog(&storage).unwrap();
+    let report = load_text(&database, &text, "folder/a.sam").unwrap();
+    let catalog = read_catalog(&database).unwrap();
     let table = catalog.table("main", "reads").unwrap();
     assert_eq!((table.id, table.kind), (report.table, TableKind::Alignments));
     let names: Vec<_> = table.contigs.iter().map(|contig| contig.name.to_string()).collect();
@@ -51,12 +51,12 @@ fn the_catalog_tells_what_was_loaded() {
 
     let mut request = request(&sam(10, Order::Sorted, 2), "b.sam");
     request.sample = Some("three".to_owned());
-    load(&storage, request, &|_| {}, &CancelToken::new()).unwrap();
-    let catalog = read_catalog(&storage).unwrap();
+    load(&database, request, &|_| {}, &CancelToken::new()).unwrap();
+    let catalog = read_catalog(&database).unwrap();
     let source = &catalog.table("main", "reads").unwrap().sources[1];
     assert_eq!(source.samples, ["three"]);
     assert!(source.read_groups.iter().all(|group| group.sample.as_deref() == Some("three")));
-    assert_eq!(shown(&storage), "reads: a.sam b.sam");
+    assert_eq!(shown(&database), "reads: a.sam b.sam");
 }
 
 /// More contigs than one value can name.
@@ -64,17 +64,17 @@ fn the_catalog_tells_what_was_loaded() {
 fn a_transcriptome_fits_the_catalog() {
     let config =
         Config { disk: Arc::new(SimulatedDisk::new()), value_bytes_max: 1 << 16, ..Config::default() };
-    let storage = Storage::open("/data", config).unwrap();
+    let database = Database::unchecked(Storage::open("/data", config).unwrap());
     let mut text = "@HD\tVN:1.6\tSO:coordinate\n".to_owned();
     let names = (0..60_000_u64).map(|number| number.wrapping_mul(0x9e37_79b9_7f4a_7c15));
     names.for_each(|name| writeln!(text, "@SQ\tSN:{name:x}\tLN:900").unwrap());
     text.push_str("read\t0\t9e3779b97f4a7c15\t7\t60\t4M\t*\t0\t0\tACGT\t!!!!\n");
     for name in ["a.sam", "b.sam"] {
         let text = format!("{text}{name}\t4\t*\t0\t0\t*\t*\t0\t0\t*\t*\n");
-        load_text(&storage, &text, name).unwrap();
-        check_dump(&storage, name, &text);
+        load_text(&database, &text, name).unwrap();
+        check_dump(&database, name, &text);
     }
-    assert_eq!(read_catalog(&storage).unwrap().tables[0].contigs.len(), 60_000);
+    assert_eq!(read_catalog(&database).unwrap().tables[0].contigs.len(), 60_000);
 }
 
 #[test]
@@ -83,10 +83,10 @@ fn progress_tells_each_phase() {
         (Order::Sorted, &[Phase::Loading, Phase::Publishing][..]),
         (Order::Shuffled, &[Phase::Loading, Phase::Sorting, Phase::Merging, Phase::Publishing]),
     ] {
-        let storage = open(&SimulatedDisk::new());
+        let database = open(&SimulatedDisk::new());
         let seen = Mutex::new(Vec::new());
         let request = request(&sam(500, order, 3), "a.sam");
-        load(&storage, request, &|progress| seen.lock().unwrap().push(progress), &CancelToken::new())
+        load(&database, request, &|progress| seen.lock().unwrap().push(progress), &CancelToken::new())
             .unwrap();
         let seen = seen.into_inner().unwrap();
         let mut phases: Vec<_> = seen.iter().map(|progress| progress.phase).collect();
@@ -100,14 +100,14 @@ fn progress_tells_each_phase() {
 
 #[test]
 fn two_sources_in_one_table() {
-    let storage = open(&SimulatedDisk::new());
+    let database = open(&SimulatedDisk::new());
     let strings: Vec<_> =
         (0..4).map(|seed| sam(200, [Order::Sorted, Order::Shuffled][seed % 2], seed as u64)).collect();
     for text in &strings {
-        load_text(&storage, text, "a.sam").unwrap();
+        load_text(&database, text, "a.sam").unwrap();
     }
-    assert_eq!(shown(&storage), "reads: a.sam a.sam#2 a.sam#3 a.sam#4");
+    assert_eq!(shown(&database), "reads: a.sam a.sam#2 a.sam#3 a.sam#4");
     for (text, name) in strings.iter().zip(["a.sam", "a.sam#2", "a.sam#3", "a.sam#4"]) {
-        check_dump(&storage, name, text);
+        check_dump(&database, name, text);
     }
 }

@@ -47,7 +47,7 @@ pub(super) struct Notes {
 impl Notes {
     /// Reads the notes, and deletes those of an earlier table of the name.
     pub(super) async fn read(loader: &Loader<'_>) -> Result<Self, ExitCode> {
-        let (request, kv) = (loader.request(), KeyValues::new(loader.node.storage().clone()));
+        let (request, kv) = (loader.request(), KeyValues::in_database(loader.node.database().clone()));
         let prefix = format!("{PREFIX}{:?}.{:?}", request.dataset, request.table);
         let mut notes = Self { by_source: scan(&kv, &prefix).await?, kv, prefix };
         let catalog = loader.node.catalog().await.map_err(failed)?;

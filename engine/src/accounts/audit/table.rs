@@ -14,7 +14,8 @@ use datafusion::{
 use futures::{StreamExt as _, TryStreamExt as _, future::ready, stream};
 use genomdb_executor::SystemTable;
 use genomdb_layout::access::{AuditEntry, AuditRecord, SampleSet};
-use genomdb_storage::{Key, KeyRange, Storage, Value};
+use genomdb_loader::Database;
+use genomdb_storage::{Key, KeyRange, Value};
 
 use super::{Audit, follow::pages};
 use crate::{
@@ -27,10 +28,10 @@ static SAMPLES: LazyLock<SchemaRef> = LazyLock::new(|| samples(&[]).schema());
 
 type Rows = fn(Vec<(Key, Value)>) -> Result<RecordBatch, QueryError>;
 
-pub(crate) fn tables(storage: &Storage, audit: &Audit) -> [SystemTable; 2] {
+pub(crate) fn tables(database: &Database, audit: &Audit) -> [SystemTable; 2] {
     let table = |name, schema, keys, rows| {
-        let (storage, audit) = (storage.clone(), audit.clone());
-        SystemTable::streamed(name, Arc::new(Log { storage, audit, schema, keys, rows }))
+        let (database, audit) = (database.clone(), audit.clone());
+        SystemTable::streamed(name, Arc::new(Log { database, audit, schema, keys, rows }))
     };
     let of_entries: Rows = |page| {
         let batches = page.iter().map(|(_, value)| AuditRecord::from_bytes(value));
@@ -54,7 +55,7 @@ pub(crate) fn tables(storage: &Storage, audit: &Audit) -> [SystemTable; 2] {
 
 #[derive(Clone, Debug)]
 struct Log {
-    storage: Storage,
+    database: Database,
     audit: Audit,
     schema: &'static LazyLock<SchemaRef>,
     keys: KeyRange,
@@ -67,11 +68,11 @@ impl PartitionStream for Log {
     }
 
     fn execute(&self, _: Arc<TaskContext>) -> SendableRecordBatchStream {
-        let Self { storage, audit, schema, keys, rows } = self.clone();
+        let Self { database, audit, schema, keys, rows } = self.clone();
         let pages = stream::once(async move {
             // The stored entries can be read from a full disk, too.
             let _waiting = audit.flush().await;
-            pages(storage, keys).and_then(move |page| ready(rows(page)))
+            pages(database.storage().clone(), keys).and_then(move |page| ready(rows(page)))
         });
         let pages = pages.flatten().map_err(|error| DataFusionError::External(Box::new(error)));
         Box::pin(RecordBatchStreamAdapter::new(Arc::clone(schema), pages))

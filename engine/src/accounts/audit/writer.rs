@@ -7,7 +7,8 @@ use std::{
 
 use genomdb_executor::SourcesRead;
 use genomdb_layout::access::{AuditEntry, AuditRecord, SampleSet};
-use genomdb_storage::{Storage, WriteBatch};
+use genomdb_loader::Database;
+use genomdb_storage::WriteBatch;
 
 use super::{Audit, Waiting, expire, follow::LATE_MS, marks::Mark, policy};
 use crate::{
@@ -82,27 +83,27 @@ impl Writer {
             .extend(all.chunks(BATCH_MAX).map(|own| (Vec::new(), encoded(own.to_vec(), has_details))));
     }
 
-    async fn write(&mut self, storage: &Storage) -> Result<(), QueryError> {
+    async fn write(&mut self, database: &Database) -> Result<(), QueryError> {
         while let Some((key, value)) = self.parts.last() {
             let mut batch = WriteBatch::new();
             batch.put(key.clone(), value.clone());
-            storage.write(batch).await?;
+            database.write(batch).await?;
             self.parts.pop();
         }
         // Readers that follow the log look back only so far: a late batch moves to the present.
-        let is_late = |key: &Vec<u8>| AuditRecord::time_of_key(key) + LATE_MS < storage.now().0;
+        let is_late = |key: &Vec<u8>| AuditRecord::time_of_key(key) + LATE_MS < database.now().0;
         let mut number = random::number() / 2;
         while let Some((keys, value)) = self.batches.front_mut() {
             if keys.last().is_none_or(is_late) {
                 number += 1;
-                keys.push(AuditEntry::key(storage.now().0, number));
+                keys.push(AuditEntry::key(database.now().0, number));
             }
             let mut batch = WriteBatch::new();
             if let Some((key, earlier)) = keys.split_last() {
                 earlier.iter().for_each(|key| _ = batch.delete(key.clone()));
                 batch.put(key.clone(), value.clone());
             }
-            storage.write(batch).await?;
+            database.write(batch).await?;
             if keys.len() > 1 || !keys.iter().any(is_late) {
                 self.batches.pop_front();
             }
@@ -114,43 +115,45 @@ impl Writer {
 impl Audit {
     /// Writes all entries so far; after an error, they wait for the next call.
     pub(crate) async fn flush(&self) -> Result<(), QueryError> {
-        let Some(storage) = self.0.storage.get() else { return Ok(()) };
+        let Some(database) = self.0.database.get() else { return Ok(()) };
         let writer = &mut *self.0.writer.lock().await;
-        writer.write(storage).await?;
+        writer.write(database).await?;
         let is_idle = self.0.waiting.lock().records.is_empty();
-        if is_idle && writer.mark.as_ref().is_some_and(|mark| !mark.is_due(storage)) {
+        if is_idle && writer.mark.as_ref().is_some_and(|mark| !mark.is_due(database)) {
             return Ok(());
         }
-        let requested = storage.clone();
+        let requested = database.clone();
         if writer.mark.is_none()
-            && off_reactor(move || Ok::<_, QueryError>(genomdb_loader::all_read_layout_16(&requested)))
-                .await?
+            && off_reactor(move || {
+                Ok::<_, QueryError>(genomdb_loader::catalog::upgrade::all_read_layout_16(&requested))
+            })
+            .await?
         {
             writer.mark = Some(Mark::new(writer.id));
         }
         if let Some(mark) = &mut writer.mark {
-            let gaps = mark.find_gaps(storage).await?.into_iter().map(|gap| (gap.into(), Vec::new()));
+            let gaps = mark.find_gaps(database).await?.into_iter().map(|gap| (gap.into(), Vec::new()));
             self.0.waiting.lock().records.extend(gaps);
         }
-        let is_kept = policy::recent::<QueryError>(storage).await?.audit_retention_ms > 0;
-        let (time_ms, waiting) = (storage.now().0, std::mem::take(&mut *self.0.waiting.lock()));
+        let is_kept = policy::recent::<QueryError>(database).await?.audit_retention_ms > 0;
+        let (time_ms, waiting) = (database.now().0, std::mem::take(&mut *self.0.waiting.lock()));
         if is_kept {
             writer.take(waiting, time_ms);
         } else {
             writer.sets.clear();
         }
-        writer.write(storage).await?;
+        writer.write(database).await?;
         let Some(mark) = &mut writer.mark else { return Ok(()) };
-        mark.renew(storage, time_ms).await
+        mark.renew(database, time_ms).await
     }
 
     /// Switches the log on, and returns the endless work that writes it. `node` is `None` for a process that is no node.
     pub(crate) fn start(
         self,
-        storage: &Storage,
+        database: &Database,
         node: Option<u64>,
     ) -> impl Future<Output = ()> + Send + use<> {
-        let storage = self.0.storage.get_or_init(|| storage.clone()).clone();
+        let database = self.0.database.get_or_init(|| database.clone()).clone();
         if let Ok(mut writer) = self.0.writer.try_lock() {
             writer.id = node.unwrap_or_else(Mark::id_of_process);
         }
@@ -159,7 +162,7 @@ impl Audit {
             loop {
                 let mut done = self.flush().await;
                 if expired.elapsed() > EXPIRE_EVERY {
-                    (done, expired) = (done.and(expire(&storage).await), Instant::now());
+                    (done, expired) = (done.and(expire(&database).await), Instant::now());
                 }
                 if let Err(error) = done {
                     tracing::warn!(%error, "the audit log was not written; its entries wait");
@@ -178,13 +181,13 @@ impl Audit {
     }
 
     /// Writes the last entries, and removes the mark of this writer.
-    pub(crate) async fn end(&self, storage: &Storage) -> Result<(), QueryError> {
+    pub(crate) async fn end(&self, database: &Database) -> Result<(), QueryError> {
         if self.0.writer.lock().await.mark.as_ref().is_some_and(Mark::has_ended) {
             return Ok(());
         }
         self.flush().await?;
         let mut writer = self.0.writer.lock().await;
         let Some(mark) = &mut writer.mark else { return Ok(()) };
-        mark.remove(storage).await
+        mark.remove(database).await
     }
 }

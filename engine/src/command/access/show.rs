@@ -97,7 +97,7 @@ pub(crate) fn tenants(context: &Context<'_>, catalog: &Catalog) -> Result<Statem
 
 pub(crate) fn grants(context: &Context<'_>, catalog: &Catalog) -> Result<StatementResult, QueryError> {
     let is_visible = visibility(context, &catalog.lifecycle.policy);
-    let now_ms = context.node.storage().now().0;
+    let now_ms = context.node.database().now().0;
     let is_shown = |(holder, end_ms): (Grantee, Option<u64>)| {
         is_visible(&holder) && end_ms.is_none_or(|end_ms| now_ms < end_ms)
     };
@@ -119,7 +119,7 @@ pub(crate) async fn quotas(context: &Context<'_>, catalog: &Catalog) -> Result<S
             continue;
         }
         let (quota::Record { used, cpu_time }, now_ms) =
-            quota::update(context.node.storage(), holder, |used, now_ms| (used.clone(), now_ms)).await?;
+            quota::update(context.node.database(), holder, |used, now_ms| (used.clone(), now_ms)).await?;
         let period = |rate: Rate| Some(duration(rate.period_ms.get()));
         let own = [
             quotas.bytes_stored.map(|limit| ("bytes_stored", catalog.bytes_stored_by(holder), limit, None)),

@@ -11,7 +11,7 @@ use genomdb_genome::{
     variant::Section,
 };
 use genomdb_layout::catalog::{Catalog, SourceSummary, TableEntry, TableKind};
-use genomdb_loader::{LoadError, named_header_within, used_names};
+use genomdb_loader::{LoadError, named_header_within, read::export::used_names};
 use genomdb_planner::{FILES, TableName};
 
 use super::refused;
@@ -249,11 +249,11 @@ impl Origins {
         let loaded =
             self.files.iter().filter_map(|file| Some((file.table.clone()?, file.summary.name.clone())));
         let (sources, mut all) = (loaded.collect::<Vec<_>>(), self.used.clone());
-        let (storage, pin) = (node.storage().clone(), pin.clone());
+        let (database, pin) = (node.database().clone(), pin.clone());
         let work = tokio::task::spawn_blocking(move || {
             for (table, source) in sources {
                 let source = (table.dataset.as_str(), table.name.as_str(), source.as_str());
-                let UsedNames { filters, info, format } = used_names(&storage, pin.catalog(), source)?;
+                let UsedNames { filters, info, format } = used_names(&database, pin.catalog(), source)?;
                 all.filters.extend(filters);
                 all.info.extend(info);
                 all.format.extend(format);

@@ -3,7 +3,9 @@
 use genomdb_executor::SourcesRead;
 use genomdb_grammar::{Span, ast::Name};
 use genomdb_layout::catalog::{SourceSummary, TableEntry};
-use genomdb_loader::{CancelToken, Export, ExportError, Recipient, SourceForm, write_with_notes};
+use genomdb_loader::{
+    CancelToken, Export, ExportError, Recipient, SourceForm, read::export::write_with_notes,
+};
 
 use super::{Options, Working, cram_options, failed, finish, indexes_of, target::Target};
 use crate::{
@@ -51,7 +53,7 @@ pub(super) async fn begin(
     if options.index == Some(true) && source.format == "FASTA" {
         file.index_sequences();
     }
-    let (storage, config) = (context.node.storage().clone(), context.node.loader_config());
+    let (database, config) = (context.node.database().clone(), context.node.loader_config());
     let (cancel, recipient) =
         (CancelToken::new(), if target.is_plink { Recipient::Plink } else { Recipient::User });
     file.stop_with(&cancel);
@@ -59,7 +61,7 @@ pub(super) async fn begin(
     let work = tokio::task::spawn_blocking(move || {
         let place = (dataset.as_str(), table.as_str(), source.as_str());
         let written = write_with_notes(
-            &storage,
+            &database,
             pin.catalog(),
             place,
             (&export, recipient),

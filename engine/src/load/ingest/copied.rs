@@ -34,7 +34,7 @@ impl CopiedTable {
     /// Returns the table of a name if it is a copy.
     pub(crate) async fn find(node: &Node, name: &TableName) -> Result<Option<Self>, QueryError> {
         // A copy was made by an earlier statement, so that inserts into plain tables need not read the catalog.
-        let known = genomdb_loader::latest_catalog(node.storage()).catalog;
+        let known = genomdb_loader::catalog::latest_catalog(node.database()).catalog;
         if known.table(&name.dataset, &name.name).is_some_and(|table| table.kind == TableKind::Rows)
             || !node.catalog().await?.table(&name.dataset, &name.name).is_some_and(is_copy)
         {

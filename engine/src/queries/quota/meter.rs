@@ -7,10 +7,9 @@ use std::{
 
 use genomdb_executor::Usage;
 use genomdb_layout::access::{Grantee, Quotas};
-use genomdb_storage::Storage;
 use tokio::sync::oneshot;
 
-use super::{Record, busy, exceeded, refusal, turn, update};
+use super::{Ledger, Record, busy, exceeded, refusal, update};
 use crate::{
     QueryError, Registration,
     queries::Slot,
@@ -28,7 +27,7 @@ const LEASE_MS: u64 = 20_000;
 const SLOT_WITHIN: Duration = Duration::from_secs(1);
 
 struct Meter {
-    storage: Storage,
+    ledger: Ledger,
     number: u64,
     usage: Arc<Usage>,
     /// Each with the bytes and the milliseconds that its record has of this query.
@@ -43,19 +42,19 @@ pub(crate) fn measure(quotas: &[(Grantee, Quotas)], usage: &Usage) {
 }
 
 /// Counts work that has ended.
-pub(crate) async fn charge(storage: &Storage, quotas: Vec<(Grantee, Quotas)>, usage: Arc<Usage>) {
-    Meter::new(storage, quotas, usage).report(false).await;
+pub(crate) async fn charge(ledger: &Ledger, quotas: Vec<(Grantee, Quotas)>, usage: Arc<Usage>) {
+    Meter::new(ledger, quotas, usage).report(false).await;
 }
 
 /// Admits a query; `None` if no quota applies to it.
 pub(crate) async fn admit_query(
-    storage: &Storage,
+    ledger: &Ledger,
     quotas: Vec<(Grantee, Quotas)>,
     registration: &Registration,
 ) -> Result<Option<Slot>, QueryError> {
     let query = Arc::clone(registration.query());
     measure(&quotas, &query.usage);
-    let mut meter = Meter::new(storage, quotas, registration.usage());
+    let mut meter = Meter::new(ledger, quotas, registration.usage());
     if meter.holders.is_empty() {
         return Ok(None);
     }
@@ -76,12 +75,12 @@ pub(crate) async fn admit_query(
 }
 
 impl Meter {
-    fn new(storage: &Storage, quotas: Vec<(Grantee, Quotas)>, usage: Arc<Usage>) -> Self {
+    fn new(ledger: &Ledger, quotas: Vec<(Grantee, Quotas)>, usage: Arc<Usage>) -> Self {
         let limits =
             |own: &Quotas| own.concurrent_queries.is_some() || own.bytes_scanned.or(own.cpu_time).is_some();
         let holders =
             quotas.into_iter().filter(|(_, own)| limits(own)).map(|(holder, own)| (holder, own, [0; 2]));
-        Self { storage: storage.clone(), number: random::number(), usage, holders: holders.collect() }
+        Self { ledger: ledger.clone(), number: random::number(), usage, holders: holders.collect() }
     }
 
     async fn begin(&self) -> Result<(), QueryError> {
@@ -161,8 +160,8 @@ impl Meter {
         holder: &Grantee,
         change: impl Fn(&mut Record, u64) -> T,
     ) -> Result<T, QueryError> {
-        let _turn = turn(&self.storage, holder).lock_owned().await;
-        update(&self.storage, holder, change).await
+        let _turn = self.ledger.turn(holder).lock_owned().await;
+        update(&self.ledger.database, holder, change).await
     }
 }
 

@@ -6,16 +6,16 @@ use genomdb_layout::{
     catalog::Catalog,
     pack::{Publication, Publisher},
 };
-use genomdb_storage::{Storage, StorageError, WriteBatch};
+use genomdb_storage::{StorageError, WriteBatch};
 
 use super::earlier;
 use crate::{
-    LoadError, Target, archive_uses,
+    Database, LoadError, Target,
     archives::marker::is_archive,
-    backup::targets::address_of,
-    backup_targets, has_backups, latest_catalog, location,
+    backup::targets::{address_of, archive_uses, backup_targets, publication_targets},
+    catalog::latest_catalog,
+    has_backups, location,
     packs::markers::{MANIFEST, has_publication},
-    publication_targets,
 };
 
 /// Warns of each publication of the database that has a target of backups or archives in a directory below it. Blocks.
@@ -24,14 +24,17 @@ use crate::{
 ///
 /// If the storage fails.
 #[doc(hidden)]
-pub fn nested_targets(storage: &Storage, is_wanted: impl Fn(&str) -> bool) -> Result<Vec<String>, LoadError> {
-    let (publications, mut warnings) = (publication_targets(storage)?, Vec::new());
+pub fn nested_targets(
+    database: &Database,
+    is_wanted: impl Fn(&str) -> bool,
+) -> Result<Vec<String>, LoadError> {
+    let (publications, mut warnings) = (publication_targets(database)?, Vec::new());
     if publications.is_empty() {
         return Ok(warnings);
     }
-    let backups = backup_targets(storage)?.into_iter().map(|target| (target.address, "the backups"));
-    let archives = archive_uses(storage, false)?.into_keys().map(|address| (address, "the archive"));
-    let directory = location::current(storage).map(|own| (own.path, "the data directory"));
+    let backups = backup_targets(database)?.into_iter().map(|target| (target.address, "the backups"));
+    let archives = archive_uses(database, false)?.into_keys().map(|address| (address, "the archive"));
+    let directory = location::current(database).map(|own| (own.path, "the data directory"));
     for (inner, content) in backups.chain(archives).chain(directory) {
         let outer = publications.iter().map(|own| &own.address);
         let outer = outer
@@ -60,7 +63,7 @@ pub(super) fn check_content(target: &Target) -> Result<(), LoadError> {
 
 /// Tells whether another copy of the database publishes to a target too. Refuses the publication of another database.
 pub(super) fn is_shared(
-    storage: &Storage,
+    database: &Database,
     target: &Target,
     (earlier, own): (Option<&Publication>, &Catalog),
 ) -> Result<bool, LoadError> {
@@ -73,29 +76,29 @@ pub(super) fn is_shared(
         )));
     }
     // Earlier releases noted nothing, and a read-only directory cannot.
-    let Some(noted) = storage.block_on(storage.get(Publisher::key(&address_of(target))))? else {
+    let Some(noted) = database.block_on(database.get(Publisher::key(&address_of(target))))? else {
         return Ok(false);
     };
     let noted = Publisher::from_bytes(&noted)?;
-    let is_here = |then| location::current(storage).is_some_and(|now| now.is_same_directory(then));
+    let is_here = |then| location::current(database).is_some_and(|now| now.is_same_directory(then));
     let has_rival = noted
         .location
         .as_ref()
-        .is_some_and(|then| !is_here(then) && location::exists(storage, then) == Some(true));
+        .is_some_and(|then| !is_here(then) && location::exists(database, then) == Some(true));
     Ok(noted.is_shared || has_rival || !noted.times_ms.contains(&earlier.time_ms))
 }
 
 /// Notes that the database is about to replace a publication by another.
 pub(super) fn note(
-    storage: &Storage,
+    database: &Database,
     target: &Target,
     times_ms: [u64; 2],
     is_shared: bool,
 ) -> Result<(), StorageError> {
     let (note, mut batch) =
-        (Publisher { times_ms, location: location::current(storage), is_shared }, WriteBatch::new());
+        (Publisher { times_ms, location: location::current(database), is_shared }, WriteBatch::new());
     batch.put(Publisher::key(&address_of(target)), note.to_bytes()).for_deleting();
-    storage.write_blocking(batch)
+    database.write_blocking(batch)
 }
 
 pub(super) fn warning(target: &Target) -> String {
@@ -112,15 +115,15 @@ pub(super) fn warning(target: &Target) -> String {
 ///
 /// If the storage or the target fails.
 #[doc(hidden)]
-pub fn take_over_publication(storage: &Storage, target: &Target) -> Result<bool, LoadError> {
+pub fn take_over_publication(database: &Database, target: &Target) -> Result<bool, LoadError> {
     if !has_publication(target)? {
         return Ok(false);
     }
     let target = &target.with_keys(None);
     super::lock::holding(target, super::lock::PUBLISH, || {
         let Some(mut publication) = earlier(target)? else { return Ok(false) };
-        note(storage, target, [publication.time_ms; 2], false)?;
-        let own = latest_catalog(storage).catalog.lifecycle.database;
+        note(database, target, [publication.time_ms; 2], false)?;
+        let own = latest_catalog(database).catalog.lifecycle.database;
         if std::mem::replace(&mut publication.catalog.lifecycle.database, own) != own {
             target.put(MANIFEST, publication.to_bytes())?;
         }

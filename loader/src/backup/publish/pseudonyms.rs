@@ -7,16 +7,12 @@ use std::{
 
 use bytes::Bytes;
 use genomdb_layout::{catalog::Catalog, key::SourceId};
-use genomdb_storage::Storage;
 
-use crate::{
-    LoadError, named_header_within,
-    stored::{Stored, has_samples},
-};
+use crate::{Database, LoadError, named_header_within, stored::has_samples};
 
 /// Gives the sources in a copy of the `chosen` tables the names of their samples; returns the entries that replace stored ones.
 pub(super) fn apply(
-    storage: &Storage,
+    database: &Database,
     (chosen, Catalog { tables, views, .. }): (&Catalog, &mut Catalog),
     warnings: &mut Vec<String>,
 ) -> Result<HashMap<SourceId, Bytes>, LoadError> {
@@ -25,7 +21,7 @@ pub(super) fn apply(
         let (of_table, table) = (chosen.people().pseudonyms(stored), Arc::make_mut(table));
         let mut names = HashSet::<_>::from_iter(table.sources.iter().map(|own| own.name.clone()));
         for source in table.sources.iter_mut().filter(|source| !source.samples.is_empty()) {
-            let stored = Stored { storage: storage.clone(), table: table.id, source: source.id };
+            let stored = database.source(table.id, source.id);
             let (mut entry, line_ends) = stored.entry_of_text(source)?;
             let pseudonyms = source.pseudonyms(table.kind, &entry.header).within(&of_table);
             if pseudonyms.is_empty() {

@@ -6,10 +6,10 @@ use genomdb_layout::{
     key::SourceId,
     pack::{ArchiveEntry, ArchiveState, Backup},
 };
-use genomdb_storage::{Storage, StorageError};
+use genomdb_storage::StorageError;
 
 use crate::{
-    LoadError,
+    Database, LoadError,
     archives::{directory_of, marker::check_readable, owner},
     redacted,
 };
@@ -19,7 +19,7 @@ pub(super) type ArchivedSources = BTreeMap<SourceId, ArchiveEntry>;
 
 /// Returns the sources that stay archived: with `keeps`, those whose packs are still there.
 pub(super) fn keep(
-    storage: &Storage,
+    database: &Database,
     backup: &Backup,
     keeps: bool,
     warnings: &mut Vec<String>,
@@ -27,9 +27,9 @@ pub(super) fn keep(
     let (mut archived, mut reached, mut unused) = (ArchivedSources::new(), BTreeSet::new(), BTreeSet::new());
     for (source, entry) in &backup.archives {
         if keeps && reached.insert(&entry.target) {
-            check_readable(storage, &entry.target)?;
+            check_readable(database, &entry.target)?;
         }
-        if keeps && has_packs(storage, entry)? {
+        if keeps && has_packs(database, entry)? {
             archived.insert(*source, ArchiveEntry { state: ArchiveState::Archived, ..entry.clone() });
         } else {
             unused.insert(redacted(&entry.target));
@@ -45,8 +45,8 @@ pub(super) fn keep(
     Ok(archived)
 }
 
-fn has_packs(storage: &Storage, entry: &ArchiveEntry) -> Result<bool, StorageError> {
-    let directory = directory_of(storage, entry)?;
+fn has_packs(database: &Database, entry: &ArchiveEntry) -> Result<bool, StorageError> {
+    let directory = directory_of(database, entry)?;
     if !directory.list()?.lists(&entry.packs) {
         return Ok(false);
     }
@@ -56,7 +56,7 @@ fn has_packs(storage: &Storage, entry: &ArchiveEntry) -> Result<bool, StorageErr
 
 /// Gives the restored database its lineage in the archives of the original.
 pub(super) fn inherit(
-    storage: &Storage,
+    database: &Database,
     backup: &Backup,
     archived: &ArchivedSources,
 ) -> Result<(), StorageError> {
@@ -64,5 +64,5 @@ pub(super) fn inherit(
         return Ok(());
     }
     let targets: Vec<_> = archived.values().map(|entry| entry.target.clone()).collect();
-    owner::inherit(storage, backup.writer.as_ref(), &targets)
+    owner::inherit(database, backup.writer.as_ref(), &targets)
 }

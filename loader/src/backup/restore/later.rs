@@ -10,10 +10,9 @@ use genomdb_layout::{
     key::tokens_prefix,
     pack::{Backup, BackupLineage, ClientItem},
 };
-use genomdb_storage::Storage;
 
 use crate::{
-    Erasures, LoadError, Target,
+    Database, Erasures, LoadError, Target,
     backup::{items, names},
     catalog::read_catalog,
     pages::values_with_prefix,
@@ -30,7 +29,7 @@ pub(super) struct LaterChanges {
 
 impl LaterChanges {
     pub(super) fn find(
-        (storage, target): (&Storage, &Arc<Target>),
+        (database, target): (&Database, &Arc<Target>),
         (listed, name, backup): (&[names::Listed], &str, &Backup),
         warnings: &mut Vec<String>,
     ) -> Result<Self, LoadError> {
@@ -49,8 +48,8 @@ impl LaterChanges {
                 )),
             }
         }
-        if read_catalog(storage)?.lifecycle.database == saved.lifecycle.database {
-            values_with_prefix(storage, Erasure::prefix())
+        if read_catalog(database)?.lifecycle.database == saved.lifecycle.database {
+            values_with_prefix(database, Erasure::prefix())
                 .try_for_each(|found| later.erasures.add_stored(found?))?;
         }
         // The backup itself may have unfinished ones; it then has a table that they have yet to reach, or has carried them.
@@ -112,14 +111,14 @@ impl LaterChanges {
 /// Returns, as unfinished ones, the erasures of a target's newest backup that its database has not finished here; and the
 /// files of its items. A backup of another database has neither.
 pub(crate) fn erasures_of_target(
-    storage: &Storage,
+    database: &Database,
     target: &Arc<Target>,
 ) -> Result<(Erasures, Vec<u128>), LoadError> {
-    let (catalog, target) = (read_catalog(storage)?, &target.for_store(storage));
+    let (catalog, target) = (read_catalog(database)?, &target.for_store(database));
     let newest = names::list(target)?.pop().map(|newest| names::read(target, &newest.name)).transpose()?;
     match newest.filter(|newest| newest.manifest.catalog.lifecycle.database == catalog.lifecycle.database) {
         Some(newest) => {
-            let erasures = read_items(target, &newest)?.0.unfinished_in(&Erasures::read(storage, &catalog)?);
+            let erasures = read_items(target, &newest)?.0.unfinished_in(&Erasures::read(database, &catalog)?);
             Ok((erasures, newest.manifest.item_files))
         }
         None => Ok((Erasures::new(&catalog), Vec::new())),
@@ -131,10 +130,10 @@ pub(crate) fn erasures_of_target(
 /// # Errors
 ///
 /// If the storage fails, or the backup cannot be read.
-pub fn learn_from_target(storage: &Storage, target: &Arc<Target>) -> Result<Erasures, LoadError> {
-    let (erasures, files) = erasures_of_target(storage, target)?;
-    items::revocations::learn(storage, &target.for_store(storage), &files)?;
-    erasures.store(storage, None)?;
+pub fn learn_from_target(database: &Database, target: &Arc<Target>) -> Result<Erasures, LoadError> {
+    let (erasures, files) = erasures_of_target(database, target)?;
+    items::revocations::learn(database, &target.for_store(database), &files)?;
+    erasures.store(database, None)?;
     Ok(erasures)
 }
 

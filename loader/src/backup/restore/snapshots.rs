@@ -11,7 +11,7 @@ use genomdb_layout::{
 };
 
 use super::table::{Job, Staged};
-use crate::{LoadError, history::add_snapshot, read_catalog};
+use crate::{LoadError, catalog::read_catalog, history::add_snapshot};
 
 /// Adds the tables and the sources that only snapshots have.
 pub(super) fn add_sources(tables: &mut Vec<Staged>, snapshots: &[Catalog]) {
@@ -25,7 +25,7 @@ pub(super) fn add_sources(tables: &mut Vec<Staged>, snapshots: &[Catalog]) {
 
 /// Restores the snapshots that the database lacks. Returns the temporary tables, which are filled first if it lacks any.
 pub(super) fn restore(job: &Job<'_>, tables: &[Staged]) -> Result<Vec<TableEntry>, LoadError> {
-    let (own, saved) = (read_catalog(job.storage)?, &job.backup.manifest.catalog);
+    let (own, saved) = (read_catalog(job.database)?, &job.backup.manifest.catalog);
     let mut missing: Vec<_> = saved.lifecycle.snapshots.iter().zip(&job.backup.snapshots).collect();
     missing.retain(|(snapshot, _)| !own.lifecycle.snapshots.contains(snapshot));
     if missing.is_empty() {
@@ -51,7 +51,7 @@ pub(super) fn restore(job: &Job<'_>, tables: &[Staged]) -> Result<Vec<TableEntry
         });
         let mut catalog = Catalog { tables: renumbered.collect(), indexes: Arc::default(), ..old.clone() };
         (catalog.lifecycle.value_indexes, catalog.lifecycle.archive_rules) = (Vec::new(), Vec::new());
-        add_snapshot(job.storage, snapshot, &catalog, saved.version + 1)?;
+        add_snapshot(job.database, snapshot, &catalog, saved.version + 1)?;
     }
     Ok(filled)
 }

@@ -8,11 +8,10 @@ use genomdb_layout::{
     pack::Backup,
     value_index::ValueIndex,
 };
-use genomdb_storage::Storage;
 
 use super::archives::ArchivedSources;
 use crate::{
-    Config, LoadError, Target,
+    Config, Database, LoadError, Target,
     backup::{Meter, contents},
     catalog::{
         change_catalog,
@@ -112,7 +111,7 @@ fn keep_people(catalog: &mut Catalog, (saved, entry): (&People, &TableEntry), ta
 }
 
 pub(super) struct Job<'a> {
-    pub(super) storage: &'a Storage,
+    pub(super) database: &'a Database,
     pub(super) target: &'a Arc<Target>,
     pub(super) config: &'a Config,
     pub(super) backup: &'a Backup,
@@ -125,7 +124,7 @@ impl Job<'_> {
     /// Restores a table, whose temporary one may be `filled` already; returns false if the database has it, with the
     /// same columns and content.
     pub(super) fn restore(&self, table: &Staged, filled: Option<TableEntry>) -> Result<bool, LoadError> {
-        let catalog = read_catalog(self.storage)?;
+        let catalog = read_catalog(self.database)?;
         if let Some(own) = catalog.table(&table.dataset, &table.name)
             && Some(own.sources.len()) == table.own_sources
             && own.columns(false).fields() == table.entry.columns(false).fields()
@@ -134,7 +133,7 @@ impl Job<'_> {
             return self.meter.add(table.bytes()).map(|()| false);
         }
         let filled = table.own_sources.map(|_| filled.map_or_else(|| self.fill(table), Ok)).transpose()?;
-        let (catalog, ()) = change_catalog(self.storage, |catalog, _| match &filled {
+        let (catalog, ()) = change_catalog(self.database, |catalog, _| match &filled {
             Some(filled) => self.give_name(catalog, table, filled),
             None => {
                 catalog.tables.retain(|own| (&own.dataset, &own.name) != (&table.dataset, &table.staging));
@@ -142,7 +141,7 @@ impl Job<'_> {
             }
         })?;
         if table.own_sources != Some(table.entry.sources.len()) {
-            rename_retired(self.storage, catalog.version, &table.name)?;
+            rename_retired(self.database, catalog.version, &table.name)?;
         }
         Ok(true)
     }
@@ -154,7 +153,7 @@ impl Job<'_> {
         }
         for (source, saved) in own.sources.iter().zip(&table.entry.sources) {
             let packs = contents::saved(self.target, self.backup, &table.entry, saved)?;
-            if !contents::has_content(self.storage, own, source, &packs)? {
+            if !contents::has_content(self.database, own, source, &packs)? {
                 return Ok(false);
             }
         }
@@ -164,7 +163,7 @@ impl Job<'_> {
     /// Gives the temporary table all sources that it lacks, and returns it.
     pub(super) fn fill(&self, table: &Staged) -> Result<TableEntry, LoadError> {
         let Staged { entry: saved, dataset, staging, .. } = table;
-        let (_, mut filled) = change_catalog(self.storage, |catalog, _| {
+        let (_, mut filled) = change_catalog(self.database, |catalog, _| {
             table.check_free(catalog)?;
             if let Some(begun) = catalog.table(dataset, staging) {
                 return Ok(begun.clone());
@@ -217,15 +216,15 @@ impl Job<'_> {
 
     /// Writes a source with a journal, as a load does, and adds it to the temporary table, which has `position` others.
     fn write(&self, table: &Staged, source: &SourceSummary, position: usize) -> Result<SourceId, LoadError> {
-        let (storage, Staged { dataset, staging, .. }) = (self.storage, table);
+        let (database, Staged { dataset, staging, .. }) = (self.database, table);
         let (packs, archived) =
             (contents::saved(self.target, self.backup, &table.entry, source)?, self.archived.get(&source.id));
         let unknown = || unknown_table(dataset, staging);
-        let (reserved, ()) = take_numbers(storage, (dataset, staging), |catalog| {
+        let (reserved, ()) = take_numbers(database, (dataset, staging), |catalog| {
             Ok((Some(catalog.table(dataset, staging).ok_or_else(unknown)?.id), ()))
         })?;
         let ids = (reserved.table, reserved.source);
-        let written = write_source(storage, ids, self.config, |mut writer| {
+        let written = write_source(database, ids, self.config, |mut writer| {
             for pack in &packs.0 {
                 // An archived source needs only its index, which is in the last pack.
                 if archived.is_none() || packs.0.last() == Some(pack) {
@@ -243,7 +242,7 @@ impl Job<'_> {
             Ok(writer.finish().1)
         });
         let published = written.and_then(|journal_parts| {
-            let changed = change_catalog(storage, |catalog, transaction| {
+            let changed = change_catalog(database, |catalog, transaction| {
                 // LOAD-3: data that others have collected must not become visible.
                 transaction.conditions.extend(reserved.live.lease().map(Lease::is_held));
                 let batch = &mut transaction.batch;
@@ -264,8 +263,8 @@ impl Job<'_> {
                 }
                 Ok(())
             });
-            settled(storage, changed, |catalog| source_numbered(catalog, ids.0, ids.1).map(drop))
+            settled(database, changed, |catalog| source_numbered(catalog, ids.0, ids.1).map(drop))
         });
-        published.map(|_| ids.1).inspect_err(|error| leftovers::undo(storage, ids.0, ids.1, error))
+        published.map(|_| ids.1).inspect_err(|error| leftovers::undo(database, ids.0, ids.1, error))
     }
 }

@@ -8,10 +8,7 @@ use genomdb_storage::{Outcome, StorageError, Transaction};
 use super::{Draft, merge::merge, sources::ids};
 use crate::{
     CatalogTransaction, Garbage, LoadError,
-    catalog::{
-        ATTEMPTS_MAX, change_catalog, check_change, read,
-        round::{Writers, back_off},
-    },
+    catalog::{ATTEMPTS_MAX, change_catalog, read, round::back_off},
     history_since,
 };
 
@@ -73,11 +70,10 @@ impl Draft {
     }
 
     fn publish(&self, own: &Catalog, writes: &Transaction) -> Result<Garbage, CommitError> {
-        let writers = self.storage.companion::<Writers>();
-        let _turn = writers.turn.lock();
+        let _turn = self.database.state.writers.turn.lock();
         for refusals in 0..ATTEMPTS_MAX {
             back_off(refusals);
-            let mut transaction = CatalogTransaction::begin(&self.storage, read(&self.storage)?);
+            let mut transaction = CatalogTransaction::new(&self.database, read(&self.database)?);
             let before = Arc::clone(transaction.catalog());
             let merged = merge([self.base(), own, &before], &self.replaced.lock())?;
             self.check_views(own, &before, &merged)?;
@@ -99,7 +95,7 @@ impl Draft {
                 Err(error) => Err(error.into()),
             };
             if is_committed? {
-                return Ok(Garbage::new(&self.storage, after.version));
+                return Ok(Garbage::new(&self.database, after.version));
             }
         }
         Err(LoadError::CatalogBusy { attempts: ATTEMPTS_MAX }.into())
@@ -108,7 +104,11 @@ impl Draft {
     /// Each side has checked its own changes against its own views (VIEW-1), but not against those of the other.
     fn check_views(&self, own: &Catalog, stored: &Catalog, merged: &Catalog) -> Result<(), CommitError> {
         let sides = [Some(own), (stored.views != self.base().views).then_some(stored)];
-        match sides.into_iter().flatten().try_for_each(|side| check_change(&self.storage, side, merged)) {
+        match sides
+            .into_iter()
+            .flatten()
+            .try_for_each(|side| (self.database.state.rule)(&self.database, side, merged))
+        {
             Err(LoadError::Refused { .. }) => {
                 Err(CommitError::Conflict("a view, or a table of it,".to_owned()))
             }
@@ -119,16 +119,16 @@ impl Draft {
     /// Looks for a change whose response was lost in the history; `None` if that cannot tell.
     fn took_effect(&self, before: &Catalog, after: &Catalog) -> Option<bool> {
         // After one more change, it has taken effect or never will.
-        let (now, ()) = change_catalog(&self.storage, |_, _| Ok(())).ok()?;
+        let (now, ()) = change_catalog(&self.database, |_, _| Ok(())).ok()?;
         let Some((own, _)) = HistoryEntry::between(before, after, after.lifecycle.changed_ms) else {
             return Some(false);
         };
-        let entries = history_since(&self.storage, &now, before.version).ok()?;
+        let entries = history_since(&self.database, &now, before.version).ok()?;
         if entries.first().is_some_and(|first| {
             (first.version, first.time_ms, &first.changes) == (own.version, own.time_ms, &own.changes)
         }) {
             return Some(true);
         }
-        (read(&self.storage).ok()?.catalog.lifecycle.oldest <= before.version).then_some(false)
+        (read(&self.database).ok()?.catalog.lifecycle.oldest <= before.version).then_some(false)
     }
 }

@@ -8,11 +8,11 @@ use genomdb_layout::{
     key::{Key, SourceId, TableId, archive_key, archive_of_key},
     pack::ArchiveEntry,
 };
-use genomdb_storage::{Operation, Outcome, Storage, StorageError, Transaction, WriteBatch};
+use genomdb_storage::{Operation, Outcome, StorageError, Transaction, WriteBatch};
 
 use super::{Draft, State};
 use crate::{
-    LoadError,
+    Database, LoadError,
     catalog::{database_id, live::Live},
     journal,
     lease::Lease,
@@ -63,7 +63,9 @@ impl Draft {
         let mut state = self.state.lock();
         let used = ids(&self.read().catalog);
         if !self.has_readers() {
-            state.sources.erase(&self.storage, |source| !used.contains(&source) && !self.running.has(source));
+            state
+                .sources
+                .erase(&self.database, |source| !used.contains(&source) && !self.running.has(source));
         }
     }
 }
@@ -74,7 +76,11 @@ impl Sources {
     }
 
     /// Makes the writes that belong to a change of the draft, but ends no journal.
-    pub(super) fn write(&mut self, storage: &Storage, writes: Transaction) -> Result<Outcome, StorageError> {
+    pub(super) fn write(
+        &mut self,
+        database: &Database,
+        writes: Transaction,
+    ) -> Result<Outcome, StorageError> {
         let (mut batch, mut named) = (WriteBatch::new(), BTreeMap::<_, Vec<_>>::new());
         for operation in writes.batch.operations().iter().cloned() {
             match (Key::from_bytes(operation.key()), operation) {
@@ -104,7 +110,7 @@ impl Sources {
         if batch.is_empty() && writes.conditions.is_empty() {
             return Ok(Outcome::Committed);
         }
-        storage.transact_blocking(Transaction { batch, ..writes })
+        database.transact_blocking(Transaction { batch, ..writes })
     }
 
     fn note_journal(&mut self, source: SourceId, key: Bytes) {
@@ -131,12 +137,12 @@ impl Sources {
         );
     }
 
-    pub(super) fn erase(&mut self, storage: &Storage, is_unused: impl Fn(SourceId) -> bool) {
+    pub(super) fn erase(&mut self, database: &Database, is_unused: impl Fn(SourceId) -> bool) {
         let unused = Vec::from_iter(self.0.extract_if(.., |id, _| is_unused(*id)));
         if !unused.is_empty()
             && let Err(error) = journal::erase(
-                storage,
-                database_id(storage),
+                database,
+                database_id(database),
                 unused.iter().map(|(id, source)| (source.table, *id)),
             )
         {

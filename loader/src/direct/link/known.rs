@@ -3,10 +3,9 @@
 use std::collections::{HashMap, HashSet};
 
 use genomdb_layout::catalog::{Link, SourceSummary, TableEntry};
-use genomdb_storage::Storage;
 
 use super::{FileDescription, LinkRequest};
-use crate::{LoadError, StoredHeader, redacted, stored::source_link};
+use crate::{Database, LoadError, StoredHeader, redacted, stored::source_link};
 
 /// The relation of a file to the linked ones.
 pub(super) enum LinkStatus<'c> {
@@ -46,12 +45,12 @@ struct Known<'c> {
 /// Returns the relation of each file to a table and to the others, unless one would repeat or replace records, and no
 /// option allows that.
 pub(super) fn meet_all<'c>(
-    storage: &Storage,
+    database: &Database,
     table: Option<&'c TableEntry>,
     files: &[FileDescription],
     request: &LinkRequest,
 ) -> Result<Vec<LinkStatus<'c>>, LoadError> {
-    let mut known = Known::read(storage, table, files)?;
+    let mut known = Known::read(database, table, files)?;
     let mut order = Vec::from_iter(files.iter().enumerate());
     // Of two files that resemble one source, the closer one succeeds it.
     order.sort_by_cached_key(|(index, file)| match known.predecessor(file, request) {
@@ -72,7 +71,7 @@ fn has_same_samples((old, header): &OldSource<'_>, file: &FileDescription) -> bo
 impl<'c> Known<'c> {
     /// Reads the links of those sources that some files may equal or replace.
     fn read(
-        storage: &Storage,
+        database: &Database,
         table: Option<&'c TableEntry>,
         files: &[FileDescription],
     ) -> Result<Self, LoadError> {
@@ -86,7 +85,7 @@ impl<'c> Known<'c> {
         };
         let sources = table.iter().flat_map(|table| table.sources.iter().map(|source| (table.id, source)));
         for (table, source) in sources.filter(|own| is_wanted(own.1)) {
-            let (entry, link) = source_link(storage, table, source)?;
+            let (entry, link) = source_link(database, table, source)?;
             known.insert(File { link, bytes: source.data_bytes(), source: Some((source, entry.header)) });
         }
         Ok(known)

@@ -23,23 +23,15 @@ impl Companions {
     }
 }
 
-impl fmt::Debug for Companions {
-    fn fmt(&self, formatter: &mut fmt::Formatter<'_>) -> fmt::Result {
-        formatter.debug_struct("Companions").field("count", &self.0.lock().len()).finish()
+impl crate::Storage {
+    /// Returns the value of this type that belongs to the open store: one for all its handles.
+    pub fn companion<T: Any + Default + Send + Sync>(&self) -> Arc<T> {
+        self.inner.companions.get()
     }
 }
 
-#[cfg(test)]
-mod tests {
-    use std::sync::atomic::{AtomicU32, Ordering};
-
-    use super::*;
-
-    #[test]
-    fn each_type_has_one_value() {
-        let companions = Companions::default();
-        companions.get::<AtomicU32>().store(7, Ordering::Relaxed);
-        assert_eq!(companions.get::<AtomicU32>().load(Ordering::Relaxed), 7);
-        assert_eq!(*companions.get::<u32>(), 0);
+impl fmt::Debug for Companions {
+    fn fmt(&self, formatter: &mut fmt::Formatter<'_>) -> fmt::Result {
+        formatter.debug_struct("Companions").field("count", &self.0.lock().len()).finish()
     }
 }
