@@ -16,6 +16,7 @@ pub mod functions;
 mod genotype_functions;
 pub mod genotypes;
 mod insert;
+#[deny(dead_code, reason = "a table function that is not in the list")]
 mod interval_node;
 mod lineage;
 pub mod lower;
@@ -30,6 +31,7 @@ mod record_plan;
 mod relation;
 mod rules;
 mod stack;
+#[deny(dead_code, reason = "a table function that is not in the list")]
 pub mod table_functions;
 mod table_sample;
 mod tables;

@@ -8,46 +8,63 @@ use crate::ast::{CreateIndex, Moment, Name, TableOrSource, Text};
 use crate::parser::{Node, Rule};
 use crate::statement::StatementKind;
 
+/// A `match` whose arms build statements. A statement without an arm does not compile, unless it is among the `others`,
+/// which [`Build::statement`] builds.
+macro_rules! build_kinds {
+    ($parts:tt {
+        $($pattern:pat $(if let $guard:pat = $value:expr)? => $kind:ident $(($field:expr))? $({$($fields:tt)*})?,)*
+    } others: $($other:ident)|*) => {{
+        let _each_is_built = |kind| match kind {
+            $(StatementKind::$kind { .. })|* | $(StatementKind::$other { .. })|* => {}
+        };
+        match $parts {
+            $($pattern $(if let $guard = $value)? => Some(StatementKind::$kind $(($field))? $({$($fields)*})?),)*
+            _ => None,
+        }
+    }};
+}
+
 impl Build<'_> {
     /// Builds one of the rules of `maintain`.
     pub(super) fn maintain(&self, node: &Node<'_>) -> Result<StatementKind> {
-        use StatementKind as S;
         let kids = node.clone().into_inner();
         let (if_exists, if_not_exists) = (has(&kids, Rule::if_exists), has(&kids, Rule::if_not_exists));
         let mut values = self.values_of(node)?.into_iter();
         let table = kids.clone().find(|kid| kid.as_rule() == Rule::name).map(|name| self.name(name));
-        Ok(match (node.as_rule(), self.table_or_source(node)?, values.next(), table) {
-            (Rule::vacuum, ..) => S::Vacuum,
-            (Rule::undrop, Some(what), ..) => S::Undrop(what),
-            (Rule::undrop, .., Some(view)) => S::UndropView(view),
-            (Rule::create_snapshot, _, Some(name), _) => S::CreateSnapshot { name, if_not_exists },
-            (Rule::drop_snapshot, _, Some(name), _) => S::DropSnapshot { name, if_exists },
-            (Rule::set_retention, _, Some(time), _) => S::SetRetention(time),
-            (Rule::archive, Some(what), Some(target), _) => S::Archive { what, target, after: values.next() },
-            (Rule::unarchive, Some(what), ..) => S::Unarchive(what),
-            (Rule::drop_sample, _, first, Some(table)) => {
-                let samples = first.into_iter().chain(values).collect();
-                S::DropSamples { samples, table, keeps_alleles: has(&kids, Rule::kw_keep) }
-            }
-            (Rule::rename_sample, _, first, Some(table)) => {
-                let names = Vec::from_iter(first.into_iter().chain(values));
-                S::RenameSamples { table, pairs: names.as_chunks().0.to_vec() }
-            }
-            (Rule::erase, _, first, _) => S::Erase {
+        build_kinds!((node.as_rule(), self.table_or_source(node)?, values.next(), table) {
+            (Rule::vacuum, ..) => Vacuum,
+            (Rule::undrop, Some(what), ..) => Undrop(what),
+            (Rule::undrop, .., Some(view)) => UndropView(view),
+            (Rule::create_snapshot, _, Some(name), _) => CreateSnapshot { name, if_not_exists },
+            (Rule::drop_snapshot, _, Some(name), _) => DropSnapshot { name, if_exists },
+            (Rule::set_retention, _, Some(time), _) => SetRetention(time),
+            (Rule::archive, Some(what), Some(target), _) => Archive { what, target, after: values.next() },
+            (Rule::unarchive, Some(what), ..) => Unarchive(what),
+            (Rule::drop_sample, _, first, Some(table)) => DropSamples {
+                samples: first.into_iter().chain(values).collect(),
+                table,
+                keeps_alleles: has(&kids, Rule::kw_keep),
+            },
+            (Rule::rename_sample, _, first, Some(table)) => RenameSamples {
+                table,
+                pairs: Vec::from_iter(first.into_iter().chain(values)).as_chunks().0.to_vec(),
+            },
+            (Rule::erase, _, first, _) => Erase {
                 samples: first.into_iter().chain(values).collect(),
                 is_dry_run: has(&kids, Rule::kw_dry),
             },
-            (Rule::rename, .., Some(old)) => S::Rename { old, new: self.first_ident(node)? },
-            (Rule::create_index, .., Some(table)) => S::CreateIndex(self.create_index(node, table)?),
-            (Rule::drop_index, .., Some(name)) => S::DropIndex { name, if_exists },
-            (Rule::attach, _, Some(location), _) if let Some(name) = values.next() => {
-                S::Attach { location, name, if_not_exists }
-            }
-            (Rule::detach, _, Some(name), _) => S::Detach { name, if_exists },
-            (Rule::show_groups, ..) => S::ShowGroups,
-            (Rule::show_keys, ..) => S::ShowEncryptionKeys,
-            _ => return self.confused(node),
-        })
+            (Rule::rename, .., Some(old)) => Rename { old, new: self.first_ident(node)? },
+            (Rule::create_index, .., Some(table)) => CreateIndex(self.create_index(node, table)?),
+            (Rule::drop_index, .., Some(name)) => DropIndex { name, if_exists },
+            (Rule::attach, _, Some(location), _) if let Some(name) = values.next() => Attach {
+                location, name, if_not_exists
+            },
+            (Rule::detach, _, Some(name), _) => Detach { name, if_exists },
+            (Rule::show_groups, ..) => ShowGroups,
+            (Rule::show_keys, ..) => ShowEncryptionKeys,
+        } others: Query | Explain | Describe | Show | ShowCreate | Create | Drop | Insert | Change | Copy | Set
+            | Reset | SetVariable | ResetVariable | Transaction | Kill | Access)
+        .map_or_else(|| self.confused(node), Ok)
     }
 
     fn create_index(&self, node: &Node<'_>, table: Name) -> Result<CreateIndex> {
