@@ -22,3 +22,20 @@ pub mod progress_line;
 pub mod script;
 pub mod shell;
 mod state;
+
+#[cfg(test)]
+mod tests {
+    #[test]
+    #[expect(deprecated)]
+    fn released_commands_get_the_defaults_of_later_flags() {
+        use crate::{args::*, compat::defaults};
+        assert!(!defaults::<QueryArgs>(&["query"]).header.no_header);
+        assert!(!defaults::<GqlArgs>(&[]).header.no_header);
+        assert!(!defaults::<LoadArgs>(&["file"]).link);
+        assert!(!defaults::<ViewArgs>(&["table"]).count);
+        assert!(!defaults::<ExportArgs>(&["table", "file"]).read_only.read_only);
+        assert!(!defaults::<backup::RestoreArgs>(&["target"]).keep_archives);
+        assert!(!defaults::<cluster::ClusterArgs>(&["status"]).json);
+        assert!(!defaults::<token::TokenArgs>(&["list"]).json);
+    }
+}

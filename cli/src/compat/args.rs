@@ -9,9 +9,9 @@ use genomdb_formats::OnBadRecord;
 use super::{Cluster, Token};
 use crate::{
     args::{
-        Data, Export, GENOMDB_EXAMPLES, GQL_EXAMPLES, GqlArgs, HeaderFlag, LoadArgs, QUERY_EXAMPLES,
-        StatementArgs, View, backup, cluster,
-        encryption::{self, KeySource},
+        Data, Export, GENOMDB_EXAMPLES, GQL_EXAMPLES, GqlArgs, LoadArgs, QUERY_EXAMPLES, StatementArgs, View,
+        backup, cluster,
+        encryption::{self},
         export, kv, load, serve, token,
     },
     connection::ConnectionArgs,
@@ -172,12 +172,7 @@ impl From<Load> for LoadArgs {
             data,
             // An explicit directory or cluster overrides the server of GENOMDB_HOST.
             data_source: Some(ValueSource::CommandLine),
-            host: None,
-            ca_file: None,
-            token: None,
-            token_file: None,
-            link: false,
-            file_list: None,
+            ..super::defaults(&["file"])
         }
     }
 }
@@ -297,10 +292,8 @@ impl From<Gql> for GqlArgs {
             config,
             statement: asking,
             connection: reach,
-            header: HeaderFlag::default(),
             read_only: super::entry_points::read_only(),
-            keys: KeySource::default(),
-            script_indices: Vec::new(),
+            ..super::defaults(&[])
         }
     }
 }

@@ -95,6 +95,6 @@ impl From<Cluster> for ClusterArgs {
             Action::Recover(options) => ClusterCommand::Recover(options),
             Action::Resize(options) => ClusterCommand::Resize(options),
         };
-        Self { command, connect, cluster_tls, json }
+        Self { command, connect, cluster_tls, json, ..super::defaults(&["status"]) }
     }
 }

@@ -8,10 +8,10 @@ use std::{
 use genomdb_engine::{Config, output::Format};
 use tokio::runtime::Runtime;
 
-use super::{Cluster, Gql, Load, Query, Token};
+use super::{Cluster, Gql, Load, Query, Token, defaults};
 use crate::{
     args::{
-        Export, ExportArgs, HeaderFlag, QueryArgs, ReadOnlyFlag, View, ViewArgs,
+        Export, ExportArgs, QueryArgs, ReadOnlyFlag, View, ViewArgs,
         backup::{Restore, RestoreArgs},
         serve::{Serve, ServeArgs},
     },
@@ -47,14 +47,26 @@ pub fn run_load(arguments: &Load) -> ExitCode {
 
 /// Runs `genomdb export`.
 pub fn run_export(arguments: &Export) -> ExitCode {
-    command::export::execute(&ExportArgs { export: arguments.clone(), read_only: read_only() })
+    command::export::execute(&ExportArgs {
+        export: arguments.clone(),
+        read_only: read_only(),
+        ..defaults(&["table", "file"])
+    })
 }
 
 /// Runs `genomdb query`.
 pub fn run_query(arguments: &Query) -> ExitCode {
     let Query { text, format, output, asking: statement, reach: connection } = arguments.clone();
-    let (format, header, read_only) = (format.map(Format::current), HeaderFlag::default(), read_only());
-    command::query::execute(&QueryArgs { text, format, output, statement, connection, header, read_only })
+    let (format, read_only) = (format.map(Format::current), read_only());
+    command::query::execute(&QueryArgs {
+        text,
+        format,
+        output,
+        statement,
+        connection,
+        read_only,
+        ..defaults(&["query"])
+    })
 }
 
 /// Runs `genomdb serve`.
@@ -74,22 +86,15 @@ pub fn run_token(arguments: &Token) -> ExitCode {
 
 /// Runs `genomdb restore`.
 pub fn run_restore(arguments: &Restore) -> ExitCode {
-    command::backup::restore_backup(&RestoreArgs { restore: arguments.clone(), keep_archives: false })
+    command::backup::restore_backup(&RestoreArgs { restore: arguments.clone(), ..defaults(&["target"]) })
 }
 
 /// Runs `genomdb view`.
 pub fn run_view(arguments: &View) -> ExitCode {
     command::view::execute(&ViewArgs {
         view: arguments.clone(),
-        bam: false,
-        count: false,
-        header_only: false,
-        min_mapq: None,
-        require_flags: Vec::new(),
-        exclude_flags: Vec::new(),
-        target_file: None,
-        header: HeaderFlag::default(),
         read_only: read_only(),
+        ..defaults(&["table"])
     })
 }
 

@@ -43,6 +43,6 @@ impl From<Token> for TokenArgs {
             Action::Revoke(revoke) => TokenCommand::Revoke(revoke),
             Action::Import(import) => TokenCommand::Import(ImportArgs { import, owner }),
         };
-        Self { command, json, data }
+        Self { command, json, data, ..super::defaults(&["list"]) }
     }
 }
