@@ -1,6 +1,6 @@
 //! The bugs of DataFusion that GenomDB works around. Each test runs DataFusion alone, and fails once the bug is fixed.
 
-use std::sync::Arc;
+use std::{sync::Arc, time::Duration};
 
 use arrow::{
     array::{ArrayRef, AsArray as _, BooleanArray, Int64Array, RecordBatch, StructArray},
@@ -17,7 +17,7 @@ use datafusion::{
         PhysicalOptimizerRule as _, optimizer::PhysicalOptimizer, projection_pushdown::ProjectionPushdown,
     },
     physical_plan::{
-        collect,
+        collect, common,
         filter::FilterExecBuilder,
         projection::{ProjectionExec, ProjectionExpr},
     },
@@ -202,5 +202,43 @@ async fn a_percentile_cuts_its_weight_to_six_digits() -> Result<()> {
     let message =
         "DataFusion has fixed this bug, so the interpolation in planner/src/functions/percentile.rs can go";
     assert_ne!(rows(sql, &[]).await?, ["1000000.0"], "{message}");
+    Ok(())
+}
+
+#[tokio::test]
+async fn array_positions_returns_a_row_for_no_rows() -> Result<()> {
+    let lists: ArrayRef = arrow::array::new_empty_array(&DataType::new_list(DataType::Int64, true));
+    let (session, batch) = (session(&[]).await, RecordBatch::try_from_iter([("l", lists)])?);
+    let schema = batch.schema().try_into()?;
+    let call = session.parse_sql_expr("array_positions(l, 1)", &schema)?;
+    let positions = session.create_physical_expr(call, &schema)?.evaluate(&batch);
+    assert!(
+        !positions.and_then(|positions| positions.into_array(0)).is_ok_and(|rows| rows.is_empty()),
+        "DataFusion has fixed this bug, so the case of no rows in executor/src/resources/bounded_functions.rs can go"
+    );
+    Ok(())
+}
+
+/// The wait is that of apache/datafusion#17452. It is only cut short, so a slow machine cannot fail the test.
+#[tokio::test]
+async fn a_join_with_a_dynamic_filter_waits_for_partitions_that_nobody_reads() -> Result<()> {
+    let first_partition = async |has_filter: bool| {
+        let session = session(&[]).await;
+        for setting in [
+            "execution.target_partitions = 2",
+            "optimizer.hash_join_single_partition_threshold = 0",
+            "optimizer.hash_join_single_partition_threshold_rows = 0",
+            &format!("optimizer.enable_join_dynamic_filter_pushdown = {has_filter}"),
+        ] {
+            session.sql(&format!("SET datafusion.{setting}")).await?;
+        }
+        let join = session.sql("SELECT * FROM keys a JOIN numbers b ON a.k = b.k WHERE b.d >= 0").await?;
+        common::collect(join.create_physical_plan().await?.execute(0, session.task_ctx())?).await
+    };
+    first_partition(false).await?;
+    assert!(
+        tokio::time::timeout(Duration::from_secs(1), first_partition(true)).await.is_err(),
+        "DataFusion has fixed this bug, so executor/src/session.rs can allow dynamic filters of joins"
+    );
     Ok(())
 }
