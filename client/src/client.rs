@@ -29,7 +29,8 @@ pub(crate) const TEXT_BYTES_MAX: usize = 4 << 20;
 const QUOTE_CHARACTERS: usize = 200;
 
 /// The client of a server. Clones share their connections and their session.
-#[derive(Clone)]
+#[derive(Clone, derive_more::Debug)]
+#[debug("Client {{ address: {:?}, .. }}", self.address())]
 pub struct Client {
     pub(crate) connections: Connections,
     authorization: Option<HeaderValue>,
@@ -44,12 +45,6 @@ pub enum StatementResult {
     Rows(Box<Rows>),
     /// The report of a statement without rows, in the words of psql: `CREATE TABLE`.
     Done(String),
-}
-
-impl std::fmt::Debug for Client {
-    fn fmt(&self, formatter: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
-        formatter.debug_struct("Client").field("address", &self.address()).finish_non_exhaustive()
-    }
 }
 
 impl Client {

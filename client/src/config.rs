@@ -1,6 +1,6 @@
 //! The address of a server, and the settings of connections to it.
 
-use std::{fmt, path::PathBuf, time::Duration};
+use std::{path::PathBuf, time::Duration};
 
 /// The address of a server, and the settings of connections to it.
 #[derive(Clone, Debug)]
@@ -35,7 +35,8 @@ impl Config {
 }
 
 /// A bearer token. It is sent, and never shown.
-#[derive(Clone, PartialEq, Eq)]
+#[derive(Clone, PartialEq, Eq, derive_more::Debug)]
+#[debug("Token(…)")]
 pub struct Token(String);
 
 impl Token {
@@ -47,12 +48,6 @@ impl Token {
     /// Returns the text after `Bearer`.
     pub(crate) fn secret(&self) -> &str {
         &self.0
-    }
-}
-
-impl fmt::Debug for Token {
-    fn fmt(&self, formatter: &mut fmt::Formatter<'_>) -> fmt::Result {
-        formatter.write_str("Token(…)")
     }
 }
 

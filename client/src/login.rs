@@ -25,7 +25,8 @@ use crate::{
 const RENEW_BEFORE_S: u64 = 30;
 
 /// A login that waits for a person.
-#[derive(Deserialize)]
+#[derive(Deserialize, derive_more::Debug)]
+#[debug("DeviceLogin {{ user_code: {user_code:?}, .. }}")]
 #[non_exhaustive]
 pub struct DeviceLogin {
     device_code: String,
@@ -36,12 +37,6 @@ pub struct DeviceLogin {
     /// The same page with the code filled in.
     pub verification_uri_complete: Option<String>,
     interval: Option<u64>,
-}
-
-impl std::fmt::Debug for DeviceLogin {
-    fn fmt(&self, formatter: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
-        formatter.debug_struct("DeviceLogin").field("user_code", &self.user_code).finish_non_exhaustive()
-    }
 }
 
 #[derive(Clone, Deserialize, Serialize)]

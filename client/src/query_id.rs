@@ -1,13 +1,13 @@
 //! The id of a query.
 
 use std::{
-    fmt,
     hash::{BuildHasher as _, RandomState},
     str::FromStr,
 };
 
 /// The id of a query on a server: 16 hexadecimal digits.
-#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash)]
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash, derive_more::Display)]
+#[display("{:016x}", self.0)]
 pub struct QueryId(u64);
 
 impl QueryId {
@@ -15,12 +15,6 @@ impl QueryId {
     pub fn random() -> Self {
         // The hasher has random keys, so its hash of any fixed value is random.
         Self(RandomState::new().hash_one(0))
-    }
-}
-
-impl fmt::Display for QueryId {
-    fn fmt(&self, formatter: &mut fmt::Formatter<'_>) -> fmt::Result {
-        write!(formatter, "{:016x}", self.0)
     }
 }
 

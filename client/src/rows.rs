@@ -17,6 +17,8 @@ use hyper::{
 use crate::{Error, QueryId, Warning, connection::Lease, warning};
 
 /// The rows of a result, as batches. Dropping them ends the query.
+#[derive(derive_more::Debug)]
+#[debug("Rows {{ id: {id:?}, schema: {schema:?}, .. }}")]
 pub struct Rows {
     id: Option<QueryId>,
     schema: SchemaRef,
@@ -75,16 +77,6 @@ impl Rows {
     /// Returns the server's totals; they are empty before the last row was read.
     pub const fn totals(&self) -> Totals {
         self.source.totals
-    }
-}
-
-impl std::fmt::Debug for Rows {
-    fn fmt(&self, formatter: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
-        formatter
-            .debug_struct("Rows")
-            .field("id", &self.id)
-            .field("schema", &self.schema)
-            .finish_non_exhaustive()
     }
 }
 

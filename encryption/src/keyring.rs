@@ -1,7 +1,6 @@
 //! The user's keys, from a text, a file or a command.
 
 use std::{
-    fmt,
     fs::File,
     io::{self, Read},
     path::Path,
@@ -30,14 +29,16 @@ const TEXT_BYTES_MAX: u64 = 64 << 10;
 /// # Ok(())
 /// # }
 /// ```
-#[derive(Clone)]
+#[derive(Clone, derive_more::Debug)]
+#[debug("Keyring {{ current: {:?}, .. }}", self.current())]
 pub struct Keyring {
     pub(crate) current: Arc<Key>,
     former: Arc<[Key]>,
 }
 
 /// The public fingerprint of a key.
-#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+#[derive(Clone, Copy, Debug, PartialEq, Eq, derive_more::Display)]
+#[display("{:016x}", self.0)]
 pub struct KeyId(pub u64);
 
 pub(crate) struct Key {
@@ -109,23 +110,11 @@ impl Keyring {
     }
 }
 
-impl fmt::Debug for Keyring {
-    fn fmt(&self, formatter: &mut fmt::Formatter<'_>) -> fmt::Result {
-        formatter.debug_struct("Keyring").field("current", &self.current()).finish_non_exhaustive()
-    }
-}
-
 impl std::str::FromStr for KeyId {
     type Err = std::num::ParseIntError;
 
     fn from_str(digits: &str) -> Result<Self, Self::Err> {
         u64::from_str_radix(digits, 16).map(Self)
-    }
-}
-
-impl fmt::Display for KeyId {
-    fn fmt(&self, formatter: &mut fmt::Formatter<'_>) -> fmt::Result {
-        write!(formatter, "{:016x}", self.0)
     }
 }
 

@@ -1,7 +1,6 @@
 //! Temporary files without a name, for every spill and spool of users' data.
 
 use std::{
-    fmt,
     fs::File,
     io::{self, Read, Seek, SeekFrom, Write},
     os::unix::fs::FileExt as _,
@@ -24,7 +23,8 @@ static ENCRYPTS: AtomicBool = AtomicBool::new(false);
 
 /// A file that is written at its end, and read at any offset. Clones share the bytes; each has its own read
 /// position, which writes do not move.
-#[derive(Clone)]
+#[derive(Clone, derive_more::Debug)]
+#[debug("TempFile {{ position: {position:?}, .. }}")]
 pub struct TempFile {
     content: Arc<Content>,
     position: u64,
@@ -112,12 +112,6 @@ impl TempFile {
 impl From<File> for TempFile {
     fn from(file: File) -> Self {
         Self { content: Arc::new(Content::Plain(file)), position: 0 }
-    }
-}
-
-impl fmt::Debug for TempFile {
-    fn fmt(&self, formatter: &mut fmt::Formatter<'_>) -> fmt::Result {
-        formatter.debug_struct("TempFile").field("position", &self.position).finish_non_exhaustive()
     }
 }
 

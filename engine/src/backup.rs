@@ -119,8 +119,7 @@ impl Node {
             backup = Some(written.value);
         }
         let has_publication = genomdb_loader::take_over_publication(database, &target)?;
-        let archive =
-            archive_address(address).map_err(|error| LoadError::Refused { reason: error.to_string() })?;
+        let archive = archive_address(address).map_err(LoadError::refused)?;
         let has_archive = genomdb_loader::archiving::take_over_archive(database, &archive)?;
         if has_archive {
             let cleaned = genomdb_loader::archiving::clean_archives(database)?;

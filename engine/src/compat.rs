@@ -52,6 +52,11 @@ impl NameKind {
 }
 
 impl Node {
+    /// How many queries run, and how many wait for their turn.
+    pub fn query_counts(&self) -> (usize, usize) {
+        self.admission().counts()
+    }
+
     /// The earlier name of [`Node::load_directories`].
     #[deprecated(note = "renamed to `load_directories`")]
     pub fn load_folders(&self) -> &[PathBuf] {
@@ -122,5 +127,17 @@ impl crate::kv::KeyValues {
     /// Gives access to the keys and values of clients in a store.
     pub fn new(storage: genomdb_storage::Storage) -> Self {
         Self::in_database(genomdb_loader::Database::in_store(&storage))
+    }
+}
+
+impl crate::Queries {
+    /// Lists a query under a given id; `None` if there is a query with this id.
+    pub fn begin_as(
+        &self,
+        id: crate::QueryId,
+        text: std::sync::Arc<str>,
+        principal: &crate::Principal,
+    ) -> Option<crate::Registration> {
+        self.begin_with_id(id, text, &principal.clone().into())
     }
 }

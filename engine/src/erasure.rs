@@ -79,13 +79,9 @@ pub(crate) fn name_of(table: &TableEntry) -> String {
     TableName::new(Some(&table.dataset), &table.name).to_string()
 }
 
-fn refused(error: impl ToString) -> LoadError {
-    LoadError::Refused { reason: error.to_string() }
-}
-
-/// Returns the error of an erasure that has not reached all of its places.
+/// Returns the error of an erasure that has not reached all of its locations.
 pub(crate) fn incomplete(failures: &str) -> LoadError {
-    refused(format!(
+    LoadError::refused(format!(
         "the erasure is incomplete, and VACUUM or the same statement goes on with it: {failures}"
     ))
 }
@@ -209,7 +205,7 @@ impl Eraser {
         let outcome = (0..ATTEMPTS_MAX)
             .map(attempt)
             .find(|outcome| !matches!(outcome, Err(LoadError::TableChanged { .. })));
-        outcome.unwrap_or_else(|| Err(refused("it changes all the time")))
+        outcome.unwrap_or_else(|| Err(LoadError::refused("it changes all the time")))
     }
 
     /// Applies stored erasures to the chosen tables. If some cannot be changed, all others are.

@@ -6,7 +6,7 @@ mod interruption;
 pub(crate) mod remote;
 mod unknown_column;
 
-use std::{fmt, sync::Arc};
+use std::sync::Arc;
 
 use datafusion::error::DataFusionError;
 use genomdb_grammar::{ParseError, Span, render_caret};
@@ -32,7 +32,8 @@ pub enum OpenError {
 }
 
 /// The error of a statement that is wrong or failed.
-#[derive(Debug)]
+#[derive(Debug, derive_more::Display)]
+#[display("{kind}")]
 pub struct QueryError {
     kind: QueryErrorKind,
     details: Box<Details>,
@@ -246,12 +247,6 @@ impl QueryError {
                 None => format!("error: {}", self.kind),
             },
         }
-    }
-}
-
-impl fmt::Display for QueryError {
-    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        self.kind.fmt(f)
     }
 }
 

@@ -18,7 +18,7 @@ mod web_client;
 
 use std::{
     collections::HashMap,
-    fmt, io,
+    io,
     path::{Path, PathBuf},
     sync::Arc,
     time::SystemTime,
@@ -51,7 +51,8 @@ use web_client::AllowList;
 const TABLES_MAX: usize = 64;
 
 /// The files that queries may read, on this machine and on others.
-#[derive(Clone)]
+#[derive(Clone, derive_more::Debug)]
+#[debug("DataFiles {{ allowed: {allowed:?}, .. }}")]
 pub(crate) struct DataFiles {
     database: Database,
     config: genomdb_loader::Config,
@@ -62,12 +63,6 @@ pub(crate) struct DataFiles {
     pipes: pipes::Pipes,
     /// Why the query was stopped for which files are opened, if it was.
     interruption: Arc<dyn Fn() -> Option<Interruption> + Send + Sync>,
-}
-
-impl fmt::Debug for DataFiles {
-    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        f.debug_struct("DataFiles").field("allowed", &self.allowed).finish_non_exhaustive()
-    }
 }
 
 /// Identifies open files: their name in the query, the allow-list under which they were opened, and their versions.

@@ -8,7 +8,6 @@ pub(crate) mod token;
 use std::{
     hash::{Hash, Hasher},
     net::IpAddr,
-    ops::Deref,
     sync::Arc,
     time::SystemTime,
 };
@@ -20,8 +19,9 @@ use self::token::TokenHash;
 use crate::Principal;
 
 /// A user with its credential. A later user of the same name is another one.
-#[derive(Clone, Debug)]
+#[derive(Clone, Debug, derive_more::Deref)]
 pub struct Identity {
+    #[deref]
     principal: Principal,
     id: u64,
     pub(crate) credential: Credential,
@@ -46,14 +46,6 @@ impl From<Principal> for Identity {
     fn from(principal: Principal) -> Self {
         let id = xxh3_64(principal.name.as_bytes());
         Self::new(principal, id, Credential::Given)
-    }
-}
-
-impl Deref for Identity {
-    type Target = Principal;
-
-    fn deref(&self) -> &Principal {
-        &self.principal
     }
 }
 

@@ -252,11 +252,6 @@ impl Node {
         &self.files
     }
 
-    /// How many queries run, and how many wait for their turn.
-    pub fn query_counts(&self) -> (usize, usize) {
-        self.admission.counts()
-    }
-
     pub(crate) const fn heavy(&self) -> Option<&Arc<HeavyThreads>> {
         self.heavy.as_ref()
     }

@@ -22,10 +22,6 @@ use crate::{
     catalog::value_indexes, session::Access,
 };
 
-fn refused(reason: impl ToString) -> LoadError {
-    LoadError::Refused { reason: reason.to_string() }
-}
-
 impl Node {
     /// Replaces the publication at a path or URL by some tables and views, each given by dataset and name. Blocks.
     ///
@@ -44,11 +40,12 @@ impl Node {
         let names =
             BTreeSet::from_iter(names.iter().map(|(dataset, name)| TableName::new(Some(dataset), name)));
         // The transaction keeps one version, and the rows of views.
-        session.begin_deferred().map_err(refused)?;
+        session.begin_deferred().map_err(LoadError::refused)?;
         session.begin_publishing();
         let mut warnings = Vec::new();
-        let chosen =
-            runtime.block_on(self.chosen(&session, &names, watch.cancel, &mut warnings)).map_err(refused);
+        let chosen = runtime
+            .block_on(self.chosen(&session, &names, watch.cancel, &mut warnings))
+            .map_err(LoadError::refused);
         let published = chosen.and_then(|chosen| {
             let registration = self.register_publication(address, (&chosen, &names), &session);
             let published = genomdb_loader::backup::publish(self.database(), &target, &chosen, watch);
@@ -194,9 +191,10 @@ impl Node {
         let files = addresses.iter().map(|address| self.files().to_link(address));
         let files = files.collect::<Result<Vec<_>, _>>()?.concat();
         if files.is_empty() {
-            return Err(refused("no file is given"));
+            return Err(LoadError::refused("no file is given"));
         }
-        request.reference = request.reference.map(std::path::absolute).transpose().map_err(refused)?;
+        request.reference =
+            request.reference.map(std::path::absolute).transpose().map_err(LoadError::refused)?;
         genomdb_loader::direct::link(self.database(), &files, &request, (&self.loader_config(), watch))
     }
 }

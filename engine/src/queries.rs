@@ -90,11 +90,6 @@ impl Queries {
         self.begin_for(text, &principal.clone().into())
     }
 
-    /// Lists a query under a given id; `None` if there is a query with this id.
-    pub fn begin_as(&self, id: QueryId, text: Arc<str>, principal: &Principal) -> Option<Registration> {
-        self.begin_with_id(id, text, &principal.clone().into())
-    }
-
     /// As [`Queries::begin`], for a sender whose access may be revoked.
     pub fn begin_for(&self, text: Arc<str>, sender: &Identity) -> Registration {
         loop {
@@ -104,7 +99,7 @@ impl Queries {
         }
     }
 
-    /// As [`Queries::begin_as`], for a sender whose access may be revoked.
+    /// Lists a query under a given id; `None` if there is a query with this id.
     pub fn begin_with_id(&self, id: QueryId, text: Arc<str>, sender: &Identity) -> Option<Registration> {
         let query = Arc::new(RunningQuery::new(id, text, sender.clone()));
         let mut lists = self.0.lock();

@@ -1,7 +1,6 @@
 //! The caches of a node: parts of indexes, and decoded columns.
 
 pub(crate) mod columns;
-mod fifo;
 pub(crate) mod index;
 
 use self::{columns::ColumnCache, index::IndexCache};

@@ -13,7 +13,7 @@ mod run;
 pub(crate) mod shared_view;
 mod tables;
 
-use std::{fmt, path::Path, sync::Arc};
+use std::{path::Path, sync::Arc};
 
 use arrow::datatypes::Schema;
 use datafusion::{
@@ -52,7 +52,8 @@ use crate::{
 type Latest = (Arc<Catalog>, Arc<Snapshot>);
 
 /// Plans and runs the queries of a node; cheap to clone.
-#[derive(Clone)]
+#[derive(Clone, derive_more::Debug)]
+#[debug("Executor {{ config: {config:?}, .. }}")]
 pub struct Executor {
     store: Store,
     config: Config,
@@ -80,12 +81,6 @@ pub struct Executor {
     pub(crate) usage: Option<Arc<Usage>>,
     /// The newest catalog version that a query named, with the data read of its tables.
     latest: Arc<Mutex<Option<Latest>>>,
-}
-
-impl fmt::Debug for Executor {
-    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        f.debug_struct("Executor").field("config", &self.config).finish_non_exhaustive()
-    }
 }
 
 /// The options of EXPLAIN.

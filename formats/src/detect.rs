@@ -1,6 +1,6 @@
 //! Detects the format of a file from its first bytes. Its extension decides only where these leave a doubt.
 
-use std::{fmt, io::Read};
+use std::io::Read;
 
 use flate2::read::MultiGzDecoder;
 use genomdb_genome::feature::FeatureFormat;
@@ -11,7 +11,8 @@ use crate::{
 };
 
 /// The format of a file, as its content tells.
-#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+#[derive(Clone, Copy, Debug, PartialEq, Eq, derive_more::Display)]
+#[display(rename_all = "UPPERCASE")]
 pub enum Format {
     /// SAM text, plain, gzip or BGZF.
     Sam,
@@ -20,6 +21,7 @@ pub enum Format {
     /// CRAM.
     Cram,
     /// BED, GFF3 or another format of features, plain, gzip or BGZF.
+    #[display("{}", _0.name())]
     Features(FeatureFormat),
     /// VCF text, plain, gzip or BGZF.
     Vcf,
@@ -36,32 +38,14 @@ pub enum Format {
     /// A workbook of Excel.
     Xlsx,
     /// Parquet.
+    #[display("Parquet")]
     Parquet,
     /// JSON lines, plain, gzip or BGZF.
+    #[display("JSON lines")]
     Json,
     /// An Arrow file, which is also called Feather, or a stream of record batches.
+    #[display("Arrow")]
     Arrow,
-}
-
-impl fmt::Display for Format {
-    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        f.write_str(match self {
-            Self::Sam => "SAM",
-            Self::Bam => "BAM",
-            Self::Cram => "CRAM",
-            Self::Features(format) => format.name(),
-            Self::Vcf => "VCF",
-            Self::Bcf => "BCF",
-            Self::Fasta => "FASTA",
-            Self::Fastq => "FASTQ",
-            Self::Csv => "CSV",
-            Self::Tsv => "TSV",
-            Self::Xlsx => "XLSX",
-            Self::Parquet => "Parquet",
-            Self::Json => "JSON lines",
-            Self::Arrow => "Arrow",
-        })
-    }
 }
 
 /// A BGZF block is at most 64 KiB; two are enough to see past an empty first one.

@@ -1,7 +1,6 @@
 //! The source of a file's bytes: a path, standard input, any reader. Bytes are counted for a progress bar.
 
 use std::{
-    fmt,
     fs::File,
     io::{self, Cursor, Read},
     path::PathBuf,
@@ -16,28 +15,20 @@ use genomdb_encryption::TempFile;
 use crate::{FormatError, plink};
 
 /// The source of a file's bytes.
+#[derive(derive_more::Debug)]
 pub enum Source {
     /// A file of the file system.
     Path(PathBuf),
     /// Standard input.
     Stdin,
     /// Anything else that yields bytes.
+    #[debug("Reader({name:?})")]
     Reader {
         /// The name in messages.
         name: String,
         /// The bytes.
         reader: Box<dyn Read + Send>,
     },
-}
-
-impl fmt::Debug for Source {
-    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        match self {
-            Self::Path(path) => f.debug_tuple("Path").field(path).finish(),
-            Self::Stdin => f.write_str("Stdin"),
-            Self::Reader { name, .. } => f.debug_tuple("Reader").field(name).finish(),
-        }
-    }
 }
 
 /// An opened source whose first bytes can be looked at before they are read.

@@ -15,6 +15,8 @@ mod compat;
 mod contigs;
 mod decimal;
 pub mod feature;
+#[doc(hidden)]
+pub mod fifo;
 mod header_line;
 mod interval;
 mod karyotype;

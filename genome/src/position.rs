@@ -1,6 +1,6 @@
 //! A 1-based position on a contig; it knows nothing of intervals.
 
-use std::{fmt, num::NonZero};
+use std::num::NonZero;
 
 /// A 1-based position on a contig (SAM `POS`, VCF `POS`).
 ///
@@ -16,7 +16,8 @@ use std::{fmt, num::NonZero};
 /// assert_eq!(Position::from_zero_based(6), Ok(position));
 /// assert_eq!(Position::new(0), None);
 /// ```
-#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash)]
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash, derive_more::Display)]
+#[display("{_0}")]
 pub struct Position(NonZero<u64>);
 
 impl Position {
@@ -48,12 +49,6 @@ impl Position {
     /// Returns the 0-based number.
     pub const fn to_zero_based(self) -> u64 {
         self.0.get() - 1
-    }
-}
-
-impl fmt::Display for Position {
-    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        self.0.fmt(f)
     }
 }
 

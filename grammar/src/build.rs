@@ -33,16 +33,16 @@ use crate::statement::Statement;
 
 type Result<T> = std::result::Result<T, ParseError>;
 
-/// Parses the statement at `place` of `text`.
-pub(crate) fn statement(text: &str, place: Span, limits: &Limits) -> Result<Statement> {
-    if place.range().len() > limits.text_bytes_max {
-        let kind = ParseErrorKind::TooLong { bytes: place.range().len(), bytes_max: limits.text_bytes_max };
-        return Err(ParseError::new(kind, text, Span::new(place.range().start, place.range().start)));
+/// Parses the statement at `span` of `text`.
+pub(crate) fn statement(text: &str, span: Span, limits: &Limits) -> Result<Statement> {
+    if span.range().len() > limits.text_bytes_max {
+        let kind = ParseErrorKind::TooLong { bytes: span.range().len(), bytes_max: limits.text_bytes_max };
+        return Err(ParseError::new(kind, text, Span::new(span.range().start, span.range().start)));
     }
-    let (build, root) = run(Rule::statement_text, text, place, limits)?;
+    let (build, root) = run(Rule::statement_text, text, span, limits)?;
     match root.into_inner().next() {
         Some(node) => build.statement(node),
-        None => Err(ParseError::new(ParseErrorKind::Empty, text, place)),
+        None => Err(ParseError::new(ParseErrorKind::Empty, text, span)),
     }
 }
 
@@ -65,15 +65,15 @@ pub(crate) fn expression(text: &str, limits: &Limits) -> Result<Expr> {
     }
 }
 
-fn run<'t>(rule: Rule, text: &'t str, place: Span, limits: &Limits) -> Result<(Build<'t>, Node<'t>)> {
+fn run<'t>(rule: Rule, text: &'t str, span: Span, limits: &Limits) -> Result<(Build<'t>, Node<'t>)> {
     Limits::guard_pest();
-    let source = place.text(text);
+    let source = span.text(text);
     let mut pairs = GqlParser::parse(rule, source)
-        .map_err(|error| ParseError::from_pest(&error, text, place, limits.depth_max))?;
+        .map_err(|error| ParseError::from_pest(&error, text, span, limits.depth_max))?;
     let build = Build {
         text,
         question_marks: question_marks(source, &pairs),
-        base: place.range().start,
+        base: span.range().start,
         limits: limits.clone(),
         height: Cell::new(0),
         depth: Cell::new(0),
@@ -81,7 +81,7 @@ fn run<'t>(rule: Rule, text: &'t str, place: Span, limits: &Limits) -> Result<(B
     };
     match pairs.next() {
         Some(root) => Ok((build, root)),
-        None => Err(ParseError::new(ParseErrorKind::Empty, text, place)),
+        None => Err(ParseError::new(ParseErrorKind::Empty, text, span)),
     }
 }
 

@@ -9,12 +9,12 @@ use crate::parser::Rule;
 use crate::span::{LineColumn, Span, line_column, render_caret};
 use crate::suggest::suggest;
 
-/// An error in a text, with its place.
+/// An error in a text, with its span.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct ParseError {
     /// The kind of error.
     pub kind: ParseErrorKind,
-    /// Its place in the text.
+    /// Its span in the text.
     pub span: Span,
     /// The line of the first character of the span, from 1.
     pub line: u32,
@@ -114,7 +114,7 @@ impl ParseError {
         self
     }
 
-    /// Returns the message without its place.
+    /// Returns the message without its span.
     pub fn message(&self) -> String {
         self.kind.to_string()
     }

@@ -33,7 +33,7 @@ impl<'t> Scanner<'t> {
         self.bytes.get(offset).copied()
     }
 
-    /// Returns the next piece and its place.
+    /// Returns the next piece and its span.
     pub(crate) fn next(&mut self) -> Option<(Piece, Span)> {
         let start = self.offset;
         let byte = self.at(start)?;

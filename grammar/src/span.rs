@@ -1,6 +1,5 @@
 //! Spans in a text, and how they are shown to the reader.
 
-use std::fmt;
 use std::ops::Range;
 
 /// A piece of the query text: byte offsets, the end not included.
@@ -38,7 +37,8 @@ impl Span {
 /// The span of a syntax tree node.
 ///
 /// All such spans are equal, so that trees compare by their meaning and not by their spans.
-#[derive(Clone, Copy, Default)]
+#[derive(Clone, Copy, Default, derive_more::Debug)]
+#[debug("{}..{}", self.0.start, self.0.end)]
 pub struct At(pub Span);
 
 impl PartialEq for At {
@@ -52,12 +52,6 @@ impl Eq for At {}
 impl From<Span> for At {
     fn from(span: Span) -> At {
         At(span)
-    }
-}
-
-impl fmt::Debug for At {
-    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        write!(f, "{}..{}", self.0.start, self.0.end)
     }
 }
 
@@ -105,7 +99,7 @@ impl LineIndex {
 /// The most characters of a line that are printed under an error; longer lines are cut around the span.
 const CONTEXT_CHARACTERS: usize = 100;
 
-/// Renders a message with its place in the text:
+/// Renders a message with its span in the text:
 ///
 /// ```text
 /// error: unknown column `mapp`

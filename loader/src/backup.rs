@@ -57,7 +57,7 @@ pub use inspect::{BackupInfo, check_backups, list_backups};
 pub use names::has_backups;
 pub use prune::{Pruned, prune_backups, prune_backups_with};
 pub use publish::{Published, nested_targets, publish, take_over_publication};
-pub use restore::{RestoreRequest, learn_from_target, restore, restore_for_erasures, restore_with};
+pub use restore::{RestoreRequest, learn_from_target, restore_for_erasures};
 
 /// The sources that are copied or checked at the same time.
 const THREADS: usize = 4;
@@ -102,21 +102,6 @@ pub struct BackupRequest {
     pub verifies: bool,
     /// Whether the backup declares that no other directory needs the earlier ones.
     pub takes_over: bool,
-}
-
-/// As [`backup_with`], with a name and whether it verifies; warnings go to the log.
-///
-/// # Errors
-///
-/// As [`backup_with`].
-pub fn backup(
-    database: &Database,
-    target: &Arc<Target>,
-    (name, verifies): (&str, bool),
-    watch: Watch<'_>,
-) -> Result<(BackupInfo, u64), LoadError> {
-    let request = BackupRequest { name: name.to_owned(), verifies, takes_over: false };
-    backup_with(database, target, &request, watch).map(Warned::logged)
 }
 
 /// Writes a backup; returns it with the bytes that the target lacked. Blocks.

@@ -1,11 +1,6 @@
 //! A request to stop, which a load looks at often.
 
-use std::sync::{
-    Arc,
-    atomic::{AtomicBool, Ordering},
-};
-
-use tokio::sync::Notify;
+use tokio_util::sync::CancellationToken;
 
 use crate::LoadError;
 
@@ -13,13 +8,7 @@ use crate::LoadError;
 ///
 /// Clones share one request, which cannot be taken back.
 #[derive(Clone, Debug, Default)]
-pub struct CancelToken(Arc<Shared>);
-
-#[derive(Debug, Default)]
-struct Shared {
-    is_cancelled: AtomicBool,
-    notify: Notify,
-}
+pub struct CancelToken(CancellationToken);
 
 impl CancelToken {
     /// Creates a token that nobody has cancelled.
@@ -29,22 +18,17 @@ impl CancelToken {
 
     /// Requests the stop. May be called from a signal handler's thread.
     pub fn cancel(&self) {
-        // This store and the load in `cancelled` are ordered: one of the two sees the other.
-        self.0.is_cancelled.store(true, Ordering::SeqCst);
-        self.0.notify.notify_waiters();
+        self.0.cancel();
     }
 
     /// Tells whether the stop was requested.
     pub fn is_cancelled(&self) -> bool {
-        self.0.is_cancelled.load(Ordering::Relaxed)
+        self.0.is_cancelled()
     }
 
     /// Completes when the stop is requested.
     pub async fn cancelled(&self) {
-        let notified = self.0.notify.notified();
-        if !self.0.is_cancelled.load(Ordering::SeqCst) {
-            notified.await;
-        }
+        self.0.cancelled().await;
     }
 
     /// Returns the error if the stop was requested.

@@ -3,15 +3,16 @@
 pub(crate) mod database;
 pub(crate) mod functions;
 pub(crate) mod load;
-mod methods;
+pub(crate) mod methods;
 
 use genomdb_layout::catalog::{Catalog, SourceSummary, StoredCatalog, TableEntry};
 use genomdb_storage::{Storage, Transaction};
 
 use crate::{
-    CancelToken, DropSamples, Erasures, Garbage, LoadError, RejectedRecords, RetainedSource,
+    CancelToken, Database, DropSamples, Erasures, Garbage, LoadError, RejectedRecords, RetainedSource,
     catalog::{history, record, swap},
-    erase_samples, has_rejected_records,
+    has_rejected_records,
+    samples::remove_samples,
 };
 
 pub use crate::{FileLocation as Place, RemoteFile as DistantFile, RetentionReason as Holder};
@@ -28,6 +29,24 @@ pub type SetAsideRows = RejectedRecords;
 #[deprecated(note = "renamed to `has_rejected_records`")]
 pub fn has_set_aside_records(table: &TableEntry) -> bool {
     has_rejected_records(table)
+}
+
+/// Drops the sources that have no other samples, and replaces each other one that has some by a copy without them: all in
+/// one transaction. Returns the number of alleles that only they had in these copies. Sources without the samples
+/// lose the lines of their headers that have one of `names`. Blocks.
+///
+/// # Errors
+///
+/// If reads of no known sample would become those of the last one of their file; if the table changes meanwhile; if the
+/// storage fails; if cancelled.
+pub fn erase_samples(
+    storage: &Storage,
+    request: &DropSamples,
+    names: &[String],
+    cancel: &CancelToken,
+) -> Result<(u64, Garbage), LoadError> {
+    let database = &Database::in_store(storage);
+    remove_samples(database, (request, None), (&|_, name| request.samples.contains(name), names), cancel)
 }
 
 /// As [`erase_samples`], without further names.

@@ -203,7 +203,7 @@ pub enum LoadError {
         /// The columns that contradict each other.
         source: Box<ColumnMismatch>,
     },
-    /// A row takes more bytes than a table can hold at one place.
+    /// A row takes more bytes than a table can hold in one block.
     #[error("row {row} cannot be stored: {source}")]
     Row {
         /// The number of the row, from 1.
@@ -273,8 +273,9 @@ pub enum LoadError {
 }
 
 impl LoadError {
-    pub(crate) fn refused(reason: impl Into<String>) -> Self {
-        Self::Refused { reason: reason.into() }
+    #[doc(hidden)]
+    pub fn refused(reason: impl ToString) -> Self {
+        Self::Refused { reason: reason.to_string() }
     }
 
     pub(crate) fn erased_file(file: &str, table: &str) -> Self {
@@ -303,21 +304,14 @@ impl LoadError {
 }
 
 /// A view or a table where a table of another kind is needed.
-#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+#[derive(Clone, Copy, Debug, PartialEq, Eq, derive_more::Display)]
 pub enum OtherKind {
     /// A table of another kind.
+    #[display("a table of {}", _0.name())]
     Table(TableKind),
     /// A view.
+    #[display("a view")]
     View,
-}
-
-impl std::fmt::Display for OtherKind {
-    fn fmt(&self, f: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
-        match self {
-            Self::Table(kind) => write!(f, "a table of {}", kind.name()),
-            Self::View => f.write_str("a view"),
-        }
-    }
 }
 
 fn list(names: &[String]) -> String {

@@ -40,8 +40,8 @@ use crate::{
 pub use compact::{columns_of, compact, rows_of, small_sources};
 pub use conversion::Conversion;
 pub use edit::EditedRows;
+pub use rewrite::Rewrite;
 pub(crate) use rewrite::drop_merged_insert;
-pub use rewrite::{Rewrite, Rewritten};
 
 /// The treatment of a table that exists, and of one that does not.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]

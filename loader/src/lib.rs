@@ -90,8 +90,7 @@ pub use erasures::{Erasures, lineages};
 pub use error::{ColumnMismatch, ContigMismatch, LoadError, OtherKind};
 pub use history::{Expired, RetainedSource, RetentionReason};
 pub use ingest::{
-    Conversion, EditedRows, IngestMode, IngestReport, IngestRequest, Rewrite, Rewritten, RowsFile,
-    small_sources,
+    Conversion, EditedRows, IngestMode, IngestReport, IngestRequest, Rewrite, RowsFile, small_sources,
 };
 pub use load::progress::{Phase, Progress};
 pub use load::rejected::has_rejected_records;
@@ -122,9 +121,10 @@ pub use {
 pub use crate::compat::{
     DistantFile, Holder, Kept, Place, SetAsideRows,
     database::{CheckChange, TieredStore, check_archives_with, check_changes_with},
-    drop_samples,
+    drop_samples, erase_samples,
     functions::*,
     has_set_aside_records,
     load::{LoadOptions, LoadRequest, load, load_with},
+    methods::Rewritten,
     replace_catalog, replace_catalog_as,
 };

@@ -2,7 +2,7 @@
 
 pub mod export;
 
-use std::{fmt, sync::Arc, vec};
+use std::{sync::Arc, vec};
 
 use genomdb_formats::Workers;
 use genomdb_genome::{
@@ -109,18 +109,14 @@ pub(crate) type Decode<H> = Arc<
 >;
 
 /// The records of a source in the order of its file.
+#[derive(derive_more::Debug)]
+#[debug("InFileOrder {{ next: {next_ordinal:?}, .. }}")]
 pub(crate) struct InFileOrder<H> {
     blocks: Blocks<H>,
     /// The records from the first one that was not in file order.
     sorted: Option<Sorted<H>>,
     next_ordinal: u64,
     config: Config,
-}
-
-impl<H> fmt::Debug for InFileOrder<H> {
-    fn fmt(&self, formatter: &mut fmt::Formatter<'_>) -> fmt::Result {
-        formatter.debug_struct("InFileOrder").field("next", &self.next_ordinal).finish_non_exhaustive()
-    }
 }
 
 impl<H: Sortable> InFileOrder<H> {

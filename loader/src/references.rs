@@ -1,7 +1,6 @@
 //! The references of a store, against which the reads of a CRAM may be packed.
 
 use std::{
-    fmt,
     ops::Range,
     path::Path,
     sync::{Arc, OnceLock},
@@ -26,13 +25,9 @@ pub fn known_references(database: &Database) -> Arc<dyn KnownSequences> {
 pub type PathCheck = Arc<dyn Fn(&Path) -> bool + Send + Sync>;
 
 /// The references of a store, and the check of those that a header names.
+#[derive(derive_more::Debug)]
+#[debug("StoredReferences")]
 pub(crate) struct StoredReferences(pub(crate) Database, pub(crate) Option<PathCheck>);
-
-impl fmt::Debug for StoredReferences {
-    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        f.debug_tuple("StoredReferences").finish_non_exhaustive()
-    }
-}
 
 impl KnownSequences for StoredReferences {
     fn may_open(&self, path: &Path) -> Option<bool> {

@@ -36,28 +36,14 @@ pub struct DropSamples {
     pub config: Config,
 }
 
-/// Drops the sources that have no other samples, and replaces each other one that has some by a copy without them: all in
-/// one transaction. Returns the number of alleles that only they had in these copies. Sources without the samples
-/// lose the lines of their headers that have one of `names`. Blocks.
+/// Removes the samples that `is_gone` chooses in the table as it was `read`, in one transaction: drops the sources that
+/// have no others, and replaces the rest by copies. Returns the number of alleles that only they had in these copies.
+/// Sources without the samples lose the lines of their headers that have one of `names`. Blocks.
 ///
 /// # Errors
 ///
 /// If reads of no known sample would become those of the last one of their file; if the table changes meanwhile; if the
 /// storage fails; if cancelled.
-pub fn erase_samples(
-    database: &Database,
-    request: &DropSamples,
-    names: &[String],
-    cancel: &CancelToken,
-) -> Result<(u64, Garbage), LoadError> {
-    remove_samples(database, (request, None), (&|_, name| request.samples.contains(name), names), cancel)
-}
-
-/// As [`erase_samples`], for the samples of each source that `is_gone` chooses in the table as it was `read`.
-///
-/// # Errors
-///
-/// As [`erase_samples`].
 pub fn remove_samples(
     database: &Database,
     (request, read): (&DropSamples, Option<&TableEntry>),

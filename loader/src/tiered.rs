@@ -2,7 +2,6 @@
 
 use std::{
     collections::HashMap,
-    ops::Deref,
     path::PathBuf,
     sync::{Arc, OnceLock},
     time::Instant,
@@ -17,8 +16,10 @@ use crate::{mounts::Mounts, packs::Tiers};
 pub type CheckNodes = fn(&Storage, &str) -> Result<(), StorageError>;
 
 /// A handle of a store that also reads the sources which are archived or attached; cheap to clone.
-#[derive(Clone, Debug)]
+#[derive(Clone, derive_more::Debug, derive_more::Deref)]
+#[debug("{storage:?}")]
 pub struct TieredStorage {
+    #[deref]
     pub(crate) storage: Storage,
     pub(crate) tiers: Arc<Tiers>,
     pub(crate) mounts: Arc<RwLock<Mounts>>,
@@ -26,26 +27,18 @@ pub struct TieredStorage {
 }
 
 /// The facts by which a store decides whether it may write to a target.
-#[derive(Debug)]
 pub(crate) struct Site {
     /// The data directory through which the store was opened.
     pub(crate) directory: OnceLock<PathBuf>,
-    pub(crate) check_nodes: CheckNodes,
+    pub(crate) check_nodes: Mutex<CheckNodes>,
     /// The last time at which the nodes accepted each target.
     pub(crate) accepted: Mutex<HashMap<String, Instant>>,
 }
 
 impl TieredStorage {
     pub(crate) fn new(storage: Storage, check_nodes: CheckNodes) -> Self {
-        let site = Site { directory: OnceLock::new(), check_nodes, accepted: Mutex::default() };
+        let site =
+            Site { directory: OnceLock::new(), check_nodes: check_nodes.into(), accepted: Mutex::default() };
         Self { storage, tiers: Arc::default(), mounts: Arc::default(), site: Arc::new(site) }
-    }
-}
-
-impl Deref for TieredStorage {
-    type Target = Storage;
-
-    fn deref(&self) -> &Storage {
-        &self.storage
     }
 }

@@ -2,7 +2,6 @@
 
 use std::{
     collections::{BTreeMap, HashMap},
-    fmt,
     hash::Hash,
     sync::{Arc, OnceLock},
 };
@@ -22,6 +21,8 @@ pub type ReadHeaders = Box<dyn Fn() -> Result<Vec<Vec<u8>>> + Send + Sync>;
 ///
 /// The listed name of one contig wins over an equal alternative name (`AN`) of another. So headers are read
 /// only for a name that is not listed.
+#[derive(derive_more::Debug)]
+#[debug("ContigNames {{ table: {:?}, .. }}", self.table.name)]
 pub struct ContigNames {
     table: Arc<TableEntry>,
     read_headers: ReadHeaders,
@@ -29,12 +30,6 @@ pub struct ContigNames {
     is_copy: bool,
     others: OnceLock<HashMap<String, Vec<ContigId>>>,
     circular: OnceLock<BTreeMap<String, i64>>,
-}
-
-impl fmt::Debug for ContigNames {
-    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        f.debug_struct("ContigNames").field("table", &self.table.name).finish_non_exhaustive()
-    }
 }
 
 impl ContigNames {

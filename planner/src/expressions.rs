@@ -9,7 +9,7 @@ use datafusion::{
         tree_node::{Transformed, TreeNode as _},
     },
     logical_expr::{
-        Expr, ExprSchemable as _, Join, LogicalPlan, Operator, Subquery,
+        Expr, ExprSchemable as _, Join, LogicalPlan, Operator, Projection, Subquery,
         expr_rewriter::{NamePreserver, normalize_col},
         utils::merge_schema,
     },
@@ -158,4 +158,8 @@ pub(crate) const CONVERSION_MARK: char = '\u{2060}';
 /// Returns the name of a conversion: for results that of its operand, for DataFusion another.
 pub(crate) fn name_of_conversion(arguments: &[Expr]) -> String {
     format!("{}{CONVERSION_MARK}", name_of_first(arguments))
+}
+
+pub(crate) fn project(exprs: Vec<Expr>, input: LogicalPlan) -> Result<LogicalPlan> {
+    Projection::try_new(exprs, input.into()).map(LogicalPlan::Projection)
 }

@@ -11,13 +11,13 @@ use tokio::sync::mpsc;
 pub(crate) struct Reader<T> {
     pub(crate) sender: mpsc::Sender<T>,
     /// The longest time that a part may wait.
-    pub(crate) patience: Duration,
+    pub(crate) timeout: Duration,
 }
 
 impl<T> Reader<T> {
     /// Hands a part over; returns false if the reader is gone, or does not take it.
     pub(crate) async fn give(&self, part: T) -> bool {
-        let taken = tokio::time::timeout(self.patience, self.sender.send(part)).await;
+        let taken = tokio::time::timeout(self.timeout, self.sender.send(part)).await;
         // A fast reader of a large result would keep the thread: other queries go on before the next part is made.
         tokio::task::yield_now().await;
         matches!(taken, Ok(Ok(())))
@@ -33,7 +33,7 @@ mod tests {
     #[tokio::test]
     async fn a_part_that_nobody_takes_is_given_up() {
         let (sender, mut receiver) = mpsc::channel(1);
-        let reader = Reader { sender, patience: Duration::from_millis(10) };
+        let reader = Reader { sender, timeout: Duration::from_millis(10) };
         assert!(reader.give(1).await);
         let second = tokio::time::timeout(Duration::from_secs(30), reader.give(2)).await;
         assert_eq!(second.ok(), Some(false));
@@ -46,7 +46,7 @@ mod tests {
     #[tokio::test]
     async fn others_go_on_between_two_parts() {
         let (sender, _receiver) = mpsc::channel(100);
-        let reader = Reader { sender, patience: Duration::from_secs(30) };
+        let reader = Reader { sender, timeout: Duration::from_secs(30) };
         let given = Cell::new(0);
         let large = async {
             for part in 0..100 {

@@ -120,18 +120,13 @@ pub struct ClusterNode {
 }
 
 /// A way to a cluster.
-#[derive(Clone)]
+#[derive(Clone, derive_more::Debug)]
 pub(crate) enum ClusterConnection {
     /// A client of this process alone.
+    #[debug("Own")]
     Own { client: Arc<Client>, threads: Arc<Threads>, network: Arc<NetworkOptions> },
     /// The client of a node of this process, also after the node has started again.
     Node(Arc<Current>),
-}
-
-impl std::fmt::Debug for ClusterConnection {
-    fn fmt(&self, formatter: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
-        formatter.debug_struct("ClusterConnection").finish_non_exhaustive()
-    }
 }
 
 impl ClusterConnection {

@@ -77,18 +77,13 @@ pub(crate) struct LogState {
 }
 
 /// The end of a log; it only ever grows, through restarts too.
-#[derive(Clone, Copy, Debug, Default, PartialEq, Eq, PartialOrd, Ord)]
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq, PartialOrd, Ord, derive_more::Display)]
+#[display("byte {} of segment {}", self.offset, self.segment)]
 pub(crate) struct LogEnd {
     /// Number of its last segment.
     pub(crate) segment: u64,
     /// The byte at which the records of that segment end.
     pub(crate) offset: u64,
-}
-
-impl std::fmt::Display for LogEnd {
-    fn fmt(&self, formatter: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
-        write!(formatter, "byte {} of segment {}", self.offset, self.segment)
-    }
 }
 
 /// The settings of a log.

@@ -1,9 +1,8 @@
 //! The position of an entry in the log of a group.
 
-use std::fmt;
-
 /// Term and index of an entry, ordered as Raft orders them.
-#[derive(Clone, Copy, Debug, Default, PartialEq, Eq, PartialOrd, Ord, Hash)]
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq, PartialOrd, Ord, Hash, derive_more::Display)]
+#[display("{}:{}", self.term, self.index)]
 pub struct LogId {
     /// The term of the leader that wrote the entry.
     pub term: u64,
@@ -17,10 +16,4 @@ impl LogId {
     /// A group is never "initialized": a replica that joins later would get the log from its beginning,
     /// without the first state.
     pub const BIRTH: Self = Self { term: 1, index: 5 };
-}
-
-impl fmt::Display for LogId {
-    fn fmt(&self, formatter: &mut fmt::Formatter<'_>) -> fmt::Result {
-        write!(formatter, "{}:{}", self.term, self.index)
-    }
 }

@@ -1,11 +1,10 @@
 //! Ranges of keys that are stored together, and their descriptors. (A "region" is genomic here.)
 
-use std::fmt;
-
 use crate::kv::KeyRange;
 
 /// Number of a range and of its Raft group; never used again.
-#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash)]
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash, derive_more::Display)]
+#[display("{_0}")]
 pub struct RangeId(pub u64);
 
 impl RangeId {
@@ -15,21 +14,10 @@ impl RangeId {
     pub const FIRST_USER: Self = Self(2);
 }
 
-impl fmt::Display for RangeId {
-    fn fmt(&self, formatter: &mut fmt::Formatter<'_>) -> fmt::Result {
-        self.0.fmt(formatter)
-    }
-}
-
 /// Number of a node, chosen by its operator; 1 for a directory that is used by one process alone.
-#[derive(Clone, Copy, Debug, Default, PartialEq, Eq, PartialOrd, Ord, Hash)]
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq, PartialOrd, Ord, Hash, derive_more::Display)]
+#[display("{_0}")]
 pub struct NodeId(pub u64);
-
-impl fmt::Display for NodeId {
-    fn fmt(&self, formatter: &mut fmt::Formatter<'_>) -> fmt::Result {
-        self.0.fmt(formatter)
-    }
-}
 
 /// The owner of keys: the same bytes are different keys in different spaces.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash)]

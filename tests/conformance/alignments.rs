@@ -11,8 +11,8 @@ use std::{
 
 use genomdb_formats::{OpenOptions, Source, open};
 use genomdb_loader::{
-    CancelToken, Config, Database, Export, FileLoad, LoadError, LoadReport, catalog::read_catalog,
-    read::export::write_source,
+    CancelToken, Config, Database, Export, FileLoad, LoadError, LoadReport, Recipient, catalog::read_catalog,
+    read::export::write_with_notes,
 };
 use genomdb_storage::{KeyRange, ScanLimit, Storage};
 use genomdb_test_support::has_program;
@@ -134,8 +134,15 @@ fn check(
     }
     let (place, config, cancel) = (("main", table, &*report.name), config(folder), CancelToken::new());
     let mut out = Vec::new();
-    write_source(database, &catalog, place, &Export::default(), (&config, &cancel), &mut out)
-        .map_err(|error| error.to_string())?;
+    write_with_notes(
+        database,
+        &catalog,
+        place,
+        (&Export::default(), Recipient::User),
+        (&config, &cancel),
+        &mut out,
+    )
+    .map_err(|error| error.to_string())?;
     Ok(out)
 }
 

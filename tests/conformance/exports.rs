@@ -10,7 +10,7 @@ use std::{
 
 use genomdb_formats::BgzfWriter;
 use genomdb_loader::{
-    CancelToken, Config, Database, Export, catalog::read_catalog, read::export::write_source,
+    CancelToken, Config, Database, Export, Recipient, catalog::read_catalog, read::export::write_with_notes,
 };
 
 /// Writes the only source of a table as a file, and its index under another name than that of the tools. Returns the
@@ -26,7 +26,14 @@ pub(crate) fn export(
     let export = Export { has_index: true, ..export };
     let mut file = BgzfWriter::new(File::create(path).unwrap());
     let place = ("main", table, source.as_str());
-    let written = write_source(database, &catalog, place, &export, (&config, &cancel), &mut file);
+    let written = write_with_notes(
+        database,
+        &catalog,
+        place,
+        (&export, Recipient::User),
+        (&config, &cancel),
+        &mut file,
+    );
     let index = written.map_err(|error| error.to_string())?.index.ok_or("it has no index")?;
     file.flush().unwrap();
     let beside = path.with_extension(format!("ours.{}", index.extension()));

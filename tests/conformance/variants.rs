@@ -1,15 +1,10 @@
 //! VCF and BCF: a file that htslib accepts is loaded, counted, and comes back: a VCF as it was, a BCF as
 //! `bcftools view` prints it.
 
-#![allow(
-    deprecated,
-    reason = "the released request carries the bytes and the limits of a load, as tests need them"
-)]
-
 use std::{collections::HashMap, path::Path, process::Command};
 
-use genomdb_formats::{Source, Tolerance};
-use genomdb_loader::{CancelToken, Database, LoadError, LoadReport, LoadRequest, load};
+use genomdb_formats::Source;
+use genomdb_loader::{CancelToken, Config, Database, FileLoad, LoadError, LoadReport};
 use genomdb_storage::Storage;
 use genomdb_test_support::has_program;
 
@@ -26,9 +21,11 @@ pub(crate) fn load_file(
     table: &str,
     strict: bool,
 ) -> Result<LoadReport, LoadError> {
-    let tolerance = Tolerance { strict, ..Tolerance::default() };
-    let request = LoadRequest { tolerance, ..LoadRequest::new(Source::Path(path.to_owned()), "main", table) };
-    load(database, request, &|_| {}, &CancelToken::new())
+    let request =
+        FileLoad { dataset: "main".to_owned(), table: table.to_owned(), strict, ..FileLoad::default() };
+    let (source, cancel) = (Source::Path(path.to_owned()), CancelToken::new());
+    genomdb_loader::load_file(database, source, request, Config::default(), &|_| {}, &cancel)
+        .map(|(report, _)| report)
 }
 
 /// Returns the text that a file must give again: what bcftools prints of a BCF, the lines of a VCF.

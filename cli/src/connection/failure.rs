@@ -12,18 +12,13 @@ use genomdb_server::cluster::StorageError;
 use crate::exit;
 
 /// The failure of a statement.
-#[derive(Clone, Debug, PartialEq, Eq)]
+#[derive(Clone, Debug, PartialEq, Eq, derive_more::Display)]
+#[display("{text}")]
 pub struct Failure {
     text: String,
     exit_code: u8,
     code: String,
     missing_table: Option<String>,
-}
-
-impl std::fmt::Display for Failure {
-    fn fmt(&self, formatter: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
-        formatter.write_str(&self.text)
-    }
 }
 
 impl std::error::Error for Failure {}

@@ -12,7 +12,8 @@ use genomdb_loader::{Database, attached::attached};
 use genomdb_planner::{Relation, TableName};
 
 /// The last catalog with attached tables. Queries of one catalog share much.
-#[derive(Debug)]
+#[derive(derive_more::Debug)]
+#[debug("JoinedCatalog")]
 pub(crate) struct JoinedCatalog {
     pub(crate) parts: Vec<Arc<Catalog>>,
     pub(crate) joined: Arc<Catalog>,

@@ -78,8 +78,7 @@ pub(super) fn compare(
 
 /// Returns an executor that opens no files.
 fn executor(database: &Database) -> Result<Executor, LoadError> {
-    Executor::new(database.storage().clone(), Default::default())
-        .map_err(|error| LoadError::Refused { reason: error.to_string() })
+    Executor::new(database.storage().clone(), Default::default()).map_err(LoadError::refused)
 }
 
 /// Returns the fields within some columns, in lower case, each as the path from its column.

@@ -5,7 +5,7 @@ use genomdb_grammar::ast::Text;
 use genomdb_loader::{
     CancelToken, Erasures, LoadError,
     catalog::upgrade::{expect_layout_16, expect_layout_18},
-    people::{Choice, listed},
+    people::Choice,
 };
 
 use crate::{
@@ -86,11 +86,7 @@ fn erase(
     }
     report.append(rejected);
     report.add(state, "history", "all tables", "dropped data, and the stored results of earlier versions");
-    for (table, samples) in &shared {
-        let detail =
-            format!("these rows also derive from another person; make the copy again: {}", listed(samples));
-        report.add(state, "shared rows", &name_of(table), detail);
-    }
+    shared.iter().for_each(|(table, samples)| report.add_shared_rows(state, table, samples));
     namesakes.iter().for_each(|(table, samples)| report.add_namesakes(table, samples));
     if is_dry {
         Search { eraser, request: &request, cancel }.remains(&catalog, &planned, &mut report)?;
@@ -98,7 +94,7 @@ fn erase(
     Ok((request, report))
 }
 
-/// Erases the dropped data, and adds the places that may still hold the people.
+/// Erases the dropped data, and adds the locations that may still hold the people.
 fn finish(
     eraser: &Eraser,
     request: &ErasureRequest,

@@ -11,7 +11,7 @@ use genomdb_storage::{KeyId, keys_of_directory};
 
 use crate::{Context, QueryError, StatementResult, output::result::strings, runtime::blocking::off_reactor};
 
-/// Lists each key with each place that needs it. The key of a place that cannot be read is NULL.
+/// Lists each key with each location that needs it. The key of a location that cannot be read is NULL.
 pub(crate) async fn show(Context { node, .. }: &Context<'_>) -> Result<StatementResult, QueryError> {
     let (database, own) = (node.database().clone(), node.peers().and_then(|peers| peers.own_id()));
     let directory = node

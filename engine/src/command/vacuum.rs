@@ -11,7 +11,7 @@ use crate::{
 
 /// Returns a warning for each source that is kept on purpose, and for each archive under an earlier key.
 ///
-/// If a node or an archive cannot be erased, all others are, and the error names each place that holds dropped data.
+/// If a node or an archive cannot be erased, all others are, and the error names each location that holds dropped data.
 pub(crate) async fn run(context: &Context<'_>) -> Result<Vec<String>, QueryError> {
     let (config, eraser) = (context.node.loader_config(), Eraser::of(context.node));
     index::forget_dropped(context.node).await?;

@@ -2,7 +2,6 @@
 
 use std::{
     collections::HashMap,
-    fmt,
     sync::{Arc, atomic::AtomicU64},
     time::{Duration, Instant},
 };
@@ -24,6 +23,8 @@ const STATUS_WITHIN: Duration = Duration::from_secs(2);
 /// The time for which a node that failed, or runs another build, gets no tasks.
 const AVOIDED_FOR: Duration = Duration::from_secs(10);
 
+#[derive(derive_more::Debug)]
+#[debug("Peers {{ own: {own:?}, .. }}")]
 pub(crate) struct Peers {
     admin: Admin,
     /// The id of this process, if it is a node.
@@ -49,12 +50,6 @@ pub struct DistributionCounts {
     pub working: usize,
     /// Bytes of memory that all its queries and tasks hold now.
     pub memory: usize,
-}
-
-impl fmt::Debug for Peers {
-    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        f.debug_struct("Peers").field("own", &self.own).finish_non_exhaustive()
-    }
 }
 
 impl Peers {

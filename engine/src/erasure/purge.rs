@@ -5,7 +5,7 @@ use genomdb_loader::{self as loader, CancelToken, Erasures, LoadError, RetainedS
 use super::Eraser;
 use crate::{ErrorClass, QueryError};
 
-/// The places that hold dropped data.
+/// The locations that hold dropped data.
 #[derive(Default)]
 pub(crate) struct Left {
     /// Those that could not be erased.
@@ -15,7 +15,7 @@ pub(crate) struct Left {
 }
 
 impl Left {
-    /// Returns the warnings, or an error that names each place.
+    /// Returns the warnings, or an error that names each location.
     pub(crate) fn into_warnings(self) -> Result<Vec<String>, QueryError> {
         if self.failures.is_empty() {
             return Ok(self.warnings);

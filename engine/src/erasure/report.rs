@@ -1,4 +1,4 @@
-//! The report of an erasure: what it has changed, and the places that may still hold the person.
+//! The report of an erasure: what it has changed, and the locations that may still hold the person.
 
 use std::{
     collections::{BTreeMap, BTreeSet},
@@ -68,7 +68,7 @@ impl Report {
         result.inspect_err(|error| self.fail(place, name, error)).ok()
     }
 
-    /// Returns the error if a step has failed. It also names the other places, since a client may show no rows before it.
+    /// Returns the error if a step has failed. It also names the other locations, since a client may show no rows before it.
     pub(crate) fn failure(&self) -> Option<QueryError> {
         let rows = |request: &'static str| self.0.iter().filter(move |[state, ..]| state == request);
         let place = |[_, place, name, _]: &[String; 4]| {
@@ -84,6 +84,12 @@ impl Report {
     pub(crate) fn add_namesakes(&mut self, table: &TableEntry, samples: &BTreeSet<String>) {
         let detail = format!("other samples that have or had one of its names: {}", listed(samples));
         self.add(REMAINS, "namesakes", &name_of(table), detail);
+    }
+
+    pub(crate) fn add_shared_rows(&mut self, state: &str, table: &TableEntry, samples: &BTreeSet<String>) {
+        let detail =
+            format!("these rows also derive from another person; make the copy again: {}", listed(samples));
+        self.add(state, "shared rows", &name_of(table), detail);
     }
 
     pub(crate) fn add_traces(
@@ -156,7 +162,7 @@ impl Search<'_> {
         }
     }
 
-    /// Adds all places that may still hold the samples. Those that are `planned` are about to lose them.
+    /// Adds all locations that may still hold the samples. Those that are `planned` are about to lose them.
     pub(crate) fn remains(
         &self,
         catalog: &Catalog,

@@ -12,7 +12,7 @@ use genomdb_loader::{
 };
 use genomdb_planner::alleles::CopiedRecords;
 
-use super::{Eraser, refused, rejected};
+use super::{Eraser, rejected};
 use crate::catalog::{retain, value_indexes};
 
 /// The samples that leave a table.
@@ -35,10 +35,10 @@ impl Eraser {
     ) -> Result<BTreeSet<String>, LoadError> {
         let Some(copy) = CopiedRecords::of(table) else { return Ok(BTreeSet::new()) };
         let mut all = CopiedRecords::listed_samples(table).map(str::to_owned).collect();
-        let (columns, of_columns) = copy.of_samples_alone().map_err(refused)?;
+        let (columns, of_columns) = copy.of_samples_alone().map_err(LoadError::refused)?;
         for rows in columns_of(&self.database, table, &columns)? {
             cancel.check()?;
-            of_columns.add_samples(&rows?, &mut all).map_err(refused)?;
+            of_columns.add_samples(&rows?, &mut all).map_err(LoadError::refused)?;
         }
         Ok(all)
     }
@@ -99,10 +99,10 @@ impl Eraser {
     ) -> Result<u64, LoadError> {
         let (schema, mut alleles) = (copy.schema_without(samples), 0);
         self.rewrite(table, Arc::clone(&schema), cancel, |rows| {
-            let withdrawn = copy.without(&rows, samples, keeps_alleles).map_err(refused)?;
+            let withdrawn = copy.without(&rows, samples, keeps_alleles).map_err(LoadError::refused)?;
             alleles += withdrawn.removed_alleles;
             let rows = RecordBatch::try_new(Arc::clone(&schema), withdrawn.rows.columns().to_vec());
-            Ok(EditedRows::replaced(rows.map_err(refused)?, withdrawn.gone))
+            Ok(EditedRows::replaced(rows.map_err(LoadError::refused)?, withdrawn.gone))
         })?;
         Ok(alleles)
     }

@@ -14,13 +14,13 @@ use super::{DataFiles, RemoteUrl, is_url, redacted, with_warnings};
 impl DataFiles {
     /// Returns the files that an address to be linked names, each with its own address. Blocks.
     pub(crate) fn to_link(&self, address: &str) -> Result<Vec<(String, FileLocation)>, LoadError> {
-        let refused = |error: &dyn ToString| LoadError::Refused { reason: error.to_string() };
+        let refused = |error: &dyn ToString| LoadError::refused(error.to_string());
         let absolute = || std::path::absolute(address).map(|path| path.to_string_lossy().into_owned());
         let address =
             if is_url(address) { address.to_owned() } else { absolute().map_err(|error| refused(&error))? };
         match self.find(&address).map_err(|error| refused(&crate::QueryError::from(error)))?.as_slice() {
             [] => Err(LoadError::NoFile { name: redacted(&address) }),
-            // The address of a place lacks the signature or the version that a URL may have.
+            // The address of a location lacks the signature or the version that a URL may have.
             [place] if place.address() == redacted(&address) || is_of_version(&address) => {
                 Ok(vec![(address, place.clone())])
             }

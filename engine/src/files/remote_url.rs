@@ -21,7 +21,8 @@ pub(super) enum Service {
 }
 
 /// A parsed URL. It is displayed without its password and its query.
-#[derive(Clone, PartialEq, Eq)]
+#[derive(Clone, PartialEq, Eq, derive_more::Debug)]
+#[debug("{self}")]
 pub(super) struct RemoteUrl {
     pub(super) url: Url,
     pub(super) service: Service,
@@ -146,12 +147,6 @@ impl fmt::Display for RemoteUrl {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         let path = Path::from_url_path(self.url.path()).unwrap_or_default();
         write!(f, "{}/{path}", redacted(&self.url[..Position::BeforePath]))
-    }
-}
-
-impl fmt::Debug for RemoteUrl {
-    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        fmt::Display::fmt(self, f)
     }
 }
 

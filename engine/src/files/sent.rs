@@ -1,6 +1,6 @@
 //! Small files that a coordinator sends to its workers with a query. A worker opens no other file.
 
-use std::{collections::HashMap, fmt, io, ops::Range, sync::Arc, time::SystemTime};
+use std::{collections::HashMap, io, ops::Range, sync::Arc, time::SystemTime};
 
 use bytes::Bytes;
 use genomdb_loader::{Fetch, FileLocation, RemoteFile};
@@ -40,13 +40,9 @@ impl DataFiles {
 }
 
 /// An address, and the bytes there.
+#[derive(derive_more::Debug)]
+#[debug("SentFile")]
 struct SentFile(String, Bytes);
-
-impl fmt::Debug for SentFile {
-    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        f.debug_tuple("SentFile").finish_non_exhaustive()
-    }
-}
 
 impl RemoteFile for SentFile {
     fn address(&self) -> &str {

@@ -3,7 +3,8 @@
 use std::sync::Arc;
 
 /// The rights of a user.
-#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, derive_more::Display)]
+#[display("{}", self.name())]
 pub enum Role {
     /// May run queries.
     Reader,
@@ -30,12 +31,6 @@ impl Role {
             Self::Writer => "a writer",
             Self::Admin => "an admin",
         }
-    }
-}
-
-impl std::fmt::Display for Role {
-    fn fmt(&self, formatter: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
-        formatter.write_str(self.name())
     }
 }
 

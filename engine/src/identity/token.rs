@@ -3,8 +3,6 @@
 //! A token is `gdb_`, 64 random hexadecimal digits, and 8 that check them. So a mistyped token differs from a
 //! revoked one, and programs that look for leaked secrets recognise tokens.
 
-use std::fmt;
-
 use rand::TryRngCore as _;
 use sha2::{Digest as _, Sha256};
 use subtle::ConstantTimeEq as _;
@@ -16,14 +14,9 @@ const RANDOM_BYTES: usize = 32;
 const CHECK_BYTES: usize = 4;
 
 /// A secret. Only [`Token::reveal`] shows it: not `{:?}`, and no error.
-#[derive(Clone)]
+#[derive(Clone, derive_more::Debug)]
+#[debug("Token(…)")]
 pub struct Token(String);
-
-impl fmt::Debug for Token {
-    fn fmt(&self, formatter: &mut fmt::Formatter<'_>) -> fmt::Result {
-        formatter.write_str("Token(…)")
-    }
-}
 
 /// The error of a text that is no token. It does not quote the text, which may be a mistyped token.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, thiserror::Error)]
@@ -40,14 +33,9 @@ pub struct RngError(#[source] rand::rand_core::OsError);
 /// The hash is a plain SHA-256, without salt and without the slowness of a hash of passwords: those protect
 /// secrets that people think up, which can be guessed. 256 random bits cannot be guessed, however fast the
 /// hash, and a slow one would cost every request its milliseconds.
-#[derive(Clone, Copy, PartialEq, Eq)]
+#[derive(Clone, Copy, PartialEq, Eq, derive_more::Debug)]
+#[debug("TokenHash(…)")]
 pub(crate) struct TokenHash(pub(crate) [u8; 32]);
-
-impl fmt::Debug for TokenHash {
-    fn fmt(&self, formatter: &mut fmt::Formatter<'_>) -> fmt::Result {
-        formatter.write_str("TokenHash(…)")
-    }
-}
 
 impl TokenHash {
     /// Returns whether this is the hash `stored`; the time taken reveals nothing about either.
@@ -66,9 +54,9 @@ impl Token {
         let mut random = [0; RANDOM_BYTES];
         rand::rngs::OsRng.try_fill_bytes(&mut random).map_err(RngError)?;
         let mut text = String::from(PREFIX);
-        put_hex(&mut text, &random);
+        text.push_str(&hex::encode(random));
         let check = check(&text);
-        put_hex(&mut text, &check);
+        text.push_str(&hex::encode(check));
         Ok(Self(text))
     }
 
@@ -85,7 +73,7 @@ impl Token {
         }
         let (before, digits) = text.split_at_checked(text.len() - 2 * CHECK_BYTES).ok_or(ParseTokenError)?;
         let mut expected = String::new();
-        put_hex(&mut expected, &check(before));
+        expected.push_str(&hex::encode(check(before)));
         if expected == digits { Ok(Self(text.to_owned())) } else { Err(ParseTokenError) }
     }
 
@@ -105,14 +93,6 @@ fn check(text: &str) -> [u8; CHECK_BYTES] {
     hash.first_chunk().copied().unwrap_or_default()
 }
 
-fn put_hex(out: &mut String, bytes: &[u8]) {
-    for byte in bytes {
-        for digit in [byte >> 4, byte & 15] {
-            out.extend(char::from_digit(digit.into(), 16));
-        }
-    }
-}
-
 #[cfg(test)]
 mod tests {
     use super::*;
@@ -127,7 +107,7 @@ mod tests {
     }
 
     #[test]
-    fn a_slip_of_the_pen_is_seen() {
+    fn a_typing_error_is_detected() {
         let token = Token::random().unwrap();
         let text = token.reveal();
         for index in 0..text.len() {

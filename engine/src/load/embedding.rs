@@ -41,34 +41,11 @@ pub struct LoadRequest {
 
 impl From<&LoadRequest> for FileLoad {
     fn from(request: &LoadRequest) -> Self {
-        let LoadRequest {
-            path,
-            dataset,
-            table,
-            name,
-            sample,
-            reference,
-            assembly,
-            header,
-            force,
-            threads,
-            strict,
-            on_bad_record,
-        } = request.clone();
-        let mut load = Self {
-            path,
-            dataset,
-            table,
-            name,
-            sample,
-            reference,
-            assembly,
-            force,
-            threads,
-            strict,
-            on_bad_record,
-            ..Self::default()
-        };
+        let request = request.clone();
+        let LoadRequest { path, dataset, table, name, sample, reference, assembly, .. } = request;
+        let LoadRequest { header, force, threads, strict, on_bad_record, .. } = request;
+        let named = Self { path, dataset, table, name, sample, reference, assembly, ..Self::default() };
+        let mut load = Self { force, threads, strict, on_bad_record, ..named };
         load.read.header = header;
         load
     }

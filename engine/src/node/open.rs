@@ -62,7 +62,7 @@ impl Node {
     /// If the directory can neither be used nor read, or was written by a later version; or if the process that has
     /// it open does not respond.
     pub fn share(folder: &Path, config: &Config) -> Result<Self, OpenError> {
-        /// The process that has the directory may be busy, and one that was stopped never responses.
+        /// The process that has the directory may be busy, and one that was stopped never responds.
         const CONNECT_TIMEOUT: Duration = Duration::from_secs(15);
         check_data_directory(folder)?;
         let storage = Storage::share(folder, config.storage.clone())?;
@@ -142,7 +142,7 @@ impl Node {
         config: &Config,
     ) -> Result<Self, OpenError> {
         let mut queries = config.executor.clone();
-        // A question leaves nothing in a directory that is not there, or belongs to somebody else.
+        // A query leaves nothing in a directory that is not there, or belongs to somebody else.
         let is_there = loader.spill_folder.parent().is_some_and(|data| data.try_exists().unwrap_or(false));
         let mut cache = None;
         if is_there && !storage.is_read_only() {

@@ -26,7 +26,7 @@ pub(super) struct BedWriter<W: Write> {
 }
 
 impl<W: Write> BedWriter<W> {
-    /// Creates the writer, unless the rows have no places.
+    /// Creates the writer, unless the rows have no coordinates.
     pub(super) fn new(schema: &Schema, output: W) -> Result<Self, OutputError> {
         let schema = flat_schema(schema);
         let place = COORDINATES.map(|name| schema.index_of(name).map_err(|_| name));

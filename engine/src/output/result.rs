@@ -1,6 +1,6 @@
 //! The result of a statement, and small results as streams.
 
-use std::{fmt, sync::Arc};
+use std::sync::Arc;
 
 use arrow::{
     array::{ArrayRef, RecordBatch, StringArray, TimestampMillisecondArray, UInt64Array},
@@ -11,20 +11,13 @@ use datafusion::{execution::SendableRecordBatchStream, physical_plan::memory::Me
 use crate::QueryError;
 
 /// The result of a statement.
+#[derive(derive_more::Debug)]
 pub enum StatementResult {
     /// Rows, streamed; dropping the stream stops the query.
+    #[debug("Rows({:?})", _0.schema())]
     Rows(SendableRecordBatchStream),
     /// The message of a statement without rows, in the words of psql: `CREATE TABLE`, `COPY 39918`.
     Done(String),
-}
-
-impl fmt::Debug for StatementResult {
-    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        match self {
-            Self::Rows(rows) => f.debug_tuple("Rows").field(&rows.schema()).finish(),
-            Self::Done(message) => f.debug_tuple("Done").field(message).finish(),
-        }
-    }
 }
 
 impl StatementResult {

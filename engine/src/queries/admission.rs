@@ -234,7 +234,7 @@ impl Drop for Waiting<'_> {
 pub(crate) struct Permit {
     shared: Arc<Shared>,
     lane: Lane,
-    /// Its place among the queries of its user.
+    /// Its permit among the queries of its user.
     own: Option<Box<Self>>,
 }
 

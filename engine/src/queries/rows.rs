@@ -108,7 +108,7 @@ impl RecordBatchStream for Rows {
     }
 }
 
-/// The rows of a query that has started, with its place and its options.
+/// The rows of a query that has started, with its permit and its options.
 pub(crate) struct Started {
     pub(crate) rows: SendableRecordBatchStream,
     pub(crate) permit: Permit,

@@ -20,7 +20,8 @@ use crate::{
 };
 
 /// The id of a query: 16 hexadecimal digits, random, so that those of several nodes differ.
-#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, derive_more::Display)]
+#[display("{:016x}", self.0)]
 pub struct QueryId(u64);
 
 impl QueryId {
@@ -40,12 +41,6 @@ impl QueryId {
     /// Returns the number of the id.
     pub const fn number(self) -> u64 {
         self.0
-    }
-}
-
-impl fmt::Display for QueryId {
-    fn fmt(&self, formatter: &mut fmt::Formatter<'_>) -> fmt::Result {
-        write!(formatter, "{:016x}", self.0)
     }
 }
 

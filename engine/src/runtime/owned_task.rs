@@ -5,18 +5,17 @@ use std::{
     task::{Context, Poll},
 };
 
-use tokio::{
-    runtime::Handle,
-    task::{JoinError, JoinHandle},
-};
+use datafusion::common::runtime::SpawnedTask;
+use tokio::{runtime::Handle, task::JoinError};
 
 /// A running task; dropping this ends it.
-pub struct OwnedTask<T>(JoinHandle<T>);
+pub struct OwnedTask<T>(SpawnedTask<T>);
 
 impl<T: Send + 'static> OwnedTask<T> {
     /// Does the work on the threads of `runtime`.
     pub fn spawn(runtime: &Handle, work: impl Future<Output = T> + Send + 'static) -> Self {
-        Self(runtime.spawn(opentelemetry::context::FutureExt::with_current_context(work)))
+        let _entered = runtime.enter();
+        Self(SpawnedTask::spawn(opentelemetry::context::FutureExt::with_current_context(work)))
     }
 }
 
@@ -25,11 +24,5 @@ impl<T> Future for OwnedTask<T> {
 
     fn poll(mut self: Pin<&mut Self>, context: &mut Context<'_>) -> Poll<Self::Output> {
         Pin::new(&mut self.0).poll(context)
-    }
-}
-
-impl<T> Drop for OwnedTask<T> {
-    fn drop(&mut self) {
-        self.0.abort();
     }
 }

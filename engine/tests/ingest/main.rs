@@ -11,6 +11,7 @@ mod parameters;
 mod record_tables;
 mod references;
 mod rejected;
+mod released_loader;
 mod requests;
 mod statements;
 mod stopping;

@@ -6,10 +6,9 @@
 use std::collections::HashSet;
 
 use arrow::array::{Array, ArrayRef};
+use genomdb_genome::fifo::FifoMap;
 use genomdb_layout::{block::Field, key::SourceId};
 use parking_lot::Mutex;
-
-use super::fifo::FifoMap;
 
 /// A column of a block: its source, the number of the block there, and the field.
 pub(crate) type ColumnName = (SourceId, u32, Field);

@@ -6,6 +6,7 @@
 use std::{any::Any, sync::Arc};
 
 use bytes::Bytes;
+use genomdb_genome::fifo::FifoMap;
 use genomdb_layout::{
     LayoutError,
     catalog::SourceSummary,
@@ -16,7 +17,6 @@ use genomdb_layout::{
 use genomdb_storage::ValueStore;
 use parking_lot::Mutex;
 
-use super::fifo::FifoMap;
 use crate::error::{ExecutorError, HexKey};
 
 /// Index roots and pages, read once and kept while there is room.

@@ -95,19 +95,14 @@ pub trait FileTable: fmt::Debug + Send + Sync {
 type OpenTable = dyn Fn(Arc<TableEntry>) -> Arc<dyn FileTable> + Send + Sync;
 
 /// A function that returns the files of a linked table, without opening them.
-#[derive(Clone)]
+#[derive(Clone, derive_more::Debug)]
+#[debug("OpenLinked")]
 pub struct OpenLinked(pub(crate) Arc<OpenTable>);
 
 impl OpenLinked {
     /// Wraps the function.
     pub fn new(open: impl Fn(Arc<TableEntry>) -> Arc<dyn FileTable> + Send + Sync + 'static) -> Self {
         Self(Arc::new(open))
-    }
-}
-
-impl fmt::Debug for OpenLinked {
-    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        f.write_str("OpenLinked")
     }
 }
 

@@ -1,6 +1,6 @@
 //! A query from its physical plan on: its estimated work, and its stream of record batches.
 
-use std::{fmt, sync::Arc};
+use std::sync::Arc;
 
 use datafusion::{
     common::{Result, config::ConfigNonZeroUsize, tree_node::Transformed},
@@ -134,17 +134,13 @@ fn bytes(plan: &Arc<dyn ExecutionPlan>) -> Option<u64> {
 }
 
 /// A running query: its batches and its plan.
+#[derive(derive_more::Debug)]
+#[debug("Running {{ plan: {:?}, .. }}", self.plan.name())]
 pub struct Running {
     /// The batches; dropping the stream stops the query.
     pub stream: SendableRecordBatchStream,
     /// The plan, whose metrics grow while the stream is read.
     pub plan: Arc<dyn ExecutionPlan>,
-}
-
-impl fmt::Debug for Running {
-    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        f.debug_struct("Running").field("plan", &self.plan.name()).finish_non_exhaustive()
-    }
 }
 
 pub(crate) async fn operators(

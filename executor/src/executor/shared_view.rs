@@ -143,18 +143,13 @@ impl TableProvider for SharedView {
 pub(crate) struct ViewScans(pub(crate) parking_lot::Mutex<Vec<Arc<Rows>>>);
 
 /// One scan of a view.
-#[derive(Clone)]
+#[derive(Clone, derive_more::Debug)]
+#[debug("Rows({name:?}, ..)")]
 pub(crate) struct Rows {
     name: TableName,
     executor: Executor,
     prepared: Prepared,
     schema: SchemaRef,
-}
-
-impl std::fmt::Debug for Rows {
-    fn fmt(&self, f: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
-        f.debug_tuple("Rows").field(&self.name).finish_non_exhaustive()
-    }
 }
 
 #[cfg(feature = "distributed")]

@@ -1,6 +1,6 @@
 //! Reads bases of references for the function `sequence`: only the pieces that hold them.
 
-use std::{fmt, sync::Arc};
+use std::sync::Arc;
 
 use datafusion::common::{Result, plan_err};
 use genomdb_genome::{ContigId, Interval, Region, RegionSet};
@@ -24,6 +24,8 @@ use crate::{
 };
 
 /// The references of a snapshot.
+#[derive(derive_more::Debug)]
+#[debug("SnapshotReferences")]
 pub(crate) struct SnapshotReferences {
     snapshot: Arc<Snapshot>,
     files: Arc<dyn Files>,
@@ -39,12 +41,6 @@ struct Piece {
     contig: ContigId,
     start: u64,
     bases: Arc<str>,
-}
-
-impl fmt::Debug for SnapshotReferences {
-    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        f.debug_struct("SnapshotReferences").finish_non_exhaustive()
-    }
 }
 
 impl References for SnapshotReferences {

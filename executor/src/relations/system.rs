@@ -1,6 +1,6 @@
 //! Tables of the dataset `system`: facts about the node, as rows that are made for each scan.
 
-use std::{fmt, sync::Arc};
+use std::sync::Arc;
 
 use arrow::{array::RecordBatch, datatypes::SchemaRef};
 use async_trait::async_trait;
@@ -31,7 +31,8 @@ enum Rows {
 }
 
 /// A table whose rows are made anew for each scan.
-#[derive(Clone)]
+#[derive(Clone, derive_more::Debug)]
+#[debug("SystemTable {{ name: {name:?}, .. }}")]
 pub struct SystemTable {
     name: &'static str,
     schema: SchemaRef,
@@ -70,12 +71,6 @@ impl SystemTable {
     /// Returns the table's columns.
     pub const fn schema(&self) -> &SchemaRef {
         &self.schema
-    }
-}
-
-impl fmt::Debug for SystemTable {
-    fn fmt(&self, formatter: &mut fmt::Formatter<'_>) -> fmt::Result {
-        formatter.debug_struct("SystemTable").field("name", &self.name).finish_non_exhaustive()
     }
 }
 

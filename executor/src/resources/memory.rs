@@ -3,7 +3,6 @@
 
 use std::{
     collections::BTreeMap,
-    fmt,
     num::NonZeroUsize,
     sync::{
         Arc,
@@ -79,7 +78,8 @@ pub struct NodeBusy {
 /// Operators that spill share three eighths of it. The rest is for sorting and merging their rows, which
 /// takes more than that again, and for all other operators. A small part is granted even beyond the limit, so
 /// that no operator fails for want of it.
-#[derive(Debug)]
+#[derive(Debug, derive_more::Display)]
+#[display("{}", self.name())]
 pub(crate) struct QueryMemory {
     /// The limit; `None` for as much as there is.
     bytes_max: Option<NonZeroUsize>,
@@ -271,12 +271,6 @@ const fn spillers_max(bytes_max: usize) -> usize {
 
 const fn mebibytes(bytes: usize) -> usize {
     bytes.div_ceil(1 << 20)
-}
-
-impl fmt::Display for QueryMemory {
-    fn fmt(&self, formatter: &mut fmt::Formatter<'_>) -> fmt::Result {
-        write!(formatter, "{}", self.name())
-    }
 }
 
 #[cfg(test)]

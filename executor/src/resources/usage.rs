@@ -257,28 +257,4 @@ impl RunOptions {
     }
 }
 
-impl ConfigExtension for RunOptions {
-    const PREFIX: &'static str = "run";
-}
-
-impl ExtensionOptions for RunOptions {
-    fn as_any(&self) -> &dyn Any {
-        self
-    }
-
-    fn as_any_mut(&mut self) -> &mut dyn Any {
-        self
-    }
-
-    fn cloned(&self) -> Box<dyn ExtensionOptions> {
-        Box::new(self.clone())
-    }
-
-    fn set(&mut self, key: &str, _: &str) -> Result<()> {
-        config_err!("unknown setting run.{key}")
-    }
-
-    fn entries(&self) -> Vec<ConfigEntry> {
-        Vec::new()
-    }
-}
+genomdb_planner::run_value!(RunOptions, "run");

@@ -23,7 +23,8 @@ use crate::scan::narrowing::with_input;
 pub(crate) type Batches = BoxStream<'static, Result<RecordBatch>>;
 type Adapt = dyn Fn(SendableRecordBatchStream, usize, &TaskContext) -> Batches + Send + Sync;
 
-#[derive(Clone)]
+#[derive(Clone, derive_more::Debug)]
+#[debug("{name}({input:?})")]
 pub(crate) struct AdapterExec {
     name: &'static str,
     input: Arc<dyn ExecutionPlan>,
@@ -86,12 +87,6 @@ pub(crate) fn replacing(
 ) -> Arc<dyn ExecutionPlan> {
     let adapt = move |rows, _, context: &TaskContext| adapt(rows, context);
     Arc::new(AdapterExec { name, input, adapt: Arc::new(adapt), properties: Some(Arc::clone(properties)) })
-}
-
-impl fmt::Debug for AdapterExec {
-    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        f.debug_tuple(self.name).field(&self.input).finish()
-    }
 }
 
 impl DisplayAs for AdapterExec {

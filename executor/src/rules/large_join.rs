@@ -125,6 +125,8 @@ impl Partition {
 }
 
 /// The rows of an input that has begun to run.
+#[derive(derive_more::Debug)]
+#[debug("Begun")]
 struct Begun {
     schema: SchemaRef,
     rows: Mutex<Option<Batches>>,
@@ -135,12 +137,6 @@ impl Begun {
     fn plan(rows: Batches, input: &Plan) -> Result<Plan> {
         let rows = Arc::new(Self { schema: input.schema(), rows: Mutex::new(Some(rows)) });
         Ok(Arc::new(StreamingTableExec::try_new(input.schema(), vec![rows], None, [], false, None)?))
-    }
-}
-
-impl fmt::Debug for Begun {
-    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        f.debug_struct("Begun").finish_non_exhaustive()
     }
 }
 

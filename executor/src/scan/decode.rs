@@ -156,27 +156,12 @@ fn cached(
 }
 
 /// A column cannot be decoded: damaged bytes, or a bug.
+#[derive(derive_more::From)]
 pub(super) enum ColumnError {
+    #[from]
     Layout(LayoutError),
+    #[from(datafusion::common::DataFusionError, arrow::error::ArrowError)]
     Other(datafusion::common::DataFusionError),
-}
-
-impl From<LayoutError> for ColumnError {
-    fn from(error: LayoutError) -> Self {
-        Self::Layout(error)
-    }
-}
-
-impl From<datafusion::common::DataFusionError> for ColumnError {
-    fn from(error: datafusion::common::DataFusionError) -> Self {
-        Self::Other(error)
-    }
-}
-
-impl From<arrow::error::ArrowError> for ColumnError {
-    fn from(error: arrow::error::ArrowError) -> Self {
-        Self::Other(error.into())
-    }
 }
 
 fn one_based(zero_based: &Int64Array) -> Int64Array {

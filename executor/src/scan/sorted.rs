@@ -1,6 +1,6 @@
 //! Rows in order of (contig, start), of more sources than fit in memory side by side: sorted, by way of the disk.
 
-use std::{fmt, sync::Arc};
+use std::sync::Arc;
 
 use arrow::{
     array::{ArrayRef, Int64Array, RecordBatch, UInt32Array, UInt64Array},
@@ -86,15 +86,11 @@ fn with_key_columns(rows: Rows, schema: &SchemaRef, number: &mut u64) -> Result<
 }
 
 /// An existing stream as the input of an operator.
+#[derive(derive_more::Debug)]
+#[debug("Once {{ schema: {schema:?}, .. }}")]
 struct Once {
     schema: SchemaRef,
     rows: Mutex<Option<SendableRecordBatchStream>>,
-}
-
-impl fmt::Debug for Once {
-    fn fmt(&self, formatter: &mut fmt::Formatter<'_>) -> fmt::Result {
-        formatter.debug_struct("Once").field("schema", &self.schema).finish_non_exhaustive()
-    }
 }
 
 impl PartitionStream for Once {

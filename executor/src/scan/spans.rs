@@ -1,6 +1,6 @@
 //! The division of a table among tasks, by the nodes that store its ranges.
 
-use std::{fmt, sync::Arc};
+use std::sync::Arc;
 
 use genomdb_layout::{
     catalog::{TableEntry, TableKind},
@@ -85,9 +85,10 @@ impl Spans {
 }
 
 /// The blocks that one task reads.
-#[derive(Clone, Debug)]
+#[derive(Clone, Debug, derive_more::Display)]
 pub(crate) enum Share {
     /// Each block is read by one task.
+    #[display("blocks")]
     Blocks(Arc<Spans>, usize),
     /// A task reads every block that reaches into one of its pieces of the genome.
     Pieces(Pieces),
@@ -130,15 +131,6 @@ impl Share {
                 let spans = spans.between((contig, first), (contig, last));
                 spans.is_empty() || spans.iter().any(|span| span.slots.contains(&(*task as u32)))
             }
-        }
-    }
-}
-
-impl fmt::Display for Share {
-    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        match self {
-            Self::Blocks(..) => f.write_str("blocks"),
-            Self::Pieces(pieces) => pieces.fmt(f),
         }
     }
 }

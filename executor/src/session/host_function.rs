@@ -2,7 +2,6 @@
 
 use std::{
     error::Error,
-    fmt,
     hash::{Hash, Hasher},
     sync::Arc,
 };
@@ -21,7 +20,8 @@ use crate::resources::reactor::off_the_reactor;
 type Compute = dyn Fn(&[ArrayRef]) -> Result<ArrayRef, Box<dyn Error + Send + Sync>> + Send + Sync;
 
 /// A scalar function of the embedding program; it takes one or more arguments of any type.
-#[derive(Clone)]
+#[derive(Clone, derive_more::Debug)]
+#[debug("HostFunction {{ name: {name:?}, .. }}")]
 pub struct HostFunction {
     name: String,
     returns: DataType,
@@ -46,12 +46,6 @@ impl HostFunction {
     /// Returns the name.
     pub fn name(&self) -> &str {
         &self.name
-    }
-}
-
-impl fmt::Debug for HostFunction {
-    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        f.debug_struct("HostFunction").field("name", &self.name).finish_non_exhaustive()
     }
 }
 

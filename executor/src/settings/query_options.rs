@@ -62,7 +62,8 @@ impl QueryOptions {
 }
 
 /// How urgent a query is.
-#[derive(Clone, Copy, Debug, Default, PartialEq, Eq, PartialOrd, Ord)]
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq, PartialOrd, Ord, derive_more::Display)]
+#[display(rename_all = "lowercase")]
 pub enum Priority {
     /// After all others.
     Low,
@@ -71,16 +72,6 @@ pub enum Priority {
     Normal,
     /// Before all others.
     High,
-}
-
-impl fmt::Display for Priority {
-    fn fmt(&self, formatter: &mut fmt::Formatter<'_>) -> fmt::Result {
-        formatter.write_str(match self {
-            Self::Low => "low",
-            Self::Normal => "normal",
-            Self::High => "high",
-        })
-    }
 }
 
 impl FromStr for Priority {
@@ -97,7 +88,8 @@ impl FromStr for Priority {
 }
 
 /// When a query runs on several nodes.
-#[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq, derive_more::Display)]
+#[display(rename_all = "lowercase")]
 pub enum Distribution {
     /// If it reads enough.
     #[default]
@@ -106,16 +98,6 @@ pub enum Distribution {
     Always,
     /// Never.
     Never,
-}
-
-impl fmt::Display for Distribution {
-    fn fmt(&self, formatter: &mut fmt::Formatter<'_>) -> fmt::Result {
-        formatter.write_str(match self {
-            Self::Auto => "auto",
-            Self::Always => "always",
-            Self::Never => "never",
-        })
-    }
 }
 
 impl FromStr for Distribution {

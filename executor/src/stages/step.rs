@@ -21,7 +21,8 @@ use futures::{StreamExt as _, TryStreamExt as _, stream};
 type Step = Box<dyn FnMut(Option<RecordBatch>) -> Result<Option<Vec<ArrayRef>>> + Send>;
 
 /// Runs a [`Step`] over each partition.
-#[derive(Clone)]
+#[derive(Clone, derive_more::Debug)]
+#[debug("StepExec {{ description: {description:?}, .. }}")]
 pub(crate) struct StepExec {
     description: String,
     input: Arc<dyn ExecutionPlan>,
@@ -49,12 +50,6 @@ impl StepExec {
         let mut fields = schema.fields().to_vec();
         fields.insert(index, Arc::new(Field::new("__key", DataType::UInt64, false)));
         Arc::new(Schema::new_with_metadata(fields, schema.metadata().clone()))
-    }
-}
-
-impl fmt::Debug for StepExec {
-    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        f.debug_struct("StepExec").field("description", &self.description).finish_non_exhaustive()
     }
 }
 

@@ -1,6 +1,6 @@
 //! The nodes that run the tasks of a query.
 
-use std::{collections::BTreeMap, fmt, sync::Arc};
+use std::{collections::BTreeMap, sync::Arc};
 
 use datafusion::common::{DataFusionError, Result, internal_datafusion_err};
 use datafusion_distributed::ChannelResolver;
@@ -10,7 +10,8 @@ use url::Url;
 use crate::{TableScanExec, scan::spans::Spans};
 
 /// The nodes that run the tasks of a query; task `i` of each stage runs on the node at index `i`.
-#[derive(Clone)]
+#[derive(Clone, derive_more::Debug)]
+#[debug("WorkerSet {{ size: {size:?}, own: {own:?}, .. }}")]
 pub struct WorkerSet {
     /// The number of nodes.
     pub size: usize,
@@ -22,12 +23,6 @@ pub struct WorkerSet {
     pub channels: Arc<dyn ChannelResolver + Send + Sync>,
     /// Converts an error of a task into one that keeps its meaning as text.
     pub portable: Arc<dyn Fn(DataFusionError) -> DataFusionError + Send + Sync>,
-}
-
-impl fmt::Debug for WorkerSet {
-    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        f.debug_struct("WorkerSet").field("size", &self.size).field("own", &self.own).finish_non_exhaustive()
-    }
 }
 
 impl WorkerSet {

@@ -24,22 +24,10 @@ pub(super) struct Container {
 }
 
 /// The reason for which no container could be read.
-#[derive(Debug)]
+#[derive(Debug, derive_more::From)]
 pub(super) enum ContainerError {
     Io(io::Error),
     Corrupt(Corrupt),
-}
-
-impl From<io::Error> for ContainerError {
-    fn from(error: io::Error) -> Self {
-        Self::Io(error)
-    }
-}
-
-impl From<Corrupt> for ContainerError {
-    fn from(corrupt: Corrupt) -> Self {
-        Self::Corrupt(corrupt)
-    }
 }
 
 // The start of the container that ends a file: "EOF" as a number.

@@ -5,13 +5,15 @@ use std::borrow::Cow;
 use crate::Fault;
 
 /// A reason without a location; the reader adds file and offset.
-#[derive(Clone, Debug, PartialEq, Eq)]
+#[derive(Clone, Debug, PartialEq, Eq, derive_more::From)]
+#[from(&'static str, String)]
 pub(super) struct Corrupt(pub(super) Cow<'static, str>);
 
 /// An error in decoding a container.
-#[derive(Debug)]
+#[derive(Debug, derive_more::From)]
 pub(super) enum DecodeError {
     /// The container itself is wrong.
+    #[from(Corrupt, &'static str)]
     Container(Corrupt),
     /// One record is wrong; `index` counts from 0 in the container.
     Record {
@@ -24,28 +26,4 @@ pub(super) enum DecodeError {
     },
     /// The reference is missing or another one.
     Reference(String),
-}
-
-impl From<&'static str> for Corrupt {
-    fn from(reason: &'static str) -> Self {
-        Self(Cow::Borrowed(reason))
-    }
-}
-
-impl From<String> for Corrupt {
-    fn from(reason: String) -> Self {
-        Self(Cow::Owned(reason))
-    }
-}
-
-impl From<Corrupt> for DecodeError {
-    fn from(corrupt: Corrupt) -> Self {
-        Self::Container(corrupt)
-    }
-}
-
-impl From<&'static str> for DecodeError {
-    fn from(reason: &'static str) -> Self {
-        Self::Container(reason.into())
-    }
 }

@@ -28,8 +28,11 @@ pub(super) struct SequenceFile {
 }
 
 /// The text that a file holds.
+#[derive(derive_more::Debug)]
 pub(super) enum Text {
+    #[debug("Plain")]
     Plain(File),
+    #[debug("Bgzf")]
     Bgzf(Box<RandomAccess<File>>),
 }
 
@@ -91,12 +94,6 @@ impl Seek for Text {
             Self::Plain(file) => file.seek(to),
             Self::Bgzf(file) => file.seek(to),
         }
-    }
-}
-
-impl fmt::Debug for Text {
-    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        f.write_str(if matches!(self, Self::Plain(_)) { "Plain" } else { "Bgzf" })
     }
 }
 

@@ -2,11 +2,14 @@
 //!
 //! Bases are upper case, as SAM's `M5` (SAM v1 § 1.3.2) and CRAM want them.
 
+use genomdb_genome::fifo::FifoMap;
 use std::{
-    collections::{HashMap, VecDeque},
     io::{Read as _, Seek as _, SeekFrom},
     ops::Range,
-    sync::{Arc, Mutex, OnceLock, PoisonError},
+    sync::{
+        Arc, Mutex, MutexGuard, OnceLock, PoisonError,
+        atomic::{AtomicU64, Ordering},
+    },
 };
 
 use md5::{Digest, Md5};
@@ -49,7 +52,7 @@ impl Sequence {
     }
 
     fn at(name: String, origin: Origin, cache: Arc<Cache>) -> Self {
-        let number = cache.new_number();
+        let number = cache.sequences.fetch_add(1, Ordering::Relaxed);
         Self { name, origin, md5: OnceLock::new(), cache, number }
     }
 
@@ -85,11 +88,11 @@ impl Sequence {
     /// Returns the bases of a chunk, upper case; the last one is shorter.
     pub(crate) fn chunk(&self, number: u64) -> Result<Arc<[u8]>, String> {
         let key = (self.number, number);
-        if let Some(chunk) = self.cache.get(key) {
+        if let Some(chunk) = self.cache.chunks().get(&key) {
             return Ok(chunk);
         }
         let chunk: Arc<[u8]> = self.read_chunk(number)?.into();
-        self.cache.insert(key, chunk.clone());
+        self.cache.chunks().insert(key, chunk.clone(), 1);
         Ok(chunk)
     }
 
@@ -132,38 +135,24 @@ impl Sequence {
     }
 }
 
-/// The chunks of all sequences that were used last.
-#[derive(Debug, Default)]
-pub(super) struct Cache(Mutex<Chunks>);
+/// Chunks by the numbers of their sequence and of themselves; each counts as one byte.
+type Chunks = FifoMap<(u64, u64), Arc<[u8]>>;
 
-#[derive(Debug, Default)]
-struct Chunks {
-    sequences: u64,
-    chunks: HashMap<(u64, u64), Arc<[u8]>>,
-    /// Oldest first.
-    order: VecDeque<(u64, u64)>,
+/// The chunks of all sequences that were used last.
+#[derive(Debug)]
+pub(super) struct Cache {
+    sequences: AtomicU64,
+    chunks: Mutex<Chunks>,
+}
+
+impl Default for Cache {
+    fn default() -> Self {
+        Self { sequences: AtomicU64::new(0), chunks: Mutex::new(FifoMap::new(CHUNKS_MAX)) }
+    }
 }
 
 impl Cache {
-    fn new_number(&self) -> u64 {
-        let mut chunks = self.0.lock().unwrap_or_else(PoisonError::into_inner);
-        chunks.sequences += 1;
-        chunks.sequences
-    }
-
-    fn get(&self, key: (u64, u64)) -> Option<Arc<[u8]>> {
-        self.0.lock().unwrap_or_else(PoisonError::into_inner).chunks.get(&key).cloned()
-    }
-
-    fn insert(&self, key: (u64, u64), chunk: Arc<[u8]>) {
-        let mut chunks = self.0.lock().unwrap_or_else(PoisonError::into_inner);
-        if chunks.chunks.insert(key, chunk).is_none() {
-            chunks.order.push_back(key);
-        }
-        if chunks.order.len() > CHUNKS_MAX
-            && let Some(oldest) = chunks.order.pop_front()
-        {
-            chunks.chunks.remove(&oldest);
-        }
+    fn chunks(&self) -> MutexGuard<'_, Chunks> {
+        self.chunks.lock().unwrap_or_else(PoisonError::into_inner)
     }
 }

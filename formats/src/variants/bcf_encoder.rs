@@ -4,7 +4,7 @@ mod calls;
 
 use std::{
     collections::{BTreeSet, HashSet},
-    fmt::{self, Display},
+    fmt::Display,
     io,
     sync::Arc,
 };
@@ -62,14 +62,9 @@ const MISSING: i32 = i32::MIN;
 const END: i32 = i32::MIN + 1;
 
 /// An INFO or FORMAT field, in messages.
-#[derive(Clone, Copy)]
+#[derive(Clone, Copy, derive_more::Display)]
+#[display("{}/{}", self.0, String::from_utf8_lossy(self.1))]
 struct Field<'a>(&'static str, &'a [u8]);
-
-impl Display for Field<'_> {
-    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        write!(f, "{}/{}", self.0, String::from_utf8_lossy(self.1))
-    }
-}
 
 fn wrong(what: impl Display, text: &[u8], reason: &str) -> io::Error {
     let text = String::from_utf8_lossy(text);

@@ -9,13 +9,15 @@ use genomdb_genome::{
 use xxhash_rust::xxh3::xxh3_64;
 
 /// A column of a block: one page, separately readable.
-#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash)]
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash, derive_more::Display)]
+#[display(rename_all = "lowercase")]
 pub enum Column {
     /// FLAG.
     Flag,
     /// POS - 1.
     Start,
     /// End minus start.
+    #[display("end")]
     Span,
     /// MAPQ.
     Mapq,
@@ -24,10 +26,13 @@ pub enum Column {
     /// CIGAR.
     Cigar,
     /// The number of bases.
+    #[display("base count")]
     BaseCount,
     /// RNEXT.
+    #[display("mate contig")]
     MateContig,
     /// PNEXT - 1, from the start.
+    #[display("mate start")]
     MateStart,
     /// TLEN.
     Tlen,
@@ -38,14 +43,18 @@ pub enum Column {
     /// QUAL.
     Qual,
     /// The number of each record's list of tags.
+    #[display("tag lists")]
     TagLists,
     /// The tags of records whose lists are not in the dictionary, as BAM's bytes.
+    #[display("raw tags")]
     RawTags,
     /// The values of one tag.
     Tag(TagColumn),
     /// A column of the table's schema, by its index there.
+    #[display("number {}", u32::from(*_0) + 1)]
     Value(u16),
     /// The values of a field of variants.
+    #[display("{:016x}, part {}", _0.name, _0.part)]
     Named(NamedColumn),
 }
 
@@ -125,31 +134,6 @@ impl Column {
             Self::Value(_) => ColumnGroup::CHUNK,
             Self::Named(_) => ColumnGroup::STRINGS,
         }
-    }
-}
-
-impl fmt::Display for Column {
-    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        f.write_str(match self {
-            Self::Flag => "flag",
-            Self::Start => "start",
-            Self::Span => "end",
-            Self::Mapq => "mapq",
-            Self::Ordinal => "ordinal",
-            Self::Cigar => "cigar",
-            Self::BaseCount => "base count",
-            Self::MateContig => "mate contig",
-            Self::MateStart => "mate start",
-            Self::Tlen => "tlen",
-            Self::Qname => "qname",
-            Self::Seq => "seq",
-            Self::Qual => "qual",
-            Self::TagLists => "tag lists",
-            Self::RawTags => "raw tags",
-            Self::Tag(tag) => return tag.fmt(f),
-            Self::Value(index) => return write!(f, "number {}", u32::from(*index) + 1),
-            Self::Named(field) => return write!(f, "{:016x}, part {}", field.name, field.part),
-        })
     }
 }
 

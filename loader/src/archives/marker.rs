@@ -122,7 +122,8 @@ pub(crate) fn check_readable(storage: &TieredStorage, address: &str) -> Result<B
     let (marker, site) = (expect_marker(storage, address)?, &storage.site);
     let is_accepted = site.accepted.lock().get(address).is_some_and(|since| since.elapsed() < CHECK_EVERY);
     if !is_accepted {
-        (site.check_nodes)(storage, address)?;
+        let check = *site.check_nodes.lock();
+        check(storage, address)?;
         site.accepted.lock().insert(address.to_owned(), Instant::now());
     }
     Ok(marker)

@@ -45,45 +45,13 @@ pub struct RestoreRequest {
     pub keeps_archives: bool,
 }
 
-/// As [`restore_with`]; warnings go to the log.
-///
-/// # Errors
-///
-/// As [`restore_with`].
-pub fn restore(
-    database: &Database,
-    target: &Arc<Target>,
-    request: (&RestoreRequest, &Config),
-    watch: Watch<'_>,
-) -> Result<BackupInfo, LoadError> {
-    restore_with(database, target, request, watch).map(|restored| restored.logged().0)
-}
-
-/// Restores a backup, or one table of it; returns the summary of that part, and false if the database had it. Blocks.
+/// Restores a backup, or one table of it. Returns the summary of that part, false if the database had it, and the later
+/// erasures that the caller must apply. Blocks.
 ///
 /// # Errors
 ///
 /// If a name is taken, a file is damaged, or the storage or the target fails. The same call then goes on with the first
 /// source that is missing.
-pub fn restore_with(
-    database: &Database,
-    target: &Arc<Target>,
-    (request, config): (&RestoreRequest, &Config),
-    watch: Watch<'_>,
-) -> Result<Warned<(BackupInfo, bool)>, LoadError> {
-    restore_for_erasures(database, target, (request, config), watch).map(|(mut restored, erasures)| {
-        restored.warnings.extend((!erasures.is_empty()).then(|| {
-            "later erasures are not applied yet; VACUUM applies those of a whole backup".to_owned()
-        }));
-        restored
-    })
-}
-
-/// As [`restore_with`]; also returns the erasures that came after the backup, which the caller must apply.
-///
-/// # Errors
-///
-/// As [`restore_with`].
 pub fn restore_for_erasures(
     database: &Database,
     target: &Arc<Target>,

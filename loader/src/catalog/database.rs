@@ -1,6 +1,6 @@
 //! A database that is open in this process.
 
-use std::{ops::Deref, sync::Arc};
+use std::sync::Arc;
 
 use genomdb_layout::catalog::{Catalog, StoredCatalog};
 use genomdb_storage::{Freshness, Storage};
@@ -16,14 +16,16 @@ use crate::{CheckNodes, LoadError, TieredStorage};
 pub(crate) type CatalogRule = fn(&Database, &Catalog, &Catalog) -> Result<(), LoadError>;
 
 /// A handle of a store, with the state of this process that belongs to its catalog; cheap to clone.
-#[derive(Clone, Debug)]
+#[derive(Clone, derive_more::Debug, derive_more::Deref)]
+// The catalog has grants, and the addresses of attachments may have passwords.
+#[debug("{tiered:?}")]
 pub struct Database {
+    #[deref]
     pub(crate) tiered: TieredStorage,
     pub(crate) state: Arc<State>,
 }
 
 /// The state that all handles of a database share.
-#[derive(Debug)]
 pub(crate) struct State {
     /// The rule that each change obeys, in addition to those of the policy.
     pub(super) rule: CatalogRule,
@@ -67,13 +69,5 @@ impl Database {
     /// Returns the same database with another handle of its store.
     pub(crate) fn with_handle(&self, storage: Storage) -> Self {
         Self { tiered: TieredStorage { storage, ..self.tiered.clone() }, state: Arc::clone(&self.state) }
-    }
-}
-
-impl Deref for Database {
-    type Target = TieredStorage;
-
-    fn deref(&self) -> &TieredStorage {
-        &self.tiered
     }
 }

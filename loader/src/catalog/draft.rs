@@ -29,7 +29,7 @@ const SPARE_NUMBERS_MAX: u32 = 64;
 /// A catalog that began as the stored one, with changes that nobody else sees yet. All methods may block.
 #[derive(Debug)]
 pub struct Draft {
-    /// The store without the draft.
+    /// The database without the draft.
     pub(crate) database: Database,
     base: StoredCatalog,
     /// Keeps the version of `base`, so that it finds its history.

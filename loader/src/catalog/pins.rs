@@ -52,7 +52,7 @@ struct List {
 #[derive(Debug)]
 struct Entry {
     version: u64,
-    /// The time from which the pin needs a lease, and the store for it.
+    /// The time from which the pin needs a lease, and the database for it.
     due: Option<(Instant, Database)>,
 }
 

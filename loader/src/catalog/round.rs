@@ -22,7 +22,7 @@ use crate::{Database, LoadError, random::random};
 const MEMBERS_MAX: usize = 64;
 
 /// The writers that take turns.
-#[derive(Debug, Default)]
+#[derive(Default)]
 pub(super) struct Writers {
     /// The round that still takes members.
     open: Mutex<Option<Arc<Round>>>,
@@ -30,13 +30,13 @@ pub(super) struct Writers {
     pub(super) turn: Mutex<u32>,
 }
 
-#[derive(Debug, Default)]
+#[derive(Default)]
 struct Round {
     state: Mutex<State>,
     changed: Condvar,
 }
 
-#[derive(Debug, Default)]
+#[derive(Default)]
 struct State {
     /// The members that have not made their change yet.
     waiting: usize,
@@ -44,7 +44,7 @@ struct State {
     end: Option<End>,
 }
 
-#[derive(Clone, Debug)]
+#[derive(Clone)]
 enum End {
     /// All changes took effect.
     Committed,

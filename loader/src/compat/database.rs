@@ -66,9 +66,12 @@ pub fn check_changes_with(storage: &Storage, check: CheckChange) {
     storage.companion::<Known>().check_change.get_or_init(|| check);
 }
 
-/// Sets the check that precedes each write to an archive, in a store without a node.
+/// Sets the check that precedes each write to an archive. A node of a cluster keeps its own.
 pub fn check_archives_with(storage: &Storage, check: CheckNodes) {
     storage.companion::<Known>().check_nodes.get_or_init(|| check);
+    if storage.admin().is_none() {
+        *Database::in_store(storage).site.check_nodes.lock() = check_nodes;
+    }
 }
 
 /// The store with the archives of its sources, and with the sources that are attached to it.

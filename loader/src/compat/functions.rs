@@ -18,10 +18,10 @@ use genomdb_layout::{
 use genomdb_storage::{KeyId, Storage, StorageError, Transaction};
 
 use crate::{
-    Adopted, ArchiveUse, BackupInfo, BackupRequest, CancelToken, Config, Database, DropSamples, Erasures,
-    Expired, Export, ExportError, FileLocation, Garbage, IngestReport, IngestRequest, LinkRequest, Linked,
-    LoadError, OpenUrl, Published, QueryRecords, Recipient, RestoreRequest, SourceReader, Sources, Target,
-    Warned, Watch, Written,
+    Adopted, ArchiveUse, BackupInfo, BackupRequest, CancelToken, Config, Database, Erasures, Expired, Export,
+    ExportError, FileLocation, Garbage, IngestReport, IngestRequest, LinkRequest, Linked, LoadError, OpenUrl,
+    Published, QueryRecords, Recipient, RestoreRequest, SourceReader, Sources, Target, Warned, Watch,
+    Written,
 };
 
 macro_rules! forward {
@@ -37,9 +37,6 @@ forward! {
     references => known_references() -> Arc<dyn KnownSequences>;
     attached => configure_attachments(open_url: OpenUrl, cache: Option<PathBuf>);
     attached => attached(attachment: (usize, &Attachment), refreshes: bool) -> Result<Arc<Catalog>, LoadError>;
-    samples => erase_samples(
-        request: &DropSamples, names: &[String], cancel: &CancelToken
-    ) -> Result<(u64, Garbage), LoadError>;
     samples => rename_samples(table: (&str, &str), names: &HashMap<String, String>) -> Result<(), LoadError>;
     read => read_source(
         catalog: &Catalog, dataset: &str, table: &str, source: &str, config: Config
@@ -47,9 +44,6 @@ forward! {
     history => catalog_at_version(catalog: &Catalog, version: u64) -> Result<Option<Catalog>, LoadError>;
     history => catalog_at_time(catalog: &Catalog, time_ms: u64) -> Result<Option<Catalog>, LoadError>;
     history => note_purge() -> Result<(), LoadError>;
-    backup => backup(
-        target: &Arc<Target>, options: (&str, bool), watch: Watch<'_>
-    ) -> Result<(BackupInfo, u64), LoadError>;
     backup => backup_with(
         target: &Arc<Target>, request: &BackupRequest, watch: Watch<'_>
     ) -> Result<Warned<(BackupInfo, u64)>, LoadError>;
@@ -93,9 +87,6 @@ forward! {
     archives => create_archive(target: &str) -> Result<(), StorageError>;
     ingest => compact(config: &Config, cancel: &CancelToken) -> Result<(), LoadError>;
     read::export => used_names(catalog: &Catalog, source: (&str, &str, &str)) -> Result<UsedNames, LoadError>;
-    read::export => write_source(
-        catalog: &Catalog, source: (&str, &str, &str), export: &Export, control: (&Config, &CancelToken), output: &mut dyn Write
-    ) -> Result<Written, ExportError>;
     read::export => write_with_notes(
         catalog: &Catalog, source: (&str, &str, &str), export: (&Export, Recipient), control: (&Config, &CancelToken), output: &mut dyn Write
     ) -> Result<Written, ExportError>;
@@ -109,12 +100,6 @@ forward! {
     backup => publish(
         target: &Arc<Target>, chosen: &Catalog, watch: Watch<'_>
     ) -> Result<Warned<Published>, LoadError>;
-    backup => restore(
-        target: &Arc<Target>, request: (&RestoreRequest, &Config), watch: Watch<'_>
-    ) -> Result<BackupInfo, LoadError>;
-    backup => restore_with(
-        target: &Arc<Target>, request: (&RestoreRequest, &Config), watch: Watch<'_>
-    ) -> Result<Warned<(BackupInfo, bool)>, LoadError>;
     backup => restore_for_erasures(
         target: &Arc<Target>, request: (&RestoreRequest, &Config), watch: Watch<'_>
     ) -> Result<(Warned<(BackupInfo, bool)>, Erasures), LoadError>;
@@ -137,4 +122,69 @@ pub fn rows_of<'a>(
     table: &'a TableEntry,
 ) -> Result<impl Iterator<Item = Result<RecordBatch, LoadError>> + use<'a>, LoadError> {
     crate::ingest::rows_of(&Database::in_store(storage), table)
+}
+
+/// As [`backup_with`], with a name and whether it verifies; warnings go to the log.
+///
+/// # Errors
+///
+/// As [`backup_with`].
+pub fn backup(
+    storage: &Storage,
+    target: &Arc<Target>,
+    (name, verifies): (&str, bool),
+    watch: Watch<'_>,
+) -> Result<(BackupInfo, u64), LoadError> {
+    let request = BackupRequest { name: name.to_owned(), verifies, takes_over: false };
+    backup_with(storage, target, &request, watch).map(Warned::logged)
+}
+
+/// As [`restore_with`]; warnings go to the log.
+///
+/// # Errors
+///
+/// As [`restore_with`].
+pub fn restore(
+    storage: &Storage,
+    target: &Arc<Target>,
+    request: (&RestoreRequest, &Config),
+    watch: Watch<'_>,
+) -> Result<BackupInfo, LoadError> {
+    restore_with(storage, target, request, watch).map(|restored| restored.logged().0)
+}
+
+/// Restores a backup, or one table of it; returns the summary of that part, and false if the database had it. Blocks.
+///
+/// # Errors
+///
+/// If a name is taken, a file is damaged, or the storage or the target fails. The same call then goes on with the first
+/// source that is missing.
+pub fn restore_with(
+    storage: &Storage,
+    target: &Arc<Target>,
+    (request, config): (&RestoreRequest, &Config),
+    watch: Watch<'_>,
+) -> Result<Warned<(BackupInfo, bool)>, LoadError> {
+    restore_for_erasures(storage, target, (request, config), watch).map(|(mut restored, erasures)| {
+        restored.warnings.extend((!erasures.is_empty()).then(|| {
+            "later erasures are not applied yet; VACUUM applies those of a whole backup".to_owned()
+        }));
+        restored
+    })
+}
+
+/// Writes the header and the records of a source, in the order of its file. Blocks.
+///
+/// # Errors
+///
+/// If there is no such source, it has no text, or it cannot be read; if the output refuses the bytes; if cancelled.
+pub fn write_source(
+    storage: &Storage,
+    catalog: &Catalog,
+    source: (&str, &str, &str),
+    export: &Export,
+    control: (&Config, &CancelToken),
+    output: &mut dyn Write,
+) -> Result<Written, ExportError> {
+    write_with_notes(storage, catalog, source, (export, Recipient::User), control, output)
 }

@@ -9,7 +9,7 @@ use genomdb_storage::Storage;
 use crate::{
     CancelToken, CatalogTransaction, Config, Conversion, Database, Draft, EditedRows, FileLocation,
     FileOptions, FileTable, FindFile, Garbage, IngestReport, IngestRequest, LinkedTable, LoadError, Rewrite,
-    Rewritten, Stopped, StoredHeader, VersionPin,
+    Stopped, StoredHeader, VersionPin,
     ingest::{merged::MergedInserts, rewrite::Step},
 };
 
@@ -106,6 +106,17 @@ impl Conversion<'_> {
     ) -> Result<IngestReport, LoadError> {
         self.append_rows(&Database::in_store(storage), request, next, cancel)
     }
+}
+
+/// A step of a [`Rewrite`], which goes through the sources in their order.
+#[derive(Debug)]
+pub enum Rewritten {
+    /// Rows of the current source.
+    Rows(RecordBatch),
+    /// The rows since the last end replace the source.
+    Changed,
+    /// The source stays, whatever rows were given for it.
+    Unchanged,
 }
 
 impl Rewrite {

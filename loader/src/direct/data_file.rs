@@ -2,7 +2,6 @@
 
 use std::{
     collections::BTreeSet,
-    fmt,
     io::{self, Cursor, Read as _},
     sync::{Arc, OnceLock},
 };
@@ -43,6 +42,8 @@ const CACHED_BYTES_MAX: u64 = 1 << 20;
 const SURVEYED_BYTES_MAX: u64 = 8 << 20;
 
 /// A file that is read directly.
+#[derive(derive_more::Debug)]
+#[debug("DataFile {{ location: {location:?}, .. }}")]
 pub(super) struct DataFile {
     location: FileLocation,
     /// Ends reading while the file is opened, which may take long.
@@ -65,12 +66,6 @@ pub(super) struct DataFile {
     schema: Option<SchemaRef>,
     /// The reader that found these, for the first query.
     opened: Mutex<Option<Rows>>,
-}
-
-impl fmt::Debug for DataFile {
-    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        f.debug_struct("DataFile").field("location", &self.location).finish_non_exhaustive()
-    }
 }
 
 /// A kind of records whose files are read directly.

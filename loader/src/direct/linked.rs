@@ -1,6 +1,6 @@
 //! Reads the files of a linked table. Each is opened only when a scan reaches it.
 
-use std::{collections::BTreeSet, fmt, sync::Arc, time::UNIX_EPOCH};
+use std::{collections::BTreeSet, sync::Arc, time::UNIX_EPOCH};
 
 use genomdb_genome::RegionSet;
 use genomdb_layout::{
@@ -15,18 +15,13 @@ use crate::{Config, Database, LoadError, redacted, stored::source_link};
 pub type FindFile = Arc<dyn Fn(&str) -> Result<FileLocation, LoadError> + Send + Sync>;
 
 /// A table of linked files.
-#[derive(Clone)]
+#[derive(Clone, derive_more::Debug)]
+#[debug("LinkedTable({:?})", self.entry.name)]
 pub struct LinkedTable {
     entry: Arc<TableEntry>,
     database: Database,
     config: Config,
     find: FindFile,
-}
-
-impl fmt::Debug for LinkedTable {
-    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        f.debug_tuple("LinkedTable").field(&self.entry.name).finish()
-    }
 }
 
 /// Returns the text by which a change of a file is noticed; `None` if there is none.

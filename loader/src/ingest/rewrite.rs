@@ -33,18 +33,7 @@ pub struct Rewrite {
     pub config: Config,
 }
 
-/// A step of a [`Rewrite`], which goes through the sources in their order.
-#[derive(Debug)]
-pub enum Rewritten {
-    /// Rows of the current source.
-    Rows(RecordBatch),
-    /// The rows since the last end replace the source.
-    Changed,
-    /// The source stays, whatever rows were given for it.
-    Unchanged,
-}
-
-/// As [`Rewritten`], with the INSERTs that remain in a changed source.
+/// A step of a [`Rewrite`]: rows of the current source, or its end, with the INSERTs that remain in a changed one.
 pub(crate) enum Step {
     Rows(RecordBatch),
     Changed(MergedInserts),

@@ -33,7 +33,7 @@ pub(crate) struct Request<'a> {
     pub(crate) config: &'a Config,
 }
 
-/// Whether a header has names at places from which they can be taken.
+/// Whether a header has names at positions from which they can be taken.
 pub(crate) fn changes_header(
     kind: TableKind,
     StoredHeader { text, samples }: &StoredHeader,

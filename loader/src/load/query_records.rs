@@ -131,7 +131,7 @@ impl QueryRecords {
         let changed = change_together(database, |catalog, transaction| {
             let replaces = self.make_table(catalog, first)?;
             loads.iter().try_for_each(|load| load.add_to(catalog, transaction).map(drop))?;
-            // A field keeps its type and its place, whichever sources and records the query selected.
+            // A field keeps its type and its index, whichever sources and records the query selected.
             if let Some(table) = catalog.table_mut(dataset, name).filter(|_| self.mode != IngestMode::Append)
             {
                 table.schema = Arc::clone(&self.table.schema);

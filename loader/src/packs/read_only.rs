@@ -1,6 +1,6 @@
 //! Targets that are only read, by ranges of their files.
 
-use std::{fmt, fs::File, io, ops::Range, os::unix::fs::FileExt as _, sync::Arc};
+use std::{fs::File, io, ops::Range, os::unix::fs::FileExt as _, sync::Arc};
 
 use bytes::Bytes;
 
@@ -8,13 +8,9 @@ use crate::{ObjectInfo, Objects, Target};
 
 type Get = dyn Fn(&str, Range<u64>) -> io::Result<Bytes> + Send + Sync;
 
+#[derive(derive_more::Debug)]
+#[debug("ReadOnly")]
 struct ReadOnly(Box<Get>);
-
-impl fmt::Debug for ReadOnly {
-    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        f.write_str("ReadOnly")
-    }
-}
 
 impl Objects for ReadOnly {
     fn get(&self, name: &str, range: Option<Range<u64>>) -> io::Result<Bytes> {

@@ -129,22 +129,6 @@ pub fn used_names(
 /// # Errors
 ///
 /// If there is no such source, it has no text, or it cannot be read; if the output refuses the bytes; if cancelled.
-pub fn write_source(
-    database: &Database,
-    catalog: &Catalog,
-    source: (&str, &str, &str),
-    export: &Export,
-    control: (&Config, &CancelToken),
-    output: &mut dyn Write,
-) -> Result<Written, ExportError> {
-    write_with_notes(database, catalog, source, (export, Recipient::User), control, output)
-}
-
-/// As [`write_source`], for a reader that may be a part of this program.
-///
-/// # Errors
-///
-/// As [`write_source`].
 pub fn write_with_notes(
     database: &Database,
     catalog: &Catalog,

@@ -4,6 +4,7 @@ use genomdb_genome::{
     Arena, ContigId, Head, Line, LineHead,
     alignment::{Cigar, Record, RecordHead},
 };
+use genomdb_layout::key::contig_number;
 use xxhash_rust::xxh3::xxh3_128;
 
 /// A kind of records that a load can compare and sort.
@@ -22,11 +23,6 @@ pub(crate) trait Sortable: Head {
 /// Returns the bytes that a record takes in a block before it is encoded; builders of blocks count in the same way.
 pub(crate) fn block_bytes(records: &Arena<impl Head>, index: usize) -> usize {
     records.variable_bytes(index).len() + 64
-}
-
-/// The number of a contig where records spill; no dictionary gives `u32::MAX` away.
-fn contig_number(contig: Option<ContigId>) -> u32 {
-    contig.map_or(u32::MAX, |ContigId(id)| id)
 }
 
 fn contig(number: u32) -> Option<ContigId> {

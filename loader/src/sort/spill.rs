@@ -99,6 +99,8 @@ impl Writer {
 }
 
 /// Reads a spill record by record.
+#[derive(derive_more::Debug)]
+#[debug("Reader {{ rest: {:?}, .. }}", self.spill.rest)]
 pub(super) struct Reader<H> {
     spill: Spill<H>,
     decompressor: Decompressor<'static>,
@@ -106,12 +108,6 @@ pub(super) struct Reader<H> {
     compressed: Vec<u8>,
     /// The offset of the next record in the frame.
     offset: usize,
-}
-
-impl<H> std::fmt::Debug for Reader<H> {
-    fn fmt(&self, f: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
-        f.debug_struct("Reader").field("rest", &self.spill.rest).finish_non_exhaustive()
-    }
 }
 
 impl<H: Sortable> Reader<H> {

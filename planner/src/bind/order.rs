@@ -12,13 +12,13 @@ use datafusion::{
     },
     logical_expr::{
         Aggregate, Distinct, Expr, LogicalPlan, MaterializedCteId, MaterializedCtePlan, MaterializedCteScan,
-        Projection, Sort, SortExpr, Window, WindowFrameUnits,
+        Sort, SortExpr, Window, WindowFrameUnits,
     },
 };
 
 use super::collecting;
 use crate::{
-    expressions::column_named,
+    expressions::{column_named, project},
     stack::with_stack,
     traversal::{has_node, with_input},
 };
@@ -270,8 +270,4 @@ fn is_column(expr: &Expr) -> bool {
 
 fn columns(node: &LogicalPlan) -> Vec<Expr> {
     node.schema().columns().into_iter().map(Expr::Column).collect()
-}
-
-fn project(exprs: Vec<Expr>, input: LogicalPlan) -> Result<LogicalPlan> {
-    Projection::try_new(exprs, Arc::new(input)).map(LogicalPlan::Projection)
 }

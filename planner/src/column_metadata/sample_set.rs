@@ -22,7 +22,8 @@ use hashbrown::HashTable;
 const SHOWN_MAX: usize = 4;
 
 /// Names of samples; cheap to clone.
-#[derive(Clone, Default)]
+#[derive(Clone, Default, derive_more::Debug)]
+#[debug("{self}")]
 pub struct SampleSet {
     names: Arc<Names>,
     /// The same in every process of one build.
@@ -126,12 +127,6 @@ impl Eq for SampleSet {}
 impl Hash for SampleSet {
     fn hash<H: Hasher>(&self, state: &mut H) {
         self.hash.hash(state);
-    }
-}
-
-impl fmt::Debug for SampleSet {
-    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        fmt::Display::fmt(self, f)
     }
 }
 

@@ -1,6 +1,6 @@
 //! The contigs of a table, as a table of intervals.
 
-use std::{fmt, pin::Pin, sync::Arc};
+use std::{pin::Pin, sync::Arc};
 
 use arrow::{
     array::{ArrayRef, DictionaryArray, Int64Array, RecordBatch, StringArray},
@@ -17,15 +17,11 @@ use datafusion::{
 use crate::{ContigNames, TableContigs};
 
 /// The contigs of a table in their order, each as an interval from its first to its last base.
+#[derive(derive_more::Debug)]
+#[debug("ContigTable {{ contigs: {contigs:?}, .. }}")]
 pub(crate) struct ContigTable {
     rows: MemTable,
     contigs: Arc<ContigNames>,
-}
-
-impl fmt::Debug for ContigTable {
-    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        f.debug_struct("ContigTable").field("contigs", &self.contigs).finish_non_exhaustive()
-    }
 }
 
 impl ContigTable {

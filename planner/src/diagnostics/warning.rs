@@ -380,29 +380,37 @@ impl Warnings {
     }
 }
 
-// Functions see nothing of a run but its settings, so the warnings travel there.
-impl ConfigExtension for Warnings {
-    const PREFIX: &'static str = "warnings";
+/// Lets a value travel in the settings of a run, since functions see nothing else of it.
+#[doc(hidden)]
+#[macro_export]
+macro_rules! run_value {
+    ($type:ty, $prefix:literal) => {
+        impl ConfigExtension for $type {
+            const PREFIX: &'static str = $prefix;
+        }
+
+        impl ExtensionOptions for $type {
+            fn as_any(&self) -> &dyn Any {
+                self
+            }
+
+            fn as_any_mut(&mut self) -> &mut dyn Any {
+                self
+            }
+
+            fn cloned(&self) -> Box<dyn ExtensionOptions> {
+                Box::new(self.clone())
+            }
+
+            fn set(&mut self, key: &str, _: &str) -> Result<()> {
+                config_err!("unknown setting `{}.{key}`", $prefix)
+            }
+
+            fn entries(&self) -> Vec<ConfigEntry> {
+                Vec::new()
+            }
+        }
+    };
 }
 
-impl ExtensionOptions for Warnings {
-    fn as_any(&self) -> &dyn Any {
-        self
-    }
-
-    fn as_any_mut(&mut self) -> &mut dyn Any {
-        self
-    }
-
-    fn cloned(&self) -> Box<dyn ExtensionOptions> {
-        Box::new(self.clone())
-    }
-
-    fn set(&mut self, key: &str, _: &str) -> Result<()> {
-        config_err!("unknown setting `warnings.{key}`")
-    }
-
-    fn entries(&self) -> Vec<ConfigEntry> {
-        Vec::new()
-    }
-}
+run_value!(Warnings, "warnings");

@@ -55,6 +55,8 @@ pub(crate) fn value<A: arrow::array::ArrayAccessor>(array: A, row: usize) -> Opt
 type Evaluate = dyn Fn(&Batch) -> Result<ArrayRef> + Send + Sync;
 
 /// A function of arguments of any type.
+#[derive(derive_more::Debug)]
+#[debug("{name}")]
 pub(crate) struct Internal {
     name: &'static str,
     /// `None` for the field of the first argument, with its metadata.
@@ -85,12 +87,6 @@ impl Internal {
 
     pub(crate) fn call(self, arguments: impl IntoIterator<Item = Expr>) -> Expr {
         ScalarUDF::from(self).call(arguments.into_iter().collect())
-    }
-}
-
-impl fmt::Debug for Internal {
-    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        f.write_str(self.name)
     }
 }
 

@@ -19,11 +19,11 @@ use datafusion::{
     optimizer::{ApplyOrder, OptimizerConfig, OptimizerRule},
 };
 
-use super::{pushdown::project, weighted::weighted};
+use super::weighted::weighted;
 use crate::{
     CountSamples, can_fail,
     contigs::origin::shown_column,
-    expressions::{column_named, input_schema, string_literal, subquery_of},
+    expressions::{column_named, input_schema, project, string_literal, subquery_of},
     functions::has_genotypes,
     genotype_functions::pack::{Effect, PackCalls},
     interval_node::{IntervalNode, analysis::COUNTED, operator_spec::OperatorSpec},

@@ -8,13 +8,13 @@ use datafusion::{
         config::ConfigOptions,
         tree_node::{Transformed, TreeNode as _, TreeNodeRecursion},
     },
-    logical_expr::{Expr, ExprSchemable as _, LogicalPlan, Projection, ScalarUDF, Union},
+    logical_expr::{Expr, ExprSchemable as _, LogicalPlan, ScalarUDF, Union},
     optimizer::AnalyzerRule,
 };
 
 use crate::{
     CountSamples,
-    expressions::{column_named, input_schema, rewrite_named, subquery_of},
+    expressions::{column_named, input_schema, project, rewrite_named, subquery_of},
     functions::{has_genotypes, reads_codes},
     genotype_functions::{
         count::CountGenotypes,
@@ -211,10 +211,6 @@ fn is_only_packing(node: &LogicalPlan) -> bool {
 fn with_column(plan: &LogicalPlan, expr: &Expr, name: &str) -> Result<LogicalPlan> {
     let own = plan.schema().columns().into_iter().map(Expr::Column);
     project(own.chain([expr.clone().alias(name)]).collect(), plan.clone())
-}
-
-pub(super) fn project(exprs: Vec<Expr>, input: LogicalPlan) -> Result<LogicalPlan> {
-    Projection::try_new(exprs, Arc::new(input)).map(LogicalPlan::Projection)
 }
 
 /// Returns a count of samples as one of packed genotypes, if its condition has a term that reads only GT.

@@ -13,8 +13,7 @@ use datafusion::{
 };
 use genomdb_genome::schema::alignment::dictionary;
 
-use super::pushdown::project;
-use crate::functions::checked::Checked;
+use crate::{expressions::project, functions::checked::Checked};
 
 /// The aggregates to which a repeated row makes no difference.
 const OF_DISTINCT_VALUES: [&str; 4] = ["min", "max", "bool_and", "bool_or"];

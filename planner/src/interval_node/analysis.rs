@@ -2,7 +2,6 @@
 
 use std::{
     cmp::Ordering,
-    fmt,
     hash::{Hash, Hasher},
     sync::Arc,
 };
@@ -49,7 +48,8 @@ pub struct CohortOptions {
 }
 
 /// The definitions of the fields of a column. They follow from its table, and so tell no two plans apart.
-#[derive(Clone)]
+#[derive(Clone, derive_more::Debug)]
+#[debug("FieldDefinitions")]
 pub struct FieldDefinitions(pub(crate) Option<Definitions>);
 
 impl FieldDefinitions {
@@ -63,12 +63,6 @@ impl FieldDefinitions {
             declared: self.0.as_ref().map(Definitions::numbers).transpose()?.unwrap_or_default(),
             section,
         })
-    }
-}
-
-impl fmt::Debug for FieldDefinitions {
-    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        f.write_str("FieldDefinitions")
     }
 }
 

@@ -1,6 +1,6 @@
 //! Constructs of a query that cannot be planned.
 
-use std::{fmt, sync::Arc};
+use std::sync::Arc;
 
 use datafusion::error::DataFusionError;
 use genomdb_grammar::{Span, render_caret};
@@ -101,7 +101,8 @@ pub enum LowerError {
 }
 
 /// The planner's own error for a part of a query.
-#[derive(Clone, Debug)]
+#[derive(Clone, Debug, derive_more::Display)]
+#[display("{_0}")]
 pub struct Unplanned(pub Arc<DataFusionError>);
 
 impl From<DataFusionError> for Unplanned {
@@ -117,12 +118,6 @@ impl PartialEq for Unplanned {
 }
 
 impl Eq for Unplanned {}
-
-impl fmt::Display for Unplanned {
-    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        self.0.fmt(f)
-    }
-}
 
 impl LowerError {
     /// Returns the span of the construct.

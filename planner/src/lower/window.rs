@@ -4,7 +4,7 @@ use datafusion::sql::sqlparser::ast as sql;
 use genomdb_grammar::Span;
 use genomdb_grammar::ast::{FrameBound, FrameUnit, NamedWindow, Window, WindowFrame, WindowSpec};
 
-use super::{Lower, LowerError, Result};
+use super::{Lower, LowerError, Result, earlier_alias::folded};
 use crate::expressions::each_expression;
 
 impl Lower<'_> {
@@ -123,8 +123,4 @@ fn written_out(
     }
     let order_by = if spec.order_by.is_empty() { base.order_by } else { spec.order_by };
     Ok(sql::WindowSpec { partition_by: base.partition_by, order_by, ..spec })
-}
-
-fn folded(name: &sql::Ident) -> String {
-    if name.quote_style.is_some() { name.value.clone() } else { name.value.to_lowercase() }
 }

@@ -1,5 +1,6 @@
 //! The values of parameters: from a client, and in the handle of a statement.
 
+use super::ingest::unreadable;
 use arrow::{
     array::{AsArray as _, RecordBatch},
     error::ArrowError,
@@ -23,14 +24,14 @@ pub(super) async fn receive(
     });
     let mut decoded = FlightRecordBatchStream::new_from_flight_data(messages.map_err(FlightError::from));
     let (mut batches, mut bytes) = (Vec::new(), 0);
-    while let Some(batch) = decoded.try_next().await.map_err(refused)? {
+    while let Some(batch) = decoded.try_next().await.map_err(unreadable)? {
         bytes += batch.get_array_memory_size();
         if bytes > bytes_max {
             let message =
                 format!("the parameters are longer than {bytes_max} bytes; bulk ingest takes any number");
             return Err(Status::invalid_argument(message));
         }
-        batches.push(without_unions(batch).map_err(|error| refused(error.into()))?);
+        batches.push(without_unions(batch).map_err(|error| unreadable(error.into()))?);
     }
     Ok(Parameters::new(batches))
 }
@@ -67,11 +68,4 @@ pub(super) fn to_bytes(parameters: &Parameters) -> Result<Bytes, Status> {
         writer.into_inner()
     };
     Ok(write().map_err(|error| Status::internal(error.to_string()))?.into())
-}
-
-fn refused(error: FlightError) -> Status {
-    match error {
-        FlightError::Tonic(status) => *status,
-        other => Status::invalid_argument(format!("the rows cannot be read: {other}")),
-    }
 }

@@ -65,7 +65,7 @@ fn answer(caller: &Caller, body: Body) -> Response<Stream<FlightData>> {
 /// Sends rows; the query runs as fast as they are read, and ends when the reader leaves.
 fn send(flight: &Flight, schema: SchemaRef, rows: Rows, query: Option<Arc<RunningQuery>>) -> Body {
     let (sender, body) = Body::new();
-    let reader = Reader { sender, patience: flight.write_timeout };
+    let reader = Reader { sender, timeout: flight.write_timeout };
     flight.queries.spawn(async move {
         let mut end = write(&schema, rows, &reader).await.err().unwrap_or_else(|| Status::ok(""));
         query.iter().for_each(|query| warnings::add(end.metadata_mut().as_mut(), query));

@@ -9,7 +9,7 @@ const MESSAGE_BYTES_MAX: usize = 3000;
 /// The metadata key for the milliseconds after which a gRPC client tries again.
 const PUSHBACK: &str = "grpc-retry-pushback-ms";
 
-/// Returns the status for an error of a statement, with its place.
+/// Returns the status for an error of a statement, with its span.
 pub(super) fn of_statement(error: &QueryError, statement: &Statement) -> Status {
     of_text(error, statement.script())
 }

@@ -85,17 +85,17 @@ impl Rows {
     }
 
     /// Sends the rows; the query runs as fast as they are read. It ends at the deadline, or when the reader
-    /// leaves or takes nothing for as long as `patience`.
+    /// leaves or takes nothing for as long as `timeout`.
     pub(super) fn into_body(
         self,
         queries: &Handle,
-        (deadline, patience): (Option<Instant>, Duration),
+        (deadline, timeout): (Option<Instant>, Duration),
     ) -> Body {
         let (sender, receiver) = mpsc::channel(CHUNKS_MAX);
         let end = deadline.map(|deadline| SpawnedTask::spawn(end_at(deadline, sender.clone())));
         queries.spawn(async move {
             let (id, text) = (self.id, Arc::clone(self.statement.script()));
-            let reader = Reader { sender, patience };
+            let reader = Reader { sender, timeout };
             if let Err(broken) = self.send(&reader).await {
                 tracing::warn!(%id, %text, %broken, "a result is truncated");
                 // The reader may be gone, too.

@@ -34,13 +34,15 @@ use super::{
 
 /// The beginning of the addresses under which responses wait.
 pub(super) const PREFIX: &str = "/v1/downloads/";
-/// The time for which a response waits; its query keeps a place among the running ones meanwhile.
+/// The time for which a response waits; its query keeps its permit meanwhile.
 const WAITS_FOR: Duration = Duration::from_secs(30);
 /// The most responses of a user that wait.
 const WAITING_MAX: u64 = 256;
 
 /// The responses that wait, by their secrets; clones share them.
-#[derive(Clone)]
+#[derive(Clone, derive_more::Debug)]
+// The secrets must not get into a log.
+#[debug("Downloads")]
 pub(super) struct Downloads(Arc<Mutex<HashMap<String, Waiting>>>, Pool);
 
 impl Default for Downloads {
@@ -56,13 +58,6 @@ struct Waiting {
     _place: Share,
     /// The task that drops the response when its time is over.
     _expiry: OwnedTask<()>,
-}
-
-impl std::fmt::Debug for Downloads {
-    fn fmt(&self, formatter: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
-        // The secrets must not get into a log.
-        formatter.debug_struct("Downloads").finish_non_exhaustive()
-    }
 }
 
 impl Downloads {

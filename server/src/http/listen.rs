@@ -194,7 +194,7 @@ async fn accept(listener: &TcpListener) -> (TcpStream, SocketAddr) {
 }
 
 impl Shared {
-    /// Serves a connection when it has its place.
+    /// Serves a connection when it has its permit.
     async fn admit(self: Arc<Self>, stream: TcpStream, address: SocketAddr, admission: ConnectionPermit) {
         let (_counts, _queued) = match admission {
             ConnectionPermit::Served(permit) => (permit, None),

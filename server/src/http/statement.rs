@@ -124,8 +124,8 @@ impl Submitted {
     pub(super) async fn now(self, app: &App) -> Result<Response, Problem> {
         let Self { id, query, statement, format, timeout, began, work } = self;
         let work = OwnedTask::spawn(&app.queries, work);
-        let patience = timeout.filter(|_| !statement.writes()).and_then(|timeout| timeout.checked_add(GRACE));
-        let begun = match patience {
+        let wait_max = timeout.filter(|_| !statement.writes()).and_then(|timeout| timeout.checked_add(GRACE));
+        let begun = match wait_max {
             Some(timeout) => match tokio::time::timeout(timeout, work).await {
                 Ok(begun) => begun,
                 Err(_) => return Err(Problem::timed_out().of_query(id)),

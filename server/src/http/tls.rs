@@ -1,7 +1,6 @@
 //! TLS 1.2 and 1.3 with certificates from files, which can be read again while connections go on.
 
 use std::{
-    fmt,
     io::Read as _,
     path::{Path, PathBuf},
     sync::Arc,
@@ -85,17 +84,12 @@ pub enum TlsError {
 }
 
 /// A certificate, and the TLS configuration that uses it; clones share both.
-#[derive(Clone)]
+#[derive(Clone, derive_more::Debug)]
+#[debug("{files:?}")]
 pub struct Tls {
     files: Arc<Files>,
     current: Arc<Current>,
     config: Arc<ServerConfig>,
-}
-
-impl fmt::Debug for Tls {
-    fn fmt(&self, formatter: &mut fmt::Formatter<'_>) -> fmt::Result {
-        self.files.fmt(formatter)
-    }
 }
 
 #[derive(Debug)]

@@ -30,6 +30,8 @@ use crate::{
 pub(super) const VOLATILE: &str = "a node that keeps its data in memory cannot be in a cluster with others";
 
 /// A node of this process, with the same address and number in each of its lives.
+#[derive(derive_more::Debug)]
+#[debug("Current {{ advertised: {advertised:?}, .. }}")]
 pub(crate) struct Current {
     pub(super) config: NodeConfig,
     pub(super) threads: Arc<Threads>,
@@ -47,12 +49,6 @@ pub(crate) struct Current {
     running: RwLock<Option<Arc<Running>>>,
     /// The damage whose repair was permitted last.
     last_damage: Mutex<Option<StorageError>>,
-}
-
-impl std::fmt::Debug for Current {
-    fn fmt(&self, formatter: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
-        formatter.debug_struct("Current").field("advertised", &self.advertised).finish_non_exhaustive()
-    }
 }
 
 /// One life of a node, from a start to the next stop.

@@ -2,7 +2,6 @@
 
 use std::{
     collections::BTreeMap,
-    fmt,
     io::{self, IoSlice},
     ops::Range,
     path::{Path, PathBuf},
@@ -82,6 +81,8 @@ impl Disk for MemoryDisk {
     }
 }
 
+#[derive(derive_more::Debug)]
+#[debug("MemoryFile")]
 struct MemoryFile {
     free: Arc<AtomicU64>,
     content: RwLock<Content>,
@@ -186,12 +187,6 @@ impl DiskFile for MemoryFile {
 impl Drop for MemoryFile {
     fn drop(&mut self) {
         let _infallible = self.set_len(0);
-    }
-}
-
-impl fmt::Debug for MemoryFile {
-    fn fmt(&self, formatter: &mut fmt::Formatter<'_>) -> fmt::Result {
-        formatter.debug_struct("MemoryFile").finish_non_exhaustive()
     }
 }
 

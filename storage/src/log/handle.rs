@@ -2,7 +2,6 @@
 
 use std::{
     collections::BTreeMap,
-    fmt,
     sync::{Arc, OnceLock},
     time::Duration,
 };
@@ -31,7 +30,8 @@ pub(super) struct Shared {
 }
 
 /// The log of a node; clones are the same log. The worker finishes when the last one is dropped.
-#[derive(Clone)]
+#[derive(Clone, derive_more::Debug)]
+#[debug("Log {{ directory: {:?}, .. }}", self.0.0.options.directory)]
 pub(crate) struct Log(Arc<Handle>);
 
 struct Handle(Arc<Shared>);
@@ -40,12 +40,6 @@ impl Drop for Handle {
     fn drop(&mut self) {
         self.0.memory.lock().closing = true;
         self.0.notify.notify_one();
-    }
-}
-
-impl fmt::Debug for Log {
-    fn fmt(&self, formatter: &mut fmt::Formatter<'_>) -> fmt::Result {
-        formatter.debug_struct("Log").field("directory", &self.0.0.options.directory).finish_non_exhaustive()
     }
 }
 
@@ -240,17 +234,12 @@ impl Log {
 }
 
 /// The log of one group, of one life of it: after [`GroupLog::remove`] everything is refused.
-#[derive(Clone)]
+#[derive(Clone, derive_more::Debug)]
+#[debug("GroupLog {{ range: {range:?}, .. }}")]
 pub(crate) struct GroupLog {
     log: Log,
     range: RangeId,
     birth: u64,
-}
-
-impl fmt::Debug for GroupLog {
-    fn fmt(&self, formatter: &mut fmt::Formatter<'_>) -> fmt::Result {
-        formatter.debug_struct("GroupLog").field("range", &self.range).finish_non_exhaustive()
-    }
 }
 
 impl GroupLog {

@@ -2,7 +2,6 @@
 
 use std::{
     collections::{BTreeMap, VecDeque},
-    fmt,
     sync::Arc,
 };
 
@@ -23,6 +22,8 @@ use crate::{
 
 /// Writes the log. It runs as a task of its own, which blocks while the disk works: in production on
 /// a thread of its own.
+#[derive(derive_more::Debug)]
+#[debug("Worker {{ writer: {writer:?}, .. }}")]
 pub(crate) struct Worker {
     shared: Arc<Shared>,
     writer: Writer,
@@ -33,12 +34,6 @@ pub(crate) struct Worker {
     wrote: bool,
     /// The time of the next fsync, while acknowledged entries lack one.
     sync_due: Option<Instant>,
-}
-
-impl fmt::Debug for Worker {
-    fn fmt(&self, formatter: &mut fmt::Formatter<'_>) -> fmt::Result {
-        formatter.debug_struct("Worker").field("writer", &self.writer).finish_non_exhaustive()
-    }
 }
 
 impl Worker {

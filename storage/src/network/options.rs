@@ -1,6 +1,5 @@
 //! The limits of the network, and the identity of a process in it.
 
-use std::fmt;
 use std::sync::Arc;
 use std::sync::atomic::{AtomicU64, Ordering};
 use std::time::Duration;
@@ -45,7 +44,8 @@ impl Identity {
 }
 
 /// Limits of the network.
-#[derive(Clone)]
+#[derive(Clone, derive_more::Debug)]
+#[debug("NetworkOptions {{ message_bytes_max: {message_bytes_max:?}, .. }}")]
 pub(crate) struct NetworkOptions {
     /// Bytes of one request or one response; a larger one is refused.
     ///
@@ -154,14 +154,5 @@ impl NetworkOptions {
     /// Bytes a frame may have on the wire.
     pub(super) fn frame_bytes_max(&self) -> usize {
         self.message_bytes_max.max(self.frame_bytes).saturating_add(super::frame::HEADER_BYTES)
-    }
-}
-
-impl fmt::Debug for NetworkOptions {
-    fn fmt(&self, formatter: &mut fmt::Formatter<'_>) -> fmt::Result {
-        formatter
-            .debug_struct("NetworkOptions")
-            .field("message_bytes_max", &self.message_bytes_max)
-            .finish_non_exhaustive()
     }
 }

@@ -29,17 +29,12 @@ use crate::error::StorageError;
 const HANDSHAKE: u8 = 0x16;
 
 /// The certificates with which a process takes part in a cluster; clones share them.
-#[derive(Clone)]
+#[derive(Clone, derive_more::Debug)]
+#[debug("ClusterTls {{ directory: {directory:?}, .. }}")]
 pub struct ClusterTls {
     directory: PathBuf,
     is_optional: bool,
     configs: Arc<RwLock<(TlsAcceptor, TlsConnector)>>,
-}
-
-impl fmt::Debug for ClusterTls {
-    fn fmt(&self, formatter: &mut fmt::Formatter<'_>) -> fmt::Result {
-        formatter.debug_struct("ClusterTls").field("directory", &self.directory).finish_non_exhaustive()
-    }
 }
 
 impl ClusterTls {

@@ -22,6 +22,7 @@ use super::{
     settings::Settings,
 };
 use crate::{
+    clock::milliseconds,
     kv::{Key, KeyRange, Value},
     range::{NodeId, RangeDescriptor, RangeId, Space},
 };
@@ -178,10 +179,6 @@ fn value(message: &impl Message) -> Value {
 
 fn message<M: Message + Default>(value: Value) -> Result<M, &'static str> {
     M::decode(value).map_err(|_| "it is not the message that belongs there")
-}
-
-fn milliseconds(duration: Duration) -> u64 {
-    u64::try_from(duration.as_millis()).unwrap_or(u64::MAX)
 }
 
 fn count(number: u64) -> usize {

@@ -32,13 +32,9 @@ pub(crate) enum SnapshotData {
 }
 
 /// A snapshot being sent.
+#[derive(derive_more::Debug)]
+#[debug("Outgoing")]
 pub(crate) struct Outgoing(SnapshotReader);
-
-impl std::fmt::Debug for Outgoing {
-    fn fmt(&self, formatter: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
-        formatter.debug_struct("Outgoing").finish_non_exhaustive()
-    }
-}
 
 impl Outgoing {
     pub(crate) const fn new(reader: SnapshotReader) -> Self {

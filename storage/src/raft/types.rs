@@ -1,7 +1,5 @@
 //! openraft's types with the parameters of this store, and conversions between them and our own types.
 
-use std::fmt;
-
 use bytes::Bytes;
 use openraft::{EmptyNode, impls::leader_id_std, vote::leader_id_std::CommittedLeaderId};
 
@@ -40,14 +38,9 @@ pub(crate) type RaftPayload = openraft::EntryPayload<Command, u64, EmptyNode>;
 pub(crate) type RaftEntry = openraft::Entry<CommittedLeaderId<u64>, RaftPayload>;
 
 /// An encoded [`Proposal`](crate::action::Proposal), which Raft copies and does not decode.
-#[derive(Clone, Debug, PartialEq, Eq)]
+#[derive(Clone, Debug, PartialEq, Eq, derive_more::Display)]
+#[display("command of {} bytes", self.0.len())]
 pub(crate) struct Command(pub(crate) Bytes);
-
-impl fmt::Display for Command {
-    fn fmt(&self, formatter: &mut fmt::Formatter<'_>) -> fmt::Result {
-        write!(formatter, "command of {} bytes", self.0.len())
-    }
-}
 
 /// The response to an entry; `None` for an entry without a command.
 #[derive(Clone, Debug, PartialEq, Eq)]

@@ -9,7 +9,7 @@ use crate::{
     state::{Change, Event, Events},
 };
 
-fn write_value(writer: &mut Writer, value: Option<&Value>) {
+pub(super) fn write_value(writer: &mut Writer, value: Option<&Value>) {
     writer.option(value, |writer, value| {
         writer.bytes(value);
     });

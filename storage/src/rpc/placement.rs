@@ -9,6 +9,7 @@ use bytes::Bytes;
 
 use super::Peer;
 use crate::{
+    clock::milliseconds,
     fields::{self, Reader, Writer},
     placement::{
         ClusterId, Follower, Join, Lag, NodeReport, NodeState, NodeStatus, OperatorStatus, Order,
@@ -34,10 +35,6 @@ pub(crate) struct Joined {
     pub(crate) node: NodeId,
     pub(crate) cluster: u64,
     pub(crate) peers: Vec<Peer>,
-}
-
-fn millis(duration: Duration) -> u64 {
-    u64::try_from(duration.as_millis()).unwrap_or(u64::MAX)
 }
 
 fn write_nodes(writer: &mut Writer, nodes: &BTreeSet<NodeId>) {
@@ -97,7 +94,7 @@ fn write_range_report(writer: &mut Writer, report: &RangeReport) {
     writer.u64(report.bytes).u64(report.writes_per_second).u64(report.reads_per_second);
     writer.list(report.followers.iter(), |writer, (node, follower)| {
         writer.u64(node.0).u64(follower.matched).option(follower.silent, |writer, silent| {
-            writer.u64(millis(silent));
+            writer.u64(milliseconds(silent));
         });
     });
 }
@@ -215,7 +212,7 @@ pub(crate) fn encode_orders(orders: &Orders) -> Bytes {
     let mut writer = Writer::default();
     writer.list(orders.orders.iter(), write_order);
     write_peers(&mut writer, &orders.peers);
-    writer.u64(orders.lag_max).u64(millis(orders.silent_max));
+    writer.u64(orders.lag_max).u64(milliseconds(orders.silent_max));
     writer.finish()
 }
 
@@ -275,7 +272,7 @@ pub(crate) fn encode_status(status: &Status) -> Bytes {
             NodeState::Draining => 1,
             NodeState::Removed => 2,
         });
-        writer.flag(node.live).u64(millis(node.silent)).u64(node.capacity_bytes).u64(node.free_bytes);
+        writer.flag(node.live).u64(milliseconds(node.silent)).u64(node.capacity_bytes).u64(node.free_bytes);
         writer.u64(node.replicas as u64).u64(node.leaders as u64);
     });
     writer.list(status.ranges.iter(), |writer, range| {
@@ -290,7 +287,7 @@ pub(crate) fn encode_status(status: &Status) -> Bytes {
     });
     writer.list(status.operators.iter(), |writer, operator| {
         writer.u64(operator.range.0).u8(operator.reason as u8);
-        writer.bytes(operator.what.as_bytes()).u64(millis(operator.age));
+        writer.bytes(operator.what.as_bytes()).u64(milliseconds(operator.age));
     });
     writer.u64(status.under_replicated as u64).u64(status.unavailable as u64);
     writer.list(status.down.iter(), |writer, node| {

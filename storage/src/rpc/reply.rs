@@ -2,7 +2,7 @@
 
 use bytes::Bytes;
 
-use super::{Lock, read_key_range, read_ranges, write_key_range, write_ranges};
+use super::{Lock, events::write_value, read_key_range, read_ranges, write_key_range, write_ranges};
 use crate::{
     fields::{Reader, Reason, Writer},
     kv::{Key, ScanPage, Timestamp, Value},
@@ -65,12 +65,6 @@ pub(crate) struct Identity {
 pub(crate) struct Peer {
     pub(crate) node: NodeId,
     pub(crate) address: String,
-}
-
-fn write_value(writer: &mut Writer, value: Option<&Value>) {
-    writer.option(value, |writer, value| {
-        writer.bytes(value);
-    });
 }
 
 fn write_locks(writer: &mut Writer, locks: &[Lock]) {

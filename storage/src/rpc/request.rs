@@ -7,6 +7,7 @@ use bytes::Bytes;
 use super::{Failure, Hello, read_key_range, read_ranges, write_key_range, write_ranges};
 use crate::{
     action::TransactionId,
+    clock::milliseconds,
     error::StorageError,
     fields::{Reader, Reason, Writer},
     kv::{Key, KeyRange, ScanLimit, Timestamp},
@@ -179,7 +180,7 @@ impl Request {
                 writer.u8(3).u64(range.0);
             }
             Self::Watch { range, keys, after, wait } => {
-                writer.u8(4).u64(range.0).u64(*after).u64(millis(*wait));
+                writer.u8(4).u64(range.0).u64(*after).u64(milliseconds(*wait));
                 write_key_range(&mut writer, keys);
             }
             Self::Checksum { range, index } => {
@@ -263,16 +264,12 @@ impl Request {
     }
 }
 
-fn millis(duration: Duration) -> u64 {
-    u64::try_from(duration.as_millis()).unwrap_or(u64::MAX)
-}
-
 impl ReadMode {
     fn write(self, writer: &mut Writer) {
         match self {
             Self::Linearizable => writer.u8(0),
             Self::Follower => writer.u8(1),
-            Self::Stale(bound) => writer.u8(2).u64(millis(bound)),
+            Self::Stale(bound) => writer.u8(2).u64(milliseconds(bound)),
         };
     }
 

@@ -3,7 +3,7 @@
 use crate::kv::Key;
 
 /// A failure while the tables are read or changed.
-#[derive(Debug)]
+#[derive(Debug, derive_more::From)]
 pub(super) enum Fault {
     /// An error of redb.
     Redb(Box<redb::Error>),
@@ -12,6 +12,7 @@ pub(super) enum Fault {
     /// A damaged row or entry.
     Corrupt(String),
     /// An error that the caller gets as it is.
+    #[from]
     Other(crate::error::StorageError),
 }
 
@@ -33,12 +34,6 @@ impl From<redb::CursorError> for Fault {
             redb::CursorError::Storage(error) => error.into(),
             other => Self::Corrupt(other.to_string()),
         }
-    }
-}
-
-impl From<crate::error::StorageError> for Fault {
-    fn from(error: crate::error::StorageError) -> Self {
-        Self::Other(error)
     }
 }
 

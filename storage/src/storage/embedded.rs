@@ -29,6 +29,8 @@ use crate::{
 };
 
 /// A directory of this process.
+#[derive(derive_more::Debug)]
+#[debug("Embedded")]
 pub(super) struct Embedded {
     store: Arc<Store>,
     log: Log,
@@ -42,12 +44,6 @@ enum Stage {
     /// The first write begins the start, and any that waits for it continues it: a write may be given up.
     Started(Shared<BoxFuture<'static, Arc<Running>>>),
     Closed,
-}
-
-impl std::fmt::Debug for Embedded {
-    fn fmt(&self, formatter: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
-        formatter.debug_struct("Embedded").finish_non_exhaustive()
-    }
 }
 
 struct Running {

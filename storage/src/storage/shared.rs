@@ -41,6 +41,8 @@ const LOCK_TIMEOUT: Duration = Duration::from_secs(5);
 const PAUSE: Duration = Duration::from_millis(10);
 
 /// A directory, and the role of this process at it.
+#[derive(derive_more::Debug)]
+#[debug("SharedDirectory {{ path: {path:?}, .. }}")]
 pub(super) struct SharedDirectory {
     path: PathBuf,
     config: Config,
@@ -70,12 +72,6 @@ enum Access {
     Read,
     /// Also if the directory is still to be made.
     Write,
-}
-
-impl std::fmt::Debug for SharedDirectory {
-    fn fmt(&self, formatter: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
-        formatter.debug_struct("SharedDirectory").field("path", &self.path).finish_non_exhaustive()
-    }
 }
 
 impl Storage {

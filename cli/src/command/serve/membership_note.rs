@@ -1,4 +1,4 @@
-//! Notes about the directories that were nodes of a cluster with others, kept outside of these directorys.
+//! Notes about the directories that were nodes of a cluster with others, kept outside of these directories.
 //!
 //! Such a directory is empty while its volume is not mounted. A node that founded a cluster there would serve
 //! that nothing is stored, and take writes that are gone when the volume is back.

@@ -87,9 +87,7 @@ impl CopiedTable {
         let (entry, runtime, mut rows) = (self.entry.clone(), Handle::current(), self.rows(node).await?);
         Ok(move || {
             Conversion::new(entry, rows.schema(), move || {
-                runtime
-                    .block_on(rows.try_next())
-                    .map_err(|error| LoadError::Refused { reason: error.to_string() })
+                runtime.block_on(rows.try_next()).map_err(LoadError::refused)
             })
         })
     }

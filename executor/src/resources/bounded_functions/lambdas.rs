@@ -117,7 +117,8 @@ fn captures(lambda: &LambdaArgument) -> Vec<ArrayRef> {
 }
 
 /// The body of a lambda of a row's number and an element, which calls the real lambda.
-#[derive(Debug)]
+#[derive(Debug, derive_more::Display)]
+#[display("in_pieces")]
 struct InPieces {
     lambda: LambdaArgument,
     captured: Vec<ArrayRef>,
@@ -164,12 +165,6 @@ impl PhysicalExpr for InPieces {
 
     fn fmt_sql(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         fmt::Display::fmt(self, f)
-    }
-}
-
-impl fmt::Display for InPieces {
-    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        f.write_str("in_pieces")
     }
 }
 

@@ -19,7 +19,7 @@ use genomdb_layout::{
 
 use super::{
     Export, ExportError, Recipient, SourceForm, bcf, named_header_within,
-    variants::{Shortcut, put_variants},
+    variants::{Shortcut, fixed_strings, put_variants},
 };
 use crate::{
     CancelToken, Config, LoadError,
@@ -185,17 +185,7 @@ fn features(
     contigs: &Contigs,
     lines: &mut Lines,
 ) -> Result<(), LoadError> {
-    let strings = |position| block.text(position, rows);
-    let strings = [
-        strings(0)?,
-        strings(1)?,
-        strings(2)?,
-        strings(3)?,
-        strings(4)?,
-        strings(5)?,
-        strings(6)?,
-        strings(7)?,
-    ];
+    let strings = fixed_strings(block, rows)?;
     let (starts, ends) = (block.start(rows)?, block.end(rows)?);
     let contig = block.entry().contig;
     let name = contig.and_then(|id| contigs.get(id)).map_or("", |contig| &*contig.name);

@@ -41,23 +41,19 @@ pub(super) struct Site<'a> {
     pub(super) put: &'a dyn Fn(&mut Vec<u8>),
 }
 
+/// Reads the eight columns of strings that each line of a variant or a feature has.
+pub(super) fn fixed_strings(block: &BlockReader, rows: &RowRanges) -> Result<[StringArray; 8], LoadError> {
+    let text = |position| block.text(position, rows);
+    Ok([text(0)?, text(1)?, text(2)?, text(3)?, text(4)?, text(5)?, text(6)?, text(7)?])
+}
+
 impl<'a> Sites<'a> {
     pub(super) fn read(
         (block, rows): (&'a BlockReader, &'a RowRanges),
         contigs: &'a Contigs,
         samples: usize,
     ) -> Result<Self, LoadError> {
-        let strings = |position| block.text(position, rows);
-        let fixed = [
-            strings(0)?,
-            strings(1)?,
-            strings(2)?,
-            strings(3)?,
-            strings(4)?,
-            strings(5)?,
-            strings(6)?,
-            strings(7)?,
-        ];
+        let fixed = fixed_strings(block, rows)?;
         let name = block.entry().contig.and_then(|id| contigs.get(id)).map_or("", |contig| &*contig.name);
         let [.., formats, _] = &fixed;
         let has_genotypes = formats.iter().flatten().any(|format| format.split(':').next() == Some("GT"));

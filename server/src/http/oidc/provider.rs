@@ -23,6 +23,8 @@ const RESPONSE_BYTES_MAX: usize = 1 << 20;
 /// The most logins that wait for the provider.
 const RELAYED_MAX: usize = 32;
 
+#[derive(derive_more::Debug)]
+#[debug("Provider {{ settings: {settings:?}, .. }}")]
 pub(super) struct Provider {
     pub(super) settings: OidcSettings,
     secret: Option<String>,
@@ -31,12 +33,6 @@ pub(super) struct Provider {
     /// The start and the outcome of the last read; held during a read.
     read: tokio::sync::Mutex<Option<(Instant, Result<(), String>)>>,
     relayed: tokio::sync::Semaphore,
-}
-
-impl std::fmt::Debug for Provider {
-    fn fmt(&self, formatter: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
-        formatter.debug_struct("Provider").field("settings", &self.settings).finish_non_exhaustive()
-    }
 }
 
 pub(super) struct Known {

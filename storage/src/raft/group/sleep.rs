@@ -5,7 +5,6 @@
 //! notifies nobody: idle followers do not stand for election, and stop when they no longer hear it.
 
 use std::{
-    ops::Deref,
     sync::{
         Arc,
         atomic::{AtomicUsize, Ordering},
@@ -63,20 +62,13 @@ impl Activity {
 }
 
 /// A replica that does not fall asleep for as long as this value lives.
+#[derive(derive_more::Deref)]
 pub(crate) struct InUse(Arc<Group>);
 
 impl InUse {
     pub(crate) fn new(group: &Arc<Group>) -> Self {
         group.activity.users.fetch_add(1, Ordering::AcqRel);
         Self(Arc::clone(group))
-    }
-}
-
-impl Deref for InUse {
-    type Target = Group;
-
-    fn deref(&self) -> &Group {
-        &self.0
     }
 }
 
