@@ -10,15 +10,16 @@ use datafusion::{
     common::{DataFusionError, Result, config::ConfigOptions, tree_node::TreeNode as _},
     datasource::memory::MemorySourceConfig,
     execution::{SessionStateBuilder, runtime_env::RuntimeEnvBuilder},
-    logical_expr::LogicalPlan,
+    logical_expr::{JoinType, LogicalPlan},
     optimizer::{Optimizer, OptimizerContext},
-    physical_expr::expressions::Column,
+    physical_expr::expressions::{Column, DynamicFilterPhysicalExpr, col, lit},
     physical_optimizer::{
         PhysicalOptimizerRule as _, optimizer::PhysicalOptimizer, projection_pushdown::ProjectionPushdown,
     },
     physical_plan::{
-        collect, common,
+        ExecutionPlan as _, collect, common,
         filter::FilterExecBuilder,
+        joins::{HashJoinExecBuilder, PartitionMode},
         projection::{ProjectionExec, ProjectionExpr},
     },
     prelude::{SessionConfig, SessionContext},
@@ -219,25 +220,29 @@ async fn array_positions_returns_a_row_for_no_rows() -> Result<()> {
     Ok(())
 }
 
-/// The wait is that of apache/datafusion#17452. It is only cut short, so a slow machine cannot fail the test.
+/// The wait came with apache/datafusion#17452. A slow machine can only make this test pass.
 #[tokio::test]
 async fn a_join_with_a_dynamic_filter_waits_for_partitions_that_nobody_reads() -> Result<()> {
     let first_partition = async |has_filter: bool| {
-        let session = session(&[]).await;
-        for setting in [
-            "execution.target_partitions = 2",
-            "optimizer.hash_join_single_partition_threshold = 0",
-            "optimizer.hash_join_single_partition_threshold_rows = 0",
-            &format!("optimizer.enable_join_dynamic_filter_pushdown = {has_filter}"),
-        ] {
-            session.sql(&format!("SET datafusion.{setting}")).await?;
+        let batch = RecordBatch::try_from_iter([("k", Arc::new(Int64Array::from(vec![1])) as ArrayRef)])?;
+        let side = |partitions| {
+            MemorySourceConfig::try_new_exec(&vec![vec![batch.clone()]; partitions], batch.schema(), None)
+        };
+        let key = col("k", &batch.schema())?;
+        let on = vec![(Arc::clone(&key), Arc::clone(&key))];
+        let join = HashJoinExecBuilder::new(side(1)?, side(2)?, on, JoinType::Inner);
+        let mut join = join.with_partition_mode(PartitionMode::CollectLeft).build()?;
+        #[expect(deprecated, reason = "the optimizer adds a filter only above a scan of files")]
+        if has_filter {
+            join = join
+                .with_dynamic_filter_expr(Arc::new(DynamicFilterPhysicalExpr::new(vec![key], lit(true))))?;
         }
-        let join = session.sql("SELECT * FROM keys a JOIN numbers b ON a.k = b.k WHERE b.d >= 0").await?;
-        common::collect(join.create_physical_plan().await?.execute(0, session.task_ctx())?).await
+        common::collect(join.execute(0, Arc::default())?).await
     };
     first_partition(false).await?;
+    let ended = tokio::time::timeout(Duration::from_secs(1), first_partition(true)).await.ok().transpose()?;
     assert!(
-        tokio::time::timeout(Duration::from_secs(1), first_partition(true)).await.is_err(),
+        ended.is_none(),
         "DataFusion has fixed this bug, so executor/src/session.rs can allow dynamic filters of joins"
     );
     Ok(())
