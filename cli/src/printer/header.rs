@@ -2,6 +2,8 @@
 
 use std::io::{self, Write};
 
+use genomdb_engine::output::ResultFormat;
+
 use super::RunError;
 
 /// The part of a text that is still to be left out.
@@ -22,7 +24,9 @@ impl Header {
     pub(super) fn of(format: &str) -> Result<Self, RunError> {
         Ok(match format {
             "tsv" | "txt" => Self::Line,
-            "csv" | "csv-quoted" | "spreadsheet" => Self::Record { is_in_quotes: false },
+            _ if ResultFormat::ALL.iter().any(|own| own.is_csv() && own.name() == format) => {
+                Self::Record { is_in_quotes: false }
+            }
             "sam" => Self::Marked { mark: b'@', is_in_line: false },
             "vcf" | "gff3" | "gtf" | "bed" => Self::Marked { mark: b'#', is_in_line: false },
             "fasta" | "fastq" | "ndjson" | "ndjson-quoted" => Self::Over,

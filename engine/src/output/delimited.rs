@@ -14,6 +14,7 @@ use genomdb_genome::put_integer;
 
 use super::{
     Dialect, OutputError, ResultFormat, ResultWriter,
+    format::Encoding,
     nested::{flat_schema, flatten},
     short_cells::{self, Cell, LONG},
     text::{Lines, has_byte},
@@ -56,13 +57,9 @@ pub(crate) fn writer_of_dialect<W: Write + Send + 'static>(
     schema: &Schema,
     output: W,
 ) -> Option<Result<Box<dyn ResultWriter>, OutputError>> {
-    let cells = match format {
-        ResultFormat::Tsv if dialect.delimiter.is_none_or(|byte| byte == b'\t') => Cells::Tabbed,
-        ResultFormat::Csv | ResultFormat::Tsv => Cells::Plain,
-        ResultFormat::CsvQuoted => Cells::Quoted,
-        ResultFormat::Spreadsheet => Cells::Guarded,
-        _ => return None,
-    };
+    let Encoding::Delimited(cells) = format.encoding() else { return None };
+    let has_other_delimiter = cells == Cells::Tabbed && dialect.delimiter.is_some_and(|byte| byte != b'\t');
+    let cells = if has_other_delimiter { Cells::Plain } else { cells };
     Some(DelimitedWriter::of(schema, output, cells, dialect).map(|writer| Box::new(writer) as _))
 }
 

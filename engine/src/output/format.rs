@@ -47,8 +47,11 @@ pub enum ResultFormat {
 }
 
 #[derive(Clone, Copy)]
-enum Encoding {
-    /// Text that ends in a line feed.
+pub(super) enum Encoding {
+    /// A header line and a line for each row; it takes `--no-header`, and the options of COPY.
+    Delimited(Cells),
+    Json,
+    /// Any other text; all text ends in a line feed.
     Text,
     Binary,
     Compressed,
@@ -89,50 +92,50 @@ const TABLE: [Row; ResultFormat::Bytes as usize + 1] = [
     },
     Row {
         format: ResultFormat::Csv, name: "csv",
-        extensions: &["csv"], media_type: "text/csv; charset=utf-8; header=present", encoding: Encoding::Text,
+        extensions: &["csv"], media_type: "text/csv; charset=utf-8; header=present", encoding: Encoding::Delimited(Cells::Plain),
         description: "Comma-separated values with a header line (RFC 4180)",
         writer: |schema, output| Ok(Box::new(DelimitedWriter::new(&schema, output, Cells::Plain)?)),
     },
     Row {
         format: ResultFormat::CsvQuoted, name: "csv-quoted",
-        extensions: &[], media_type: "text/csv; charset=utf-8; header=present", encoding: Encoding::Text,
+        extensions: &[], media_type: "text/csv; charset=utf-8; header=present", encoding: Encoding::Delimited(Cells::Quoted),
         description: "CSV with all strings quoted, so that NULL differs from an empty string",
         writer: |schema, output| Ok(Box::new(DelimitedWriter::new(&schema, output, Cells::Quoted)?)),
     },
     Row {
         format: ResultFormat::Spreadsheet, name: "spreadsheet",
-        extensions: &[], media_type: "text/csv; charset=utf-8; header=present", encoding: Encoding::Text,
+        extensions: &[], media_type: "text/csv; charset=utf-8; header=present", encoding: Encoding::Delimited(Cells::Guarded),
         description: "CSV in which strings that look like formulas begin with an apostrophe",
         writer: |schema, output| Ok(Box::new(DelimitedWriter::new(&schema, output, Cells::Guarded)?)),
     },
     Row {
         format: ResultFormat::Tsv, name: "tsv",
         // awk and R expect tabs in a text file.
-        extensions: &["tsv", "txt"], media_type: "text/tab-separated-values; charset=utf-8", encoding: Encoding::Text,
+        extensions: &["tsv", "txt"], media_type: "text/tab-separated-values; charset=utf-8", encoding: Encoding::Delimited(Cells::Tabbed),
         description: "Tab-separated values with a header line; nothing is quoted",
         writer: |schema, output| Ok(Box::new(DelimitedWriter::new(&schema, output, Cells::Tabbed)?)),
     },
     Row {
         format: ResultFormat::Json, name: "json",
-        extensions: &["json"], media_type: "application/json", encoding: Encoding::Text,
+        extensions: &["json"], media_type: "application/json", encoding: Encoding::Json,
         description: "One JSON array of objects",
         writer: |schema, output| Ok(Box::new(JsonWriter::<_, JsonArray>::new(&schema, output, Integers::Numbers))),
     },
     Row {
         format: ResultFormat::JsonQuoted, name: "json-quoted",
-        extensions: &[], media_type: "application/json", encoding: Encoding::Text,
+        extensions: &[], media_type: "application/json", encoding: Encoding::Json,
         description: "JSON with 64-bit integers as strings, for programs that read numbers as doubles",
         writer: |schema, output| Ok(Box::new(JsonWriter::<_, JsonArray>::new(&schema, output, Integers::Strings))),
     },
     Row {
         format: ResultFormat::Ndjson, name: "ndjson",
-        extensions: &["ndjson", "jsonl"], media_type: "application/x-ndjson", encoding: Encoding::Text,
+        extensions: &["ndjson", "jsonl"], media_type: "application/x-ndjson", encoding: Encoding::Json,
         description: "One JSON object per line",
         writer: |schema, output| Ok(Box::new(JsonWriter::<_, LineDelimited>::new(&schema, output, Integers::Numbers))),
     },
     Row {
         format: ResultFormat::NdjsonQuoted, name: "ndjson-quoted",
-        extensions: &[], media_type: "application/x-ndjson", encoding: Encoding::Text,
+        extensions: &[], media_type: "application/x-ndjson", encoding: Encoding::Json,
         description: "JSON lines with 64-bit integers as strings",
         writer: |schema, output| Ok(Box::new(JsonWriter::<_, LineDelimited>::new(&schema, output, Integers::Strings))),
     },
@@ -228,14 +231,23 @@ impl ResultFormat {
         self.row().media_type
     }
 
+    pub(super) const fn encoding(self) -> Encoding {
+        self.row().encoding
+    }
+
+    /// Whether the format has a header line whose cells may be quoted.
+    pub fn is_csv(self) -> bool {
+        matches!(self.encoding(), Encoding::Delimited(cells) if cells != Cells::Tabbed)
+    }
+
     /// Whether the format is text, which ends in a line feed.
     pub const fn is_text(self) -> bool {
-        matches!(self.row().encoding, Encoding::Text)
+        !matches!(self.encoding(), Encoding::Binary | Encoding::Compressed)
     }
 
     /// Whether the format has a compression of its own.
     pub const fn is_compressed(self) -> bool {
-        matches!(self.row().encoding, Encoding::Compressed)
+        matches!(self.encoding(), Encoding::Compressed)
     }
 
     /// Returns the name and the value of a setting without which the format would lose something.

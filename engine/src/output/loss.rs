@@ -8,7 +8,7 @@ use arrow::{
 use datafusion::common::HashSet;
 use genomdb_planner::{Warning, WarningCode};
 
-use super::{ResultFormat, delimited::is_text, sequences::NOT_PRIMARY};
+use super::{ResultFormat, delimited::is_text, format::Encoding, sequences::NOT_PRIMARY};
 
 impl ResultFormat {
     /// Returns a warning if readers of the format would get other values than those of a batch.
@@ -16,7 +16,7 @@ impl ResultFormat {
         let warning =
             |message: &str, hint| Some(Warning::new(WarningCode::NotWritten, message).with_hint(hint));
         match (self, batch.columns()) {
-            (Self::Json | Self::JsonQuoted | Self::Ndjson | Self::NdjsonQuoted, columns) => {
+            (_, columns) if let Encoding::Json = self.encoding() => {
                 let name = batch
                     .schema_ref()
                     .field(columns.iter().position(|column| has_non_finite(column))?)
@@ -49,7 +49,7 @@ impl ResultFormat {
                     "select a second column, or use JSON",
                 )
             }
-            (Self::Csv | Self::CsvQuoted | Self::Spreadsheet | Self::Tsv, columns) => {
+            (_, columns) if let Encoding::Delimited(_) = self.encoding() => {
                 let nested = columns
                     .iter()
                     .position(|column| column.data_type().is_nested() && has_non_finite(column))?;
