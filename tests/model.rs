@@ -129,6 +129,9 @@ fn with_targets_in_s3() {
     }
     let directory = tempfile::tempdir().unwrap();
     let Some(server) = Seaweed::start(directory.path()) else { return };
+    // The server refuses one of two writes that create the same directory at the same time.
+    Seaweed::request(&server.address, &format!("PUT /lab{}/ready", env::temp_dir().display()), "yes")
+        .unwrap();
     let kept = env::vars_os().filter(|(name, _)| name == "GENOMDB_MODEL_SEEDS" || name == "TMPDIR");
     let printed = run_in_child(module_path!(), "with_targets_in_s3", |child| {
         child
