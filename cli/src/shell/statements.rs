@@ -12,8 +12,8 @@ pub(super) struct Statement {
 pub(super) const STATEMENTS: &[Statement] = &[
     Statement {
         name: "SELECT",
-        purpose: "Returns rows. A query may also begin with FROM, VALUES or TABLE.",
-        page: "query-language.md#queries",
+        purpose: "Returns the rows of a query. A query can also begin with FROM, VALUES or TABLE.",
+        page: "queries.md",
         syntax: "[WITH name AS (query), …]\n\
                  SELECT [DISTINCT] expression [AS name], …\n\
                  FROM {table | 'file' | (query) | function(…)} [AS name] [JOIN table ON condition] …\n\
@@ -26,44 +26,44 @@ pub(super) const STATEMENTS: &[Statement] = &[
     },
     Statement {
         name: "PIVOT",
-        purpose: "Makes a column for each value of a column.",
-        page: "query-language.md#pivot-unpivot-and-summarize",
+        purpose: "Turns rows into columns, with one column for each distinct value.",
+        page: "queries.md#pivot",
         syntax: "PIVOT table ON column [IN (value, …)] USING aggregate, … [GROUP BY column, …]",
     },
     Statement {
         name: "UNPIVOT",
-        purpose: "Makes a row for each of several columns.",
-        page: "query-language.md#pivot-unpivot-and-summarize",
+        purpose: "Turns columns into rows, with one row for each listed column.",
+        page: "queries.md#unpivot",
         syntax: "UNPIVOT table ON column, … [INTO NAME name VALUE name]",
     },
     Statement {
         name: "SUMMARIZE",
-        purpose: "Returns the statistics of each column.",
-        page: "query-language.md#pivot-unpivot-and-summarize",
+        purpose: "Returns summary statistics for each column of a table or a query.",
+        page: "queries.md#summarize",
         syntax: "SUMMARIZE {table | query}",
     },
     Statement {
         name: "AS OF",
-        purpose: "Reads a table as it was earlier.",
-        page: "../guides/history.md",
+        purpose: "Reads an earlier version of a table or a view.",
+        page: "../guides/history.md#earlier-versions",
         syntax: "SELECT … FROM table AS OF {VERSION n | TIMESTAMP 'time' | SNAPSHOT name}",
     },
     Statement {
         name: "DESCRIBE",
-        purpose: "Lists columns and their types.",
-        page: "query-language.md#statements",
+        purpose: "Lists the columns of a table, a file or a query, with their types.",
+        page: "tables.md#describe",
         syntax: "DESCRIBE {table | 'file' | query}",
     },
     Statement {
         name: "EXPLAIN",
-        purpose: "Shows the plan of a statement; with ANALYZE, also runs its query.",
-        page: "query-language.md#statements",
+        purpose: "Shows the plan of a statement. EXPLAIN ANALYZE also runs the query and measures it.",
+        page: "tables.md#explain",
         syntax: "EXPLAIN [ANALYZE] [VERBOSE] [FORMAT {text | tree | json | graphviz}] statement",
     },
     Statement {
         name: "SHOW",
-        purpose: "Lists objects or settings. A table that is listed with capitals is written in double quotes.",
-        page: "query-language.md#statements",
+        purpose: "Lists objects or settings. In queries, put a name with capital letters in double quotes.",
+        page: "tables.md#show",
         syntax: "SHOW TABLES [FROM dataset]\n\
                  SHOW {DATASETS | FUNCTIONS | MACROS | QUERIES | REFERENCES | SNAPSHOTS | RETENTION | TTLS | ALL}\n\
                  SHOW {SOURCES | SAMPLES | CONTIGS | HEADER | HISTORY | ARCHIVES | INDEXES} [FROM table]\n\
@@ -75,15 +75,15 @@ pub(super) const STATEMENTS: &[Statement] = &[
     },
     Statement {
         name: "COPY FROM",
-        purpose: "Loads files into a table, which is created if it does not exist.",
-        page: "../guides/loading.md#copy-and-http",
+        purpose: "Loads files into a table, and creates the table if it does not exist.",
+        page: "../guides/loading.md#options",
         syntax: "COPY table FROM 'file', …\n\
                  [(REFERENCE 'file.fa', NAME 'name', SAMPLE 'sample', FORMAT csv, HEADER, DELIMITER ';', NULLSTR 'NA',\n  \
                  SHEET 'name', REPLACE, FORCE, STRICT, ON_BAD_RECORD 'skip', THREADS n)]",
     },
     Statement {
         name: "COPY TO",
-        purpose: "Writes a file in the format of its extension.",
+        purpose: "Writes a table or a query result to a file. The file extension selects the format.",
         page: "../guides/exporting.md#several-files-and-options",
         syntax: "COPY {table | (query)} TO 'file'\n\
                  [(FORMAT bam, SOURCE 'name', PARTITION_BY column, SAMPLES 'a,b', TAGS 'NM,MD', PROGRAM FALSE, INDEX FALSE,\n  \
@@ -91,8 +91,8 @@ pub(super) const STATEMENTS: &[Statement] = &[
     },
     Statement {
         name: "CREATE TABLE",
-        purpose: "Creates a table with columns of your choice, from a query, or for files of one kind.",
-        page: "query-language.md#plain-tables",
+        purpose: "Creates a table from a list of columns, from a query, or for one kind of genomic record.",
+        page: "tables.md#creating-a-table",
         syntax: "CREATE [OR REPLACE] [TEMP] TABLE [IF NOT EXISTS] [dataset.]table\n  \
                  (column type [NOT NULL] [DEFAULT value] [PRIMARY KEY | UNIQUE], … [, {PRIMARY KEY | UNIQUE} (column, …)])\n\
                  CREATE [OR REPLACE] [TEMP] TABLE [IF NOT EXISTS] [dataset.]table AS query\n\
@@ -100,67 +100,67 @@ pub(super) const STATEMENTS: &[Statement] = &[
     },
     Statement {
         name: "CREATE EXTERNAL TABLE",
-        purpose: "Gives a file a name, without loading it.",
+        purpose: "Defines a table that reads a file directly, without loading the file.",
         page: "../guides/files.md",
         syntax: "CREATE EXTERNAL TABLE name LOCATION 'file'",
     },
     Statement {
         name: "CREATE VIEW",
-        purpose: "Gives a query a name.",
-        page: "query-language.md#views",
+        purpose: "Stores a query under a name, so that you can read it like a table.",
+        page: "tables.md#views",
         syntax: "CREATE [OR REPLACE] [TEMP] VIEW [dataset.]view [(column, …)] AS query",
     },
     Statement {
         name: "CREATE MACRO",
-        purpose: "Defines a function in GQL.",
-        page: "query-language.md#macros",
+        purpose: "Defines a function that is written in GQL.",
+        page: "macros.md#macros",
         syntax: "CREATE [OR REPLACE] [TEMP] MACRO name(parameter [:= default], …) AS {value | TABLE query}\n\
                  DROP MACRO [IF EXISTS] name",
     },
     Statement {
         name: "CREATE INDEX",
-        purpose: "Makes the search for a read name, an ID, a tag or an attribute fast.",
-        page: "query-language.md#indexes",
+        purpose: "Speeds up the search for a read name, a variant ID, a tag, an INFO field or an attribute.",
+        page: "tables.md#indexes",
         syntax: "CREATE INDEX [IF NOT EXISTS] [name] ON table ({column | tags.CB | attributes['name']})\n\
                  DROP INDEX [IF EXISTS] name",
     },
     Statement {
         name: "CREATE REFERENCE",
-        purpose: "Stores a genome for `sequence`, CRAM files and the genome browser.",
+        purpose: "Stores a reference genome for the function `sequence`, CRAM files and the genome browser.",
         page: "../guides/references.md",
         syntax: "CREATE REFERENCE name FROM 'file.fa' [(ALIASES 'file')]",
     },
     Statement {
         name: "CREATE DATASET",
         purpose: "Creates a group of tables and views, which other databases call a schema.",
-        page: "query-language.md#statements",
+        page: "tables.md#datasets",
         syntax: "CREATE DATASET [IF NOT EXISTS] dataset",
     },
     Statement {
         name: "INSERT",
-        purpose: "Adds rows. ON CONFLICT decides about those whose key is taken.",
-        page: "query-language.md#plain-tables",
+        purpose: "Adds rows to a table. ON CONFLICT specifies what happens if a key already exists.",
+        page: "tables.md#inserting-rows",
         syntax: "INSERT INTO table [(column, …) | BY NAME] {VALUES ({value | DEFAULT}, …), … | query}\n\
                  [ON CONFLICT [(column, …)] DO {NOTHING | UPDATE SET column = value, … [WHERE condition]}]\n\
                  INSERT OR {REPLACE | IGNORE} INTO table …",
     },
     Statement {
         name: "UPDATE",
-        purpose: "Changes rows of a plain table.",
-        page: "query-language.md#changing-a-plain-table",
+        purpose: "Changes rows of a plain table, such as a sample sheet.",
+        page: "tables.md#changing-a-plain-table",
         syntax: "UPDATE table [AS name] SET column = {value | DEFAULT}, … [FROM table, …] [WHERE condition]",
     },
     Statement {
         name: "DELETE",
-        purpose: "Removes rows of a plain table.",
-        page: "query-language.md#changing-a-plain-table",
+        purpose: "Removes rows from a plain table, such as a sample sheet.",
+        page: "tables.md#update-and-delete",
         syntax: "DELETE FROM table [WHERE condition]\n\
                  TRUNCATE table",
     },
     Statement {
         name: "ALTER TABLE",
-        purpose: "Renames a table or its samples, or changes the columns of a plain table.",
-        page: "query-language.md#changing-a-plain-table",
+        purpose: "Renames a table, changes the columns of a plain table, or renames samples (RENAME SAMPLE).",
+        page: "tables.md#alter-table",
         syntax: "ALTER TABLE table RENAME TO name\n\
                  ALTER TABLE table ADD COLUMN column type [DEFAULT value]\n\
                  ALTER TABLE table {DROP COLUMN column | RENAME COLUMN column TO name}\n\
@@ -169,85 +169,85 @@ pub(super) const STATEMENTS: &[Statement] = &[
     },
     Statement {
         name: "DROP",
-        purpose: "Removes an object, a loaded file, or samples of a table.",
-        page: "query-language.md#statements",
+        purpose: "Removes an object, a loaded file (DROP SOURCE), or samples of a table (DROP SAMPLE).",
+        page: "tables.md#dropping-objects",
         syntax: "DROP {TABLE | VIEW | DATASET | REFERENCE} [IF EXISTS] name [CASCADE | RESTRICT]\n\
                  DROP SOURCE 'source' FROM table\n\
                  DROP SAMPLE 'sample', … FROM table [KEEP ALLELES]",
     },
     Statement {
         name: "UNDROP",
-        purpose: "Brings back what was dropped within the retention time.",
+        purpose: "Restores a table, a view or a source that was dropped within the retention time.",
         page: "../guides/history.md#undoing-a-drop",
         syntax: "UNDROP {TABLE | VIEW} name\n\
                  UNDROP SOURCE 'source' FROM table",
     },
     Statement {
         name: "BEGIN",
-        purpose: "Begins a transaction: its statements see one snapshot, and take effect together.",
+        purpose: "Begins a transaction. Its statements read one snapshot, and take effect together.",
         page: "../guides/transactions.md",
         syntax: "BEGIN [TRANSACTION]",
     },
     Statement {
         name: "COMMIT",
-        purpose: "Makes the changes of the transaction visible.",
+        purpose: "Ends the transaction, and makes its changes visible to other sessions.",
         page: "../guides/transactions.md",
         syntax: "COMMIT",
     },
     Statement {
         name: "ROLLBACK",
-        purpose: "Discards the changes of the transaction.",
+        purpose: "Ends the transaction, and discards its changes.",
         page: "../guides/transactions.md",
         syntax: "ROLLBACK",
     },
     Statement {
         name: "SET",
-        purpose: "Changes a setting or a variable of the session.",
-        page: "settings.md#queries",
+        purpose: "Changes a setting or a variable for the current session.",
+        page: "query-language.md#changing-a-setting",
         syntax: "SET setting = value\n\
                  SET TIME ZONE 'zone'\n\
                  SET VARIABLE name = value",
     },
     Statement {
         name: "RESET",
-        purpose: "Returns a setting to its default, or removes a variable.",
-        page: "settings.md#queries",
+        purpose: "Restores the default value of a setting, or removes a variable.",
+        page: "query-language.md#changing-a-setting",
         syntax: "RESET {setting | ALL | VARIABLE name}",
     },
     Statement {
         name: "KILL QUERY",
-        purpose: "Stops a query that SHOW QUERIES lists.",
-        page: "query-language.md#statements",
+        purpose: "Stops a running query. SHOW QUERIES lists the ids of the running queries.",
+        page: "errors.md#stopping-a-query",
         syntax: "KILL QUERY 'id'",
     },
     Statement {
         name: "CREATE SNAPSHOT",
-        purpose: "Keeps the present state of all tables under a name.",
+        purpose: "Saves the current version of all tables and views under a name.",
         page: "../guides/history.md",
         syntax: "CREATE SNAPSHOT [IF NOT EXISTS] name\n\
                  DROP SNAPSHOT [IF EXISTS] name",
     },
     Statement {
         name: "VACUUM",
-        purpose: "Erases the history and all dropped data, and returns their space.",
+        purpose: "Erases the history and all dropped data, and frees their disk space.",
         page: "../guides/history.md#vacuum",
         syntax: "VACUUM",
     },
     Statement {
         name: "ERASE SAMPLE",
-        purpose: "Erases samples from all tables and the history, and reports what may still hold them.",
+        purpose: "Erases samples from all tables and from the history, and reports where copies may remain.",
         page: "../guides/erasure.md",
         syntax: "ERASE SAMPLE 'name', … [DRY RUN]",
     },
     Statement {
         name: "ATTACH",
-        purpose: "Makes a publication, or another data directory, a read-only dataset.",
+        purpose: "Adds a published database or another data directory as a read-only dataset.",
         page: "../guides/shared-storage.md#attach",
         syntax: "ATTACH [IF NOT EXISTS] 'path or URL' AS dataset\nDETACH [IF EXISTS] dataset",
     },
     Statement {
         name: "ARCHIVE",
-        purpose: "Moves rows to a directory or an object store, where queries still read them.",
+        purpose: "Moves rows to a directory or an object store. Queries can still read the rows there.",
         page: "../guides/backup.md#archives",
         syntax: "ARCHIVE TABLE table TO 'path or URL' [AFTER '30d']\n\
                  ARCHIVE SOURCE 'source' FROM table TO 'path or URL'",
@@ -267,7 +267,7 @@ pub(super) const STATEMENTS: &[Statement] = &[
     },
     Statement {
         name: "CREATE USER",
-        purpose: "Creates a user, who reads only what is granted.",
+        purpose: "Creates a user who can read only the data that has been granted to them.",
         page: "../guides/tenants.md",
         syntax: "CREATE USER [IF NOT EXISTS] name [IN TENANT tenant]\n\
                  DROP USER [IF EXISTS] name",
@@ -288,7 +288,7 @@ pub(super) const STATEMENTS: &[Statement] = &[
     },
     Statement {
         name: "ALTER USER",
-        purpose: "Changes a user, or sets quotas.",
+        purpose: "Changes the properties of a user, or sets the quotas of a user, a group or a tenant.",
         page: "../guides/tenants.md#quotas",
         syntax: "ALTER USER name SET tenant = name, login = 'subject', role = 'writer'\n\
                  ALTER {USER | GROUP | TENANT} name SET bytes_stored = '1TB', bytes_scanned = '5TB/day', cpu_time = '2h/day',\n  \
@@ -296,28 +296,28 @@ pub(super) const STATEMENTS: &[Statement] = &[
     },
     Statement {
         name: "ALTER GROUP",
-        purpose: "Changes the members of a group, or ties it to a claim of single sign-on.",
+        purpose: "Adds or removes members of a group, or maps a single sign-on claim to the group.",
         page: "../guides/tenants.md",
         syntax: "ALTER GROUP name {ADD | DROP} USER user, …\n\
                  ALTER GROUP name SET claim = 'value', role = 'writer'",
     },
     Statement {
         name: "GRANT",
-        purpose: "Gives a right.",
+        purpose: "Allows a user, a group or a tenant to read or write an object.",
         page: "../guides/tenants.md#grants",
         syntax: "GRANT {SELECT | WRITE} ON {table | view | DATASET name | KEYS 'prefix'}\n\
                  TO {user | GROUP name | TENANT name | PUBLIC} [UNTIL '2030-01-31' | FOR '30d']",
     },
     Statement {
         name: "REVOKE",
-        purpose: "Takes a right away, also from running queries.",
+        purpose: "Withdraws a right that GRANT gave. The change also applies to running queries.",
         page: "../guides/tenants.md#grants",
         syntax: "REVOKE {ALL | WRITE} ON {table | view | DATASET name | KEYS 'prefix'}\n\
                  FROM {user | GROUP name | TENANT name | PUBLIC}",
     },
     Statement {
         name: "ALTER KEYS",
-        purpose: "Sets the time after which new keys with a prefix expire.",
+        purpose: "Sets how long new keys with a given prefix remain in the key-value store.",
         page: "../guides/kv.md",
         syntax: "ALTER KEYS 'prefix' SET ttl = {'1h' | NULL}",
     },
