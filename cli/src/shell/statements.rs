@@ -45,7 +45,7 @@ pub(super) const STATEMENTS: &[Statement] = &[
     Statement {
         name: "AS OF",
         purpose: "Reads an earlier version of a table or a view.",
-        page: "../guides/history.md#earlier-versions",
+        page: "../guides/history.md#querying-an-earlier-version",
         syntax: "SELECT … FROM table AS OF {VERSION n | TIMESTAMP 'time' | SNAPSHOT name}",
     },
     Statement {
@@ -84,7 +84,7 @@ pub(super) const STATEMENTS: &[Statement] = &[
     Statement {
         name: "COPY TO",
         purpose: "Writes a table or a query result to a file. The file extension selects the format.",
-        page: "../guides/exporting.md#several-files-and-options",
+        page: "../guides/exporting.md#options",
         syntax: "COPY {table | (query)} TO 'file'\n\
                  [(FORMAT bam, SOURCE 'name', PARTITION_BY column, SAMPLES 'a,b', TAGS 'NM,MD', PROGRAM FALSE, INDEX FALSE,\n  \
                  REFERENCE 'file.fa', VERSION 3.1, HEADER FALSE, DELIMITER ';', NULL 'NA')]",
@@ -101,7 +101,7 @@ pub(super) const STATEMENTS: &[Statement] = &[
     Statement {
         name: "CREATE EXTERNAL TABLE",
         purpose: "Defines a table that reads a file directly, without loading the file.",
-        page: "../guides/files.md",
+        page: "../guides/files.md#giving-a-file-a-name",
         syntax: "CREATE EXTERNAL TABLE name LOCATION 'file'",
     },
     Statement {
@@ -127,7 +127,7 @@ pub(super) const STATEMENTS: &[Statement] = &[
     Statement {
         name: "CREATE REFERENCE",
         purpose: "Stores a reference genome for the function `sequence`, CRAM files and the genome browser.",
-        page: "../guides/references.md",
+        page: "../guides/references.md#stored-references",
         syntax: "CREATE REFERENCE name FROM 'file.fa' [(ALIASES 'file')]",
     },
     Statement {
@@ -223,7 +223,7 @@ pub(super) const STATEMENTS: &[Statement] = &[
     Statement {
         name: "CREATE SNAPSHOT",
         purpose: "Saves the current version of all tables and views under a name.",
-        page: "../guides/history.md",
+        page: "../guides/history.md#creating-a-snapshot",
         syntax: "CREATE SNAPSHOT [IF NOT EXISTS] name\n\
                  DROP SNAPSHOT [IF EXISTS] name",
     },
@@ -255,7 +255,7 @@ pub(super) const STATEMENTS: &[Statement] = &[
     Statement {
         name: "UNARCHIVE",
         purpose: "Moves archived rows back into the database.",
-        page: "../guides/backup.md#archives",
+        page: "../guides/backup.md#bringing-rows-back",
         syntax: "UNARCHIVE {TABLE table | SOURCE 'source' FROM table}",
     },
     Statement {
@@ -268,21 +268,21 @@ pub(super) const STATEMENTS: &[Statement] = &[
     Statement {
         name: "CREATE USER",
         purpose: "Creates a user who can read only the data that has been granted to them.",
-        page: "../guides/tenants.md",
+        page: "../guides/tenants.md#users-groups-and-tenants",
         syntax: "CREATE USER [IF NOT EXISTS] name [IN TENANT tenant]\n\
                  DROP USER [IF EXISTS] name",
     },
     Statement {
         name: "CREATE GROUP",
         purpose: "Creates a group of users.",
-        page: "../guides/tenants.md",
+        page: "../guides/tenants.md#groups",
         syntax: "CREATE GROUP [IF NOT EXISTS] name\n\
                  DROP GROUP [IF EXISTS] name",
     },
     Statement {
         name: "CREATE TENANT",
         purpose: "Creates a tenant, whose users share grants and quotas.",
-        page: "../guides/tenants.md",
+        page: "../guides/tenants.md#tenants",
         syntax: "CREATE TENANT [IF NOT EXISTS] name\n\
                  DROP TENANT [IF EXISTS] name",
     },
@@ -297,7 +297,7 @@ pub(super) const STATEMENTS: &[Statement] = &[
     Statement {
         name: "ALTER GROUP",
         purpose: "Adds or removes members of a group, or maps a single sign-on claim to the group.",
-        page: "../guides/tenants.md",
+        page: "../guides/tenants.md#groups",
         syntax: "ALTER GROUP name {ADD | DROP} USER user, …\n\
                  ALTER GROUP name SET claim = 'value', role = 'writer'",
     },
@@ -311,14 +311,14 @@ pub(super) const STATEMENTS: &[Statement] = &[
     Statement {
         name: "REVOKE",
         purpose: "Withdraws a right that GRANT gave. The change also applies to running queries.",
-        page: "../guides/tenants.md#grants",
+        page: "../guides/tenants.md#revoking-a-grant",
         syntax: "REVOKE {ALL | WRITE} ON {table | view | DATASET name | KEYS 'prefix'}\n\
                  FROM {user | GROUP name | TENANT name | PUBLIC}",
     },
     Statement {
         name: "ALTER KEYS",
         purpose: "Sets how long new keys with a given prefix remain in the key-value store.",
-        page: "../guides/kv.md",
+        page: "../guides/kv.md#let-values-expire",
         syntax: "ALTER KEYS 'prefix' SET ttl = {'1h' | NULL}",
     },
 ];
