@@ -1,12 +1,16 @@
 """Runs GenomDB and its peers in one directory."""
 
+import contextlib
 import csv
 import json
 import os
+import shlex
 import subprocess
 from dataclasses import dataclass
 from pathlib import Path
 from typing import Any
+
+import duckdb
 
 Row = dict[str, Any]
 
@@ -33,9 +37,13 @@ class Shell:
         return done.stdout
 
     def query(self, statement: str) -> list[Row]:
-        (self.directory / "statement.gql").write_text(statement)
-        lines = self.run('genomdb query --format ndjson "$(cat statement.gql)"').splitlines()
+        lines = self.run(f"genomdb query --format ndjson {shlex.quote(statement)}").splitlines()
         return [json.loads(line) for line in lines if line.startswith("{")]
+
+    def duckdb(self, statement: str) -> list[list[Any]]:
+        """Returns the rows of DuckDB, which finds files by the working directory of the whole process."""
+        with contextlib.chdir(self.directory), duckdb.connect() as connection:
+            return [list(row) for row in connection.execute(statement).fetchall()]
 
     def table(self, name: str) -> list[Row]:
         """Reads a report of plink2."""

@@ -170,8 +170,9 @@ ORACLES = {
 }
 
 
-def test_the_readme_names_the_options_for_the_coverage_of_bedtools(here):
-    options = re.search(r"`(exclude_flags => .*?)`", (EXAMPLES / "../../README.md").read_text())[1]
+def test_the_manual_names_the_options_for_the_coverage_of_bedtools(here):
+    page = (EXAMPLES / "../../docs/guides/coming-from.md").read_text()
+    options = re.search(r"`(exclude_flags => .*?)`", page)[1]
     here.shell("printf '11\\t5011000\\t5017000\\n' | bedtools makewindows -b - -w 300 > windows.bed")
     expected = fields(here, f"bedtools coverage -a windows.bed -b {EXOME}")
     found = here.rows(f"SELECT count, covered FROM coverage('windows.bed', '{EXOME}', {options})")
