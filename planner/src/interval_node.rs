@@ -107,6 +107,11 @@ impl IntervalNode {
         })
     }
 
+    /// Whether the operation changes the values of a column of its input, or may replace them with NULL.
+    pub(crate) fn changes_rows(&self) -> bool {
+        self.spec.shown.iter().any(|shown| matches!(shown, Shown::Optional | Shown::Cut | Shown::Merged))
+    }
+
     /// Whether the node merges the records of several files.
     pub(crate) const fn is_cohort(&self) -> bool {
         matches!(self.spec.computation, Computation::Cohort(_))

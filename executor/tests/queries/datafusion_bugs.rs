@@ -80,6 +80,14 @@ async fn leaf_pushdown_loses_the_qualifier_of_a_mark() {
 }
 
 #[tokio::test]
+async fn leaf_pushdown_moves_a_computed_struct_below_an_outer_join() {
+    let sql = "SELECT t.s['n'] FROM (SELECT coalesce(b.s, named_struct('n', 0, 'm', 0)) AS s \
+               FROM keys a LEFT JOIN nested b ON a.k = b.k) t";
+    check(sql, &LeafPushdownRule::NAMES, "`would_move_computation` in planner/src/rules/leaf_pushdown.rs")
+        .await;
+}
+
+#[tokio::test]
 async fn leaf_pushdown_leaves_computed_join_keys_unqualified() {
     let sql = "SELECT a.k FROM nested a JOIN numbers b ON a.s['n'] * 4 = b.d";
     check(sql, &LeafPushdownRule::NAMES, "`qualify_keys` in planner/src/expressions.rs").await;

@@ -2,16 +2,21 @@
 
 use std::sync::Arc;
 
+use arrow::datatypes::DataType;
 use datafusion::{
     common::{
         Column, DFSchema, Result,
         tree_node::{Transformed, TreeNode, TreeNodeRecursion},
     },
-    logical_expr::{Expr, ExpressionPlacement, Join, JoinType, LogicalPlan, Projection},
+    logical_expr::{Expr, ExpressionPlacement, Extension, Join, JoinType, LogicalPlan, Projection},
     optimizer::{OptimizerConfig, OptimizerRule},
 };
 
-use crate::{expressions::EXTRACTED, traversal::Traversal as _};
+use crate::{
+    expressions::EXTRACTED,
+    interval_node::IntervalNode,
+    traversal::{Traversal as _, has_node},
+};
 
 /// One of these rules, which runs only on plans that it handles correctly.
 #[derive(Debug)]
@@ -44,12 +49,65 @@ impl OptimizerRule for LeafPushdownRule {
         if self.0.apply_order().is_none() {
             return self.0.rewrite(plan, config);
         }
+        let needs_care = has_node(&plan, computes_fields_of_changed_rows)?;
         plan.rewrite_down(|node| {
+            if needs_care && would_move_computation(&node)? {
+                return Ok(Transformed::no(node));
+            }
             let schema = Arc::clone(node.schema());
             let pushed = self.0.rewrite(node, config)?;
             if pushed.transformed { pushed.map_data(|node| in_order_of(&schema, node)) } else { Ok(pushed) }
         })
     }
+}
+
+/// Whether a push from this node could take a computed struct or map along, to below a node that changes its arguments.
+///
+/// The rule replaces a computed column with its definition, and then moves `coalesce(b.info, …).DP` as it would move
+/// `b.info.DP`. Below an outer join, that expression would no longer see the NULL of a row without a match.
+fn would_move_computation(node: &LogicalPlan) -> Result<bool> {
+    if let LogicalPlan::Projection(Projection { expr, input, .. }) = node
+        && expr.iter().any(|own| is_extracted(own) && is_computed(own))
+        && has_node(input, changes_rows)?
+    {
+        return Ok(true);
+    }
+    for input in node.inputs() {
+        if has_node(input, computes_fields_of_changed_rows)? {
+            return Ok(true);
+        }
+    }
+    Ok(false)
+}
+
+/// Whether a node computes a struct or a map, or a field of one, above a node that [`changes_rows`].
+fn computes_fields_of_changed_rows(node: &LogicalPlan) -> bool {
+    let LogicalPlan::Projection(Projection { expr, input, schema, .. }) = node else { return false };
+    let computes_fields = expr.iter().zip(schema.fields()).any(|(own, field)| {
+        is_computed(own)
+            && (is_extracted(own) || matches!(field.data_type(), DataType::Struct(_) | DataType::Map(..)))
+    });
+    computes_fields && has_node(input, changes_rows).unwrap_or(true)
+}
+
+/// Whether a column of a node can have another value than the input's column of the same name.
+fn changes_rows(node: &LogicalPlan) -> bool {
+    match node {
+        LogicalPlan::Join(join) => join.join_type.is_outer(),
+        LogicalPlan::Extension(Extension { node }) => {
+            node.as_any().downcast_ref::<IntervalNode>().is_some_and(IntervalNode::changes_rows)
+        }
+        _ => false,
+    }
+}
+
+fn is_extracted(expr: &Expr) -> bool {
+    matches!(expr, Expr::Alias(alias) if alias.name.starts_with(EXTRACTED))
+}
+
+/// Whether an expression is more than a column or a field of a column.
+fn is_computed(expr: &Expr) -> bool {
+    !matches!(expr.placement(), ExpressionPlacement::Column | ExpressionPlacement::MoveTowardsLeafNodes)
 }
 
 fn stop_at_field(expr: &Expr) -> Result<TreeNodeRecursion> {
