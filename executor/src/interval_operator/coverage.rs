@@ -239,8 +239,10 @@ impl Targets {
             numbers(|(sums, bases)| if sums.covered < bases || bases == 0 { 0 } else { sums.min }),
             numbers(|(sums, _)| sums.max),
         ];
-        let active = std::mem::take(&mut self.active).into_iter();
-        columns.extend(active.map(|bases| Arc::new(Int64Array::from(bases)) as ArrayRef));
+        for (bases, least) in std::mem::take(&mut self.active).into_iter().zip(&self.thresholds) {
+            // Uncovered bases are in no run, but they reach a threshold of 0.
+            columns.push(Arc::new(Int64Array::from(if *least > 0 { bases } else { self.bases.clone() })));
+        }
         columns
     }
 }

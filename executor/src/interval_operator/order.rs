@@ -19,7 +19,7 @@ use datafusion::{
         sorts::{sort::SortExec, sort_preserving_merge::SortPreservingMergeExec},
     },
 };
-use genomdb_planner::table_functions::COORDINATE_COLUMNS;
+use genomdb_planner::table_functions::{COORDINATE_COLUMNS, Computation};
 
 use super::IntervalExec;
 use crate::scan::TableScanExec;
@@ -41,8 +41,8 @@ pub(crate) fn in_genome_order(
             node = node
                 .replace_children(inputs, ReplaceChildrenOptions::new(ChildrenPropertiesMode::Recompute))?;
         }
-        let operator = node.downcast_ref::<IntervalExec>().filter(|operator| operator.needs_sort);
-        let input = operator.and_then(|operator| unsorted(operator.inputs.first()?));
+        let operator = node.downcast_ref::<IntervalExec>();
+        let input = operator.and_then(input_to_keep_in_order);
         let input = input.map(|input| ordered(&input)).transpose()?.flatten();
         let (Some(operator), Some(input)) = (operator, input) else { return Ok(Transformed::yes(node)) };
         let inputs = std::iter::once(input).chain(operator.inputs.iter().skip(1).cloned()).collect();
@@ -50,6 +50,17 @@ pub(crate) fn in_genome_order(
         Ok(Transformed::yes(Arc::new(IntervalExec { needs_sort: false, ..operator }) as _))
     })?;
     Ok(replaced.data)
+}
+
+/// Returns the first input of an operator, without its sort, if the operator depends on the order of that input.
+fn input_to_keep_in_order(operator: &IntervalExec) -> Option<Arc<dyn ExecutionPlan>> {
+    let input = operator.inputs.first()?;
+    match operator.spec.computation {
+        _ if operator.needs_sort => unsorted(input),
+        // These need no order, but their result has the order of their input.
+        Computation::Tile { .. } | Computation::Nearest(_) => Some(Arc::clone(input)),
+        _ => None,
+    }
 }
 
 /// Returns the input of a sort by the coordinates of a scan's rows; `None` where the sort is needed.
