@@ -50,6 +50,8 @@ pub struct FeatureCodec {
     text: Vec<u8>,
     /// Wiggle: the positions of the values that follow.
     steps: Steps,
+    /// Whether no [`Survey`] has looked for features that cross the origin of a circular contig.
+    may_miss_origin: bool,
 }
 
 /// Returns the lines of a file, and the names and lengths of the contigs that a binary one lists.
@@ -135,6 +137,7 @@ impl FeatureReader {
             last: None,
             text: Vec::new(),
             steps: Steps::default(),
+            may_miss_origin: false,
         };
         let mut findings = Findings::new(tolerance);
         if extension(&codec.file) == "cov" {
@@ -142,6 +145,12 @@ impl FeatureReader {
             findings.warnings.note("coordinates", || reason.to_owned());
         }
         Ok(Self::new((Format::Features(format), header), codec, progress, findings))
+    }
+
+    /// Makes the reader warn of circular contigs, for a file whose header is from its index instead of a survey.
+    #[doc(hidden)]
+    pub fn warn_of_circular_contigs(&mut self) {
+        self.codec.may_miss_origin = self.codec.format == FeatureFormat::Gff3;
     }
 }
 
@@ -174,6 +183,11 @@ impl Codec for FeatureCodec {
                 self.text.push(b'\n');
             }
             return Ok(true);
+        }
+        if self.may_miss_origin && survey::marks_circular_contig(line) {
+            let reason = "a contig is circular, and a query of an indexed file does not follow features across the \
+                          origin: load the file";
+            findings.warnings.note("circular", || reason.to_owned());
         }
         let is_wiggle = self.format == FeatureFormat::Wiggle;
         if is_wiggle && wiggle::is_declaration(line) {

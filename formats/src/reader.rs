@@ -54,7 +54,7 @@ pub struct Reader<C> {
     header: Header,
     format: Format,
     progress: Progress,
-    codec: C,
+    pub(crate) codec: C,
     findings: Findings,
 }
 

@@ -76,12 +76,8 @@ impl ContigCollector {
                 if let Some(((largest, length), end)) =
                     self.last.and_then(|id| self.extents.get_mut(id.0 as usize)).zip(column(4))
                 {
-                    let is_circular = || {
-                        column(3) == Some(1)
-                            && memchr::memmem::find(&line.to_ascii_lowercase(), b"is_circular=true").is_some()
-                    };
                     (*largest, *length) =
-                        (end.max(*largest), length.or_else(|| is_circular().then_some(end)));
+                        (end.max(*largest), length.or_else(|| marks_circular_contig(line).then_some(end)));
                 }
                 Ok(())
             }
@@ -103,6 +99,12 @@ impl ContigCollector {
         let contigs = self.contigs.iter().map(|contig| Contig { length: length(contig), ..contig.clone() });
         Contigs::new(contigs).unwrap_or_default()
     }
+}
+
+/// Whether a line of a GFF3 describes a whole contig, and marks it as circular.
+pub(super) fn marks_circular_contig(line: &[u8]) -> bool {
+    Fields::new(line).nth(3).and_then(number) == Some(1)
+        && memchr::memmem::find(&line.to_ascii_lowercase(), b"is_circular=true").is_some()
 }
 
 fn number(text: &[u8]) -> Option<u64> {

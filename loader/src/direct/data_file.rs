@@ -165,7 +165,12 @@ impl DirectKind for FeatureCodec {
     fn reader(file: &DataFile, source: Source) -> Result<Reader<Self>, FormatError> {
         let format = file.format.features().unwrap_or(FeatureFormat::Bed);
         let survey = Survey { format, header: file.header.clone() };
-        FeatureReader::open(source, &file.settings.options, file.settings.tolerance, survey)
+        let mut reader =
+            FeatureReader::open(source, &file.settings.options, file.settings.tolerance, survey)?;
+        if file.is_indexed() {
+            reader.warn_of_circular_contigs();
+        }
+        Ok(reader)
     }
 }
 
