@@ -148,6 +148,12 @@ def test_a_tenant_works_in_its_dataset(node):
     assert [row[1] for row in node.sql("SHOW TABLES") if row[1] in ("v", "secret_view")] == ["secret_view"]
 
 
+def test_a_revoke_from_several_grantees_warns_of_no_grant_that_it_removes(node):
+    node.sql("CREATE TABLE both_hold AS SELECT 1; GRANT SELECT ON both_hold TO member, PUBLIC")
+    assert "still has" not in str(node.sql("REVOKE ALL ON both_hold FROM member, PUBLIC"))
+    assert "unknown table" in node.error("FROM both_hold", "member")
+
+
 def test_a_grant_follows_its_table_and_ends_with_it(node):
     node.sql(
         "CREATE TABLE a AS SELECT 1; GRANT WRITE ON a TO member; ALTER TABLE a RENAME TO b; CREATE TABLE a AS SELECT 2"

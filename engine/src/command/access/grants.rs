@@ -91,15 +91,18 @@ impl Edit<'_> {
 
     pub(super) fn revoke(&mut self, grant: &ast::Grant, groups: &[Text]) -> Result<(), QueryError> {
         let (on, keeps_reading) = (self.securable(&grant.on)?, grant.privilege == Privilege::Write);
-        for holder in self.all_grantees(grant, groups)? {
+        let holders = self.all_grantees(grant, groups)?;
+        for holder in &holders {
             let (grants, is_meant) =
-                (&mut self.policy.grants, |known: &Grant| known.on == on && known.is_held_by(&holder));
+                (&mut self.policy.grants, |known: &Grant| known.on == on && known.is_held_by(holder));
             if !grants.iter().any(is_meant) {
                 self.warnings.push(format!("{holder} had no grant on {}", show::object(&on)));
             }
             grants.retain(|known| keeps_reading || !is_meant(known));
             grants.iter_mut().filter(|known| is_meant(known)).for_each(|known| known.may_write = false);
-            self.warn_of_others((&holder, &on), |other| other.may_write || !keeps_reading);
+        }
+        for holder in &holders {
+            self.warn_of_others((holder, &on), |other| other.may_write || !keeps_reading);
         }
         Ok(())
     }
