@@ -161,8 +161,8 @@ fn generated_exports() {
 }
 
 #[test]
-fn cohorts_equal_bcftools_and_plink2() {
-    if has_program("plink2") {
+fn the_manual_translates_the_commands_of_other_tools() {
+    if has_program("plink2") && has_program("bedtools") {
         generate("tests/cohorts/main.py", &[]);
     }
 }

@@ -18,6 +18,7 @@
 
 mod commands;
 mod directory;
+mod functions;
 mod page;
 mod settings;
 mod shown;
@@ -26,6 +27,7 @@ mod statements;
 use std::{
     env, fs,
     path::{Path, PathBuf},
+    process::Command,
 };
 
 use genomdb_test_support::run_in_child;
@@ -34,6 +36,13 @@ use self::{commands::Commands, directory::PageDirectory, page::Language, stateme
 
 fn repository() -> PathBuf {
     Path::new(env!("CARGO_MANIFEST_DIR")).parent().unwrap().to_owned()
+}
+
+/// Runs the program without environment variables, and returns its output.
+fn genomdb(arguments: &[&str]) -> String {
+    let output = Command::new(env!("CARGO_BIN_EXE_genomdb")).env_clear().args(arguments).output().unwrap();
+    assert!(output.status.success(), "{}", String::from_utf8_lossy(&output.stderr));
+    String::from_utf8(output.stdout).unwrap()
 }
 
 /// Set in the process that runs a page.
@@ -63,25 +72,42 @@ macro_rules! pages {
 pages! {
     readme: "README.md",
     backup: "docs/guides/backup.md",
-    cohorts: "docs/tutorials/cohorts.md",
-    alignments: "docs/tutorials/alignments.md",
-    columns: "docs/reference/columns.md",
+    coming_from: "docs/guides/coming-from.md",
     encryption: "docs/guides/encryption.md",
     erasure: "docs/guides/erasure.md",
+    exporting: "docs/guides/exporting.md",
     files: "docs/guides/files.md",
+    history: "docs/guides/history.md",
     loading: "docs/guides/loading.md",
     references: "docs/guides/references.md",
-    sample_sheets: "docs/tutorials/sample-sheets.md",
+    sequencing: "docs/guides/sequencing.md",
     shared_storage: "docs/guides/shared-storage.md",
     sharing: "docs/guides/sharing.md",
-    history: "docs/guides/history.md",
-    transactions: "docs/guides/transactions.md",
-    query_language: "docs/reference/query-language.md",
-    count_matrix: "docs/tutorials/count-matrix.md",
-    sequencing: "docs/guides/sequencing.md",
-    recipes: "docs/tutorials/recipes.md",
     tenants: "docs/guides/tenants.md",
+    transactions: "docs/guides/transactions.md",
+    variants: "docs/guides/variants.md",
+    rules_of_cohorts: "docs/reference/cohorts.md",
+    columns: "docs/reference/columns.md",
+    errors: "docs/reference/errors.md",
+    expressions: "docs/reference/expressions.md",
+    macros: "docs/reference/macros.md",
+    queries: "docs/reference/queries.md",
+    query_language: "docs/reference/query-language.md",
+    regions: "docs/reference/regions.md",
+    table_functions: "docs/reference/table-functions/README.md",
+    table_functions_for_files: "docs/reference/table-functions/files.md",
+    table_functions_for_intervals: "docs/reference/table-functions/intervals.md",
+    table_functions_for_reads: "docs/reference/table-functions/reads.md",
+    table_functions_for_variants: "docs/reference/table-functions/variants.md",
+    tables: "docs/reference/tables.md",
+    types: "docs/reference/types.md",
+    samples_and_alleles: "docs/reference/variants.md",
     warnings: "docs/reference/warnings.md",
+    alignments: "docs/tutorials/alignments.md",
+    cohorts: "docs/tutorials/cohorts.md",
+    count_matrix: "docs/tutorials/count-matrix.md",
+    recipes: "docs/tutorials/recipes.md",
+    sample_sheets: "docs/tutorials/sample-sheets.md",
 }
 
 /// Runs a page, and returns its differences, each with its line.

@@ -14,6 +14,8 @@ mod login;
 mod node_address;
 mod parameter;
 pub(crate) mod publication;
+#[cfg(test)]
+mod reference;
 pub mod serve;
 pub mod token;
 mod view;
@@ -111,25 +113,24 @@ pub(crate) enum GenomdbCommand {
     /// Restores a backup, or one table of it, into a data directory or a cluster.
     #[command(after_help = backup::EXAMPLES)]
     Restore(backup::RestoreArgs),
-    /// Prints the records of a table or of regions with their header, as `samtools view -h` and `bcftools view` do.
+    /// Prints the header and the records of a table, or of some regions, as `samtools view -h` and `bcftools view` do.
     #[command(override_usage = usage_with_query("view [OPTIONS] <TABLE> [REGION]... [> FILE]"))]
     View(ViewArgs),
-    /// Encrypts an existing data directory that no process has open, also that of a stopped node.
+    /// Encrypts an existing data directory; stop its node and all other processes that use it first.
     Encrypt(encryption::Encrypt),
-    /// Declares that no other copy of the database needs the backups or the archive of a target, so that files are deleted
-    /// there again.
+    /// Makes this database the owner of a backup, archive or publication location, so that it can delete files there.
     #[command(after_help = backup::EXAMPLES)]
     TakeOver(backup::TakeOver),
-    /// Writes tables and views to a directory or a bucket, from which others ATTACH them; only new data is sent.
+    /// Writes tables and views to a directory or a bucket, where other databases can ATTACH them; only new data is sent.
     #[command(after_help = publication::PUBLISH_EXAMPLES)]
     Publish(publication::Publish),
-    /// Converts a file into a source file for `genomdb adopt`, without a database.
+    /// Converts a file to GenomDB's storage format without a database; `genomdb adopt` then adds it to a table.
     #[command(after_help = publication::PACK_EXAMPLES)]
     Pack(publication::Pack),
-    /// Adds the source files of `genomdb pack` to a table, all or none, without encoding them again.
+    /// Adds files that `genomdb pack` has written to a table, atomically and without encoding them again.
     #[command(after_help = publication::PACK_EXAMPLES)]
     Adopt(publication::Adopt),
-    /// Logs in at a server with single sign-on; `gql --host` then needs no token.
+    /// Logs in to a server with single sign-on; `gql --host` then needs no token.
     Login(Login),
 }
 
@@ -181,8 +182,8 @@ pub(crate) fn format_parser() -> impl TypedValueParser<Value = ResultFormat> {
 /// The parameters and the time limit of statements.
 #[derive(Args, Clone, Debug, Default)]
 pub struct StatementArgs {
-    /// Value of `$NAME` in the statements: a number, true, false, null, or a string; it never becomes part of
-    /// the statement's text.
+    /// Value of the parameter `$NAME`: a number, true, false, null, or a string. The value is bound, and never pasted
+    /// into the statement.
     #[arg(long = "param", value_name = "NAME=VALUE")]
     pub parameters: Vec<Parameter>,
     /// Time limit of each statement: `30`, `30s`, `500ms`, `5m`.
@@ -193,7 +194,7 @@ pub struct StatementArgs {
 /// `--no-header`.
 #[derive(Args, Clone, Copy, Debug, Default)]
 pub(crate) struct HeaderFlag {
-    /// Leave out the line with the names of the columns, or the header of a SAM or VCF.
+    /// Leave out the line of column names, or the header of a SAM or VCF.
     #[arg(long)]
     pub(crate) no_header: bool,
 }
@@ -243,7 +244,8 @@ pub(crate) struct GqlArgs {
     /// Run these statements and commands, then exit; may be given several times.
     #[arg(long, short, value_name = "GQL", allow_hyphen_values = true)]
     pub(crate) command: Vec<String>,
-    /// Run the statements and commands of a file (`-` is standard input), then exit; all of `-c` and `-f` run in their order.
+    /// Run the statements and commands of a file (`-` is standard input), then exit. Several `-c` and `-f` options
+    /// run in the order given.
     #[arg(long, short, value_name = "FILE")]
     pub(crate) file: Vec<PathBuf>,
     /// Format of the results.

@@ -13,6 +13,7 @@ pub(crate) mod describe;
 pub(crate) mod drop;
 pub(crate) mod erase;
 pub(crate) mod explain;
+mod functions;
 pub(crate) mod history;
 pub(crate) mod index;
 pub(crate) mod insert;

@@ -266,6 +266,12 @@ impl Executor {
         genomdb_planner::macros::is_built_in(name, &self.state)
     }
 
+    /// Returns every function that a query can call.
+    #[doc(hidden)]
+    pub fn functions(&self) -> Vec<genomdb_planner::function_list::ListedFunction> {
+        genomdb_planner::function_list::list(&self.state)
+    }
+
     /// Returns every setting: its name, its value and what it does.
     pub fn settings(&self) -> Vec<Setting> {
         settings::settings(self.state.config_options())

@@ -13,10 +13,11 @@ use crate::QueryOptions;
 extensions_options! {
     /// Settings of GenomDB's own, as `SET genomdb.…` changes them.
     pub struct GenomdbOptions {
-        /// Whether filters, regions and overlaps reach the scan; off, every row is read and compared above it.
+        /// Whether the scan applies filters, regions and overlaps. If false, every row is read first, and filtered
+        /// afterwards.
         pub pushdown: bool, default = true
-        /// Whether tables have the columns from which files are written again: `tags.BAM`, all tags of a read as BAM
-        /// stores them, and `record`, the number of a variant or feature in its file.
+        /// Whether tables show two columns that exports use. `tags.BAM` has all tags of a read in BAM's encoding.
+        /// `record` is the number of a variant or feature in its file.
         pub raw_tags: bool, default = false
     }
 }

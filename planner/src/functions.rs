@@ -1,4 +1,4 @@
-//! The query functions of GQL: one list, which the session registers and `SHOW FUNCTIONS` prints.
+//! The query functions of GQL: one list, which the session registers.
 
 mod aligned_base;
 pub(crate) mod attribute_access;

@@ -12,6 +12,8 @@ mod contig_names;
 mod contigs;
 mod diagnostics;
 mod expressions;
+#[doc(hidden)]
+pub mod function_list;
 pub mod functions;
 mod genotype_functions;
 pub mod genotypes;

@@ -1,6 +1,6 @@
 //! Table functions: tables made of the intervals of others, as `merge(peaks, distance => 100)`.
 //!
-//! One list, which the planner calls and the reference page prints. Each function checks its arguments, and puts an
+//! One list, which the planner calls and `SHOW FUNCTIONS` prints. Each function checks its arguments, and puts an
 //! [`IntervalNode`] with its [`OperatorSpec`] over the rows of its tables; a kernel of the executor does the work.
 
 mod annotation;
@@ -68,7 +68,7 @@ pub struct TableFunctionDef {
     pub parameters: &'static [ParameterDef],
     /// The purpose, in one sentence.
     pub purpose: &'static str,
-    /// The columns of its rows, as the reference page lists them.
+    /// The columns of its rows, as `SHOW FUNCTIONS` lists them.
     pub columns: &'static str,
     /// A call, as it is written after FROM.
     pub example: &'static str,

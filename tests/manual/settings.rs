@@ -1,17 +1,10 @@
 //! The reference of settings is what the programs say. `UPDATE_EXPECT=1` writes its generated parts anew.
 
-use std::{fmt::Write as _, fs, process::Command};
+use std::fmt::Write as _;
 
-use super::repository;
+use genomdb_test_support::check_generated_parts;
 
-const PAGE: &str = "docs/reference/settings.md";
-const END: &str = "<!-- end of generated part -->";
-
-fn genomdb(arguments: &[&str]) -> String {
-    let output = Command::new(env!("CARGO_BIN_EXE_genomdb")).env_clear().args(arguments).output().unwrap();
-    assert!(output.status.success(), "{}", String::from_utf8_lossy(&output.stderr));
-    String::from_utf8(output.stdout).unwrap()
-}
+use super::genomdb;
 
 fn of_queries() -> String {
     let mut table = "| setting | default | meaning |\n|---|---|---|\n".to_owned();
@@ -40,20 +33,5 @@ fn of_a_server() -> String {
 
 #[test]
 fn the_page_is_what_the_programs_say() {
-    let path = repository().join(PAGE);
-    let page = fs::read_to_string(&path).unwrap();
-    let mut written = String::new();
-    let mut tables = [of_queries(), of_a_server()].into_iter();
-    for part in page.split_inclusive(END) {
-        match part.split_once("<!-- generated -->") {
-            Some((before, _)) => {
-                write!(written, "{before}<!-- generated -->\n\n{}\n{END}", tables.next().unwrap()).unwrap()
-            }
-            None => written.push_str(part),
-        }
-    }
-    if std::env::var_os("UPDATE_EXPECT").is_some() {
-        return fs::write(path, written).unwrap();
-    }
-    assert_eq!(page, written, "UPDATE_EXPECT=1 writes {PAGE} anew");
+    check_generated_parts("docs/reference/settings.md", [of_queries(), of_a_server()]);
 }

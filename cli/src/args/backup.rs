@@ -14,7 +14,7 @@ pub struct Backup {
     /// A directory, or an `s3://`, `gs://` or `az://` URL; it may hold earlier backups.
     #[arg(required = true)]
     pub target: Option<String>,
-    /// Read every file back, also those of earlier backups, and write damaged ones again.
+    /// Read back every file, including those of earlier backups, and write damaged files again.
     #[arg(long)]
     pub verify: bool,
     /// The location of the data.
@@ -42,7 +42,7 @@ pub enum Action {
     Prune {
         /// The directory or URL of the backups.
         target: String,
-        /// Number of the newest backups that stay.
+        /// Number of backups to keep, starting with the newest.
         #[arg(long, value_name = "COUNT", value_parser = clap::value_parser!(u32).range(1..))]
         keep: u32,
     },
@@ -56,7 +56,7 @@ pub struct Restore {
     /// The backup to restore; by default the newest.
     #[arg(long, value_name = "NAME")]
     pub backup: Option<String>,
-    /// Restore only this table; the database may then hold other data.
+    /// Restore only this table; the database does not need to be empty.
     #[arg(long, value_name = "[DATASET.]TABLE")]
     pub table: Option<String>,
     /// Give the restored table another name.

@@ -36,7 +36,7 @@ pub(crate) struct ClusterArgs {
 /// The commands of `genomdb cluster`.
 #[derive(Debug, Subcommand)]
 pub(crate) enum ClusterCommand {
-    /// Creates a cluster in a data directory, even if the directory's earlier data is lost.
+    /// Creates a new cluster in a data directory, even if that directory has lost the data of an earlier cluster.
     Init(super::Data),
     /// Creates or renews the certificates for mutual TLS between nodes.
     #[command(after_help = CERTS)]
@@ -62,14 +62,14 @@ pub(crate) enum ClusterCommand {
     TransferLeader(TransferLeader),
     /// Compares the replicas of ranges; exits with code 1 if they differ.
     Check(Check),
-    /// Shows the settings of placement, and changes those that are given; the ranges follow in the background.
+    /// Shows or changes the settings for ranges and replicas; the cluster applies changes in the background.
     Settings(Settings),
-    /// Makes a new cluster of the directories that survive a lost majority.
+    /// Builds a new cluster from the surviving data directories, after a majority of the nodes is lost.
     #[command(after_help = RECOVER)]
     Recover(Recover),
     /// Makes the nodes at these addresses the only members: drains all others, and removes them once they stop.
     Resize(Resize),
-    /// Makes a read replica a node that may vote.
+    /// Turns a read replica into a voting node.
     Promote(Node),
 }
 
@@ -79,7 +79,7 @@ pub struct Resize {
     /// The advertised addresses of the nodes that stay; the command waits until they have joined.
     #[arg(value_name = "HOST:PORT", required = true, value_delimiter = ',', value_parser = super::node_address)]
     pub members: Vec<String>,
-    /// Return when the other nodes hold nothing and can be stopped; wait for no node to join.
+    /// Return when the other nodes hold no replicas and can be stopped; do not wait for new nodes to join.
     #[arg(long)]
     pub drain_only: bool,
     /// Maximum time to wait, in seconds.
@@ -96,13 +96,13 @@ pub struct Settings {
     /// Size at which a range is split: `512MiB`, `8GiB`; at least `64KiB`.
     #[arg(long, value_name = "SIZE")]
     pub range_size: Option<ByteCount>,
-    /// Repair rate: the number of replicas whose copy may begin in a minute; at least 1.
+    /// Repair rate: how many replicas may start to be copied in one minute; at least 1.
     #[arg(long, value_name = "COUNT")]
     pub moves_per_minute: Option<usize>,
     /// Number of replicas that are copied to or from one node at the same time.
     #[arg(long, value_name = "COUNT")]
     pub moves_per_node: Option<usize>,
-    /// Time after which the replicas of a silent node are replaced: `30m`.
+    /// Time after which the replicas of an unresponsive node are replaced, such as `30m`.
     #[arg(long, value_name = "TIME", value_parser = super::parse_duration)]
     pub down_after: Option<Duration>,
 }

@@ -12,7 +12,7 @@ static FLAGS: OnceLock<KeySource> = OnceLock::new();
 /// The flags that name the encryption keys.
 #[derive(Args, Clone, Debug, Default)]
 pub(crate) struct KeySource {
-    /// File with the key for encryption at rest, as `openssl rand -hex 32` writes it; further lines are former
+    /// File with the key for encryption at rest, as `openssl rand -hex 32` writes it; additional lines hold previous
     /// keys. [env: GENOMDB_ENCRYPTION_KEY_FILE]
     #[arg(long, value_name = "FILE", global = true, help_heading = "Encryption")]
     encryption_key_file: Option<PathBuf>,

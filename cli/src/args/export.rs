@@ -18,13 +18,13 @@ pub(crate) struct ExportArgs {
 /// The table and the file of `genomdb export`.
 #[derive(Args, Clone, Debug)]
 pub struct Export {
-    /// The table, as statements name it.
+    /// The table, written as in a statement.
     #[arg(value_name = "TABLE")]
     pub table: String,
     /// The file; its extension determines the format, and `.gz` compresses.
     #[arg(value_name = "FILE")]
     pub file: PathBuf,
-    /// The loaded file to write, if the table has several; without it, their records are merged.
+    /// The source (loaded file) to write; by default, the records of all sources are merged.
     #[arg(long, value_name = "NAME")]
     pub source: Option<String>,
     /// The samples of a VCF, comma-separated; by default all.

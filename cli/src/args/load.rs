@@ -28,7 +28,7 @@ pub(crate) struct LoadArgs {
     /// Keep loading: the files that appear in a directory, or the records of a pipe in batches.
     #[arg(long, requires = "into", conflicts_with_all = ["name", "replace", "force"])]
     pub(crate) follow: bool,
-    /// The files of a followed directory, by the ends of their names; by default FASTQ, SAM, BAM, CRAM, VCF and BCF.
+    /// The file extensions that --follow loads; by default those of FASTQ, SAM, BAM, CRAM, VCF and BCF.
     #[arg(long, value_name = "SUFFIX", requires = "follow", value_delimiter = ',')]
     pub(crate) suffix: Vec<String>,
     /// The reference sequences (FASTA) of a CRAM that does not carry its own.
@@ -43,7 +43,7 @@ pub(crate) struct LoadArgs {
     /// Whether the first row of a tabular file names its columns; detected by default.
     #[arg(long, value_name = "yes|no", value_parser = clap::builder::BoolishValueParser::new())]
     pub(crate) header: Option<bool>,
-    /// The format of a text with columns, such as `bed` or `tsv`; detected by default.
+    /// The format of a text file, such as `bed` or `tsv`; detected by default.
     #[arg(long, value_name = "FORMAT", value_parser = format_parser(), ignore_case = true, hide_possible_values = true)]
     pub(crate) format: Option<String>,
     /// The character between the cells of a tabular file; detected by default.
@@ -58,10 +58,10 @@ pub(crate) struct LoadArgs {
     /// Load even if the table holds the same content already.
     #[arg(long)]
     pub(crate) force: bool,
-    /// Refuse what the specification of the format forbids, also where nothing would be lost.
+    /// Refuse a file that violates its format's specification, even if no data would be lost.
     #[arg(long)]
     pub(crate) strict: bool,
-    /// Treatment of unreadable records, and of truncated files.
+    /// What to do with unreadable records and truncated files.
     #[arg(long, value_name = "WHAT", value_parser = on_bad_record_parser(), default_value = "fail")]
     pub(crate) on_bad_record: OnBadRecord,
     /// Number of threads that read and encode, at most 64; by default one for each processor.

@@ -11,7 +11,7 @@ use super::Data;
 pub(crate) struct Publish {
     /// A directory, or an `s3://`, `gs://` or `az://` URL. A publication that is there is replaced.
     pub(crate) target: String,
-    /// The tables, views and references. A view whose tables are not among them is published as its rows.
+    /// The tables, views and references to publish. If a view's tables are not published, the view's rows are.
     #[arg(long = "table", value_name = "[DATASET.]NAME", required = true, num_args = 1..)]
     pub(crate) tables: Vec<String>,
     #[command(flatten)]
@@ -34,7 +34,7 @@ pub(crate) struct Pack {
     /// The sample of every read, instead of the sample of its read group.
     #[arg(long, value_name = "SAMPLE")]
     pub(crate) sample: Option<String>,
-    /// Refuse what the specification of the format forbids, also where nothing would be lost.
+    /// Refuse a file that violates its format's specification, even if no data would be lost.
     #[arg(long)]
     pub(crate) strict: bool,
     /// Number of threads that read and encode, at most 64; by default one for each processor.
@@ -48,7 +48,7 @@ pub(crate) struct Pack {
 /// `genomdb adopt`.
 #[derive(Args, Clone, Debug)]
 pub(crate) struct Adopt {
-    /// The source files. Those that the table has already are skipped.
+    /// The files that `genomdb pack` has written. Files that are already in the table are skipped.
     #[arg(required = true, value_name = "FILE")]
     pub(crate) files: Vec<PathBuf>,
     /// The table, created if it does not exist; by default the one that `genomdb load` would use for the first file.

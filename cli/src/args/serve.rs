@@ -72,8 +72,8 @@ pub struct Serve {
         default_missing_value = "true"
     )]
     pub insecure: Option<bool>,
-    /// Directories, or URLs such as s3://bucket/runs, whose files queries may read, and clients with the role
-    /// admin may load (POST /v1/load); may be given several times. [default: none]
+    /// A directory, or a URL such as s3://bucket/runs, that queries may read. Admins may also load its files (POST
+    /// /v1/load). May be given several times. [default: none]
     #[arg(long, value_name = "DIR", env = "GENOMDB_ALLOW_LOAD_FROM", value_delimiter = ',')]
     pub allow_load_from: Vec<PathBuf>,
     /// Sites whose web pages may send requests to this node, each with its scheme and host; may be given
@@ -96,10 +96,10 @@ pub(crate) struct ServeArgs {
     #[command(flatten)]
     pub(crate) serve: Serve,
     /// Join as a node that gets all data and serves reads, but never votes, and so delays no write; `genomdb cluster
-    /// promote` ends that.
+    /// promote` makes it a voting node.
     #[arg(long, value_name = "BOOL", env = "GENOMDB_READ_REPLICA", num_args = 0..=1, require_equals = true, default_missing_value = "true")]
     pub(crate) read_replica: Option<bool>,
-    /// Require tokens, --cluster-tls and an encryption key; give a token without a user no rights; keep new files
+    /// Require tokens, --cluster-tls and an encryption key. A token without a user gets no rights, and new files are
     /// private.
     #[arg(long, value_name = "BOOL", env = "GENOMDB_PRODUCTION", num_args = 0..=1, require_equals = true, default_missing_value = "true")]
     pub(crate) production: Option<bool>,

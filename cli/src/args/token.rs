@@ -83,7 +83,7 @@ pub struct Create {
 /// `--user`.
 #[derive(Args, Debug, Default)]
 pub(crate) struct UserFlag {
-    /// The user whose rights the token has, beside its other tokens; by default, the user of the token's name.
+    /// The user whose rights the token has; by default, the user with the same name as the token.
     #[arg(long, value_name = "NAME")]
     pub(crate) user: Option<String>,
 }

@@ -7,7 +7,7 @@ use crate::connection::ConnectionArgs;
 /// The table and the regions of `genomdb view`.
 #[derive(Args, Clone, Debug)]
 pub struct View {
-    /// A table of alignments, variants or features, as statements name it.
+    /// A table of alignments, variants or features, written as in a statement.
     #[arg(value_name = "TABLE")]
     pub table: String,
     /// Regions such as chr1:1,000-2,000; a record that overlaps several is written once.
@@ -32,7 +32,7 @@ pub(crate) struct ViewArgs {
     /// Print only the number of records.
     #[arg(long, short, conflicts_with_all = ["header_only", "format"])]
     pub(crate) count: bool,
-    /// Print only the header, as samtools does; bcftools means --no-header by -H.
+    /// Print only the header, as `samtools view -H` does. In bcftools, -H means --no-header.
     #[arg(long, short = 'H', conflicts_with = "no_header")]
     pub(crate) header_only: bool,
     /// Only reads with at least this mapping quality.

@@ -13,11 +13,9 @@ use genomdb_grammar::{
     suggest,
 };
 use genomdb_layout::catalog::{Catalog, SourceSummary, TableEntry, TableKind};
-use genomdb_planner::{
-    DEFAULT_DATASET, TableName, did_you_mean, functions, quote_identifier, table_functions,
-};
+use genomdb_planner::{DEFAULT_DATASET, TableName, did_you_mean, quote_identifier};
 
-use super::{access, history, macros, names::tables};
+use super::{access, functions, history, macros, names::tables};
 use crate::{
     Context, Existence, Node, QueryError, QueryId, QuerySummary, Session, StatementResult,
     files::redacted,
@@ -107,7 +105,7 @@ async fn show_objects(
             let at = context.statement.span();
             Err(QueryError::at(at, "SHOW COLUMNS needs a table").with_hint("SHOW COLUMNS FROM reads"))
         }
-        ShowObject::Functions => show_functions(),
+        ShowObject::Functions => functions::show(context.session),
         ShowObject::Queries => show_queries(context).await,
         ShowObject::References => show_references(&tables(catalog, from)?),
         ShowObject::History => history::show_history(context, catalog, from).await,
@@ -355,28 +353,4 @@ async fn show_header(
         }
     }
     StatementResult::from_columns([("source", strings(names)), ("line", strings(lines))])
-}
-
-fn show_functions() -> Result<StatementResult, QueryError> {
-    let (all, tables) = (functions::all(), table_functions::FUNCTIONS);
-    let usages = all.iter().map(|function| functions::usage(function));
-    let types = all.iter().map(|function| function.returns.to_string());
-    let examples = all.iter().map(|function| function.example.0);
-    StatementResult::from_columns([
-        ("function", strings(usages.chain(tables.iter().map(table_functions::TableFunctionDef::usage)))),
-        ("returns", strings(types.chain(tables.iter().map(|_| "Table".to_owned())))),
-        (
-            "purpose",
-            strings(
-                all.iter().map(|function| function.purpose).chain(tables.iter().map(|table| table.purpose)),
-            ),
-        ),
-        ("example", strings(examples.chain(tables.iter().map(|table| table.example)))),
-        (
-            "gives",
-            strings(
-                all.iter().map(|function| function.example.1).chain(tables.iter().map(|table| table.columns)),
-            ),
-        ),
-    ])
 }

@@ -18,7 +18,7 @@ extensions_options! {
         pub timeout: Timeout, default = Timeout(Duration::ZERO)
         /// Bytes of stored values that a query may read; 0 is no limit.
         pub max_bytes_scanned: ByteCount, default = ByteCount(0)
-        /// Rows that a query may return; 0 is no limit. One more is an error, never a shorter result.
+        /// Rows that a query may return; 0 is no limit. A query with more rows fails, so a result is never cut short.
         pub max_result_rows: u64, default = 0
         /// In-memory size of the result that a query may return, in bytes; 0 is no limit.
         pub max_result_bytes: ByteCount, default = ByteCount(0)

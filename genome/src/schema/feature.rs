@@ -13,7 +13,7 @@ pub const COLUMNS: &[Column] = &[
         dictionary,
         "first column",
         "contig of the feature",
-        Some("it is `.` in a BEDPE, or `*` in a PAF"),
+        Some("the field is `.` in a BEDPE, or `*` in a PAF"),
     ),
     column(
         "start",
@@ -44,21 +44,21 @@ pub const COLUMNS: &[Column] = &[
         "phase",
         || DataType::UInt8,
         "`phase` of GFF",
-        "bases of a coding sequence before its first whole codon",
+        "number of bases before the first complete codon of a CDS",
         Some(MISSING),
     ),
     column(
         "attributes",
         attributes,
         "attributes of GFF, further columns of BED",
-        "strings by name: `attributes['gene_id']`; a name with several values appears several times",
+        "text values by name, as in `attributes['gene_id']`; a name can repeat",
         None,
     ),
     column("source", dictionary, "–", "name of the loaded file", None),
 ];
 
-const NO_CONTIG: Option<&str> = Some("`chrom` is");
-const MISSING: &str = "it is `.` or missing";
+const NO_CONTIG: Option<&str> = Some("`chrom` is NULL");
+const MISSING: &str = "the field is `.` or missing";
 
 /// Returns the type of `attributes`.
 fn attributes() -> DataType {

@@ -9,7 +9,13 @@ pub const COLUMNS: &[Column] = &[
     column("chrom", dictionary, "name after `>`", "sequence to which the piece belongs", None),
     column("start", || DataType::Int64, "–", "0-based start of the piece", None),
     column("end", || DataType::Int64, "–", "0-based, exclusive end of the piece", None),
-    column("seq", text, "sequence lines", "bases of the piece; lower-case ones are masked", None),
+    column(
+        "seq",
+        text,
+        "sequence lines",
+        "bases of the piece, in lower case where the FASTA is soft-masked",
+        None,
+    ),
     column("source", dictionary, "–", "name of the loaded file", None),
 ];
 

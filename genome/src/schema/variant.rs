@@ -24,7 +24,7 @@ pub const COLUMNS: &[Column] = &[
         "genotypes",
         || map(Fields::empty()),
         "sample columns",
-        "the fields of FORMAT by sample: `genotypes['NA12878'].GT`",
+        "the FORMAT fields of each sample: `genotypes['NA12878'].GT`",
         None,
     ),
     SOURCE,
@@ -47,7 +47,7 @@ pub const CALL_COLUMNS: &[Column] = &[
         "format",
         || DataType::Struct(Fields::empty()),
         "FORMAT and the sample column",
-        "a field for each one that a loaded file has: `format.GT`",
+        "the FORMAT fields of the sample: `format.GT`",
         None,
     ),
     SOURCE,
@@ -65,7 +65,7 @@ const END: Column = column(
 );
 const POS: Column = column("pos", || DataType::Int64, "POS", "1-based start of the variant", BEFORE_FIRST);
 const ID: Column = column("id", text, "ID", "identifiers, separated by `;`", Some(MISSING));
-const REF: Column = column("ref", text, "REF", "bases of the reference", Some(MISSING));
+const REF: Column = column("ref", text, "REF", "reference allele", Some(MISSING));
 const ALT: Column =
     column("alt", string_list, "ALT", "the alternate alleles: `alt[1]` is the first", Some(MISSING));
 const QUAL: Column =
@@ -76,11 +76,11 @@ const INFO: Column = column(
     "info",
     || DataType::Struct(Fields::empty()),
     "INFO",
-    "a field for each one that a loaded file has: `info.AF`",
+    "the INFO fields of the loaded files: `info.AF`",
     None,
 );
 const SOURCE: Column = column("source", dictionary, "–", "name of the loaded file", None);
-const MISSING: &str = "it is `.`";
+const MISSING: &str = "the field is `.`";
 const BEFORE_FIRST: Option<&str> = Some("POS is 0, before the first base");
 
 fn string_list() -> DataType {

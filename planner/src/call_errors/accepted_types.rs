@@ -88,7 +88,7 @@ fn kinds() -> [(&'static str, FieldRef); 11] {
 }
 
 /// Returns the names of the arguments in the order of the documented call, if that has them all; the list may have another.
-fn argument_names(documentation: &Documentation) -> Vec<&str> {
+pub(crate) fn argument_names(documentation: &Documentation) -> Vec<&str> {
     let mut names = Vec::from_iter(documentation.arguments.iter().flatten().map(|(name, _)| name.as_str()));
     let call = documentation.syntax_example.split(')').next().unwrap_or_default();
     let words = call.split(|letter: char| !letter.is_alphanumeric() && letter != '_');

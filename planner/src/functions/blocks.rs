@@ -29,8 +29,7 @@ pub(super) static FUNCTIONS: LazyLock<Vec<Function>> = LazyLock::new(|| {
             forms: READ,
             variadic: false,
             returns: INTERVALS.clone(),
-            purpose: "Lists the reference intervals that a read covers between its introns, as `bedtools \
-                      -split` does: 0-based and half-open, deletions included.",
+            purpose: "Lists the reference intervals that a read covers, split at its introns as with `bedtools -split`. The intervals are 0-based and half-open, and include deletions.",
             example: (
                 "aligned_blocks(100, '5M2D5M1000N10M')",
                 "[{start: 100, end: 112}, {start: 1112, end: 1122}]",

@@ -37,7 +37,7 @@ pub(super) const FUNCTIONS: &[Function] = &[
     bases!(
         "cigar_reference_length",
         &[],
-        "Counts the bases of the reference that are spanned: M, D, N, = and X.",
+        "Counts the reference bases that the read spans: M, D, N, = and X.",
         "cigar_reference_length('5S10M2I3D')",
         "13",
         |text| total(text, b"MDN=X")

@@ -22,9 +22,7 @@ pub(super) const FUNCTIONS: &[Function] = &[
         forms: &[&[Parameter::Contig]],
         variadic: false,
         returns: DataType::Int64,
-        purpose: "Returns the 0-based index of a contig in its table's header; sort by it to get chr2 before \
-              chr10. If `chrom` comes from a plain table, the order is that of the only table of alignments \
-              in the query.",
+        purpose: "Returns the 0-based index of a contig in its table's header. `ORDER BY contig_order(chrom)` puts chr2 before chr10, unlike `ORDER BY chrom`. A plain table has no header, so its `chrom` uses the header of the query's only table of alignments.",
         example: ("contig_order(chrom)", "0"),
         evaluate: contig_order,
     },
@@ -34,7 +32,7 @@ pub(super) const FUNCTIONS: &[Function] = &[
         forms: &[&[Parameter::Name]],
         variadic: false,
         returns: DataType::Utf8,
-        purpose: "Returns a contig's name without `chr`, and `MT` for the mitochondrion; join by it where tables spell contigs differently.",
+        purpose: "Returns a contig's name without `chr`, or `MT` for the mitochondrion. Use this key to join tables that spell contigs differently.",
         example: ("contig_key('chr2L')", "2L"),
         evaluate: |arguments| {
             let names = arguments.text(0)?;

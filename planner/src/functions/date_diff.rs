@@ -17,7 +17,7 @@ pub(super) const FUNCTIONS: &[Function] = &[Function {
     forms: &[&[Parameter::Text, Parameter::Value, Parameter::Value]],
     variadic: false,
     returns: DataType::Int64,
-    purpose: "Returns how often a year, quarter, month, day, hour, minute, second, millisecond or microsecond begins from one date or timestamp to another; for 'week', the whole weeks between their days.",
+    purpose: "Counts the boundaries of a unit between two dates or timestamps. The unit is year, quarter, month, day, hour, minute, second, millisecond or microsecond. The unit 'week' counts whole periods of seven days.",
     example: ("date_diff('month', DATE '2024-01-31', DATE '2024-03-01')", "2"),
     evaluate: |arguments| {
         let (units, from, to) =

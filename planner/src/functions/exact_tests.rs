@@ -14,8 +14,7 @@ pub(super) const HWE: Function = Function {
     forms: &[&[Parameter::Genotypes], &[Parameter::Genotypes, Parameter::Allele]],
     variadic: false,
     returns: DataType::Float64,
-    purpose: "Returns the p-value of the exact Hardy-Weinberg test of an allele, by default `ref`, against all others, \
-              in the called diploid genotypes; NULL without any.",
+    purpose: "Returns the p-value of the exact Hardy-Weinberg test of one allele (by default REF) against all others. Only called diploid genotypes are used. NULL if there are none.",
     example: ("hwe(MAP {'a': {GT: '0/1'}, 'b': {GT: '0/0'}})", "1.0"),
     evaluate: |arguments| {
         let mut skipped = 0;
@@ -42,7 +41,7 @@ pub(super) const FUNCTIONS: &[Function] = &[Function {
     forms: &[&[Parameter::Count; 4]],
     variadic: false,
     returns: DataType::Float64,
-    purpose: "Returns the two-sided p-value of Fisher's exact test of a table of two rows, given row by row.",
+    purpose: "Returns the two-sided p-value of Fisher's exact test. The arguments are the cells of a 2 × 2 table, row by row.",
     example: ("fisher_exact(1, 1, 1, 1)", "1.0"),
     evaluate: |arguments| {
         let [a, b, c, d] = [0, 1, 2, 3].map(|index| arguments.integers(index));

@@ -83,7 +83,7 @@ impl AggregateUDFImpl for Frequencies {
                     "histogram(x)",
                     "Returns a map from each value to the number of its rows, in the order of the values.",
                 ),
-                ("mode(x)", "Returns the most frequent value; of equally frequent ones, the smallest."),
+                ("mode(x)", "Returns the most frequent value. In a tie, returns the smallest value."),
             ]
             .map(|(call, purpose)| {
                 let builder = Documentation::builder(DOC_SECTION_GENERAL, purpose, call);

@@ -26,7 +26,7 @@ pub(super) const FUNCTIONS: &[Function] = &[
         ],
         variadic: false,
         returns: DataType::Int64,
-        purpose: "Counts how often an allele is called, in all samples (AC of VCF) or in one genotype: 1 is the first of `alt`, 0 is `ref`; without a number, all of `alt`.",
+        purpose: "Counts the called ALT alleles in all samples (AC in a VCF), or in one genotype. With `allele`, counts only that allele: 0 is REF, and 1 is the first ALT.",
         example: ("allele_count(MAP {'a': {GT: '0|1'}, 'b': {GT: '1|2'}}, 1)", "2"),
         evaluate: |arguments| {
             let counts = counts(arguments)?.into_iter().map(|counts| Some(counts?.0));
@@ -39,8 +39,7 @@ pub(super) const FUNCTIONS: &[Function] = &[
         forms: FORMS,
         variadic: false,
         returns: DataType::Float64,
-        purpose: "Returns the frequency of an allele among all called alleles (AF of VCF), as \
-                  `allele_count` counts them; NULL if none is called.",
+        purpose: "Returns the allele frequency (AF in a VCF): `allele_count` divided by `allele_number`. NULL if no allele is called.",
         example: ("allele_frequency(MAP {'a': {GT: '0|1'}, 'b': {GT: '0|0'}})", "0.25"),
         evaluate: |arguments| {
             let share = |counts: Option<(i64, i64)>| {
@@ -55,7 +54,7 @@ pub(super) const FUNCTIONS: &[Function] = &[
         forms: &[&[Parameter::Genotypes]],
         variadic: false,
         returns: DataType::Int64,
-        purpose: "Counts the alleles that are called in all samples, `ref` included (AN of VCF).",
+        purpose: "Counts the called alleles of all samples, including REF (AN in a VCF).",
         example: ("allele_number(MAP {'a': {GT: '0|1'}, 'b': {GT: './1'}})", "3"),
         evaluate: |arguments| {
             let counts = counts(arguments)?.into_iter().map(|counts| Some(counts?.1));

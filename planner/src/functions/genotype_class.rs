@@ -48,7 +48,7 @@ pub(super) const FUNCTIONS: &[Function] = &[
     Function::test(
         FORMS,
         "is_missing",
-        "Whether an allele of a genotype is missing, or the whole genotype: NULL counts, too.",
+        "Whether a genotype is NULL, or has at least one missing allele.",
         ("is_missing('./1')", "true"),
         |arguments| {
             let genotypes = arguments.text(0)?;
@@ -59,7 +59,7 @@ pub(super) const FUNCTIONS: &[Function] = &[
     Function::test(
         &[&[Parameter::Name]],
         "is_autosome",
-        "Whether a contig is neither a sex chromosome nor MT: in the karyotype of its table, or else by its name.",
+        "Whether a contig is neither a sex chromosome nor MT. The karyotype of the contig's table decides if it is known, and otherwise the contig's name.",
         ("is_autosome('chrX')", "false"),
         |arguments| {
             let (names, by_name) = (arguments.text(0)?, Karyotype::of(&Contigs::default()));

@@ -35,7 +35,7 @@ pub(super) static FUNCTIONS: LazyLock<[Function; 2]> = LazyLock::new(|| {
             forms: &[&[Parameter::Genotypes], &[Parameter::Genotypes, Parameter::Allele]],
             variadic: false,
             returns: DataType::new_list(DataType::Utf8, true),
-            purpose: "Lists the samples that have an allele; without its number, any of `alt`.",
+            purpose: "Lists the samples that carry any ALT allele, or the allele with the given number.",
             example: ("carriers(MAP {'a': {GT: '0|1'}, 'b': {GT: '0|0'}})", "[a]"),
             evaluate: carriers,
         },

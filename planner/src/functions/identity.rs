@@ -16,8 +16,7 @@ pub(super) const FUNCTIONS: &[Function] = &[Function {
     forms: &[&[Parameter::Read], &[Parameter::Cigar, Parameter::Tags(&["NM"])]],
     variadic: false,
     returns: DataType::Float64,
-    purpose: "Returns the gap-compressed identity: the fraction of a read's aligned bases that match the \
-              reference, where a gap of any length counts as one mismatch (1 - `de` of minimap2). Needs NM, \
+    purpose: "Returns the fraction of a read's aligned bases that match the reference. A gap of any length counts as one mismatch (gap-compressed identity, 1 - `de` of minimap2). Needs NM, \
               or a CIGAR with `=` and `X`.",
     example: ("seq_identity('50M2D49M', {NM: 3})", "0.98"),
     evaluate: |arguments| {

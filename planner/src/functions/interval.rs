@@ -120,7 +120,7 @@ pub(super) const FUNCTIONS: &[Function] = &[
         forms: &[TWO_INTERVALS, INTERVAL_AND_REGION],
         variadic: false,
         returns: DataType::Int64,
-        purpose: "Counts the bases between two intervals: 0 where they overlap or touch, as WITHIN n OF counts, NULL on different contigs.",
+        purpose: "Counts the bases between two intervals, as `WITHIN n OF` does. The result is 0 if the intervals overlap or touch, and NULL if they are on different contigs.",
         example: ("distance('chr1', 0, 10, 'chr1', 15, 20)", "5"),
         evaluate: |arguments| {
             let gaps = pairs(arguments, |mine, other| other.map(|other| gap(mine, other)))?;

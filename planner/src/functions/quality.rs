@@ -17,7 +17,7 @@ pub(super) const FUNCTIONS: &[Function] = &[
         forms: &[&[Parameter::Qual]],
         variadic: false,
         returns: DataType::Float64,
-        purpose: "Averages the base qualities; NULL where there is none.",
+        purpose: "Averages the base qualities. NULL if the read has no qualities.",
         example: ("avg_qual('5?')", "25.0"),
         evaluate: |arguments| {
             let quals = arguments.text(0)?;
@@ -31,7 +31,7 @@ pub(super) const FUNCTIONS: &[Function] = &[
         forms: &[&[Parameter::Qual]],
         variadic: false,
         returns: DataType::Float64,
-        purpose: "Averages the error probabilities of the bases, and returns the result as a quality, as tools for long reads do; NULL where there is none.",
+        purpose: "Averages the error probabilities of the bases, and returns the result as a quality, as tools for long reads do. NULL if the read has no qualities.",
         example: ("round(avg_qual_by_error('5?'), 2)", "22.6"),
         evaluate: |arguments| {
             let quals = arguments.text(0)?;
@@ -46,7 +46,7 @@ pub(super) const FUNCTIONS: &[Function] = &[
         forms: &[&[Parameter::Qual]],
         variadic: false,
         returns: DataType::Int64,
-        purpose: "Returns the smallest base quality; NULL where there is none.",
+        purpose: "Returns the lowest base quality. NULL if the read has no qualities.",
         example: ("min_qual('5?')", "20"),
         evaluate: |arguments| extreme(arguments, |bytes| bytes.min()),
     },
@@ -56,7 +56,7 @@ pub(super) const FUNCTIONS: &[Function] = &[
         forms: &[&[Parameter::Qual]],
         variadic: false,
         returns: DataType::Int64,
-        purpose: "Returns the largest base quality; NULL where there is none.",
+        purpose: "Returns the highest base quality. NULL if the read has no qualities.",
         example: ("max_qual('5?')", "30"),
         evaluate: |arguments| extreme(arguments, |bytes| bytes.max()),
     },

@@ -71,7 +71,7 @@ impl AggregateUDFImpl for ApproxQuantile {
 
     fn documentation(&self) -> Option<&Documentation> {
         static DOCUMENTATION: LazyLock<Documentation> = LazyLock::new(|| {
-            let purpose = "Returns a quantile: that of `quantile_cont` for up to 10,000 values, and an estimate for more.";
+            let purpose = "Returns a quantile. The result equals that of `quantile_cont` for up to 10,000 values, and is an estimate for more.";
             Documentation::builder(DOC_SECTION_APPROXIMATE, purpose, "approx_quantile(value, fraction)")
                 .with_sql_example("SELECT approx_quantile(x, 0.25);")
                 .with_argument("value", "The values.")

@@ -51,7 +51,7 @@ pub(super) static FUNCTIONS: LazyLock<[Function; 4]> = LazyLock::new(|| {
         function(
             "all_samples",
             DataType::Boolean,
-            "Whether a condition holds for each sample of a variant; `ALL SAMPLES (…)` means the same.",
+            "Whether a condition holds for every sample of a variant. `ALL SAMPLES (…)` means the same.",
             ("all_samples(MAP {'a': {GT: '0/1'}, 'b': {GT: '0/0'}}, is_het(GT))", "false"),
         ),
         function(
@@ -63,7 +63,7 @@ pub(super) static FUNCTIONS: LazyLock<[Function; 4]> = LazyLock::new(|| {
         function(
             MASK_CALLS,
             DataType::Map(Arc::new(Field::new("entries", DataType::Null, false)), false),
-            "Returns the genotypes with a no-call of the same ploidy for each sample for which a condition holds; other fields stay.",
+            "Returns the genotypes, with GT set to missing for each sample that meets a condition. The ploidy and the other FORMAT fields are unchanged.",
             ("mask_calls(MAP {'a': {GT: '0|1', GQ: 5}}, GQ < 20)", "{a: {GT: ./., GQ: 5}}"),
         ),
     ]

@@ -24,8 +24,7 @@ pub(super) const FUNCTIONS: &[Function] = &[
         ],
         variadic: false,
         returns: DataType::Utf8,
-        purpose: "Returns the bases of a reference in a region, or from a start to an end (0-based, \
-                  half-open); truncated at the end of the sequence.",
+        purpose: "Returns the bases of a reference in a region, or from a start to an end (0-based, half-open). The result stops at the end of the contig.",
         example: ("sequence('grch38', 'chr1:10,001-10,010')", "TAACCCTAAC"),
         evaluate: sequence,
     },
@@ -35,8 +34,7 @@ pub(super) const FUNCTIONS: &[Function] = &[
         forms: &[&[Parameter::Seq]],
         variadic: false,
         returns: DataType::Float64,
-        purpose: "Returns the fraction of G, C and S among the bases that are not ambiguous between strong \
-                  and weak; NULL where there is none.",
+        purpose: "Returns the fraction of bases that are G, C or S. Ambiguous codes that could be either GC or AT, such as N, are ignored. NULL if no base remains.",
         example: ("gc_content('GGCAN')", "0.75"),
         evaluate: gc_contents,
     },

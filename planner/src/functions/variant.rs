@@ -29,8 +29,7 @@ pub(super) const FUNCTIONS: &[Function] = &[
         variadic: false,
         returns: DataType::Utf8,
         purpose: "Returns the type of an allele: `snv`, `mnv`, `insertion`, `deletion`, `complex`, \
-                  `symbolic`, `breakend`, `overlapping` for `*`, or `ref`; for several alleles, each type \
-                  once.",
+                  `symbolic`, `breakend`, `overlapping` (the allele `*`) or `ref`. For several ALTs, the result names each type once.",
         example: ("variant_type('CA', ['C', 'TA'])", "deletion,snv"),
         evaluate: |arguments| {
             let alleles = Alleles::new(arguments, 0)?;
@@ -74,7 +73,7 @@ pub(super) const FUNCTIONS: &[Function] = &[
         forms: &[&[Parameter::Chrom, Parameter::Pos, Parameter::Ref, Parameter::OneAlt]],
         variadic: false,
         returns: DataType::Utf8,
-        purpose: "Returns a change without the bases that both alleles share, as `contig:start:deleted:inserted`; NULL for an allele without bases.",
+        purpose: "Removes the bases that REF and ALT share, and returns the change as `contig:start:deleted:inserted`; NULL for an allele without bases.",
         example: ("normalized('chr1', 100, 'CAA', 'CA')", "chr1:100:A:"),
         evaluate: normalized,
     },
@@ -93,8 +92,7 @@ pub(super) const FUNCTIONS: &[Function] = &[
         ]],
         variadic: false,
         returns: DataType::Boolean,
-        purpose: "Whether two variants, each given by its start, end, reference and alternate alleles, have \
-                  an allele that changes the sequence in the same way. `a.variant MATCHES b.variant` also \
+        purpose: "Whether two variants share an allele that changes the sequence in the same way. `a.variant MATCHES b.variant` also \
                   compares the contigs.",
         example: ("matches(99, 102, 'CAA', 'CA', 100, 102, 'AA', 'A')", "true"),
         evaluate: matches,

@@ -1,6 +1,6 @@
 //! Checks the page `docs/reference/functions.md` against the lists in the code, and the values of its examples.
 //!
-//! `UPDATE_EXPECT=1 cargo test -p genomdb-planner --test planning` writes the page anew.
+//! `UPDATE_EXPECT=1 cargo test -p genomdb-planner --test planning` updates the page.
 
 #![expect(clippy::unwrap_used, reason = "a test fails by panicking")]
 
@@ -23,7 +23,6 @@ use datafusion::{
     physical_plan::collect,
     prelude::SessionConfig,
 };
-use expect_test::expect_file;
 use genomdb_genome::{Contig, Contigs};
 use genomdb_grammar::statement::parse_query;
 use genomdb_layout::{
@@ -31,59 +30,24 @@ use genomdb_layout::{
     key::TableId,
 };
 use genomdb_planner::{
-    ContigNames, ReferenceLocus, References, SampleRule, TableName, Tables, bind_contigs, functions, macros,
-    table_functions, usage_of,
+    ContigNames, ReferenceLocus, References, SampleRule, TableName, Tables, bind_contigs, function_list,
+    functions::{self, Function, Parameter},
+    macros, usage_of,
 };
+use genomdb_test_support::check_generated_parts;
 
-const HEAD: &str = "\
-# Functions
-
-The functions, with the types that they take, what they do, and a call with its value. `SHOW FUNCTIONS` lists GQL's own.
-Other pages describe [`split_multiallelic`, `normalize` and `trim_alleles`](query-language.md#variants-and-samples),
-[`samples`, `read_groups` and `programs`](query-language.md#headers), [`consequences`](../tutorials/cohorts.md#annotation),
-[`getvariable`](query-language.md#temporary-objects), and [the readers of files](../guides/files.md).
-
-Brackets mark optional arguments, and `…` marks arguments that may be repeated. Where an example has columns, they
-are those of this table:
-
-| x | y |
-|---|---|
-| 1 | 2 |
-| 2 | 4 |
-| 4 | 5 |
-| 4 | 9 |
-
-A `read` is the name of a table of alignments, or its alias, and stands for the columns of the longer form:
-`base_at(reads, 5000)` is `base_at(pos, cigar, seq, 5000)`.
-
-`start` and `end` are 0-based and half-open, as the columns of these names are. The interval of the variant at `pos` 5 is
-`start` 4 and `end` 5.
-
-`ORDER BY chrom` sorts contigs as strings, chr10 before chr2; `ORDER BY contig_order(chrom)` sorts them as the header lists
-them.
-";
-
-const TABLES: &str = "
-## Table functions
-
-These are used in FROM, as in `SELECT * FROM merge(peaks, distance => 100)`. A table is a name, a file such as `'peaks.bed'`, a
-query, or another of these functions; its columns `chrom`, `start` and `end` are the intervals. Arguments are named, or
-given in this order. Results of intervals are coordinate-sorted, except those of `slop`, `flank`, `liftover` and calls with
-`by`; `coverage`, `depth_by`, `signal_by`, `allele_support`, `fragments` and `tile` may be unsorted if their input is.
-The [analyses of genotypes](../tutorials/cohorts.md#analyses), such as `kinship`, take variants, and their rows have no order.
-
-| function | does | columns | example |
-|---|---|---|---|
-";
-
-const MACROS: &str = "
-## Other names from DuckDB
-
-These are [macros](query-language.md#macros) that every database has.
-
-| macro | stands for |
-|---|---|
-";
+/// The topics of GQL's functions. A function belongs to the first topic that has one of its parameters.
+const TOPICS: [(&str, &[Parameter]); 6] = [
+    ("Genotypes", &[Parameter::Genotypes, Parameter::Genotype, Parameter::Condition]),
+    ("Alleles", &[Parameter::Ref]),
+    ("Reads, CIGARs and qualities", &[Parameter::Read, Parameter::Cigar, Parameter::Qual]),
+    ("SAM flags", &[Parameter::Flag]),
+    ("Sequences", &[Parameter::Seq, Parameter::Reference]),
+    (
+        "Intervals, contigs and attributes",
+        &[Parameter::Chrom, Parameter::Contig, Parameter::Position, Parameter::Name, Parameter::Attributes],
+    ),
+];
 
 /// Examples of functions for which DataFusion has none.
 const EXAMPLES: &[(&str, &str)] = &[
@@ -131,13 +95,6 @@ const EXAMPLES: &[(&str, &str)] = &[
     ("var_pop", "var_pop(x)"),
     ("with_metadata", "with_metadata(5, 'unit', 'ms')"),
 ];
-
-/// Descriptions of functions for which DataFusion has a wrong one.
-const MEANINGS: &[(&str, &str)] =
-    &[("round", "Rounds a number to the nearest integer, or to `decimal_places` digits behind the point.")];
-
-/// Functions of types that no column has, and of files that a query does not read.
-const UNREACHABLE: [&str; 4] = ["file_row_index", "input_file_name", "union_extract", "union_tag"];
 
 /// The session in which the examples run.
 static STATE: LazyLock<SessionState> = LazyLock::new(|| {
@@ -229,51 +186,80 @@ async fn examples_are_true() {
 
 #[tokio::test]
 async fn the_page_matches_the_code() {
-    let mut page = HEAD.to_owned();
-    begin(&mut page, "Reads, regions and sequences");
-    for function in functions::all() {
-        let (call, gives) = function.example;
-        let usages: Vec<_> = functions::forms_with_types(function).iter().map(|form| code(form)).collect();
-        row(
-            &mut page,
-            &[
-                &usages.join("<br>"),
-                &format!("{}{}", function.purpose, also(function.aliases)),
-                &code(call),
-                &code(gives),
-            ],
-        );
-    }
-    page.push_str(TABLES);
-    for function in table_functions::FUNCTIONS {
-        let usage = code(&function.usage());
-        row(&mut page, &[&usage, function.purpose, function.columns, &code(function.example)]);
-    }
-    page.push_str(MACROS);
-    for known in macros::BUILT_IN {
-        let (name, others) = known.names.split_first().unwrap();
-        row(
-            &mut page,
-            &[
-                &code(&format!("{name}({})", known.parameters)),
-                &format!("{}.{}", code(known.body), also(others)),
-            ],
-        );
-    }
+    let mut page = String::new();
+    write_own_functions(&mut page);
     for (section, functions) in datafusion_functions() {
-        begin(&mut page, &section);
+        begin(&mut page, heading(&section));
         for (name, documentation, constant) in functions {
             let usage = usage_of(name, &STATE).unwrap();
             let (example, gives) = example(name, documentation, constant).await;
             let mut others = Vec::from_iter(aliases(name).iter().map(String::as_str).chain([name]));
             others.retain(|other| !usage.starts_with(&format!("{other}(")));
-            let own =
-                MEANINGS.iter().find(|(function, _)| *function == name).map(|(_, text)| text.to_string());
-            let does = format!("{}{}", own.unwrap_or_else(|| meaning(documentation)), also(&others));
+            let does = format!("{}{}", function_list::purpose(name, documentation), also(&others));
             row(&mut page, &[&code(&usage), &does, &code(&example), &code(&gives)]);
         }
     }
-    expect_file!["../../../docs/reference/functions.md"].assert_eq(&page);
+    check_generated_parts("docs/reference/functions.md", [page, rewritten_calls(), built_in_macros()]);
+}
+
+fn write_own_functions(page: &mut String) {
+    let topic = |function: &Function| {
+        let has = |parameter| function.forms.iter().any(|form| form.contains(parameter));
+        TOPICS.iter().position(|(_, parameters)| parameters.iter().any(has)).unwrap_or(TOPICS.len())
+    };
+    let headings =
+        TOPICS.iter().map(|(heading, _)| *heading).chain(["Formatting, patterns, dates and tests"]);
+    for (index, heading) in headings.enumerate() {
+        begin(page, heading);
+        for function in functions::all().into_iter().filter(|function| topic(function) == index) {
+            let (call, result) = function.example;
+            let usages = Vec::from_iter(functions::forms_with_types(function).iter().map(|form| code(form)));
+            let description = format!("{}{}", function.purpose, also(function.aliases));
+            row(page, &[&usages.join("<br>"), &description, &code(call), &code(result)]);
+        }
+    }
+}
+
+fn rewritten_calls() -> String {
+    let mut table = "| call | description | example |\n|---|---|---|\n".to_owned();
+    for call in function_list::rewritten_values() {
+        let usages = Vec::from_iter(call.usage.split(" or ").map(code));
+        row(&mut table, &[&usages.join("<br>"), &call.purpose, &code(call.example)]);
+    }
+    table
+}
+
+fn built_in_macros() -> String {
+    let mut table = "| macro | other names | stands for |\n|---|---|---|\n".to_owned();
+    for known in macros::BUILT_IN {
+        let (name, others) = known.names.split_first().unwrap();
+        let others = Vec::from_iter(others.iter().map(|other| code(other))).join(", ");
+        row(&mut table, &[&code(&format!("{name}({})", known.parameters)), &others, &code(known.body)]);
+    }
+    table
+}
+
+/// Returns the heading for a section of DataFusion's documentation.
+fn heading(section: &str) -> &str {
+    match section.trim_end_matches(" Functions") {
+        "Analytical" => "Window functions",
+        "Approximate" => "Approximate aggregates",
+        "Array" => "Lists",
+        "Binary String" => "Binary strings",
+        "Conditional" => "Conditions",
+        "General" => "Aggregates",
+        "Hashing" => "Hashes",
+        "Map" => "Maps",
+        "Math" => "Mathematics",
+        "Other" => "Other functions",
+        "Ranking" => "Ranks",
+        "Regular Expression" => "Regular expressions",
+        "Statistical" => "Statistical aggregates",
+        "String" => "Strings",
+        "Struct" => "Structs",
+        "Time and Date" => "Dates and times",
+        other => other,
+    }
 }
 
 /// A function's name, its documentation, and whether the same call always has the same value.
@@ -296,7 +282,7 @@ fn datafusion_functions() -> BTreeMap<String, Vec<Documented>> {
     for function in STATE.higher_order_functions().values() {
         all.extend(function.documentation().map(|known| (function.name(), (known, true))));
     }
-    all.retain(|name, _| !UNREACHABLE.contains(name));
+    all.retain(|name, _| !function_list::UNREACHABLE.contains(name));
     let mut sections: BTreeMap<String, Vec<_>> = BTreeMap::new();
     for (name, (documentation, constant)) in all {
         let functions = sections.entry(documentation.doc_section.label.to_owned()).or_default();
@@ -376,28 +362,12 @@ fn aliases(name: &str) -> &'static [String] {
 
 fn also<S: AsRef<str>>(aliases: &[S]) -> String {
     let aliases: Vec<_> = aliases.iter().map(|alias| code(alias.as_ref())).collect();
-    if aliases.is_empty() { String::new() } else { format!(" Also {}.", aliases.join(", ")) }
-}
-
-/// Returns the purpose of a function as one line.
-fn meaning(documentation: &Documentation) -> String {
-    let paragraph = documentation.description.trim().split("\n\n").next().unwrap_or_default();
-    let mut text = String::new();
-    let mut rest = paragraph;
-    // Links lead to pages that are not here.
-    while let Some((before, after)) = rest.split_once("](") {
-        let (before, linked) = before.rsplit_once('[').unwrap_or((before, ""));
-        text.push_str(before);
-        text.push_str(linked);
-        rest = after.split_once(')').map_or("", |(_, after)| after);
-    }
-    text.push_str(rest);
-    let text = text.split_whitespace().collect::<Vec<_>>().join(" ");
-    format!("{}.", text.trim_end_matches(['.', ':']))
+    if aliases.is_empty() { String::new() } else { format!(" Other names: {}.", aliases.join(", ")) }
 }
 
 fn begin(page: &mut String, section: &str) {
-    write!(page, "\n## {section}\n\n| function | does | example | gives |\n|---|---|---|---|\n").unwrap();
+    write!(page, "\n## {section}\n\n| function | description | example | result |\n|---|---|---|---|\n")
+        .unwrap();
 }
 
 fn code(text: &str) -> String {

@@ -6,7 +6,7 @@ use crate::run::Outcome;
 
 /// Files or directories that are left out, with the reason.
 const LEFT_OUT: [(&str, &str); 8] = [
-    ("spark/", "functions of Spark, which are no part of DataFusion itself"),
+    ("spark/", "functions of Spark, which are not part of DataFusion itself"),
     ("aggregate_memory_spill.slt", "takes minutes in a build without optimisation"),
     ("aggregate_skip_partial.slt", "takes minutes in a build without optimisation"),
     ("nested_loop_join_spill.slt", "takes minutes in a build without optimisation"),
@@ -54,9 +54,8 @@ pub(crate) fn page(outcomes: &BTreeMap<String, Outcome>) -> String {
     }
     let mut text = format!(
         "# SQL coverage\n\n\
-        GenomDB plans and runs queries with DataFusion 56. The tests of DataFusion 55.2 are published as `.slt` files. This page counts the \
-        queries of these files that DataFusion runs, and those for which GQL gives the same result: {same} of \
-        {answered}, or {:.1} %. `UPDATE_EXPECT=1 cargo test -p genomdb-planner --test published` writes it.\n",
+        This page shows how closely GQL follows the SQL of DataFusion 56, on which GenomDB is built. We run the published test queries of DataFusion 55.2 (its `.slt` files) in both DataFusion and GQL. The number of queries with the same result is {same} of \
+        {answered}, or {:.1} %. `UPDATE_EXPECT=1 cargo test -p genomdb-planner --test published` updates this page.\n",
         // Rounded down.
         (same * 1000 / answered) as f64 / 10.0
     );
@@ -64,11 +63,11 @@ pub(crate) fn page(outcomes: &BTreeMap<String, Outcome>) -> String {
     for (reason, count) in others {
         writeln!(text, "| {count} | {reason} |").unwrap();
     }
-    text += "\n## Files\n\nThese are left out:\n\n| file | reason |\n|---|---|\n";
+    text += "\n## Files\n\nThe following test files are not run:\n\n| file | reason |\n|---|---|\n";
     for (file, reason) in LEFT_OUT {
         writeln!(text, "| {file} | {reason} |").unwrap();
     }
-    text += "\nOf the others, queries are left out that need Parquet, or data that is not published.\n\n\
+    text += "\nThe next table lists the other files. Queries that need Parquet or unpublished data are not counted.\n\n\
         | file | queries | same result |\n|---|---|---|\n";
     text += &files;
     writeln!(text, "| {plain_files} others | {plain_queries} | {plain_queries} |").unwrap();

@@ -1,8 +1,9 @@
-//! The parts that all tests share: skips, seeds, waits, ports and child processes.
+//! The parts that all tests share: skips, seeds, waits, ports, child processes and generated pages.
 //!
 //! `cargo test` uses no outside tool and no outside file. `GENOMDB_ORACLES=required`, as in the gate, turns the oracles
 //! on, and a missing one then fails its test. A skip is visible even though its test passes.
 
+mod generated;
 mod ports;
 mod seaweed;
 mod small_disk;
@@ -17,6 +18,7 @@ use std::{
     thread,
 };
 
+pub use generated::check_generated_parts;
 pub use ports::reserved_address;
 pub use seaweed::Seaweed;
 pub use small_disk::SmallDisk;
