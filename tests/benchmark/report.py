@@ -7,16 +7,26 @@ from statistics import geometric_mean
 from matplotlib import rcParams
 from matplotlib.figure import Figure
 
-HEADING = "| group | workload | GenomDB | peer | ratio |\n|---|---|---|---|---|"
-# The group of the workloads that the start of the process decides.
+TOPICS = {
+    "reads": "Reads",
+    "analyses": "Counts and statistics of reads",
+    "variants": "Variants",
+    "cohorts": "Genotypes of a cohort",
+    "intervals": "Intervals",
+    "sql": "General SQL",
+    "start": "Small regions",
+}
+# The topic of the workloads that the start of the process decides.
 START = "start"
 
 
 @dataclass(frozen=True)
 class Result:
-    group: str
+    topic: str
     name: str
     peer: str
+    is_late: bool
+    input_bytes: int
     ours: float
     theirs: float
 
@@ -25,17 +35,33 @@ class Result:
         return self.ours / self.theirs
 
     def __str__(self) -> str:
-        return f"| {self.group} | {self.name} | {self.ours:.3g} s | {self.theirs:.3g} s, {self.peer} | {self.ratio:.2f} |"
+        file_format, _, task = self.name.rpartition(": ")
+        source = f"{file_format} file" if file_format else "file" if task.startswith("load ") else "table"
+        return (
+            f"| {task}{' †' if self.is_late else ''} | {source} | {self.input_bytes / 1e6:,.0f} MB | {self.ours:.2g} s "
+            f"| {self.theirs:.2g} s, {self.peer} | {self.ratio:.2f} |"
+        )
+
+
+def summary_row(label: str, results: list[Result]) -> str:
+    ratios = [result.ratio for result in results]
+    slower = sum(ratio > 1 for ratio in ratios)
+    return f"| {label} | {len(ratios)} | {geometric_mean(ratios):.2f} | {slower} | {min(ratios):.2f} to {max(ratios):.2f} |"
 
 
 def summary(results: list[Result]) -> str:
-    ratios = [result.ratio for result in results if result.group != START]
-    if not ratios:
-        return ""
-    return (
-        f"Without the group `{START}`, the geometric mean of {len(ratios)} ratios is {geometric_mean(ratios):.2f}; "
-        f"{sum(ratio > 1 for ratio in ratios)} are above 1, and {sum(ratio > 1.5 for ratio in ratios)} above 1.5."
-    )
+    """Returns a table with a row for each peer."""
+    results = [result for result in results if result.topic != START]
+    peers = dict.fromkeys(result.peer for result in results)
+    parts = {peer: [result for result in results if result.peer == peer] for peer in peers}
+    parts |= {"all": results, "those marked †": [result for result in results if result.is_late]}
+    heading = "| peer | workloads | mean ratio | workloads where GenomDB is slower | range of ratios |\n|---|---|---|---|---|"
+    return "\n".join([heading, *(summary_row(label, part) for label, part in parts.items() if part)])
+
+
+def heading(topic: str) -> str:
+    columns = "| workload | GenomDB reads | size of the peer's input | GenomDB | peer | ratio |"
+    return f"\n### {TOPICS[topic]}\n\n{columns}\n|---|---|---|---|---|---|"
 
 
 def draw(results: list[Result], path: Path) -> None:
@@ -44,7 +70,7 @@ def draw(results: list[Result], path: Path) -> None:
     figure = Figure(figsize=(8, 0.8 + 0.16 * len(results)), layout="constrained")
     axes = figure.subplots()
     bars = axes.barh(
-        [f"{result.group}: {result.name} ({result.peer})" for result in results],
+        [f"{result.name} ({result.peer})" for result in results],
         [result.ratio - 1 for result in results],
         left=1,
         color=["#0072b2" if result.ratio <= 1 else "#d55e00" for result in results],

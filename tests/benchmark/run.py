@@ -2,6 +2,7 @@
 
 import argparse
 import filecmp
+import glob
 import math
 import os
 import re
@@ -99,6 +100,19 @@ def measure(workload: Workload, runs: int) -> tuple[float, float]:
     return statistics.median(ours), statistics.median(theirs)
 
 
+def input_bytes(workload: Workload) -> int:
+    """Returns the size of the files that the peer reads."""
+    command = re.sub(r" (-o|--out) \S+", "", workload.get("peer") or workload["duckdb"])
+    patterns = re.findall(r"[][\w*/-]+(?:\.\w+)+", re.sub(r"--pfile (\w+)", r"\1.pgen \1.pvar", command))
+    return sum(os.path.getsize(file) for file in {file for pattern in patterns for file in glob.glob(pattern)})
+
+
+def run_workload(topic: str, name: str, workload: Workload, runs: int) -> report.Result:
+    seconds = measure(workload, runs)
+    peer = workload.get("peer", "DuckDB").split()[0]
+    return report.Result(topic, name, peer, "late" in workload, input_bytes(workload), *seconds)
+
+
 def prepare(sources: Path) -> None:
     if not Path("qualities.parquet").exists():
         inputs.make(run, sources, Path())
@@ -115,11 +129,11 @@ def main() -> int:
     parser.add_argument(
         "--work", type=Path, required=True, help="a directory that keeps the inputs and the tables"
     )
-    parser.add_argument("--only", default="", help="a regular expression for `group: workload`")
+    parser.add_argument("--only", default="", help="a regular expression for `topic: workload`")
     parser.add_argument("--runs", type=int, default=3)
     parser.add_argument("--chart", type=Path, help="an image file to write")
     options = parser.parse_args()
-    groups = tomllib.loads(Path(__file__).with_name("workloads.toml").read_text())
+    topics = tomllib.loads(Path(__file__).with_name("workloads.toml").read_text())
     sources, chart = options.sources.resolve(), options.chart and options.chart.resolve()
     path = f"{options.genomdb.resolve().parent}:{os.environ['PATH']}"
     os.environ.update(PATH=path, GENOMDB_DATA="data", XDG_STATE_HOME=os.devnull, LC_ALL="C")
@@ -127,29 +141,23 @@ def main() -> int:
     options.work.mkdir(parents=True, exist_ok=True)
     os.chdir(options.work)
     prepare(sources)
-    print(report.HEADING)
-    chosen = [
-        (group, name)
-        for group in groups
-        for name in groups[group]
-        if re.search(options.only, f"{group}: {name}")
-    ]
-    results = []
-    for group, name in chosen:
-        workload = groups[group][name]
-        try:
-            results.append(
-                report.Result(
-                    group, name, workload.get("peer", "DuckDB").split()[0], *measure(workload, options.runs)
-                )
-            )
-            print(results[-1], flush=True)
-        except WorkloadError as error:
-            print(f"{group}: {name}: {error}", file=sys.stderr)
+    results: list[report.Result] = []
+    failures = 0
+    for topic, workloads in topics.items():
+        names = [name for name in workloads if re.search(options.only, f"{topic}: {name}")]
+        if names:
+            print(report.heading(topic))
+        for name in names:
+            try:
+                results.append(run_workload(topic, name, workloads[name], options.runs))
+                print(results[-1], flush=True)
+            except WorkloadError as error:
+                print(f"{topic}: {name}: {error}", file=sys.stderr)
+                failures += 1
     print(f"\n{report.summary(results)}")
     if chart:
         report.draw(results, chart)
-    return int(len(results) < len(chosen))
+    return min(failures, 1)
 
 
 if __name__ == "__main__":

@@ -40,39 +40,45 @@ pub(crate) struct BenchClusterArgs {
 
 /// `{folder}` is the directory of the run. The guest runs the query of `shared`.
 const QUERIES: &[(&str, &str)] = &[
-    ("filter on seq", "SELECT count(*) FROM reads WHERE seq LIKE '%GATTACAGATT%'"),
+    ("search the reads for a motif", "SELECT count(*) FROM reads WHERE seq LIKE '%GATTACAGATT%'"),
     (
-        "group by",
+        "GROUP BY mapping quality and insert size",
         "SELECT mapq, tlen / 100 AS size, count(*), sum(tags.NM) FROM reads GROUP BY 1, 2 ORDER BY 1, 2",
     ),
     (
-        "reads per gene",
+        "count the reads of each gene",
         "SELECT g.name, count(*) FROM genes g JOIN reads r ON r.interval INTERSECTS g.interval GROUP BY 1 ORDER BY 1",
     ),
-    ("coverage", "SELECT * FROM coverage(genes, reads)"),
-    ("coverage, by", "SELECT sum(count), sum(covered) FROM coverage(genes, reads, by => flag & 16)"),
-    ("depth, by", "SELECT count(*), sum(depth) FROM depth(reads, by => flag & 16)"),
-    ("merge, by", "SELECT count(*) FROM merge(reads, by => flag & 16)"),
-    ("flagstat, by", "FROM flagstat(reads, by => tags.NM)"),
+    ("coverage of genes", "SELECT * FROM coverage(genes, reads)"),
+    (
+        "coverage of genes, for each strand",
+        "SELECT sum(count), sum(covered) FROM coverage(genes, reads, by => flag & 16)",
+    ),
+    ("depth, for each strand", "SELECT count(*), sum(depth) FROM depth(reads, by => flag & 16)"),
+    ("merge reads, for each strand", "SELECT count(*) FROM merge(reads, by => flag & 16)"),
+    ("flagstat, for each edit distance", "FROM flagstat(reads, by => tags.NM)"),
     ("pileup", "SELECT count(*), sum(depth) FROM pileup(reads) WHERE a * c > 0"),
     (
-        "LEFT JOIN",
+        "left join of genes and reads",
         "SELECT g.name, max(r.qname) FROM genes g LEFT JOIN reads r ON r.start = g.start GROUP BY 1 ORDER BY 1",
     ),
-    ("granted view", "SELECT count(*) FROM shared WHERE seq LIKE '%GATTACAGATT%'"),
     (
-        "reference",
+        "search for a motif through a granted view",
+        "SELECT count(*) FROM shared WHERE seq LIKE '%GATTACAGATT%'",
+    ),
+    (
+        "compare reads with a stored reference",
         "SELECT count(*) FROM reads WHERE left(seq, 4) = sequence('adapters', 'first', pos % 9, pos % 9 + 4)",
     ),
     (
-        "small file",
+        "join the reads with a small BED file",
         "SELECT g.name, max(r.qname) FROM '{folder}/genes.bed' g JOIN reads r ON r.interval INTERSECTS g.interval GROUP BY 1 ORDER BY 1",
     ),
     (
-        "variant_qc",
+        "QC of variants",
         "SELECT count(*) FROM variant_qc((FROM variants SAMPLES (FROM people))) WHERE hwe < 0.001",
     ),
-    ("ld", "SELECT count(*) FROM ld(variants, distance => 10000)"),
+    ("linkage disequilibrium", "SELECT count(*) FROM ld(variants, distance => 10000)"),
     ("kinship", "FROM kinship((FROM variants SAMPLES (FROM people)), min => 0.1)"),
 ];
 /// Genes of 30 kb, one in every 50 kb that has reads.
@@ -161,7 +167,9 @@ pub(crate) fn run(args: &BenchClusterArgs) -> Result<(), TaskError> {
     }
     let start = |count| Cluster::start(&binary, &bam, args.variants.as_deref(), count);
     let (five, one) = (start(5)?, start(1)?);
-    say("| query | CPU, 1 node | busiest of 5 nodes | all 5 nodes | moved |\n|---|---|---|---|---|")?;
+    say(
+        "| query | CPU time of 1 node | busiest of 5 nodes ÷ 1 node | all 5 nodes ÷ 1 node | network traffic ÷ bytes read |\n|---|---|---|---|---|",
+    )?;
     for (name, query) in
         QUERIES.iter().filter(|(_, query)| args.variants.is_some() || !query.contains("variants"))
     {
