@@ -123,6 +123,16 @@ fn every_page_with_examples_is_run() {
 }
 
 #[test]
+fn no_link_leaves_the_site() {
+    check(manual::site_links);
+}
+
+#[test]
+fn the_readme_and_the_map_are_short() {
+    check(manual::lengths);
+}
+
+#[test]
 fn every_variable_is_in_the_reference() {
     check(manual::variables);
 }

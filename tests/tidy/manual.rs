@@ -29,6 +29,24 @@ pub(crate) fn examples(tree: &Tree) -> Vec<String> {
     untested.map(|(path, _)| format!("{path}: no test runs its examples")).collect()
 }
 
+/// Finds links that lead out of `docs`, and so are dead in the site.
+pub(crate) fn site_links(tree: &Tree) -> Vec<String> {
+    let leave = |(path, text): (&str, &str)| {
+        let outside = format!("]({}", "../".repeat(path.matches('/').count()));
+        text.contains(&outside).then(|| format!("{path}: a link leads out of the site"))
+    };
+    pages(tree).filter_map(leave).collect()
+}
+
+/// Checks that the documents which a newcomer reads first stay short.
+pub(crate) fn lengths(tree: &Tree) -> Vec<String> {
+    let is_long = |(path, words_max): &(&str, usize)| {
+        tree.text(path).is_some_and(|text| text.split_whitespace().count() > *words_max)
+    };
+    let long = [("README.md", 900), ("ARCHITECTURE.md", 2500)].into_iter().filter(is_long);
+    long.map(|(path, words_max)| format!("{path}: has more than {words_max} words")).collect()
+}
+
 /// Finds environment variables of the programs that the reference of settings lacks.
 pub(crate) fn variables(tree: &Tree) -> Vec<String> {
     let page = tree.text(SETTINGS).unwrap_or_default();
@@ -63,11 +81,14 @@ mod broken {
         let files = [
             (CONTENTS, "- [A](a.md)"),
             ("docs/a.md", "<!-- not run: why -->\n```sh\n```"),
-            ("docs/b.md", "# B\n```sql\n```"),
+            ("docs/b.md", "# B\n```sql\n```\n[r](../README.md)"),
+            ("README.md", &"word ".repeat(901)),
             ("cli/src/a.rs", "variable(\"GENOMDB_NEW\")"),
         ];
         check_breaks(contents, &files, &["docs/b.md: is not in docs/SUMMARY.md"]);
         check_breaks(examples, &files, &["docs/b.md: no test runs its examples"]);
+        check_breaks(site_links, &files, &["docs/b.md: a link leads out of the site"]);
+        check_breaks(lengths, &files, &["README.md: has more than 900 words"]);
         check_breaks(variables, &files, &["cli/src/a.rs: GENOMDB_NEW is not in docs/reference/settings.md"]);
         check_breaks(
             program,
