@@ -82,8 +82,11 @@ impl NameKind {
                 pairs("column", "type").filter_map(own).collect()
             }
             Self::Attributes(_) => listed("key", "about"),
+            // Only GQL's own functions have an example. The hundreds of others would hide columns such as `mapq`.
             Self::Functions => pairs("function", "purpose")
-                .map(|(usage, purpose)| {
+                .zip(strings(rows, "example"))
+                .filter(|(_, example)| !example.is_empty())
+                .map(|((usage, purpose), _)| {
                     let name = usage.split('(').next().unwrap_or_default();
                     CompletionItem::new(format!("{name}("), format!("{usage}: {purpose}"))
                 })
