@@ -94,7 +94,7 @@ pages! {
     queries: "docs/reference/queries.md",
     query_language: "docs/reference/query-language.md",
     regions: "docs/reference/regions.md",
-    table_functions: "docs/reference/table-functions/README.md",
+    table_functions: "docs/reference/table-functions/index.md",
     table_functions_for_files: "docs/reference/table-functions/files.md",
     table_functions_for_intervals: "docs/reference/table-functions/intervals.md",
     table_functions_for_reads: "docs/reference/table-functions/reads.md",

@@ -66,7 +66,7 @@ fn rows<'s>(section: &'s str, heading: &str) -> Vec<(&'s str, &'s str)> {
 
 #[test]
 fn every_table_function_has_an_example_its_arguments_and_its_columns() {
-    let (pages, index) = (table_pages(), page("table-functions/README"));
+    let (pages, index) = (table_pages(), page("table-functions/index"));
     // The readers of files share their sections.
     let functions = shown().into_iter().filter(|own| own.is_table && !own.parameters.starts_with("path"));
     for Shown { name, parameters, columns, .. } in functions {

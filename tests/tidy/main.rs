@@ -123,7 +123,7 @@ fn every_page_with_examples_is_run() {
 }
 
 #[test]
-fn no_link_leaves_the_site() {
+fn no_link_is_dead_in_the_site() {
     check(manual::site_links);
 }
 

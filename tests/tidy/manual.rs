@@ -29,11 +29,12 @@ pub(crate) fn examples(tree: &Tree) -> Vec<String> {
     untested.map(|(path, _)| format!("{path}: no test runs its examples")).collect()
 }
 
-/// Finds links that lead out of `docs`, and so are dead in the site.
+/// Finds links that are dead in the site: those out of `docs`, and those to a README, which mdBook renames.
 pub(crate) fn site_links(tree: &Tree) -> Vec<String> {
     let leave = |(path, text): (&str, &str)| {
         let outside = format!("]({}", "../".repeat(path.matches('/').count()));
-        text.contains(&outside).then(|| format!("{path}: a link leads out of the site"))
+        let is_dead = text.contains(&outside) || text.contains("README.md)") || text.contains("README.md#");
+        is_dead.then(|| format!("{path}: a link is dead in the site"))
     };
     pages(tree).filter_map(leave).collect()
 }
@@ -87,7 +88,7 @@ mod broken {
         ];
         check_breaks(contents, &files, &["docs/b.md: is not in docs/SUMMARY.md"]);
         check_breaks(examples, &files, &["docs/b.md: no test runs its examples"]);
-        check_breaks(site_links, &files, &["docs/b.md: a link leads out of the site"]);
+        check_breaks(site_links, &files, &["docs/b.md: a link is dead in the site"]);
         check_breaks(lengths, &files, &["README.md: has more than 900 words"]);
         check_breaks(variables, &files, &["cli/src/a.rs: GENOMDB_NEW is not in docs/reference/settings.md"]);
         check_breaks(
