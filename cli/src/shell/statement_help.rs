@@ -33,7 +33,7 @@ mod tests {
 
     #[test]
     fn the_page_equals_the_help() {
-        let head = "# Statements\n\nBrackets mark what is optional, braces a choice, and `…` a repetition. In the shell, `\\h INSERT` prints the same.\n";
+        let head = "# Statements\n\nThis page shows the syntax of each statement. `[ ]` marks an optional part, `{a | b}` marks a choice, and `…` marks a repetition. To see the syntax in the shell, type `\\h` and the name of a statement, as in `\\h INSERT`.\n";
         let sections = STATEMENTS.iter().map(|own| {
             format!(
                 "\n## {}\n\n{} [Rules and examples]({}).\n\n```\n{}\n```\n",

@@ -62,7 +62,7 @@ pub(super) const STATEMENTS: &[Statement] = &[
     },
     Statement {
         name: "SHOW",
-        purpose: "Lists objects or settings. In queries, put a name with capital letters in double quotes.",
+        purpose: "Lists tables, samples, users or other objects, or shows the value of a setting.",
         page: "tables.md#show",
         syntax: "SHOW TABLES [FROM dataset]\n\
                  SHOW {DATASETS | FUNCTIONS | MACROS | QUERIES | REFERENCES | SNAPSHOTS | RETENTION | TTLS | ALL}\n\
@@ -91,7 +91,7 @@ pub(super) const STATEMENTS: &[Statement] = &[
     },
     Statement {
         name: "CREATE TABLE",
-        purpose: "Creates a table from a list of columns, from a query, or for one kind of genomic record.",
+        purpose: "Creates a table. You give its columns, a query that fills it, or a TYPE such as VARIANTS.",
         page: "tables.md#creating-a-table",
         syntax: "CREATE [OR REPLACE] [TEMP] TABLE [IF NOT EXISTS] [dataset.]table\n  \
                  (column type [NOT NULL] [DEFAULT value] [PRIMARY KEY | UNIQUE], … [, {PRIMARY KEY | UNIQUE} (column, …)])\n\
@@ -126,7 +126,7 @@ pub(super) const STATEMENTS: &[Statement] = &[
     },
     Statement {
         name: "CREATE REFERENCE",
-        purpose: "Stores a reference genome for the function `sequence`, CRAM files and the genome browser.",
+        purpose: "Stores a reference genome, so that queries, CRAM files and the genome browser can use it.",
         page: "../guides/references.md#stored-references",
         syntax: "CREATE REFERENCE name FROM 'file.fa' [(ALIASES 'file')]",
     },
@@ -138,7 +138,7 @@ pub(super) const STATEMENTS: &[Statement] = &[
     },
     Statement {
         name: "INSERT",
-        purpose: "Adds rows to a table. ON CONFLICT specifies what happens if a key already exists.",
+        purpose: "Adds rows to a table. ON CONFLICT handles duplicates in a primary or unique key.",
         page: "tables.md#inserting-rows",
         syntax: "INSERT INTO table [(column, …) | BY NAME] {VALUES ({value | DEFAULT}, …), … | query}\n\
                  [ON CONFLICT [(column, …)] DO {NOTHING | UPDATE SET column = value, … [WHERE condition]}]\n\
@@ -146,7 +146,7 @@ pub(super) const STATEMENTS: &[Statement] = &[
     },
     Statement {
         name: "UPDATE",
-        purpose: "Changes rows of a plain table, such as a sample sheet.",
+        purpose: "Changes rows of a plain table, which is an ordinary SQL table such as a sample sheet.",
         page: "tables.md#changing-a-plain-table",
         syntax: "UPDATE table [AS name] SET column = {value | DEFAULT}, … [FROM table, …] [WHERE condition]",
     },
@@ -159,7 +159,7 @@ pub(super) const STATEMENTS: &[Statement] = &[
     },
     Statement {
         name: "ALTER TABLE",
-        purpose: "Renames a table, changes the columns of a plain table, or renames samples (RENAME SAMPLE).",
+        purpose: "Renames a table or its samples, or changes the columns of a plain table.",
         page: "tables.md#alter-table",
         syntax: "ALTER TABLE table RENAME TO name\n\
                  ALTER TABLE table ADD COLUMN column type [DEFAULT value]\n\
@@ -169,7 +169,7 @@ pub(super) const STATEMENTS: &[Statement] = &[
     },
     Statement {
         name: "DROP",
-        purpose: "Removes an object, a loaded file (DROP SOURCE), or samples of a table (DROP SAMPLE).",
+        purpose: "Removes an object such as a table, the rows of one loaded file (SOURCE), or samples.",
         page: "tables.md#dropping-objects",
         syntax: "DROP {TABLE | VIEW | DATASET | REFERENCE} [IF EXISTS] name [CASCADE | RESTRICT]\n\
                  DROP SOURCE 'source' FROM table\n\
@@ -177,14 +177,14 @@ pub(super) const STATEMENTS: &[Statement] = &[
     },
     Statement {
         name: "UNDROP",
-        purpose: "Restores a table, a view or a source that was dropped within the retention time.",
+        purpose: "Undoes DROP TABLE, DROP VIEW or DROP SOURCE. By default, this is possible for one day.",
         page: "../guides/history.md#undoing-a-drop",
         syntax: "UNDROP {TABLE | VIEW} name\n\
                  UNDROP SOURCE 'source' FROM table",
     },
     Statement {
         name: "BEGIN",
-        purpose: "Begins a transaction. Its statements read one snapshot, and take effect together.",
+        purpose: "Begins a transaction: a group of statements whose changes take effect together at COMMIT.",
         page: "../guides/transactions.md",
         syntax: "BEGIN [TRANSACTION]",
     },
@@ -229,19 +229,19 @@ pub(super) const STATEMENTS: &[Statement] = &[
     },
     Statement {
         name: "VACUUM",
-        purpose: "Erases the history and all dropped data, and frees their disk space.",
+        purpose: "Permanently deletes dropped data and earlier versions of tables, but keeps snapshots.",
         page: "../guides/history.md#vacuum",
         syntax: "VACUUM",
     },
     Statement {
         name: "ERASE SAMPLE",
-        purpose: "Erases samples from all tables and from the history, and reports where copies may remain.",
+        purpose: "Erases samples from all tables and their earlier versions. Lists where copies may remain.",
         page: "../guides/erasure.md",
         syntax: "ERASE SAMPLE 'name', … [DRY RUN]",
     },
     Statement {
         name: "ATTACH",
-        purpose: "Adds a published database or another data directory as a read-only dataset.",
+        purpose: "Adds another data directory, or the output of `genomdb publish`, as a read-only dataset.",
         page: "../guides/shared-storage.md#attach",
         syntax: "ATTACH [IF NOT EXISTS] 'path or URL' AS dataset\nDETACH [IF EXISTS] dataset",
     },
@@ -281,7 +281,7 @@ pub(super) const STATEMENTS: &[Statement] = &[
     },
     Statement {
         name: "CREATE TENANT",
-        purpose: "Creates a tenant, whose users share grants and quotas.",
+        purpose: "Creates a tenant: a set of users, such as a lab, who share access rights and quotas.",
         page: "../guides/tenants.md#tenants",
         syntax: "CREATE TENANT [IF NOT EXISTS] name\n\
                  DROP TENANT [IF EXISTS] name",
@@ -296,7 +296,7 @@ pub(super) const STATEMENTS: &[Statement] = &[
     },
     Statement {
         name: "ALTER GROUP",
-        purpose: "Adds or removes members of a group, or maps a single sign-on claim to the group.",
+        purpose: "Changes the members of a group, or links it to a group at your identity provider.",
         page: "../guides/tenants.md#groups",
         syntax: "ALTER GROUP name {ADD | DROP} USER user, …\n\
                  ALTER GROUP name SET claim = 'value', role = 'writer'",
@@ -317,7 +317,7 @@ pub(super) const STATEMENTS: &[Statement] = &[
     },
     Statement {
         name: "ALTER KEYS",
-        purpose: "Sets how long new keys with a given prefix remain in the key-value store.",
+        purpose: "Sets when new values in the key-value store expire, for all keys with a given prefix.",
         page: "../guides/kv.md#let-values-expire",
         syntax: "ALTER KEYS 'prefix' SET ttl = {'1h' | NULL}",
     },
