@@ -45,6 +45,7 @@ def reads(shell: Shell, rng: Random) -> None:
     shell.run("""
         samtools view --no-PG -b -o reads.bam reads.sam; samtools index reads.bam; rm reads.sam
         samtools sort -n -o unsorted.bam reads.bam
+        samtools idxstats reads.bam | grep -v '^[*]' | bedtools makewindows -w 10000 -g - > windows.bed
         mkdir lanes; samtools split -f 'lanes/%!.bam' reads.bam
     """)
     load(shell, "reads.bam", "unsorted.bam", "lanes/*.bam", "targets.bed")

@@ -45,6 +45,7 @@ SAMTOOLS = {
     "count reads on each contig that has reads": same_rows(r"awk '$3 + $4' | cut -f1,3,4 | tr '*' ."),
     "summary statistics": same_read_stats,
     "coverage of each contig": same_rows("tail -n +2 | cut -f1,4,5,7"),
+    "mean coverage in fixed windows": same_rows(r"tr ' ' '\t'"),
     "bases at each position": same_pileup,
 }
 
@@ -60,6 +61,7 @@ BCFTOOLS = {
         "keep records with an SNV",
         "keep biallelic indels",
         "select samples",
+        "select the samples in a file",
         "drop a sample from the table",
         "split multiallelic records",
         "left-align indels",
