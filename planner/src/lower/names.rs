@@ -3,8 +3,8 @@
 use std::collections::HashSet;
 
 use genomdb_grammar::ast::{
-    Access, Expr, ExprKind, Ident, LiteralKind, Query, QueryBody, Select, SelectItem, TableFactor, TableKind,
-    TableWithJoins,
+    Access, ArgumentValue, Expr, ExprKind, Ident, LiteralKind, Query, QueryBody, Select, SelectItem,
+    TableFactor, TableKind, TableWithJoins,
 };
 
 use super::{
@@ -116,6 +116,16 @@ impl Names {
             TableKind::Function(name, arguments, _) => {
                 self.tables
                     .extend(FileCall::from_call(name, arguments).map(|call| name_of_file(&call.address)));
+                let tables = arguments.iter().filter_map(|argument| match &argument.value {
+                    ArgumentValue::Expr(expr) => TableFactor::of_argument(expr),
+                    _ => None,
+                });
+                // A bare name may be a column instead of a table.
+                for table in
+                    tables.filter(|own| matches!(own.kind, TableKind::Query(_) | TableKind::Function(..)))
+                {
+                    self.factor(&table);
+                }
             }
             TableKind::Unnest(arrays, _) => {
                 let is_of_entries = |array: &Expr| matches!(&array.kind, ExprKind::Function(call) if call.name.parts.iter().all(|name| name.is(CONSEQUENCES)));

@@ -4,7 +4,7 @@ use arrow::datatypes::DataType;
 use datafusion::{
     common::{Column, Result, plan_err},
     functions::core::expr_fn::get_field,
-    logical_expr::{Expr, ExprSchemable, LogicalPlan, LogicalPlanBuilder, cast, lit, when},
+    logical_expr::{Expr, ExprSchemable, LogicalPlan, LogicalPlanBuilder, case, cast, lit, when},
 };
 use genomdb_genome::schema::alignment::dictionary;
 
@@ -108,7 +108,10 @@ pub(super) fn strand(plan: &LogicalPlan, function: &str) -> Result<Expr> {
         (Some(strand), _) if strand.get_type(plan.schema())?.is_numeric() => {
             when(strand.clone().lt(lit(0)), lit("-")).when(strand.gt(lit(0)), lit("+")).end()
         }
-        (Some(strand), _) => Ok(cast(strand, DataType::Utf8)),
+        (Some(strand), _) => {
+            let text = cast(strand, DataType::Utf8);
+            case(text.clone()).when(lit("1"), lit("+")).when(lit("-1"), lit("-")).otherwise(text)
+        }
         (None, Some(flag)) => Ok(functions::call("strand", vec![flag])?),
         (None, None) => {
             plan_err!("`{function}` by strand needs tables with a column `strand`")
