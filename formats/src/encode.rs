@@ -127,6 +127,8 @@ impl RecordFormat {
             }
             (Self::Alignments, "pos" | "mate_pos") => !is_changed(&name.replace("pos", "start")),
             (Self::Alignments, "read_group") => is_changed("sample") || !unchanged.contains("tags"),
+            // The header gives the sample of each new read group.
+            (Self::Alignments, "sample") => is_changed("read_group"),
             (Self::Alignments, _) => name == "tags" || self.needed().contains(&name),
             (Self::Variants, _) => name == "chrom",
             (Self::Features(_), _) => matches!(name, "chrom" | "start" | "end"),

@@ -328,7 +328,11 @@ def test_a_gene_across_the_origin(here, table):
 
 
 def test_an_indexed_gff3_warns_of_its_circular_contigs(here):
-    lines = ["1 . region 1 30 . + . ID=1;Is_circular=true", "1 . CDS 22 39 . + 0 ID=rep", "2 . CDS 1 9 . + 0 ID=a"]
+    lines = [
+        "1 . region 1 30 . + . ID=1;Is_circular=true",
+        "1 . CDS 22 39 . + 0 ID=rep",
+        "2 . CDS 1 9 . + 0 ID=a",
+    ]
     here.write("p.gff3", ["##gff-version 3"], *lines)
     here.shell("bgzip p.gff3 && tabix p.gff3.gz")
     here.rows("FROM 'p.gff3.gz' WHERE interval INTERSECTS '1:2-3'")

@@ -168,3 +168,11 @@ def test_an_error_names_the_line_and_the_column(here):
     assert "start: `x` is not a valid position (line 4)" in here.refusal("COPY t FROM 'a.bed'")
     here.vcf("a.vcf", "", "1 x A C .")
     assert "POS: it is not a valid position (line 5)" in here.refusal("COPY t FROM 'a.vcf'")
+
+
+def test_a_new_read_group_keeps_the_sample_of_its_reads(here):
+    here.write("a.sam", "@SQ SN:1 LN:99", "@RG ID:old SM:anna", "r 0 1 5 60 2M * 0 0 AC II RG:Z:old")
+    here.rows("COPY reads FROM 'a.sam'")
+    for table in ["reads", "'a.sam'"]:
+        here.rows(f"COPY (SELECT * REPLACE ('new' AS read_group) FROM {table}) TO 'b.sam'")
+        assert "@RG\tID:new\tSM:anna\n" in here.text("b.sam")
