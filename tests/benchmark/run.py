@@ -104,7 +104,9 @@ def input_bytes(workload: Workload) -> int:
     """Returns the size of the files that the peer reads."""
     command = re.sub(r" (-o|--out) \S+", "", workload.get("peer") or workload["duckdb"])
     patterns = re.findall(r"[][\w*/-]+(?:\.\w+)+", re.sub(r"--pfile (\w+)", r"\1.pgen \1.pvar", command))
-    return sum(os.path.getsize(file) for file in {file for pattern in patterns for file in glob.glob(pattern)})
+    return sum(
+        os.path.getsize(file) for file in {file for pattern in patterns for file in glob.glob(pattern)}
+    )
 
 
 def run_workload(topic: str, name: str, workload: Workload, runs: int) -> report.Result:
