@@ -235,7 +235,7 @@ pub(super) const STATEMENTS: &[Statement] = &[
     },
     Statement {
         name: "ERASE SAMPLE",
-        purpose: "Erases samples from all tables and their earlier versions. Lists where copies may remain.",
+        purpose: "Erases samples from all tables and their earlier versions. The result lists the places where copies may remain.",
         page: "../guides/erasure.md",
         syntax: "ERASE SAMPLE 'name', … [DRY RUN]",
     },
