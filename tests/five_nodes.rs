@@ -5,7 +5,8 @@
 use std::{path::Path, sync::Arc, time::Duration};
 
 use genomdb_engine::{Config, Node, Observer, Principal, Silent, Statement, StatementResult};
-use genomdb_storage::{ClusterNode, NodeConfig, NodeId};
+use genomdb_layout::catalog::LeaseEntry;
+use genomdb_storage::{ClusterNode, NodeConfig, NodeId, Timestamp, WriteBatch};
 use genomdb_test_support::{PATIENCE, Wait};
 
 pub(crate) struct FiveNodes {
@@ -87,4 +88,22 @@ impl Drop for FiveNodes {
             let _stopped = member.stop();
         }
     }
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn vacuum_waits_for_a_node_that_erases_the_same_source() {
+    let directory = tempfile::tempdir().unwrap();
+    let member = ClusterNode::start(NodeConfig::new(directory.path())).unwrap();
+    let node = Arc::new(Node::within(&member, directory.path(), &Config::default()).unwrap());
+    let (session, observer) = (node.session(Principal::local()), Arc::new(Silent) as Arc<dyn Observer>);
+    let run =
+        async |text: &str| node.query(&session, &Statement::parse(text).unwrap(), &observer).await.map(drop);
+    run("CREATE TABLE t AS SELECT 1 AS n").await.unwrap();
+    let table = Arc::clone(node.catalog().await.unwrap().tables.first().unwrap());
+    run("DROP TABLE t").await.unwrap();
+    let key = LeaseEntry::key(table.id, table.sources.first().unwrap().id).to_bytes();
+    let (mut lease, end) = (WriteBatch::new(), Timestamp(node.storage().now().0 + 2000));
+    lease.put_until(key, LeaseEntry { holder: 1, makes: None }.to_bytes(), end);
+    tokio::task::block_in_place(|| node.storage().write_blocking(lease)).unwrap();
+    run("VACUUM").await.unwrap();
 }

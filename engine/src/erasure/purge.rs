@@ -1,6 +1,14 @@
 //! Erases the history and all dropped data.
 
-use genomdb_loader::{self as loader, CancelToken, Erasures, LoadError, RetainedSource, RetentionReason};
+use std::{
+    thread,
+    time::{Duration, Instant},
+};
+
+use genomdb_loader::{
+    self as loader, CancelToken, Database, Erasures, LoadError, RetainedSource, RetentionReason,
+    history::Expired,
+};
 
 use super::Eraser;
 use crate::{ErrorClass, QueryError};
@@ -34,7 +42,7 @@ pub(crate) fn purge(
     let mut left = Left::default();
     loader::leftovers::collect_leftovers(database)?;
     loader::forget_departed(database)?;
-    for RetainedSource { table, source, holder } in loader::history::purge_history(database)?.kept {
+    for RetainedSource { table, source, holder } in purge_history(database, cancel)?.kept {
         let (list, reason) = match holder {
             RetentionReason::Snapshot(name) => (&mut left.warnings, format!("snapshot `{name}` has it")),
             RetentionReason::Reader => (
@@ -60,4 +68,19 @@ pub(crate) fn purge(
         applied.store(database, Some(loader::catalog::read_catalog(database)?.version))?;
     }
     Ok(left)
+}
+
+/// Erases the history. If another node is erasing some of the same sources, waits for it, or for its lease to expire.
+fn purge_history(database: &Database, cancel: &CancelToken) -> Result<Expired, LoadError> {
+    /// Longer than the lease of a node that has failed.
+    const WAIT_MAX: Duration = Duration::from_secs(75);
+    const PAUSE: Duration = Duration::from_millis(100);
+    let began = Instant::now();
+    loop {
+        match loader::history::purge_history(database) {
+            Err(LoadError::SourceBusy { .. }) if began.elapsed() < WAIT_MAX => cancel.check()?,
+            purged => return purged,
+        }
+        thread::sleep(PAUSE);
+    }
 }
