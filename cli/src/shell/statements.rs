@@ -169,7 +169,7 @@ pub(super) const STATEMENTS: &[Statement] = &[
     },
     Statement {
         name: "DROP",
-        purpose: "Removes an object such as a table, the rows of one loaded file (SOURCE), or samples.",
+        purpose: "Removes a table or another object. It can also remove samples, or the rows of one loaded file (SOURCE).",
         page: "tables.md#dropping-objects",
         syntax: "DROP {TABLE | VIEW | DATASET | REFERENCE} [IF EXISTS] name [CASCADE | RESTRICT]\n\
                  DROP SOURCE 'source' FROM table\n\
