@@ -20,6 +20,11 @@ TOPICS = {
 START = "start"
 
 
+def rounded(ratio: float) -> str:
+    """Returns no more digits than a few runs on a shared machine can support."""
+    return f"{ratio:.1f}" if ratio >= 0.1 else f"{ratio:.1g}"
+
+
 @dataclass(frozen=True)
 class Result:
     topic: str
@@ -39,14 +44,14 @@ class Result:
         source = f"{file_format} file" if file_format else "file" if task.startswith("load ") else "table"
         return (
             f"| {task}{' †' if self.is_late else ''} | {source} | {self.input_bytes / 1e6:,.0f} MB | {self.ours:.2g} s "
-            f"| {self.theirs:.2g} s, {self.peer} | {self.ratio:.2f} |"
+            f"| {self.theirs:.2g} s, {self.peer} | {rounded(self.ratio)} |"
         )
 
 
 def summary_row(label: str, results: list[Result]) -> str:
     ratios = [result.ratio for result in results]
     slower = sum(ratio > 1 for ratio in ratios)
-    return f"| {label} | {len(ratios)} | {geometric_mean(ratios):.2f} | {slower} | {min(ratios):.2f} to {max(ratios):.2f} |"
+    return f"| {label} | {len(ratios)} | {rounded(geometric_mean(ratios))} | {slower} | {rounded(min(ratios))} to {rounded(max(ratios))} |"
 
 
 def summary(results: list[Result]) -> str:
@@ -75,7 +80,7 @@ def draw(results: list[Result], path: Path) -> None:
         left=1,
         color=["#0072b2" if result.ratio <= 1 else "#d55e00" for result in results],
     )
-    axes.bar_label(bars, [f"{result.ratio:.2f}" for result in results], padding=2)
+    axes.bar_label(bars, [rounded(result.ratio) for result in results], padding=2)
     axes.set(xscale="log", xlabel="GenomDB's time ÷ the peer's; lower is better", xmargin=0.1, ymargin=0.005)
     axes.xaxis.set_major_formatter("{x:g}")
     figure.savefig(path)
