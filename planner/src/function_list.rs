@@ -25,13 +25,12 @@ impl ListedFunction {
     pub const TABLE: &str = "Table";
 
     /// Returns the name of the function.
-    pub fn name(&self) -> &str {
+    fn name(&self) -> &str {
         self.usage.split('(').next().unwrap_or_default()
     }
 
     /// Returns the entry of another name of this function.
-    #[must_use]
-    pub fn alias(&self, alias: &str) -> Self {
+    fn alias(&self, alias: &str) -> Self {
         let name = self.name();
         Self {
             usage: self.usage.replace(&format!("{name}("), &format!("{alias}(")),
@@ -186,7 +185,8 @@ fn registered(state: &SessionState) -> impl Iterator<Item = ListedFunction> {
     let with_lambdas =
         state.higher_order_functions().iter().map(|(name, own)| (name, own.name(), own.documentation()));
     let all = scalars.chain(aggregates).chain(windows).chain(with_lambdas);
-    let others = all.filter(|(_, main, _)| functions::find(main).is_none() && !UNREACHABLE.contains(main));
+    let left_out = Vec::from_iter(functions::all().iter().map(|function| function.name).chain(UNREACHABLE));
+    let others = all.filter(move |(_, main, _)| !left_out.contains(main));
     others.map(|(name, main, documentation)| {
         let arguments = documentation.map_or_else(|| "…".to_owned(), |own| argument_names(own).join(", "));
         let entry = ListedFunction {

@@ -61,7 +61,7 @@ pub(crate) struct LoadArgs {
     /// Refuse a file that violates its format's specification, even if no data would be lost.
     #[arg(long)]
     pub(crate) strict: bool,
-    /// What to do with unreadable records and truncated files.
+    /// The handling of unreadable records and truncated files.
     #[arg(long, value_name = "WHAT", value_parser = on_bad_record_parser(), default_value = "fail")]
     pub(crate) on_bad_record: OnBadRecord,
     /// Number of threads that read and encode, at most 64; by default one for each processor.
