@@ -40,6 +40,9 @@ const TRANSACTION_BYTES: usize = 8 << 20;
 const DIRECT_ENTRIES: usize = 8;
 const DIRECT_BYTES: usize = 16 << 10;
 
+/// The free space below which large values may stay in the state file.
+const SHORT_DISK_BYTES: u64 = 1 << 30;
+
 type Reply<T> = oneshot::Sender<Result<T, StorageError>>;
 
 /// A request to the writer.
@@ -345,7 +348,11 @@ impl Drop for Worker {
 impl Writer {
     fn count_free_pages(&self) {
         // Free pages that cannot be counted are taken for none.
-        self.health.reusable(self.store.reusable_bytes().unwrap_or(0));
+        let reusable = self.store.reusable_bytes().unwrap_or(0);
+        self.health.reusable(reusable);
+        // Writes are accepted for the sake of these pages, which a blob file cannot use.
+        let free = self.health.free_bytes();
+        self.store.blobs.set_disk_short(free < reusable.min(SHORT_DISK_BYTES));
     }
 
     fn fit_cadence(&mut self) {

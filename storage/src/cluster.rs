@@ -165,7 +165,7 @@ impl ClusterConnection {
         let first = view.group(RangeId::FIRST_USER)?;
         Ok(Stats {
             keys: view.keys(Space::User)?,
-            state_bytes: node.store().pages().allocated_bytes()?,
+            state_bytes: node.store().allocated_bytes()?,
             log_bytes: node.shared.log.bytes(),
             applied_index: first.map_or(0, |group| group.applied.index),
         })

@@ -46,7 +46,7 @@ pub struct Config {
     ///
     /// Default: 16 MiB. Bounds: 4 KiB..=1 GiB.
     pub group_bytes_max: u64,
-    /// Size at which a log segment is full.
+    /// Size at which a log segment is full. A file of large values is full at four times this size, or at 1 GiB.
     ///
     /// Default: 32 MiB. Bounds: 4 KiB..=4 GiB.
     pub segment_bytes: u64,
@@ -170,6 +170,11 @@ impl Config {
     pub fn with_encryption(self, keys: Keyring) -> Self {
         TempFile::encrypt_all();
         Self { disk: with_keys(self.disk, Some(keys)), ..self }
+    }
+
+    /// Returns the length at which a blob file is full.
+    pub(crate) const fn blob_file_bytes(&self) -> u64 {
+        self.segment_bytes * 4
     }
 
     /// Returns the largest size of an encoded proposal: every permitted batch fits.

@@ -19,13 +19,14 @@ use crate::{
     error::{CREATE_DIRECTORY, StorageError},
 };
 
-/// Format of the directories that this version creates.
-const FORMAT_VERSION: u32 = 2;
-/// Format of a directory whose ranges may take part in merges.
-const MERGES_VERSION: u32 = 3;
-/// Added to the format of an encrypted directory, so that versions without encryption refuse it.
-const ENCRYPTED_STEP: u32 = 2;
-const NEWEST_VERSION: u32 = MERGES_VERSION + ENCRYPTED_STEP;
+/// The format of a directory without any of the following features, each of which adds its number.
+const BASE_VERSION: u32 = 2;
+/// Ranges may take part in merges.
+const MERGES: u32 = 1;
+const ENCRYPTION: u32 = 2;
+/// Large values may be in blob files.
+const BLOB_FILES: u32 = 4;
+const NEWEST_VERSION: u32 = BASE_VERSION + MERGES + ENCRYPTION + BLOB_FILES;
 /// The oldest format that this version reads; opening such a directory upgrades it.
 const OLDEST_VERSION: u32 = 1;
 
@@ -142,7 +143,7 @@ impl DataDirectory {
 
     /// Writes the present format into `FORMAT`, if it names an older one.
     pub(crate) fn write_format(&self, disk: &dyn Disk) -> Result<(), StorageError> {
-        raise_format(&self.path, FORMAT_VERSION, disk)
+        add_features(&self.path, 0, disk)
     }
 
     /// File of the only state store.
@@ -244,55 +245,69 @@ fn lock_line() -> String {
 
 /// Marks a directory as one that versions without merges cannot open.
 pub(crate) fn allow_merges(directory: &Path, disk: &dyn Disk) -> Result<(), StorageError> {
-    raise_format(directory, MERGES_VERSION, disk)
+    add_features(directory, MERGES, disk)
 }
 
 /// Returns whether [`allow_merges`] has marked a directory.
 pub(crate) fn allows_merges(directory: &Path, disk: &dyn Disk) -> bool {
-    check_format(directory, disk).is_ok_and(|format| format.version >= MERGES_VERSION)
+    check_format(directory, disk).is_ok_and(|format| format.has(MERGES))
 }
 
-fn raise_format(directory: &Path, version: u32, disk: &dyn Disk) -> Result<(), StorageError> {
+/// Marks a directory as one that versions without blob files cannot open.
+pub(crate) fn allow_blob_files(directory: &Path, disk: &dyn Disk) -> Result<(), StorageError> {
+    add_features(directory, BLOB_FILES, disk)
+}
+
+/// Returns whether a directory may have blob files.
+pub(crate) fn allows_blob_files(directory: &Path, disk: &dyn Disk) -> Result<bool, StorageError> {
+    check_format(directory, disk).map(|format| format.has(BLOB_FILES))
+}
+
+fn add_features(directory: &Path, features: u32, disk: &dyn Disk) -> Result<(), StorageError> {
     let format = check_format(directory, disk)?;
-    if format.version < version {
-        write_format(directory, Format { version, ..format }, disk)
-    } else {
-        Ok(())
-    }
+    let raised = Format::with(format.features() | features);
+    if raised == format { Ok(()) } else { raised.write(directory, disk) }
 }
 
-/// The content of `FORMAT`.
-#[derive(Clone, Copy, Debug)]
-struct Format {
-    /// The version, without [`ENCRYPTED_STEP`].
-    version: u32,
-    is_encrypted: bool,
+/// The version in `FORMAT`.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+struct Format(u32);
+
+impl Format {
+    const fn with(features: u32) -> Self {
+        Self(BASE_VERSION + features)
+    }
+
+    const fn features(self) -> u32 {
+        self.0.saturating_sub(BASE_VERSION)
+    }
+
+    const fn has(self, feature: u32) -> bool {
+        self.features() & feature != 0
+    }
+
+    fn write(self, directory: &Path, disk: &dyn Disk) -> Result<(), StorageError> {
+        write_text(directory, "FORMAT", &format!("genomdb data folder, format {}\n", self.0), disk)
+    }
 }
 
 /// Reads `FORMAT`, or writes it if the directory is new.
 fn check_format(directory: &Path, disk: &dyn Disk) -> Result<Format, StorageError> {
     let path = directory.join("FORMAT");
     let Some(text) = read_if_present(&path, disk)? else {
-        let format = Format { version: FORMAT_VERSION, is_encrypted: keys::initialize(directory, disk)? };
-        return write_format(directory, format, disk).map(|()| format);
+        let encryption = if keys::initialize(directory, disk)? { ENCRYPTION } else { 0 };
+        let format = Format::with(encryption | BLOB_FILES);
+        return format.write(directory, disk).map(|()| format);
     };
     let version = text.strip_prefix("genomdb data folder, format ").map(str::trim_end);
     match version.map(str::parse::<u32>) {
-        Some(Ok(version @ OLDEST_VERSION..=NEWEST_VERSION)) => {
-            let is_encrypted = version > MERGES_VERSION;
-            Ok(Format { version: version - if is_encrypted { ENCRYPTED_STEP } else { 0 }, is_encrypted })
-        }
+        Some(Ok(version @ OLDEST_VERSION..=NEWEST_VERSION)) => Ok(Format(version)),
         _ => Err(StorageError::UnknownFormat {
             path,
             found: version.unwrap_or(text.trim_end()).to_owned(),
             known: NEWEST_VERSION,
         }),
     }
-}
-
-fn write_format(directory: &Path, format: Format, disk: &dyn Disk) -> Result<(), StorageError> {
-    let version = format.version + if format.is_encrypted { ENCRYPTED_STEP } else { 0 };
-    write_text(directory, "FORMAT", &format!("genomdb data folder, format {version}\n"), disk)
 }
 
 /// Replaces a file durably; a crash leaves the old text or the new one.

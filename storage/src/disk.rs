@@ -1,6 +1,6 @@
 //! The few operations that the store needs of a disk, behind a trait, so that a test can lose writes.
 //!
-//! All files of the store pass through it: log, state store and checksums.
+//! All files of the store pass through it: log, state file, checksums and blob files.
 
 mod keyed;
 mod local;
@@ -10,6 +10,7 @@ mod read_only;
 use std::{
     fmt,
     io::{self, IoSlice},
+    ops::Range,
     path::Path,
     sync::Arc,
 };
@@ -74,6 +75,11 @@ pub trait DiskFile: fmt::Debug + Send + Sync {
     fn write_all_at(&self, bytes: &[u8], offset: u64) -> io::Result<()>;
     /// Writes all of the slices, one after the other, at `offset`.
     fn write_vectored_at(&self, slices: &[IoSlice<'_>], offset: u64) -> io::Result<()>;
+    /// Replaces bytes with zeros, and frees their space if the file system can. Never extends the file.
+    #[doc(hidden)]
+    fn erase(&self, bytes: Range<u64>) -> io::Result<()> {
+        write_zeros(self, bytes)
+    }
     /// Returns when everything written is durable.
     fn sync_data(&self) -> io::Result<()>;
     /// Locks the file against every other opening of it; false if another one holds the lock.
@@ -84,4 +90,19 @@ pub trait DiskFile: fmt::Debug + Send + Sync {
     fn unlock(&self) -> io::Result<()> {
         Ok(())
     }
+}
+
+/// Overwrites those bytes of a span of a file that are not zero yet.
+fn write_zeros(file: &(impl DiskFile + ?Sized), bytes: Range<u64>) -> io::Result<()> {
+    const PIECE_BYTES: usize = 1 << 20;
+    let end = bytes.end.min(file.len()?);
+    for offset in (bytes.start..end).step_by(PIECE_BYTES) {
+        let mut piece = vec![0; (end - offset).min(PIECE_BYTES as u64) as usize];
+        file.read_exact_at(&mut piece, offset)?;
+        if piece.iter().any(|byte| *byte != 0) {
+            piece.fill(0);
+            file.write_all_at(&piece, offset)?;
+        }
+    }
+    Ok(())
 }

@@ -175,6 +175,11 @@ impl Health {
         self.reusable_bytes.store(bytes, Ordering::Relaxed);
     }
 
+    /// Returns the bytes of the state file that can be used again.
+    pub(crate) fn reusable_bytes(&self) -> u64 {
+        self.reusable_bytes.load(Ordering::Relaxed)
+    }
+
     /// The error for a write of so many bytes that a full disk refused.
     pub(crate) fn disk_full(&self, bytes: u64) -> StorageError {
         self.full.store(true, Ordering::Relaxed);

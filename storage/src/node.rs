@@ -15,6 +15,7 @@ mod leader_transfer;
 mod metrics;
 mod open;
 mod read;
+mod reclaim;
 mod replicas;
 mod run;
 mod service;
@@ -154,8 +155,7 @@ impl Node {
     /// Stored bytes that were found to be damaged, in state or log.
     pub(crate) fn damage(&self) -> Option<StorageError> {
         let Shared { health, store, log, .. } = &self.shared;
-        let page = || store.pages().read_failure().filter(StorageError::is_damage);
-        health.damage().or_else(page).or_else(|| log.damage())
+        health.damage().or_else(|| store.damage()).or_else(|| log.damage())
     }
 
     pub(crate) fn transport(&self) -> &Arc<dyn Transport> {

@@ -1,7 +1,7 @@
 //! Making a new cluster of the directories that survive a lost majority.
 //!
 //! ```text
-//! recovered/0.redb, 0.sums   the newest surviving replica of each range, with the first directory as its only voter
+//! recovered/0.redb, …        the newest surviving replica of each range, with the first directory as its only voter
 //! recovered/NODE             written last, with a new cluster id: the next opening finishes the recovery
 //! damaged-<ms>/wal, state    the old log and state
 //! ```
@@ -17,7 +17,7 @@ use std::{
 
 use crate::{
     config::Config,
-    data_directory::DataDirectory,
+    data_directory::{DataDirectory, allow_blob_files},
     disk::Disk,
     error::StorageError,
     kv::{Key, KeyRange},
@@ -27,7 +27,7 @@ use crate::{
     raft::membership::decode_membership,
     range::{NodeId, RangeDescriptor, RangeId, Space},
     runtime,
-    state::{Group, Phase, Rewrite, Store},
+    state::{Group, Phase, Rewrite, Store, is_blob_file},
 };
 
 const DIRECTORY: &str = "recovered";
@@ -84,7 +84,7 @@ pub fn recover(directories: &[PathBuf], config: &Config) -> Result<Vec<Recovered
     let node = survivors.first().map_or(NodeId(1), |survivor| survivor.identity.node);
     let target = first.join(DIRECTORY);
     disk.create_dir(&target).map_err(|error| StorageError::io("create", &target, error))?;
-    let mut rewrite = Rewrite::begin(&target, Arc::clone(&config.disk))?;
+    let mut rewrite = Rewrite::begin(&target, Arc::clone(&config.disk), config.blob_file_bytes())?;
     rewrite.adopt(sole_group(node, RangeId::PLACEMENT, Space::Placement, KeyRange::all()), None)?;
     let mut ranges = Vec::new();
     for (number, (keys, newest)) in (RangeId::FIRST_USER.0..).zip(newest_replicas(&survivors)) {
@@ -96,6 +96,7 @@ pub fn recover(directories: &[PathBuf], config: &Config) -> Result<Vec<Recovered
     }
     rewrite.publish(&target.join("0.redb"))?;
     drop(survivors);
+    allow_blob_files(first, disk)?;
     let now = config.clock.wall();
     NodeIdentity { node, cluster: runtime::random(), incarnation: now.0 }.write(&target, disk)?;
     finish(first, disk)?;
@@ -159,9 +160,9 @@ pub(crate) fn finish(directory: &Path, disk: &dyn Disk) -> Result<(), StorageErr
     if is_left("0.sums") {
         leave_cluster(directory, identity.incarnation, disk)?;
     }
-    for (name, target) in
-        [("0.sums", directory.join("state")), ("0.redb", directory.join("state")), ("NODE", directory.into())]
-    {
+    let blob_files = names.iter().map(String::as_str).filter(|name| is_blob_file(name));
+    for name in ["0.sums", "0.redb"].into_iter().chain(blob_files).chain(["NODE"]) {
+        let target = if name == "NODE" { directory.to_owned() } else { directory.join("state") };
         if is_left(name) {
             disk.rename(&recovered.join(name), &target.join(name)).map_err(failed)?;
             disk.sync_dir(&target).and_then(|()| disk.sync_dir(&recovered)).map_err(failed)?;

@@ -1,8 +1,9 @@
-//! The state: all applied entries, in redb; the log has the entries that are newer than the last checkpoint.
+//! The state: all applied entries, in redb and blob files; the log has the entries that are newer than the last checkpoint.
 //!
 //! Applying commits without durability, since the log is durable already; a checkpoint commits
 //! durably. The id of a group's last applied entry is written in the same transaction.
 
+mod blobs;
 mod draft;
 mod due;
 mod events;
@@ -37,6 +38,7 @@ mod verify;
 mod view;
 
 pub(crate) use self::{
+    blobs::{Effort, Method, STEP_BYTES, Survey, is_blob_file, is_plain_blob_file},
     events::{Change, Event, Events},
     excise::{Excision, Loss},
     group::{Group, GroupEntries, Membership, Merging, Payload, Phase},

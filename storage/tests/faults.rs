@@ -221,7 +221,7 @@ fn a_full_disk_takes_deletes() {
     storage.write_blocking(batch).unwrap();
     expect_exactly(&storage, 0..10);
     storage_checkpoint(&storage);
-    // New keys take the pages of the deleted ones.
+    // New keys take the space of the deleted ones.
     for number in 10..count / 2 {
         put(&storage, number).unwrap_or_else(|error| panic!("number {number} of {count}: {error}"));
     }

@@ -1,5 +1,6 @@
 //! The store in this process, on simulated and real disks.
 
+mod blob_files;
 mod concurrency;
 mod faults;
 mod format;

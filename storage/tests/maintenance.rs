@@ -14,8 +14,8 @@ use std::{
 };
 
 use genomdb_storage::{
-    Admin, ClusterNode, Config, End, KeyRange, NodeConfig, NodeId, RangeId, ScanLimit, Storage, Timestamp,
-    WriteBatch, recover,
+    Admin, ClusterNode, Config, End, KeyRange, NodeConfig, NodeId, Operation, RangeId, ScanLimit, Storage,
+    Timestamp, WriteBatch, recover,
     testing::{Fault, SimulatedDisk},
 };
 use genomdb_test_support::{Wait, eventually};
@@ -118,7 +118,12 @@ fn a_power_cut_at_any_step_of_a_vacuum_loses_nothing() {
         check_retained(&storage);
         assert!(storage.block_on(storage.get("last")).unwrap().is_some(), "step {step}");
         assert_eq!(
-            disk.files().iter().filter(|(path, _)| path.starts_with("/data/state")).count(),
+            disk.files()
+                .iter()
+                .filter(
+                    |(path, _)| path.starts_with("/data/state") && !path.to_string_lossy().ends_with("blob")
+                )
+                .count(),
             2,
             "step {step}"
         );
@@ -134,9 +139,10 @@ fn a_vacuum_without_room_fails_and_can_be_repeated() {
     let disk = SimulatedDisk::new();
     let storage = on(&disk);
     fill(&storage, 100 << 10);
-    (0..60).for_each(|number| {
-        storage.block_on(storage.put(format!("large/{number}"), vec![7; 60_000])).unwrap()
-    });
+    for part in 0..60 {
+        let put = |number| Operation::Put(format!("small/{part}/{number}").into(), vec![7; 1000].into());
+        storage.write_blocking((0..60).map(put).collect()).unwrap();
+    }
     vacuum(&storage).unwrap();
     disk.set_capacity(disk.used_bytes() + (1 << 20), true);
     let error = vacuum(&storage).unwrap_err();

@@ -32,7 +32,7 @@ fn new(interval: Duration, checkpoint_bytes: u64) -> (SimulatedDisk, Applier, Wo
         phase: Phase::Live,
         merging: Default::default(),
     };
-    Store::create(Path::new(PATH), &disk, &[group]).unwrap();
+    Store::create(Path::new(PATH), Arc::new(disk.clone()), &[group]).unwrap();
     let store = Store::open(PATH.into(), Arc::new(disk.clone()), 1 << 20).unwrap().unwrap();
     store.attach().unwrap();
     let health = Arc::new(Health::new("/data".into(), Arc::new(disk.clone()), 0));

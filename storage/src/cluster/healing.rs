@@ -101,10 +101,8 @@ impl Diagnosis {
         // A damaged node can no longer report on ranges that it leads, and the driver needs these reports.
         node.hand_over().await;
         let repair = self.repair.get_or_insert_with(|| {
-            let (path, disk) = (node.store().pages().path().to_owned(), &node.shared.config.disk);
-            let near = node.store().damage_near().filter(|_| node.shared.log.damage().is_none());
-            near.and_then(|near| Excision::plan(&path, disk, &near, &node.ranges()))
-                .map_or(Repair::Node, Repair::Ranges)
+            let plan = || Excision::plan(node.store(), &node.shared.config.disk, &node.ranges());
+            node.shared.log.damage().is_none().then(plan).flatten().map_or(Repair::Node, Repair::Ranges)
         });
         if let Repair::Ranges(loss) = repair {
             let request =
@@ -259,7 +257,7 @@ pub(crate) async fn start_node(
                 Err(error) => error,
             };
             // The groups may have met damage while they started.
-            let damage = store.pages().read_failure().filter(StorageError::is_damage).ok_or(error)?;
+            let damage = store.damage().ok_or(error)?;
             store.close();
             damage
         }

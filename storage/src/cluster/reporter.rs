@@ -9,6 +9,8 @@ use std::{
     time::Duration,
 };
 
+use openraft::AsyncRuntime as _;
+
 use super::{
     orders::{self, Busy},
     peers::PeersFile,
@@ -30,6 +32,7 @@ use crate::{
     rpc::{
         Orders, Reply, Request, decode_orders, decode_reply, encode_report, encode_update, is_unknown_request,
     },
+    runtime::Runtime,
     state::{self, Phase},
 };
 
@@ -56,9 +59,21 @@ struct UpdateBase {
     changed: BTreeSet<RangeId>,
 }
 
+/// Waits until all nodes run a release with blob files. Until then, this node can go back to the earlier release.
+async fn enable_blob_files(node: Weak<Node>, client: Weak<Client>, every: Duration) {
+    while let (Some(node), Some(client)) = (Node::next_turn(&node, every).await, client.upgrade())
+        && node.store().blobs.file_bytes().is_none()
+    {
+        if client.all_versions(|version| version.has_blob_files).await {
+            node.enable_blob_files();
+        }
+    }
+}
+
 impl Reporter {
     /// Reports until the node is gone.
     pub(crate) async fn run(self) {
+        drop(Runtime::spawn(enable_blob_files(self.node.clone(), Arc::downgrade(&self.client), self.every)));
         let (mut update_base, mut allows_merges, mut is_restored) = (UpdateBase::default(), false, false);
         while let Some(node) = Node::next_turn(&self.node, self.every).await {
             let (orders, supervision) = match self.exchange(&node, &mut update_base).await {

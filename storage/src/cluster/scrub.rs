@@ -35,7 +35,7 @@ impl Scrub {
     /// Reads the next values if their time has come. The store notes any damage that a read meets.
     pub(super) fn step(&mut self, store: &Store) {
         let pause = *self.pause.get_or_insert_with(|| {
-            let steps = store.pages().allocated_bytes().unwrap_or_default() / STEP_BYTES as u64 + 1;
+            let steps = store.allocated_bytes().unwrap_or_default() / STEP_BYTES as u64 + 1;
             (self.period / u32::try_from(steps).unwrap_or(u32::MAX)).min(PAUSE_MAX)
         });
         if self.last_step.elapsed() < pause {
@@ -60,8 +60,7 @@ impl Scrub {
             }
         };
         let limit = ScanLimit { entries: usize::MAX, bytes: STEP_BYTES };
-        let read =
-            view.scan(Space::User, &keys, limit, Timestamp(0), |key, value| ((), key.len() + value.len()))?;
+        let read = view.scan_entries(Space::User, &keys, limit, Timestamp(0))?;
         self.rest = Some(read.result.next.unwrap_or_else(KeyRange::all));
         Ok(())
     }

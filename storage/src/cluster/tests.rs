@@ -207,9 +207,9 @@ fn fill(storage: &Storage, numbers: std::ops::Range<u32>) {
     }
 }
 
-/// Reads all keys, and checks the values; an error is returned.
+/// Reads all keys that are numbers, and checks the values; an error is returned.
 fn read_all(storage: &Storage, count: u32) -> Result<(), StorageError> {
-    let mut next = Some(KeyRange::all());
+    let mut next = Some(KeyRange::prefix("0"));
     let mut found = Vec::new();
     while let Some(range) = next.take() {
         let page = storage.scan_blocking(&range, ScanLimit { entries: 20, ..ScanLimit::default() })?;

@@ -5,11 +5,10 @@
 use std::{io, path::Path};
 
 use super::{
-    Format, check_format, keys,
+    BLOB_FILES, ENCRYPTION, add_features, check_format, keys,
     own_files::{is_cache_file, is_recovered},
-    write_format,
 };
-use crate::{disk::Disk, error::StorageError, quarantine::remove_quarantined};
+use crate::{disk::Disk, error::StorageError, quarantine::remove_quarantined, state::is_plain_blob_file};
 
 /// The directory with the copy of the log, which is one segment. `wal/` may be a file system of its own.
 pub(crate) const LOG_COPY: &str = "wal/encrypted";
@@ -24,13 +23,13 @@ pub(crate) fn commit(directory: &Path, disk: &dyn Disk) -> Result<(), StorageErr
         remove_directory(&path, is_own, disk).map_err(|error| StorageError::io("remove", path, error))?;
     }
     keys::list_only_current(directory, disk)?;
-    write_format(directory, Format { is_encrypted: true, ..check_format(directory, disk)? }, disk)
+    add_features(directory, ENCRYPTION | BLOB_FILES, disk)
 }
 
 /// Finishes or undoes a conversion, if there is one. Can be repeated after a crash.
 pub(crate) fn settle(directory: &Path, disk: &dyn Disk) -> Result<(), StorageError> {
     let failed = |error| StorageError::io("finish the encryption of", directory, error);
-    if check_format(directory, disk)?.is_encrypted {
+    if check_format(directory, disk)?.has(ENCRYPTION) {
         replace_log(directory, disk).and_then(|()| replace_state(directory, disk)).map_err(failed)?;
     } else if disk.open(&directory.join(keys::NAME), false).is_ok() {
         disk.remove(&directory.join(keys::NAME)).map_err(failed)?;
@@ -65,7 +64,13 @@ fn replace_log(directory: &Path, disk: &dyn Disk) -> io::Result<()> {
 
 fn replace_state(directory: &Path, disk: &dyn Disk) -> io::Result<()> {
     let (copy, state) = (directory.join(STATE_COPY), directory.join("state"));
-    list(&copy, disk)?.iter().flatten().try_for_each(|name| move_file(name, &copy, &state, disk))
+    let Some(names) = list(&copy, disk)?.filter(|names| !names.is_empty()) else { return Ok(()) };
+    disk.sync_dir(directory)?;
+    for name in disk.read_dir(&state)?.iter().filter(|name| is_plain_blob_file(name)) {
+        disk.remove(&state.join(name))?;
+    }
+    disk.sync_dir(&state)?;
+    names.iter().try_for_each(|name| move_file(name, &copy, &state, disk))
 }
 
 fn move_file(name: &str, from: &Path, to: &Path, disk: &dyn Disk) -> io::Result<()> {

@@ -7,14 +7,14 @@ use std::{io, path::Path};
 
 use genomdb_encryption::{KeyError, KeyId};
 
-use super::{check_format, read_if_present, write_text};
+use super::{ENCRYPTION, check_format, read_if_present, write_text};
 use crate::{disk::Disk, error::StorageError};
 
 pub(super) const NAME: &str = "KEYS";
 
 /// Checks that the disk has all keys of a directory, and none if it is not encrypted; returns their ids.
 pub(crate) fn check(directory: &Path, disk: &dyn Disk) -> Result<Vec<KeyId>, StorageError> {
-    let checked = match (check_format(directory, disk)?.is_encrypted, disk.keys()) {
+    let checked = match (check_format(directory, disk)?.has(ENCRYPTION), disk.keys()) {
         (false, None) => Ok(Vec::new()),
         (false, Some(_)) => Err(KeyError::NotEncrypted),
         (true, None) => Err(KeyError::Missing),

@@ -3,7 +3,7 @@
 use std::{io, path::Path};
 
 use super::{keys, read_if_present};
-use crate::{disk::Disk, error::StorageError};
+use crate::{disk::Disk, error::StorageError, state::is_blob_file};
 
 fn is_hex(text: &str, digits: usize) -> bool {
     text.len() == digits && text.bytes().all(|byte| byte.is_ascii_hexdigit())
@@ -28,7 +28,7 @@ pub(crate) fn is_snapshot(name: &str) -> bool {
 
 /// Whether a file in `recovered/` is part of a state.
 pub(super) fn is_recovered(name: &str) -> bool {
-    ["0.redb", "0.sums", "new.redb", "new.sums", "NODE", "NODE.new"].contains(&name)
+    ["0.redb", "0.sums", "new.redb", "new.sums", "NODE", "NODE.new"].contains(&name) || is_blob_file(name)
 }
 
 /// Whether a directory holds quarantined files.

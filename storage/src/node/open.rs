@@ -21,7 +21,7 @@ use crate::{
     applier::{self, Applier},
     clock::{Clock, ClusterClock},
     config::Config,
-    data_directory::DataDirectory,
+    data_directory::{DataDirectory, allows_blob_files},
     error::StorageError,
     health::Health,
     kv::{Key, KeyRange},
@@ -242,11 +242,12 @@ fn replay_group(store: &Store, log: &Log, group: &Group) -> Result<bool, Storage
     let (mut from, end) = (group.applied.index + 1, next_index(&log));
     // A crash may have come before the log dropped the entries that a snapshot contradicts.
     let is_any = from < end && log.state().last > Some(group.applied);
-    if is_any
+    if is_any {
+        store.cut_blob_files()?;
         // If there is no space, the entries are held in memory, where they can be read.
-        && let Err(Detachment::Failed(error)) = store.pages().attach()
-    {
-        return Err(error);
+        if let Err(Detachment::Failed(error)) = store.pages().attach() {
+            return Err(error);
+        }
     }
     while is_any && from < end {
         let entries = log.entries(from, end, REPLAY_BYTES)?;
@@ -323,13 +324,20 @@ fn open_store(
             return Err(StorageError::corrupt(path, 0, "the state file is missing"));
         }
         None => {
-            Store::create(&path, disk, if absent == IfAbsent::First { &groups } else { &[] })?;
+            Store::create(
+                &path,
+                Arc::clone(&config.disk),
+                if absent == IfAbsent::First { &groups } else { &[] },
+            )?;
             Store::open(path.clone(), Arc::clone(&config.disk), config.cache_bytes)?
                 .ok_or_else(|| StorageError::io("open", path, std::io::ErrorKind::NotFound.into()))?
         }
     };
     store.upgrade(directory.newest_segment(disk)?, &groups)?;
     directory.write_format(disk)?;
+    if allows_blob_files(directory.path(), disk)? {
+        store.blobs.enable(config.blob_file_bytes());
+    }
     Ok(store)
 }
 

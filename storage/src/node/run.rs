@@ -17,7 +17,7 @@ use crate::{
     range::RangeId,
     rpc::Failure,
     runtime::Runtime,
-    state::{Group, Phase},
+    state::{Effort, Group, Phase},
 };
 
 /// Groups that are started at a time: each waits for the disk, and they share its work.
@@ -94,7 +94,7 @@ impl Node {
         applier: applier::Worker,
     ) -> Result<(), StorageError> {
         // While the disk is full, applied entries are held in memory, and writes are refused.
-        let _detached = self.store().pages().attach();
+        let _detached = self.store().attach();
         {
             let mut workers = self.workers.lock();
             let health = Arc::clone(&self.shared.health);
@@ -112,6 +112,7 @@ impl Node {
         self.watch_births();
         self.start_heartbeats();
         self.start_upkeep();
+        self.start_reclaiming();
         Ok(())
     }
 
@@ -245,6 +246,11 @@ impl Node {
                     self.shared.log.close();
                 }
             }
+        }
+        if let Some(node) = self.this.upgrade().filter(|node| node.store().blobs.take_deletions())
+            && let Err(error) = node.reclaim(Effort::Quick).await
+        {
+            tracing::debug!(%error, "the next process reclaims space");
         }
         let durable = self.shared.applier.checkpoint().await;
         if let Ok(durable) = &durable {

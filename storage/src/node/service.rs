@@ -121,6 +121,7 @@ impl Node {
                         lock,
                         reads_layout_15: true,
                         reads_layout_18: true,
+                        has_blob_files: true,
                     }
                     .encode(),
                 ))
@@ -216,6 +217,27 @@ impl Node {
         }
     }
 
+    /// Refuses a proposal for which the disk has no space, not even after reclaiming some.
+    async fn check_space_for(&self, purpose: Purpose, proposal: &Bytes) -> Result<(), StorageError> {
+        let (Shared { health, log, .. }, bytes) = (&self.shared, proposal.len() as u64);
+        let checked = if log.has_room(bytes, || health.free_bytes()) {
+            health.check_space(bytes, Purpose::Store, log)
+        } else {
+            self.make_log_room(bytes).await;
+            health.check_write(bytes, log)
+        };
+        match checked {
+            Err(full) if full.is_full() && (purpose == Purpose::Delete || deletes(proposal)) => {
+                health.check_space(bytes, Purpose::Delete, log)
+            }
+            Err(full) if full.is_full() => {
+                self.make_room().await;
+                health.check_write(bytes, log).inspect_err(|_| health.note_refusal(bytes))
+            }
+            checked => checked,
+        }
+    }
+
     async fn propose_for(
         &self,
         purpose: Purpose,
@@ -243,20 +265,7 @@ impl Node {
             return Err(self.failure(error));
         }
         self.wait_for_time().await;
-        let Shared { health, log, .. } = &self.shared;
-        let checked = if log.has_room(bytes, || health.free_bytes()) {
-            health.check_space(bytes, Purpose::Store, log)
-        } else {
-            self.make_log_room(bytes).await;
-            health.check_write(bytes, log)
-        };
-        match checked {
-            Err(full) if full.is_full() && (purpose == Purpose::Delete || deletes(&proposal)) => {
-                health.check_space(bytes, Purpose::Delete, log)
-            }
-            checked => checked.inspect_err(|_| health.note_refusal(bytes)),
-        }
-        .map_err(|error| self.failure(error))?;
+        self.check_space_for(purpose, &proposal).await.map_err(|error| self.failure(error))?;
         let proposal = Proposal::stamp(proposal, self.shared.config.clock.wall());
         let (index, response) = group.propose(proposal).await?;
         match response {

@@ -84,13 +84,17 @@ impl Node {
             if log.has_room(bytes, || health.free_bytes()) || self.is_stopping() {
                 return;
             }
-            // Entries that the state does not have durably stay in the log.
-            let _not_durable = self.shared.applier.checkpoint().await;
-            self.purge_sleepers(log.live_groups()).await;
-            for group in self.groups() {
-                group.shorten_log(true).await;
-            }
+            self.purge_logs().await;
             Runtime::sleep(LOOK_EVERY).await;
+        }
+    }
+
+    /// Purges all entries that can be. Those that the state does not have durably stay in the log.
+    pub(super) async fn purge_logs(&self) {
+        let _not_durable = self.shared.applier.checkpoint().await;
+        self.purge_sleepers(self.shared.log.live_groups()).await;
+        for group in self.groups() {
+            group.shorten_log(true).await;
         }
     }
 

@@ -1,4 +1,4 @@
-//! Vacuum: a node copies its state into a new file and renews its log, so that no file holds deleted values.
+//! Vacuum: a node clears its blob files, copies its state file and renews its log, so that no file holds deleted values.
 
 use std::{collections::VecDeque, io, path::Path, sync::Arc, time::Duration};
 
@@ -16,7 +16,7 @@ use crate::{
     range::{NodeId, RangeId},
     rpc::{Failure, NodeVacuum, ReadMode, Reply, Request, decode_result, decode_vacuums, encode_vacuums},
     runtime::{self, Instant, Runtime},
-    state::Rewrite,
+    state::{Effort, Rewrite},
 };
 
 /// The time between two checks whether a step has ended.
@@ -31,7 +31,7 @@ const RESULTS_MAX: usize = 32;
 pub(super) struct Vacuums {
     /// Each ticket, with its result once it has ended.
     tickets: Mutex<VecDeque<(u64, Option<Vec<NodeVacuum>>)>>,
-    /// Held while the files are rewritten.
+    /// Held while files are rewritten or space is reclaimed.
     pub(super) running: tokio::sync::Mutex<()>,
 }
 
@@ -98,8 +98,7 @@ impl Node {
     async fn vacuum(self: &Arc<Self>) -> Result<(u64, u64), StorageError> {
         let _turn = self.vacuums.running.lock().await;
         self.check_running()?;
-        let bytes =
-            || Ok::<_, StorageError>(self.store().pages().allocated_bytes()? + self.shared.log.bytes());
+        let bytes = || Ok::<_, StorageError>(self.store().allocated_bytes()? + self.shared.log.bytes());
         let before = bytes()?;
         let ranges: Vec<RangeId> = self.ranges().into_keys().collect();
         for (number, ranges) in ranges.chunks(WAKES_MAX).enumerate() {
@@ -117,13 +116,16 @@ impl Node {
         })
         .await?;
         self.renew_log().await?;
+        // Deleted values go first, as their space may be needed.
+        self.reclaim(Effort::Complete).await?;
+        self.convert_all().await?;
         self.rewrite_state().await?;
-        // This process has written every file that is left, which completes a rotation of keys.
+        // Every file that is left has the current key, which completes a rotation of keys.
         keys::list_only_current(self.shared.health.directory(), self.shared.config.disk.as_ref())?;
         Ok((before, bytes()?))
     }
 
-    fn check_running(&self) -> Result<(), StorageError> {
+    pub(super) fn check_running(&self) -> Result<(), StorageError> {
         match self.shared.health.stopped(&self.shared.log) {
             Some(error) => Err(error),
             None if self.is_stopping() => Err(StorageError::Closed),
@@ -177,8 +179,9 @@ impl Node {
         self.shared.config.disk.sync_dir(&wal).map_err(|error| StorageError::io("sync", wal, error))
     }
 
-    async fn rewrite_state(self: &Arc<Self>) -> Result<(), StorageError> {
-        let bytes: u64 = self.store().view()?.groups_and_bytes()?.values().map(|(_, bytes)| bytes).sum();
+    /// Replaces the state file with a copy that has no free pages.
+    pub(super) async fn rewrite_state(self: &Arc<Self>) -> Result<(), StorageError> {
+        let bytes = self.store().view()?.state_data_bytes()?;
         if self.check_room(bytes).is_err() {
             // Compaction in place needs no second file. It fails while others read.
             let _in_use = self.shared.applier.compact().await;
@@ -187,10 +190,9 @@ impl Node {
         let node = Arc::clone(self);
         let proceed = move || node.check_running().and_then(|()| node.check_room(0));
         let (store, first) = (Arc::clone(self.store()), proceed.clone());
-        let (directory, disk) =
-            (self.shared.health.directory().join("state"), Arc::clone(&self.shared.config.disk));
+        let disk = Arc::clone(&self.shared.config.disk);
         let rewrite = runtime::blocking(move || {
-            let (mut rewrite, mut before) = (Rewrite::begin(&directory, disk)?, u64::MAX);
+            let (mut rewrite, mut before) = (Rewrite::begin_beside(&store, disk)?, u64::MAX);
             for _ in 0..PASSES_MAX {
                 let view = store.view()?;
                 let pending = rewrite.pending_bytes(&view)?;
@@ -208,7 +210,7 @@ impl Node {
     }
 
     /// Checks that a copy of `bytes` leaves the reserve of the disk free.
-    fn check_room(&self, bytes: u64) -> Result<(), StorageError> {
+    pub(super) fn check_room(&self, bytes: u64) -> Result<(), StorageError> {
         let (health, reserve) = (&self.shared.health, self.shared.config.disk_reserve_bytes);
         let (available, needed) = (health.free_bytes(), bytes + bytes / 8 + reserve);
         match available >= needed {

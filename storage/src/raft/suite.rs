@@ -81,7 +81,7 @@ impl Whole<Machine> {
             merging: Default::default(),
         };
         let path = Path::new("/data/state/0.redb");
-        Store::create(path, &disk, &[group]).unwrap();
+        Store::create(path, Arc::new(disk.clone()), &[group]).unwrap();
         let store = Store::open(path.into(), Arc::new(disk.clone()), 1 << 20).unwrap().unwrap();
         store.attach().unwrap();
         (disk, Arc::new(store))

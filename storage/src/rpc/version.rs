@@ -15,6 +15,7 @@ pub(crate) struct Version {
     pub(crate) lock: String,
     pub(crate) reads_layout_15: bool,
     pub(crate) reads_layout_18: bool,
+    pub(crate) has_blob_files: bool,
 }
 
 impl Version {
@@ -27,6 +28,7 @@ impl Version {
             lock: String::new(),
             reads_layout_15: false,
             reads_layout_18: false,
+            has_blob_files: false,
         }
     }
 
@@ -38,7 +40,8 @@ impl Version {
             .flag(self.knows_read_replicas)
             .bytes(self.lock.as_bytes())
             .flag(self.reads_layout_15)
-            .flag(self.reads_layout_18);
+            .flag(self.reads_layout_18)
+            .flag(self.has_blob_files);
         writer.finish()
     }
 
@@ -52,6 +55,7 @@ impl Version {
             lock: reader.text().unwrap_or_default(),
             reads_layout_15: reader.flag().unwrap_or(false),
             reads_layout_18: reader.flag().unwrap_or(false),
+            has_blob_files: reader.flag().unwrap_or(false),
         })
     }
 }

@@ -84,8 +84,12 @@ pub(crate) enum Fault {
     Sleep,
     /// The callers pause for so long that ranges fall asleep.
     Lull,
-    /// A page of values is damaged on one node.
+    /// A value is damaged on one node.
     Damage,
+    /// Large values are written again, so that blob files have space to reclaim.
+    Overwrite,
+    /// All nodes vacuum their files.
+    Vacuum,
     /// A node is drained, and used again later.
     Drain,
     /// A read replica is promoted.
@@ -163,6 +167,10 @@ impl Options {
                 Sleep,
                 Lull,
                 Damage,
+                Overwrite,
+                Overwrite,
+                Overwrite,
+                Vacuum,
                 Drain,
                 Promote,
                 Transfer,

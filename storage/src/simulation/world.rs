@@ -250,6 +250,7 @@ impl World {
             stop.stop().await;
         }
         heal::demand_sleep(self).await?;
+        ballast::erase(self).await?;
         let ranges = heal::compare(self).await?;
         ballast::check(self).await?;
         let last = callers::read_all(self).await?;

@@ -53,7 +53,7 @@ impl Draft {
     /// Runs operations, each on the results of those before it.
     pub(super) fn run(
         &mut self,
-        tables: &SpaceTables<'_>,
+        tables: &SpaceTables<'_, '_>,
         operations: &[Operation],
     ) -> Result<Result<Results, Refusal>, Fault> {
         let mut done = Results::default();
@@ -109,7 +109,7 @@ impl Draft {
     /// Adds to a counter; a living one keeps its expiry.
     fn add(
         &mut self,
-        tables: &SpaceTables<'_>,
+        tables: &SpaceTables<'_, '_>,
         key: &Key,
         change: i64,
     ) -> Result<Result<(i64, Operation), Refusal>, Fault> {
@@ -139,7 +139,7 @@ impl Draft {
         Ok(Ok((value, put)))
     }
 
-    fn deque(&mut self, tables: &SpaceTables<'_>, key: &Key) -> Result<&mut Deque, Fault> {
+    fn deque(&mut self, tables: &SpaceTables<'_, '_>, key: &Key) -> Result<&mut Deque, Fault> {
         let mut stored = None;
         if !self.deques.contains_key(key) && !self.is_removed(key) {
             stored = tables.deques.get(key.as_ref())?.map(|row| row.value());
@@ -151,7 +151,7 @@ impl Draft {
     }
 
     /// Writes the values and deques of the draft to the tables.
-    pub(super) fn write(self, tables: &mut SpaceTables<'_>) -> Result<(), Fault> {
+    pub(super) fn write(self, tables: &mut SpaceTables<'_, '_>) -> Result<(), Fault> {
         for keys in &self.removed {
             tables.remove_span(keys)?;
         }
@@ -192,7 +192,7 @@ impl Deque {
         Ok(self.length())
     }
 
-    fn pop(&mut self, tables: &SpaceTables<'_>, key: &Key, end: End) -> Result<Option<Value>, Fault> {
+    fn pop(&mut self, tables: &SpaceTables<'_, '_>, key: &Key, end: End) -> Result<Option<Value>, Fault> {
         if self.first >= self.next {
             return Ok(None);
         }
@@ -222,7 +222,7 @@ impl Deque {
         Ok(Some(element))
     }
 
-    fn write(self, tables: &mut SpaceTables<'_>, key: &Key) -> Result<(), Fault> {
+    fn write(self, tables: &mut SpaceTables<'_, '_>, key: &Key) -> Result<(), Fault> {
         if self.stored {
             for position in &self.taken {
                 tables.elements.remove((key.as_ref(), *position))?;

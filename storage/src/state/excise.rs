@@ -2,7 +2,7 @@
 //!
 //! redb cannot delete what it cannot read. So it is shown a substitute with one key for each damaged leaf, and deleting
 //! that key frees the leaf. The pages that a lookup reads show which keys belong to a leaf. Any other damage is not
-//! repaired here.
+//! repaired here, except for values in blob files: these only cost their ranges.
 
 use std::{
     cmp::Ordering,
@@ -16,12 +16,14 @@ use parking_lot::Mutex;
 use redb::{Durability, ReadOnlyTable, WriteTransaction};
 
 use super::{
+    blobs::{Blobs, Damage, forget_counts},
     execute::find_group,
     fault::Fault,
     group::{Group, GroupRow, Phase},
     page_file::{Backend, PageFile},
     patched_file::{PatchedFile, Patches, UNPLACED},
     state_file::StateFile,
+    store::Store,
     tables::{GROUPS, definition},
     view::View,
 };
@@ -54,20 +56,30 @@ pub(crate) struct Excision {
     patches: Arc<Mutex<Patches>>,
 }
 
+/// The damage that a read has met.
+enum Origin<'d> {
+    /// A page of the state file, at or after this key.
+    Leaf(Key),
+    Blob(&'d Damage),
+}
+
 impl Excision {
-    /// Finds the damaged leaves from about the key `near` on, and tries their removal in memory. `replicas` are the
-    /// first keys of all replicas of the node: those that were split off since the checkpoint are lost with their parents.
+    /// Finds the damage that a store has met, and tries its removal in memory. `replicas` are the first keys of all
+    /// replicas of the node: those that were split off since the checkpoint are lost with their parents.
     ///
     /// Returns `None` if the damage is of another kind. Nothing else may write to the file.
     pub(crate) fn plan(
-        path: &Path,
+        store: &Store,
         disk: &Arc<dyn Disk>,
-        near: &Key,
         replicas: &BTreeMap<RangeId, Key>,
     ) -> Option<Loss> {
+        let origin = match store.pages().read_failure() {
+            Some(_) => Origin::Leaf(store.damage_near()?),
+            None => Origin::Blob(store.blobs.damage()?),
+        };
         let plan = || {
-            let excision = Self::open(path, disk)?;
-            let Some(loss) = excision.search(near, replicas)? else { return Ok(None) };
+            let excision = Self::open(store.pages().path(), disk)?;
+            let Some(loss) = excision.search(&origin, replicas)? else { return Ok(None) };
             excision.remove(&loss).map(|()| Some(loss))
         };
         // A page that is no leaf of values may make redb panic at the substitute.
@@ -91,7 +103,7 @@ impl Excision {
     }
 
     fn open(path: &Path, disk: &Arc<dyn Disk>) -> Result<Self, StorageError> {
-        let pages = PageFile::open(path.to_owned(), Arc::clone(disk))?;
+        let pages = PageFile::open(path.to_owned(), Arc::clone(disk), Blobs::beside(path, Arc::clone(disk)))?;
         let pages =
             Arc::new(pages.ok_or_else(|| StorageError::corrupt(path, 0, "the state file is missing"))?);
         let patches = Arc::<Mutex<Patches>>::default();
@@ -100,16 +112,27 @@ impl Excision {
         Ok(Self { file: Arc::new(StateFile::open_through(backend, &pages, 0)?), patches })
     }
 
-    fn search(&self, near: &Key, replicas: &BTreeMap<RangeId, Key>) -> Result<Option<Loss>, StorageError> {
+    fn search(
+        &self,
+        origin: &Origin<'_>,
+        replicas: &BTreeMap<RangeId, Key>,
+    ) -> Result<Option<Loss>, StorageError> {
         let view = View::new(Arc::clone(&self.file))?;
         let mut ranges: Vec<_> = view.groups()?.into_iter().map(|group| group.descriptor).collect();
         let stored: BTreeSet<RangeId> = ranges.iter().map(|range| range.id).collect();
         ranges.retain(|range| range.space == Space::User && !range.keys.is_empty());
         ranges.sort_by(|a, b| a.keys.start.cmp(&b.keys.start));
-        let tree = Tree { values: view.reads(Space::User)?.data, patches: &self.patches };
-        self.patches.lock().is_searching = true;
-        let found = tree.damaged(&ranges, near).map_err(|fault| view.error(fault));
-        self.patches.lock().is_searching = false;
+        let found = match origin {
+            Origin::Leaf(near) => {
+                let tree = Tree { values: view.reads(Space::User)?.data, patches: &self.patches };
+                self.patches.lock().is_searching = true;
+                let found = tree.damaged(&ranges, near);
+                self.patches.lock().is_searching = false;
+                found
+            }
+            Origin::Blob(damage) => damaged_blobs(&view, ranges, damage),
+        };
+        let found = found.map_err(|fault| view.error(fault));
         let Some((leaves, lost)) = found? else { return Ok(None) };
         let is_born_of_lost = |(id, start): &(&RangeId, &Key)| {
             !stored.contains(id) && lost.iter().any(|range| range.keys.contains(start))
@@ -128,9 +151,28 @@ impl Excision {
                     return Err(Fault::Corrupt(format!("the damaged page at {offset} cannot be removed")));
                 }
             }
+            if !loss.leaves.is_empty() {
+                forget_counts(transaction)?;
+            }
             loss.ranges.iter().try_for_each(|(range, start)| condemn(transaction, *range, start))
         })
     }
+}
+
+/// Returns the ranges that have a damaged value in the same blob file as one that was met.
+fn damaged_blobs(
+    view: &View,
+    mut ranges: Vec<RangeDescriptor>,
+    damage: &Damage,
+) -> Result<Option<Damaged>, Fault> {
+    let mut keys = BTreeSet::from([damage.key.clone()]);
+    view.visit_references(&|| Ok(()), |key, reference| {
+        if reference.file == damage.file && view.blobs().read(key, reference).is_err() {
+            keys.insert(Key::copy_from_slice(key));
+        }
+    })?;
+    ranges.retain(|range| keys.range::<[u8], _>(range.keys.bounds()).next().is_some());
+    Ok((!ranges.is_empty()).then(|| (BTreeMap::new(), ranges)))
 }
 
 /// Marks a group for removal. One that has only a log gets a row for that.

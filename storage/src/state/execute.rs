@@ -5,6 +5,7 @@ use std::sync::atomic::Ordering;
 use redb::{Durability, ReadableTable, Table, WriteTransaction};
 
 use super::{
+    blobs::BlobWriter,
     events::{Change, NewEvents},
     fault::Fault,
     group::{GroupEntries, GroupRow, Membership, Payload, Phase},
@@ -24,9 +25,9 @@ use crate::{
 pub(crate) type Responses = Vec<Option<Response>>;
 
 /// A range while its entries are applied.
-pub(super) struct Applying<'a, 't> {
+pub(super) struct Applying<'a, 'w, 't> {
     pub(super) row: GroupRow,
-    pub(super) tables: &'a mut SpaceTables<'t>,
+    pub(super) tables: &'a mut SpaceTables<'w, 't>,
     pub(super) sessions: &'a mut SessionsTable<'t>,
     pub(super) groups: &'a mut Table<'t, u64, &'static [u8]>,
     pub(super) events: NewEvents,
@@ -53,22 +54,23 @@ impl Store {
     /// If entries do not follow the last applied one.
     pub(crate) fn apply(&self, groups: &[GroupEntries]) -> Result<Vec<Responses>, StorageError> {
         let unchecked = self.unchecked.load(Ordering::Relaxed);
-        let (responses, events) = self
-            .file()
-            .write(Durability::None, |transaction| apply_groups(transaction, groups, unchecked))?;
+        let (responses, events) = self.file().write_values(Durability::None, |transaction, blobs| {
+            apply_groups(transaction, blobs, groups, unchecked)
+        })?;
         self.events.add(events);
         Ok(responses)
     }
 }
 
-fn apply_groups(
-    transaction: &WriteTransaction,
+fn apply_groups<'t>(
+    transaction: &'t WriteTransaction,
+    blobs: &mut BlobWriter<'t>,
     batch: &[GroupEntries],
     unchecked: bool,
 ) -> Result<(Vec<Responses>, Vec<NewEvents>), Fault> {
     let mut groups = transaction.open_table(GROUPS)?;
     let mut sessions = transaction.open_table(SESSIONS)?;
-    let (mut user, mut placement) = (None, None);
+    let (mut user, mut placement, mut blobs) = (None, None, Some(blobs));
     let (mut responses, mut events) = (Vec::with_capacity(batch.len()), Vec::new());
     for GroupEntries { range, entries } in batch {
         let row = find_group(&groups, *range)?.filter(|row| row.group.phase != Phase::Installing);
@@ -79,7 +81,7 @@ fn apply_groups(
             Space::Placement => &mut placement,
         };
         if tables.is_none() {
-            *tables = Some(SpaceTables::open(transaction, space)?);
+            *tables = Some(SpaceTables::open(transaction, space, blobs.take_if(|_| space == Space::User))?);
         }
         let Some(tables) = tables else { continue };
         let mut applying = Applying {
@@ -108,7 +110,7 @@ pub(super) fn find_group(
     row.map(|row| GroupRow::decode(row.value()).map_err(Fault::row("groups"))).transpose()
 }
 
-impl Applying<'_, '_> {
+impl Applying<'_, '_, '_> {
     fn entry(&mut self, id: LogId, payload: &Payload) -> Result<Option<Response>, Fault> {
         if self.row.group.phase == Phase::Removing {
             // A merge has taken the replica out of use, and its Raft group is about to be stopped.

@@ -2,7 +2,12 @@
 
 use redb::{TableDefinition, TableError, WriteTransaction};
 
-use super::{fault::Fault, store::Store};
+use super::{
+    blobs::{REFERENCE_BYTES, Totals},
+    fault::Fault,
+    store::Store,
+    view::View,
+};
 use crate::{error::StorageError, range::Space};
 
 /// The [`Peak`], once the file holds less than that.
@@ -27,6 +32,15 @@ impl Peak {
     }
 }
 
+impl View {
+    /// Estimates the bytes of the keys, values and references in the state file.
+    pub(crate) fn state_data_bytes(&self) -> Result<u64, StorageError> {
+        let all: u64 = self.group_rows()?.iter().map(|row| row.bytes).sum();
+        let blobs = Totals::read(&self.transaction).map_err(|fault| self.error(fault))?;
+        Ok(all.saturating_sub(self.blobs().value_bytes(blobs)) + blobs.live_values * REFERENCE_BYTES as u64)
+    }
+}
+
 impl Store {
     /// Estimates the free bytes in the file: later writes take them before the file grows.
     pub(crate) fn reusable_bytes(&self) -> Result<u64, StorageError> {
@@ -37,7 +51,7 @@ impl Store {
         /// Bytes that redb keeps for itself.
         const OWN_BYTES: u64 = 4 << 20;
         let (file, view) = (self.file(), self.view()?);
-        let data_bytes: u64 = view.groups_and_bytes()?.values().map(|(_, bytes)| bytes).sum();
+        let data_bytes = view.state_data_bytes()?;
         let entries = [Space::User, Space::Placement]
             .into_iter()
             .map(|space| view.keys(space))

@@ -7,6 +7,7 @@ use bytes::Bytes;
 use redb::{Durability, ReadableTable, ReadableTableMetadata as _, WriteTransaction};
 
 use super::{
+    blobs::BlobWriter,
     execute::find_group,
     fault::Fault,
     group::{Group, GroupRow, Phase},
@@ -123,7 +124,9 @@ impl Store {
     }
 
     fn clear(&self, range: &RangeDescriptor) -> Result<(), StorageError> {
-        while !self.file().write(Durability::None, |transaction| clear_piece(transaction, range))? {}
+        while !self.file().write_values(Durability::None, |transaction, blobs| {
+            clear_piece(transaction, Some(blobs), range)
+        })? {}
         Ok(())
     }
 }
@@ -177,15 +180,19 @@ pub(super) fn overlapping(
 }
 
 /// Removes some of the rows of a range; returns true when none is left.
-pub(super) fn clear_piece(transaction: &WriteTransaction, range: &RangeDescriptor) -> Result<bool, Fault> {
+pub(super) fn clear_piece<'t>(
+    transaction: &'t WriteTransaction,
+    blobs: Option<&mut BlobWriter<'t>>,
+    range: &RangeDescriptor,
+) -> Result<bool, Fault> {
     let (mut tables, mut sessions) =
-        (SpaceTables::open(transaction, range.space)?, transaction.open_table(SESSIONS)?);
+        (SpaceTables::open(transaction, range.space, blobs)?, transaction.open_table(SESSIONS)?);
     clear_rows(&mut tables, &mut sessions, range).map_err(|fault| fault.near(&range.keys.start))
 }
 
 /// As [`clear_piece`], in tables that are open.
 pub(super) fn clear_rows(
-    tables: &mut SpaceTables<'_>,
+    tables: &mut SpaceTables<'_, '_>,
     sessions: &mut SessionsTable<'_>,
     range: &RangeDescriptor,
 ) -> Result<bool, Fault> {
@@ -213,7 +220,7 @@ pub(super) fn clear_rows(
 }
 
 /// Returns the key at which the first piece of the values ends; `None` if all of them are one piece.
-fn piece_end(tables: &SpaceTables<'_>, keys: &KeyRange) -> Result<Option<Key>, Fault> {
+fn piece_end(tables: &SpaceTables<'_, '_>, keys: &KeyRange) -> Result<Option<Key>, Fault> {
     let mut bytes = 0;
     if keys.is_empty() || tables.data.is_empty()? {
         return Ok(None);
@@ -241,11 +248,11 @@ impl Installer {
             return Err(refused("a chunk is out of its order"));
         }
         let rows = decode_rows(rows, &self.group.descriptor.keys).map_err(refused)?;
-        let growth = store.file().write(Durability::None, |transaction| {
+        let growth = store.file().write_values(Durability::None, |transaction, blobs| {
             let groups = transaction.open_table(GROUPS)?;
             let marked = find_group(&groups, range)?.filter(|row| row.group.phase == Phase::Installing);
             marked.ok_or(StorageError::RangeAbsent { range })?;
-            write_rows(transaction, &self.group.descriptor, rows)
+            write_rows(transaction, Some(blobs), &self.group.descriptor, rows)
         })?;
         self.bytes = self.bytes.saturating_add_signed(growth);
         (self.sequence, self.complete) = (sequence + 1, last);
@@ -302,13 +309,14 @@ pub(super) fn decode_rows(mut rest: Bytes, keys: &KeyRange) -> Result<Vec<Row<By
 }
 
 /// Writes rows; returns the number of bytes by which keys and values grew.
-pub(super) fn write_rows(
-    transaction: &WriteTransaction,
+pub(super) fn write_rows<'t>(
+    transaction: &'t WriteTransaction,
+    blobs: Option<&mut BlobWriter<'t>>,
     range: &RangeDescriptor,
     rows: Vec<Row<Bytes>>,
 ) -> Result<i64, Fault> {
     let (mut tables, mut sessions) =
-        (SpaceTables::open(transaction, range.space)?, transaction.open_table(SESSIONS)?);
+        (SpaceTables::open(transaction, range.space, blobs)?, transaction.open_table(SESSIONS)?);
     insert_rows(&mut tables, &mut sessions, range.id, &rows)
         .map_err(|fault| fault.near(&range.keys.start))?;
     Ok(tables.data_growth)
@@ -316,7 +324,7 @@ pub(super) fn write_rows(
 
 /// As [`write_rows`], in tables that are open.
 pub(super) fn insert_rows(
-    tables: &mut SpaceTables<'_>,
+    tables: &mut SpaceTables<'_, '_>,
     sessions: &mut SessionsTable<'_>,
     range: RangeId,
     rows: &[Row<Bytes>],

@@ -54,7 +54,7 @@ impl Store {
     }
 }
 
-impl Applying<'_, '_> {
+impl Applying<'_, '_, '_> {
     pub(super) fn expect(&mut self, at: &Key, right: RangeId) -> Response {
         if self.row.group.descriptor.keys.end.as_ref() != Some(at) {
             return REFUSED;
@@ -145,7 +145,7 @@ impl Applying<'_, '_> {
                 return Ok(());
             }
             let (key, value) = row?;
-            bytes += (key.value().len() + value.value().len()) as u64;
+            bytes += (key.value().len() + self.tables.value_length(value.value())) as u64;
         }
         self.row.bytes = bytes;
         Ok(())

@@ -22,6 +22,7 @@ use std::{
 use parking_lot::{Mutex, RwLock};
 
 use super::{
+    blobs::Blobs,
     header::{Commit, HEADER_BYTES, Header, SEAL_BYTES, SEAL_OFFSET},
     held_file::HeldFile,
     overlay::{Held, Overlay},
@@ -38,6 +39,8 @@ pub(crate) struct PageFile {
     path: PathBuf,
     file: Arc<dyn DiskFile>,
     checksums: PageChecksums,
+    /// The blob files, which become durable before any commit that refers to them.
+    pub(super) blobs: Arc<Blobs>,
     /// The file for held pages; `None` while the state file is being created: a failed creation begins anew.
     held: Option<HeldFile>,
     mode: RwLock<Mode>,
@@ -82,7 +85,11 @@ impl Detachment {
 
 impl PageFile {
     /// Opens the state file, detached; `None` if there is none.
-    pub(crate) fn open(path: PathBuf, disk: Arc<dyn Disk>) -> Result<Option<Self>, StorageError> {
+    pub(crate) fn open(
+        path: PathBuf,
+        disk: Arc<dyn Disk>,
+        blobs: Arc<Blobs>,
+    ) -> Result<Option<Self>, StorageError> {
         let failed = |error| StorageError::io("open", &path, error);
         let file = match disk.open(&path, false) {
             Err(error) if error.kind() == io::ErrorKind::NotFound => return Ok(None),
@@ -104,22 +111,28 @@ impl PageFile {
             }
             None => Mode::Detached(Overlay::new(length), Detachment::Idle),
         };
-        Ok(Some(Self { held: Some(held), watched, ..Self::new(path, file, checksums, mode) }))
+        Ok(Some(Self { held: Some(held), watched, ..Self::new(path, file, checksums, blobs, mode) }))
     }
 
     /// Creates a state file, attached, replacing a file with this name.
-    pub(crate) fn create(path: PathBuf, disk: &dyn Disk) -> Result<Self, StorageError> {
+    pub(crate) fn create(path: PathBuf, disk: &dyn Disk, blobs: Arc<Blobs>) -> Result<Self, StorageError> {
         let failed = |error| StorageError::io("create", &path, error);
         let file = disk.open(&path, true).map_err(failed)?;
         file.set_len(0).map_err(failed)?;
         let checksums = PageChecksums::create(path.with_extension("sums"), disk)?;
-        Ok(Self::new(path, file, checksums, Mode::Attached))
+        Ok(Self::new(path, file, checksums, blobs, Mode::Attached))
     }
 
-    fn new(path: PathBuf, file: Arc<dyn DiskFile>, checksums: PageChecksums, mode: Mode) -> Self {
+    fn new(
+        path: PathBuf,
+        file: Arc<dyn DiskFile>,
+        checksums: PageChecksums,
+        blobs: Arc<Blobs>,
+        mode: Mode,
+    ) -> Self {
         let (repairing, read_failure) = (AtomicBool::new(false), Mutex::new(None));
         let mode = RwLock::new(mode);
-        Self { path, file, checksums, held: None, mode, watched: None, repairing, read_failure }
+        Self { path, file, checksums, blobs, held: None, mode, watched: None, repairing, read_failure }
     }
 
     /// Notes that redb begins or ends to repair the file.
@@ -248,6 +261,7 @@ impl PageFile {
     /// file's root reaches. Its blocks are therefore made durable in a file next to it first. Space is taken
     /// before that, so that the disk cannot be full in between.
     fn write_back(&self, overlay: &mut Overlay, pages_owed: bool) -> io::Result<()> {
+        self.blobs.files.sync()?;
         let held = self.held.as_ref().filter(|_| pages_owed);
         if let Some(held) = held {
             self.checksums.allocate(overlay.len())?;
@@ -325,7 +339,13 @@ impl PageFile {
 
     fn write(&self, offset: u64, data: &[u8]) -> io::Result<()> {
         self.write_or_hold(
-            || self.file.write_all_at(data, offset),
+            || {
+                // BLOB-1: the header makes a commit visible.
+                if offset == 0 {
+                    self.blobs.files.sync()?;
+                }
+                self.file.write_all_at(data, offset)
+            },
             |overlay| {
                 let limit = overlay.file_limit();
                 overlay.write(offset, data, |offset, out| self.read_file(offset, out, limit))

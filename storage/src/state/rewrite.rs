@@ -6,7 +6,8 @@
 //! 0.redb, 0.sums
 //! ```
 //! Ranges are copied while the state is in use. Those that changed meanwhile are copied again, the last time while
-//! nothing else writes.
+//! nothing else writes. A vacuum copies only the references to large values. A copy in another directory gets blob files
+//! of its own.
 
 use std::{
     collections::BTreeMap,
@@ -19,6 +20,7 @@ use bytes::BytesMut;
 use redb::Durability;
 
 use super::{
+    blobs::{BlobWriter, Blobs, Head, copy_tables},
     fault::Fault,
     group::{Group, GroupRow, Phase},
     install::{clear_piece, decode_rows, write_rows},
@@ -26,7 +28,7 @@ use super::{
     rows::{self, Row, RowKey},
     state_file::StateFile,
     store::{Store, write_groups},
-    tables::{GROUPS, SESSIONS, SpaceReads},
+    tables::{GROUPS, SESSIONS},
     view::View,
 };
 use crate::{
@@ -52,13 +54,55 @@ pub(crate) struct Rewrite {
     disk: Arc<dyn Disk>,
     /// The rows of the groups, as of their copies.
     copied: BTreeMap<RangeId, GroupRow>,
+    blob_files: BlobFiles,
+}
+
+/// The blob files of a draft.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+enum BlobFiles {
+    /// Those of the state that is copied.
+    Shared,
+    /// New ones, which are removed with the draft.
+    Own,
+    /// New ones, of a draft that may have been published.
+    Published,
 }
 
 impl Rewrite {
-    /// Creates an empty draft in a directory.
-    pub(crate) fn begin(directory: &Path, disk: Arc<dyn Disk>) -> Result<Self, StorageError> {
-        let pages = Arc::new(PageFile::create(directory.join(DRAFT), disk.as_ref())?);
-        let rewrite = Self { draft: StateFile::open(pages, CACHE_BYTES)?, disk, copied: BTreeMap::new() };
+    /// Creates an empty draft in a directory, with blob files of about this length.
+    pub(crate) fn begin(
+        directory: &Path,
+        disk: Arc<dyn Disk>,
+        file_bytes: u64,
+    ) -> Result<Self, StorageError> {
+        let path = directory.join(DRAFT);
+        let blobs = Blobs::beside(&path, Arc::clone(&disk));
+        blobs.files.cut(0, 0).map_err(|error| StorageError::io("clear", directory, error))?;
+        blobs.enable(file_bytes);
+        let rewrite = Self::create(path, disk, Arc::clone(&blobs), BlobFiles::Own)?;
+        rewrite.write(Durability::None, |transaction| Head::empty(blobs.marker()).store(transaction))?;
+        Ok(rewrite)
+    }
+
+    /// Creates an empty draft that is to replace the file of a state.
+    pub(crate) fn begin_beside(store: &Store, disk: Arc<dyn Disk>) -> Result<Self, StorageError> {
+        Self::create(
+            store.pages().path().with_file_name(DRAFT),
+            disk,
+            Arc::clone(&store.blobs),
+            BlobFiles::Shared,
+        )
+    }
+
+    fn create(
+        path: PathBuf,
+        disk: Arc<dyn Disk>,
+        blobs: Arc<Blobs>,
+        blob_files: BlobFiles,
+    ) -> Result<Self, StorageError> {
+        let pages = Arc::new(PageFile::create(path, disk.as_ref(), blobs)?);
+        let rewrite =
+            Self { draft: StateFile::open(pages, CACHE_BYTES)?, disk, copied: BTreeMap::new(), blob_files };
         rewrite.write(Durability::None, |transaction| write_groups(transaction, &[]))?;
         Ok(rewrite)
     }
@@ -82,7 +126,10 @@ impl Rewrite {
         self.copied.extend(current.iter().filter_map(|row| outdated.remove_entry(&row.group.descriptor.id)));
         // All of them go first: after a split, another group has some of their keys.
         for (range, GroupRow { group, .. }) in outdated {
-            while !self.write(Durability::None, |transaction| clear_piece(transaction, &group.descriptor))? {}
+            while !self
+                .write_values(|transaction, blobs| clear_piece(transaction, blobs, &group.descriptor))?
+            {
+            }
             self.write(Durability::None, |transaction| {
                 Ok(transaction.open_table(GROUPS)?.remove(range.0).map(drop)?)
             })?;
@@ -121,11 +168,13 @@ impl Rewrite {
         let (mut after, mut bytes) = (None, 0_u64);
         loop {
             proceed()?;
-            let (piece, last) = read_piece(view, range, after.as_ref()).map_err(|fault| view.error(fault))?;
+            let (piece, last) = read_piece(view, range, after.as_ref(), self.blob_files)
+                .map_err(|fault| view.error(fault))?;
             let rows = decode_rows(piece.freeze(), &range.keys);
             let mut rows = rows.map_err(|reason| StorageError::Snapshot { range: range.id, reason })?;
             rows.retain(|row| with_sessions || !matches!(row, Row::Session(..)));
-            let growth = self.write(Durability::None, |transaction| write_rows(transaction, range, rows))?;
+            let growth =
+                self.write_values(|transaction, blobs| write_rows(transaction, blobs, range, rows))?;
             bytes = bytes.saturating_add_signed(growth);
             after = last;
             if after.is_none() {
@@ -141,6 +190,22 @@ impl Rewrite {
         change: impl FnOnce(&redb::WriteTransaction) -> Result<T, Fault>,
     ) -> Result<T, StorageError> {
         let done = self.draft.write(durability, change)?;
+        self.check_attached().map(|()| done)
+    }
+
+    /// As [`Rewrite::write`], for rows of values.
+    fn write_values<T>(
+        &self,
+        change: impl for<'t> FnOnce(&'t redb::WriteTransaction, Option<&mut BlobWriter<'t>>) -> Result<T, Fault>,
+    ) -> Result<T, StorageError> {
+        let has_own = self.blob_files != BlobFiles::Shared;
+        let done = self.draft.write_values(Durability::None, |transaction, blobs| {
+            change(transaction, has_own.then_some(blobs))
+        })?;
+        // Values that the disk did not take must not pile up in memory.
+        if has_own && !self.draft.pages.blobs.files.is_writing() {
+            self.sync()?;
+        }
         self.check_attached().map(|()| done)
     }
 
@@ -161,14 +226,18 @@ impl Rewrite {
     }
 
     /// Gives the complete file its name.
-    pub(crate) fn publish(self, path: &Path) -> Result<(), StorageError> {
+    pub(crate) fn publish(mut self, path: &Path) -> Result<(), StorageError> {
         self.close()?;
+        self.blob_files = BlobFiles::Published;
         self.draft.pages.publish(path, self.disk.as_ref())
     }
 
     /// Copies the last changes and replaces the state file with the draft. Nothing else may write meanwhile.
     pub(crate) fn replace(mut self, store: &Store, proceed: Proceed<'_>) -> Result<(), StorageError> {
-        self.catch_up(&store.view()?, proceed)?;
+        let view = store.view()?;
+        self.catch_up(&view, proceed)?;
+        self.write(Durability::None, |transaction| copy_tables(&view.transaction, transaction))?;
+        drop(view);
         self.close()?;
         let path = store.pages().path().to_owned();
         // STATE-4: once the copy may be the state, writes to the old file would be lost.
@@ -185,6 +254,10 @@ impl Drop for Rewrite {
             // A finished draft has another name; the next opening removes any other.
             let _absent = self.disk.remove(&file);
         }
+        if self.blob_files == BlobFiles::Own {
+            // The next draft in this directory removes any that are left.
+            let _left = self.draft.pages.blobs.files.cut(0, 0);
+        }
     }
 }
 
@@ -193,8 +266,10 @@ fn read_piece(
     view: &View,
     range: &RangeDescriptor,
     after: Option<&RowKey>,
+    blob_files: BlobFiles,
 ) -> Result<(BytesMut, Option<RowKey>), Fault> {
-    let tables = SpaceReads::open(&view.transaction, range.space)?;
+    let mut tables = view.tables(range.space)?;
+    tables.blobs.take_if(|_| blob_files == BlobFiles::Shared);
     let sessions = view.transaction.open_table(SESSIONS)?;
     let (mut piece, mut last) = (BytesMut::new(), None);
     let _ended = rows::visit(&tables, &sessions, range, after, &mut |row| {

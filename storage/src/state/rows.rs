@@ -18,7 +18,9 @@ use super::{
     values::{decision_bounds, element_bounds},
 };
 use crate::{
+    error::StorageError,
     fields::{Reason, put_bytes, take_bytes, take_i64, take_u8, take_u64, take_u128},
+    kv::Value,
     range::RangeDescriptor,
 };
 
@@ -44,6 +46,8 @@ pub(super) trait Tables {
     fn elements(&self) -> &impl ReadableTable<(Slice, i64), Slice>;
     fn locks(&self) -> &impl ReadableTable<Slice, Slice>;
     fn decisions(&self) -> &impl ReadableTable<(Slice, u128), Slice>;
+    /// Returns the value that a row of `data` refers to; `None` if the row is visited as it is.
+    fn blob(&self, key: &[u8], row: &[u8]) -> Result<Option<Value>, StorageError>;
 }
 
 macro_rules! tables {
@@ -55,11 +59,14 @@ macro_rules! tables {
             fn elements(&self) -> &impl ReadableTable<(Slice, i64), Slice> { &self.elements }
             fn locks(&self) -> &impl ReadableTable<Slice, Slice> { &self.locks }
             fn decisions(&self) -> &impl ReadableTable<(Slice, u128), Slice> { &self.decisions }
+            fn blob(&self, key: &[u8], row: &[u8]) -> Result<Option<Value>, StorageError> {
+                self.blobs.as_ref().map_or(Ok(None), |blobs| blobs.blob(key, row))
+            }
         })*
     };
 }
 
-tables!(SpaceTables<'_> SpaceReads);
+tables!(SpaceTables<'_, '_> SpaceReads<'_>);
 
 /// The key of a row, from which a visit can continue.
 #[derive(Clone, Debug)]
@@ -127,7 +134,7 @@ fn visit_tables(
         };
     }
     let keys = (start, end);
-    rows!(1, &[u8], tables.data(), keys, RowKey::Value(key) => key.as_ref(), |k, v| Row::Value(k, v));
+    rows!(1, &[u8], tables.data(), keys, RowKey::Value(key) => key.as_ref(), |k, v| Row::Value(k, tables.blob(k, v)?.as_deref().unwrap_or(v)));
     rows!(2, &[u8], tables.expiries(), keys, RowKey::Expiry(key) => key.as_ref(), |k, v| Row::Expiry(k, v));
     rows!(3, &[u8], tables.deques(), keys, RowKey::Deque(key) => key.as_ref(), |k, v| Row::Deque(k, v.0, v.1));
     let elements = element_bounds(&range.keys);

@@ -15,7 +15,7 @@ use super::{
     group::{Group, Phase},
     rows::{self, RowKey},
     store::Store,
-    tables::{SESSIONS, SpaceReads},
+    tables::SESSIONS,
     view::View,
 };
 use crate::{
@@ -78,7 +78,7 @@ impl SnapshotReader {
         out.put_u64_le(self.group.descriptor.id.0);
         out.put_u32_le(self.sequence);
         out.put_u8(0);
-        let tables = SpaceReads::open(&self.view.transaction, self.group.descriptor.space)?;
+        let tables = self.view.tables(self.group.descriptor.space)?;
         let sessions = self.view.transaction.open_table(SESSIONS)?;
         let mut after = None;
         let range = &self.group.descriptor;

@@ -9,6 +9,7 @@ use parking_lot::{MappedRwLockReadGuard, Mutex, RwLock, RwLockReadGuard};
 use redb::{Database, Durability, ReadTransaction, ReadableDatabase as _, StorageBackend, WriteTransaction};
 
 use super::{
+    blobs::BlobWriter,
     fault::Fault,
     free_space::Peak,
     header::Header,
@@ -57,6 +58,7 @@ impl StateFile {
         };
         file.pages.set_repairing(false);
         *file.database.write() = Some(database);
+        pages.blobs.load_marker(&file.read()?).map_err(|fault| file.error(fault))?;
         Ok(file)
     }
 
@@ -77,6 +79,23 @@ impl StateFile {
             Ok(done)
         };
         run().map_err(|fault| self.error(fault))
+    }
+
+    /// As [`StateFile::write`], for a change that adds or deletes values.
+    pub(super) fn write_values<T>(
+        &self,
+        durability: Durability,
+        change: impl for<'t> FnOnce(&'t WriteTransaction, &mut BlobWriter<'t>) -> Result<T, Fault>,
+    ) -> Result<T, StorageError> {
+        let blobs = &self.pages.blobs;
+        let (done, has_deleted) = self.write(durability, |transaction| {
+            let mut writer = BlobWriter::new(blobs, transaction);
+            Ok((change(transaction, &mut writer)?, writer.finish()?))
+        })?;
+        if has_deleted {
+            blobs.note_deletions();
+        }
+        Ok(done)
     }
 
     /// Begins a read transaction, which sees one moment of the state.

@@ -1,4 +1,4 @@
-//! The state machine of a node: the data of all its ranges, in one redb file.
+//! The state machine of a node: the data of all its ranges, in one redb file and its blob files.
 //!
 //! ```text
 //! apply        entries of many groups → one redb transaction, not durable → responses
@@ -22,6 +22,7 @@ use parking_lot::RwLock;
 use redb::{Durability, ReadableTable as _, WriteTransaction};
 
 use super::{
+    blobs::{Blobs, Head, Totals},
     events::{Compacted, EventRings, Events},
     fault::Fault,
     group::{Group, GroupRow, Phase},
@@ -37,6 +38,9 @@ use crate::{disk::Disk, error::StorageError, kv::Key, range::RangeId};
 #[derive(Debug)]
 pub(crate) struct Store {
     file: RwLock<Arc<StateFile>>,
+    pub(crate) blobs: Arc<Blobs>,
+    /// Whether the bytes that a crash has left in blob files need no more care.
+    pub(super) is_cut: AtomicBool,
     disk: Arc<dyn Disk>,
     cache_bytes: u64,
     pub(super) events: EventRings,
@@ -48,11 +52,15 @@ impl Store {
     /// Creates the state file with these groups, live and empty, replacing a file with this name.
     ///
     /// A crash before the file is whole leaves none of that name.
-    pub(crate) fn create(path: &Path, disk: &dyn Disk, groups: &[Group]) -> Result<(), StorageError> {
+    pub(crate) fn create(path: &Path, disk: Arc<dyn Disk>, groups: &[Group]) -> Result<(), StorageError> {
         const CACHE_BYTES: u64 = 1 << 20;
-        let pages = Arc::new(PageFile::create(path.with_file_name("new.redb"), disk)?);
+        let (blobs, disk) = (Blobs::beside(path, Arc::clone(&disk)), disk.as_ref());
+        let pages = Arc::new(PageFile::create(path.with_file_name("new.redb"), disk, blobs)?);
         let file = StateFile::open(Arc::clone(&pages), CACHE_BYTES)?;
-        file.write(Durability::Immediate, |transaction| write_groups(transaction, groups))?;
+        file.write(Durability::Immediate, |transaction| {
+            Head::empty(pages.blobs.marker()).store(transaction)?;
+            write_groups(transaction, groups)
+        })?;
         file.close();
         pages.detachment().map_or(Ok(()), |why| Err(why.into_error(path)))?;
         pages.publish(path, disk)
@@ -67,16 +75,18 @@ impl Store {
         disk: Arc<dyn Disk>,
         cache_bytes: u64,
     ) -> Result<Option<Self>, StorageError> {
-        let Some(file) = open_file(path, &disk, cache_bytes)? else { return Ok(None) };
-        let (events, unchecked) = (EventRings::default(), AtomicBool::new(false));
-        Ok(Some(Self { file: RwLock::new(file), disk, cache_bytes, events, unchecked }))
+        let blobs = Blobs::beside(&path, Arc::clone(&disk));
+        let Some(file) = open_file(path, &disk, &blobs, cache_bytes)? else { return Ok(None) };
+        let (is_cut, (events, unchecked)) = (AtomicBool::new(disk.is_read_only()), Default::default());
+        Ok(Some(Self { file: RwLock::new(file), blobs, is_cut, disk, cache_bytes, events, unchecked }))
     }
 
     /// Goes on with the complete copy that a [`Rewrite`](super::Rewrite) has left.
     pub(super) fn reopen(&self) -> Result<(), StorageError> {
         let old = self.pages();
         let absent = || StorageError::corrupt(old.path(), 0, "the state file is missing");
-        let file = open_file(old.path().to_owned(), &self.disk, self.cache_bytes)?.ok_or_else(absent)?;
+        let file = open_file(old.path().to_owned(), &self.disk, &self.blobs, self.cache_bytes)?
+            .ok_or_else(absent)?;
         old.retire();
         *self.file.write() = file;
         // On a full disk, the next checkpoint tries again.
@@ -96,6 +106,19 @@ impl Store {
     /// Returns the state file under the database.
     pub(crate) fn pages(&self) -> Arc<PageFile> {
         Arc::clone(&self.file.read().pages)
+    }
+
+    /// Returns the bytes that the state file and the blob files take on the disk.
+    pub(crate) fn allocated_bytes(&self) -> Result<u64, StorageError> {
+        let view = self.view()?;
+        let blobs = Totals::read(&view.transaction).map_err(|fault| view.error(fault))?;
+        Ok(self.pages().allocated_bytes()? + blobs.allocated_bytes)
+    }
+
+    /// Returns the first damage that a read has met.
+    pub(crate) fn damage(&self) -> Option<StorageError> {
+        let page = self.pages().read_failure().filter(StorageError::is_damage);
+        page.or_else(|| self.blobs.damage().map(|damage| damage.error.clone()))
     }
 
     /// Returns a key from which the damaged page of this store can be searched, if a read of keys has met it.
@@ -137,15 +160,13 @@ impl Store {
             Err(error) if error.is_full() => return Ok(None),
             attached => attached?,
         }
-        let file = self.file();
+        let (file, data_bytes) = (self.file(), self.view()?.state_data_bytes()?);
         let applied = file.write(Durability::Immediate, |transaction| {
             let groups = transaction.open_table(GROUPS)?;
-            let (mut applied, mut data_bytes) = (BTreeMap::new(), 0);
+            let mut applied = BTreeMap::new();
             for row in groups.iter()? {
                 let (range, row) = row?;
-                let GroupRow { group, bytes } =
-                    GroupRow::decode(row.value()).map_err(Fault::row("groups"))?;
-                data_bytes += bytes;
+                let GroupRow { group, .. } = GroupRow::decode(row.value()).map_err(Fault::row("groups"))?;
                 if group.phase == Phase::Live {
                     applied.insert(RangeId(range.value()), group);
                 }
@@ -162,6 +183,7 @@ impl Store {
     ///
     /// The reason for which they still do not go there.
     pub(crate) fn attach(&self) -> Result<(), StorageError> {
+        self.cut_blob_files()?;
         self.pages().attach().map_err(|why| why.into_error(self.pages().path()))
     }
 
@@ -212,17 +234,18 @@ impl Store {
 fn open_file(
     path: PathBuf,
     disk: &Arc<dyn Disk>,
+    blobs: &Arc<Blobs>,
     cache_bytes: u64,
 ) -> Result<Option<Arc<StateFile>>, StorageError> {
     finish_interrupted(&path, disk.as_ref())?;
-    let Some(pages) = PageFile::open(path, Arc::clone(disk))? else { return Ok(None) };
+    let Some(pages) = PageFile::open(path, Arc::clone(disk), Arc::clone(blobs))? else { return Ok(None) };
     Ok(Some(Arc::new(StateFile::open(Arc::new(pages), cache_bytes)?)))
 }
 
 /// Creates all tables and writes rows for new groups.
 pub(super) fn write_groups(transaction: &WriteTransaction, groups: &[Group]) -> Result<(), Fault> {
     for space in SPACES {
-        SpaceTables::open(transaction, space)?;
+        SpaceTables::open(transaction, space, None)?;
     }
     transaction.open_table(SESSIONS)?;
     let mut table = transaction.open_table(GROUPS)?;

@@ -5,7 +5,10 @@
 use bytes::{BufMut as _, Bytes, BytesMut};
 use redb::{ReadOnlyTable, ReadTransaction, Table, TableDefinition, WriteTransaction};
 
-use super::fault::Fault;
+use super::{
+    blobs::{BlobWriter, Blobs},
+    fault::Fault,
+};
 use crate::{
     action::TransactionId,
     command,
@@ -24,7 +27,7 @@ pub(super) const SESSIONS: TableDefinition<'static, (u64, u64), Bytes_> = TableD
 
 /// Definitions of the tables of one space.
 pub(super) struct SpaceDefinition {
-    /// Key → value.
+    /// Key → value, or a reference to it.
     pub(super) data: BytesDefinition,
     /// Key → time in ms at which its value expires.
     pub(super) expiries: TableDefinition<'static, Bytes_, u64>,
@@ -75,7 +78,7 @@ pub(super) type DataTable<'t> = Table<'t, Bytes_, Bytes_>;
 pub(super) type SessionsTable<'t> = Table<'t, (u64, u64), Bytes_>;
 
 /// The tables of a space, to be changed.
-pub(super) struct SpaceTables<'t> {
+pub(super) struct SpaceTables<'w, 't> {
     pub(super) data: DataTable<'t>,
     pub(super) expiries: Table<'t, Bytes_, u64>,
     pub(super) expiry_queue: Table<'t, (u64, Bytes_), ()>,
@@ -83,13 +86,19 @@ pub(super) struct SpaceTables<'t> {
     pub(super) elements: Table<'t, (Bytes_, i64), Bytes_>,
     pub(super) locks: Table<'t, Bytes_, Bytes_>,
     pub(super) decisions: Table<'t, (Bytes_, u128), Bytes_>,
+    /// The writer of large values; without one, rows are stored as they are given.
+    pub(super) blobs: Option<&'w mut BlobWriter<'t>>,
     /// Number of bytes by which the keys and values of `data` grew since this was last taken.
     pub(super) data_growth: i64,
 }
 
-impl<'t> SpaceTables<'t> {
-    /// Opens the tables, and creates absent ones.
-    pub(super) fn open(transaction: &'t WriteTransaction, space: Space) -> Result<Self, Fault> {
+impl<'w, 't> SpaceTables<'w, 't> {
+    /// Opens the tables, and creates absent ones. Only the values of users go to blob files.
+    pub(super) fn open(
+        transaction: &'t WriteTransaction,
+        space: Space,
+        blobs: Option<&'w mut BlobWriter<'t>>,
+    ) -> Result<Self, Fault> {
         let tables = definition(space);
         Ok(Self {
             data: transaction.open_table(tables.data)?,
@@ -99,24 +108,27 @@ impl<'t> SpaceTables<'t> {
             elements: transaction.open_table(tables.elements)?,
             locks: transaction.open_table(tables.locks)?,
             decisions: transaction.open_table(tables.decisions)?,
+            blobs: blobs.filter(|_| space == Space::User),
             data_growth: 0,
         })
     }
 }
 
 /// The tables of a space, to be read.
-pub(super) struct SpaceReads {
+pub(super) struct SpaceReads<'v> {
     pub(super) data: ReadOnlyTable<Bytes_, Bytes_>,
     pub(super) expiries: ReadOnlyTable<Bytes_, u64>,
     pub(super) deques: ReadOnlyTable<Bytes_, (i64, i64)>,
     pub(super) elements: ReadOnlyTable<(Bytes_, i64), Bytes_>,
     pub(super) locks: ReadOnlyTable<Bytes_, Bytes_>,
     pub(super) decisions: ReadOnlyTable<(Bytes_, u128), Bytes_>,
+    /// The files of large values; without them, rows are visited as they are stored.
+    pub(super) blobs: Option<&'v Blobs>,
 }
 
-impl SpaceReads {
+impl<'v> SpaceReads<'v> {
     /// Opens the tables.
-    pub(super) fn open(transaction: &ReadTransaction, space: Space) -> Result<Self, Fault> {
+    pub(super) fn open(transaction: &ReadTransaction, space: Space, blobs: &'v Blobs) -> Result<Self, Fault> {
         let tables = definition(space);
         Ok(Self {
             data: transaction.open_table(tables.data)?,
@@ -125,6 +137,7 @@ impl SpaceReads {
             elements: transaction.open_table(tables.elements)?,
             locks: transaction.open_table(tables.locks)?,
             decisions: transaction.open_table(tables.decisions)?,
+            blobs: Some(blobs),
         })
     }
 }

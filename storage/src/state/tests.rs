@@ -1,5 +1,6 @@
 //! Tests of the state machine, and their common helpers.
 
+mod blobs;
 mod crash;
 mod excise;
 mod merges;
@@ -13,7 +14,7 @@ use std::{path::Path, sync::Arc};
 
 use bytes::Bytes;
 
-use super::{Group, GroupEntries, Membership, Payload, Phase, Store, execute::Responses};
+use super::{Group, GroupEntries, Membership, Payload, Phase, Store, blobs::Blobs, execute::Responses};
 use crate::{
     action::{Action, OperationResult, Proposal, Refusal, Response, Session, TransactionId},
     kv::{Condition, Key, KeyRange, Operation, ScanLimit, Timestamp, Transaction, Value},
@@ -39,14 +40,27 @@ pub(super) fn first_groups() -> [Group; 2] {
     [group(RangeId::PLACEMENT, Space::Placement), group(USER, Space::User)]
 }
 
+pub(super) const BLOB_FILE_BYTES: u64 = 64 << 10;
+
+pub(super) fn blobs(disk: &SimulatedDisk) -> Arc<Blobs> {
+    Blobs::beside(Path::new(PATH), Arc::new(disk.clone()))
+}
+
 pub(super) fn open(disk: &SimulatedDisk) -> Store {
+    let store = open_without_blob_files(disk);
+    store.blobs.enable(BLOB_FILE_BYTES);
+    store
+}
+
+/// Opens a state that keeps large values in its own file, as those of earlier releases do.
+pub(super) fn open_without_blob_files(disk: &SimulatedDisk) -> Store {
     let store = Store::open(PATH.into(), Arc::new(disk.clone()), 1 << 20).unwrap().unwrap();
     store.attach().unwrap();
     store
 }
 
 pub(super) fn new_store(disk: &SimulatedDisk) -> Store {
-    Store::create(Path::new(PATH), disk, &first_groups()).unwrap();
+    Store::create(Path::new(PATH), Arc::new(disk.clone()), &first_groups()).unwrap();
     open(disk)
 }
 

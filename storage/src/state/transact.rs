@@ -14,7 +14,7 @@ use crate::{
     kv::{Condition, Key, KeyRange, Operation, Timestamp, Transaction, Value},
 };
 
-impl Applying<'_, '_> {
+impl Applying<'_, '_, '_> {
     /// Checks the conditions and runs the operations; after a refusal or a failed condition none is run.
     pub(super) fn transact(&mut self, transaction: &Transaction, now: Timestamp) -> Result<Response, Fault> {
         let operations = transaction.batch.operations();

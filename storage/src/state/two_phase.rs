@@ -25,7 +25,7 @@ const ROLLBACK_RETENTION_MS: u64 = 60 * 60 * 1000;
 /// Number of other decisions that are checked with each new one, to drop those that are no longer needed.
 const SWEEP: usize = 8;
 
-impl Applying<'_, '_> {
+impl Applying<'_, '_, '_> {
     /// Locks the keys of a part, if its conditions hold; returns the results that a commit will have.
     ///
     /// The same `Prepare`, sent again, locks the same keys anew.

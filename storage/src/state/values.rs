@@ -1,11 +1,16 @@
 //! Changing single rows and spans of rows: all rows of a key change together.
 
-use std::{collections::BTreeMap, ops::Bound};
+use std::{
+    collections::BTreeMap,
+    ops::{Bound, RangeBounds},
+};
 
 use redb::{ReadableTable as _, ReadableTableMetadata as _};
 
 use super::{
+    blobs::{BlobWriter, REFERENCE_BYTES},
     fault::Fault,
+    rows::Tables as _,
     tables::{DataTable, SpaceTables},
 };
 use crate::kv::{Key, KeyRange, Operation, Timestamp, Value};
@@ -16,7 +21,7 @@ pub(super) type NewValue<'a> = Option<(&'a Value, Option<Timestamp>)>;
 /// The first and the last bound of a span.
 pub(super) type Span<K> = (Bound<K>, Bound<K>);
 
-impl SpaceTables<'_> {
+impl SpaceTables<'_, '_> {
     /// Returns the time at which the value under `key` expires.
     pub(super) fn expiry(&self, key: &[u8]) -> Result<Option<Timestamp>, Fault> {
         if self.expiries.is_empty()? {
@@ -30,7 +35,13 @@ impl SpaceTables<'_> {
         if self.expiry(key)?.is_some_and(|until| until <= now) {
             return Ok(None);
         }
-        Ok(self.data.get(key)?.map(|value| Value::copy_from_slice(value.value())))
+        let Some(row) = self.data.get(key)? else { return Ok(None) };
+        Ok(Some(self.blob(key, row.value())?.unwrap_or_else(|| Value::copy_from_slice(row.value()))))
+    }
+
+    /// Returns the length of the value of a row.
+    pub(super) fn value_length(&self, row: &[u8]) -> usize {
+        self.blobs.as_ref().map_or(row.len(), |writer| writer.blobs().value_length(row))
     }
 
     /// Replaces the expiry of `key`; `None` removes it.
@@ -56,7 +67,7 @@ impl SpaceTables<'_> {
             return Ok(());
         }
         if let Some(before) = self.data.remove(key)? {
-            self.data_growth -= (key.len() + before.value().len()) as i64;
+            self.data_growth -= delete(&mut self.blobs, key, before.value())?;
         }
         Ok(())
     }
@@ -64,17 +75,22 @@ impl SpaceTables<'_> {
     /// Removes the values of a span, without their expiries.
     pub(super) fn remove_values(&mut self, keys: &KeyRange) -> Result<(), Fault> {
         if !self.rebuild_without(keys.bounds())? {
-            self.retain_none(keys.bounds())?;
+            self.retain_none(keys.bounds(), keys.bounds())?;
         }
         Ok(())
     }
 
-    fn retain_none(&mut self, keys: Span<&[u8]>) -> Result<(), Fault> {
-        let growth = &mut self.data_growth;
-        Ok(self.data.retain_in::<&[u8], _>(keys, |key, value| {
-            *growth -= (key.len() + value.len()) as i64;
+    /// Removes the rows of a span, and counts those among them as deleted that are in `deleted`.
+    fn retain_none(&mut self, keys: Span<&[u8]>, deleted: Span<&[u8]>) -> Result<(), Fault> {
+        let mut bytes = Ok(0);
+        self.data.retain_in::<&[u8], _>(keys, |key, row| {
+            if let (Ok(sum), true) = (&bytes, RangeBounds::<&[u8]>::contains(&deleted, &key)) {
+                bytes = delete(&mut self.blobs, key, row).map(|bytes| sum + bytes);
+            }
             false
-        })?)
+        })?;
+        self.data_growth -= bytes?;
+        Ok(())
     }
 
     /// If hardly any values are outside `keys`, empties the table, inserts them again, and returns true.
@@ -103,10 +119,9 @@ impl SpaceTables<'_> {
         }
         let rest: Vec<_> =
             rest.into_iter().map(|(key, value)| (key.value().to_vec(), value.value().to_vec())).collect();
-        self.retain_none((Bound::Unbounded, Bound::Unbounded))?;
+        self.retain_none((Bound::Unbounded, Bound::Unbounded), (start, end))?;
         for (key, value) in rest {
             self.data.insert(key.as_slice(), value.as_slice())?;
-            self.data_growth += (key.len() + value.len()) as i64;
         }
         Ok(true)
     }
@@ -196,22 +211,27 @@ impl SpaceTables<'_> {
     }
 
     /// Inserts ascending keys. Runs of new keys between two keys of the table go through a cursor, which
-    /// fills pages one after the other: for values of 60 KB that is more than twice as fast as inserts.
+    /// fills pages one after the other, and is more than twice as fast as inserts.
     pub(super) fn insert_sorted(&mut self, puts: &[(&Key, &Value)]) -> Result<(), Fault> {
         let mut rest = puts;
         while let [(key, value), after @ ..] = rest {
             let run = run_length(&self.data, rest)?;
             if run < 2 {
-                let before = self.data.insert(key.as_ref(), value.as_ref())?;
-                let before = before.map_or(0, |before| key.len() + before.value().len());
-                self.data_growth += (key.len() + value.len()) as i64 - before as i64;
+                let reference = add(&mut self.blobs, value)?;
+                let row = reference.as_ref().map_or(value.as_ref(), |reference| reference);
+                if let Some(before) = self.data.insert(key.as_ref(), row)? {
+                    self.data_growth -= delete(&mut self.blobs, key, before.value())?;
+                }
+                self.data_growth += (key.len() + value.len()) as i64;
                 rest = after;
                 continue;
             }
             let (run, after) = rest.split_at(run);
             let mut cursor = self.data.lower_bound_mut(Bound::Included(key.as_ref()))?;
             for (key, value) in run {
-                cursor.insert_before(key.as_ref(), value.as_ref())?;
+                let reference = add(&mut self.blobs, value)?;
+                let row = reference.as_ref().map_or(value.as_ref(), |reference| reference);
+                cursor.insert_before(key.as_ref(), row)?;
                 self.data_growth += (key.len() + value.len()) as i64;
             }
             cursor.close()?;
@@ -219,6 +239,20 @@ impl SpaceTables<'_> {
         }
         Ok(())
     }
+}
+
+/// Returns the reference to store in place of a value, if the value goes to a blob file.
+fn add(
+    blobs: &mut Option<&mut BlobWriter<'_>>,
+    value: &Value,
+) -> Result<Option<[u8; REFERENCE_BYTES]>, Fault> {
+    blobs.as_mut().map_or(Ok(None), |blobs| blobs.add(value))
+}
+
+/// Counts a row as deleted, and returns the bytes of its key and value.
+fn delete(blobs: &mut Option<&mut BlobWriter<'_>>, key: &[u8], row: &[u8]) -> Result<i64, Fault> {
+    let length = blobs.as_mut().map_or(Ok(row.len()), |blobs| blobs.delete(row))?;
+    Ok((key.len() + length) as i64)
 }
 
 /// Returns the bounds of the elements of all deques of a span of keys.

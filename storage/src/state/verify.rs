@@ -5,12 +5,7 @@ use std::ops::ControlFlow;
 use bytes::BytesMut;
 use xxhash_rust::xxh3::Xxh3;
 
-use super::{
-    fault::Fault,
-    rows,
-    tables::{SESSIONS, SpaceReads},
-    view::View,
-};
+use super::{fault::Fault, rows, tables::SESSIONS, view::View};
 use crate::{
     error::StorageError,
     fields::put_descriptor,
@@ -27,7 +22,7 @@ impl View {
     }
 
     fn try_checksum(&self, range: &RangeDescriptor) -> Result<u64, Fault> {
-        let tables = SpaceReads::open(&self.transaction, range.space)?;
+        let tables = self.tables(range.space)?;
         let sessions = self.transaction.open_table(SESSIONS)?;
         let mut hash = Xxh3::new();
         let mut scratch = BytesMut::new();

@@ -1,11 +1,12 @@
 //! Reads: all reads of one [`View`] see the same moment.
 
-use std::{collections::BTreeMap, sync::Arc};
+use std::sync::Arc;
 
 use bytes::Bytes;
 use redb::{ReadOnlyTable, ReadTransaction, ReadableTable as _, ReadableTableMetadata as _};
 
 use super::{
+    blobs::{Blobs, Reader},
     fault::Fault,
     group::{Group, GroupRow, Phase},
     state_file::StateFile,
@@ -18,11 +19,12 @@ use crate::{
     range::{RangeDescriptor, RangeId, Space},
 };
 
-/// One moment of the state; pages that are freed meanwhile stay in the file as long as the view lives.
+/// One moment of the state; pages and values that are freed meanwhile stay in their files as long as the view lives.
 pub(crate) struct View {
     pub(super) transaction: ReadTransaction,
     /// Stays open for this view, also when another file replaces it.
-    file: Arc<StateFile>,
+    pub(super) file: Arc<StateFile>,
+    _reader: Reader,
 }
 
 /// A lock that a read met; the read returns the values from before the transaction.
@@ -54,15 +56,24 @@ pub(crate) struct DequePage {
 
 impl View {
     pub(super) fn new(file: Arc<StateFile>) -> Result<Self, StorageError> {
-        Ok(Self { transaction: file.read()?, file })
+        let reader = file.pages.blobs.readers.enter();
+        Ok(Self { transaction: file.read()?, file, _reader: reader })
     }
 
     pub(super) fn error(&self, fault: impl Into<Fault>) -> StorageError {
         self.file.error(fault.into())
     }
 
-    pub(super) fn reads(&self, space: Space) -> Result<SpaceReads, StorageError> {
-        SpaceReads::open(&self.transaction, space).map_err(|fault| self.error(fault))
+    pub(super) fn reads(&self, space: Space) -> Result<SpaceReads<'_>, StorageError> {
+        self.tables(space).map_err(|fault| self.error(fault))
+    }
+
+    pub(super) fn tables(&self, space: Space) -> Result<SpaceReads<'_>, Fault> {
+        SpaceReads::open(&self.transaction, space, self.blobs())
+    }
+
+    pub(super) fn blobs(&self) -> &Blobs {
+        &self.file.pages.blobs
     }
 
     /// All groups, by range.
@@ -114,15 +125,6 @@ impl View {
             Some(Group { descriptor, phase: Phase::Live, .. }) => Ok(Err(Refusal::Version(descriptor))),
             Some(_) | None => Err(StorageError::RangeAbsent { range }),
         }
-    }
-
-    /// Returns all groups by range, each with the approximate bytes of its keys and values.
-    pub(crate) fn groups_and_bytes(&self) -> Result<BTreeMap<RangeId, (Group, u64)>, StorageError> {
-        Ok(self
-            .group_rows()?
-            .into_iter()
-            .map(|row| (row.group.descriptor.id, (row.group, row.bytes)))
-            .collect())
     }
 
     /// Returns the group of `range` with its approximate bytes, if this node has it.
@@ -178,23 +180,23 @@ impl View {
             // The value is copied: a page kept by a caller would keep its whole read transaction alive, and
             // with it every page that is freed meanwhile.
             let found = data.get(key.as_ref()).map_err(|error| Fault::from(error).near(key))?;
-            *value = found.map(|found| Value::copy_from_slice(found.value()));
+            *value = found.map(|row| self.blobs().value(key, row.value())).transpose()?;
         }
         locks.dedup_by(|a, b| a.key == b.key);
         Ok(Read { result: found, locks })
     }
 
-    /// Returns the entries of a span of keys, in key order, up to a limit; `entry` makes each entry and
-    /// counts its bytes.
+    /// Returns the entries of a span of keys, in key order, up to a limit; `entry` makes each entry from
+    /// its key and row, and counts its bytes.
     ///
     /// The locks returned are those on all keys of the scanned part, with a value or not.
-    pub(crate) fn scan<E>(
+    fn scan<E>(
         &self,
         space: Space,
         keys: &KeyRange,
         limit: ScanLimit,
         now: Timestamp,
-        entry: impl Fn(&[u8], &[u8]) -> (E, usize),
+        entry: impl Fn(&[u8], &[u8]) -> Result<(E, usize), StorageError>,
     ) -> Result<Read<ScanPage<E>>, StorageError> {
         self.try_scan(space, keys, limit, now, entry).map_err(|fault| self.error(fault.near(&keys.start)))
     }
@@ -205,13 +207,13 @@ impl View {
         keys: &KeyRange,
         limit: ScanLimit,
         now: Timestamp,
-        entry: impl Fn(&[u8], &[u8]) -> (E, usize),
+        entry: impl Fn(&[u8], &[u8]) -> Result<(E, usize), StorageError>,
     ) -> Result<Read<ScanPage<E>>, Fault> {
         let mut page = ScanPage { entries: Vec::new(), next: None };
         if keys.is_empty() {
             return Ok(Read { result: page, locks: Vec::new() });
         }
-        let tables = SpaceReads::open(&self.transaction, space)?;
+        let tables = self.tables(space)?;
         let expiring = !tables.expiries.is_empty()?;
         let mut bytes = 0_usize;
         for item in tables.data.range::<&[u8]>(keys.bounds())? {
@@ -225,7 +227,7 @@ impl View {
                 page.next = Some(KeyRange { start, end: keys.end.clone() });
                 break;
             }
-            let (entry, entry_bytes) = entry(key.value(), value.value());
+            let (entry, entry_bytes) = entry(key.value(), value.value())?;
             page.entries.push(entry);
             bytes = bytes.saturating_add(entry_bytes);
         }
@@ -243,8 +245,10 @@ impl View {
         limit: ScanLimit,
         now: Timestamp,
     ) -> Result<Read<ScanPage<(Key, Value)>>, StorageError> {
-        self.scan(space, keys, limit, now, |key, value| {
-            ((Key::copy_from_slice(key), Value::copy_from_slice(value)), key.len() + value.len())
+        self.scan(space, keys, limit, now, |key, row| {
+            let value = self.blobs().value(key, row)?;
+            let bytes = key.len() + value.len();
+            Ok(((Key::copy_from_slice(key), value), bytes))
         })
     }
 
@@ -256,7 +260,7 @@ impl View {
         limit: ScanLimit,
         now: Timestamp,
     ) -> Result<Read<ScanPage<Key>>, StorageError> {
-        self.scan(space, keys, limit, now, |key, _| (Key::copy_from_slice(key), key.len()))
+        self.scan(space, keys, limit, now, |key, _| Ok((Key::copy_from_slice(key), key.len())))
     }
 
     /// Elements of the deque under `key` from number `from` on (0 is the front), up to a limit.
@@ -277,7 +281,7 @@ impl View {
         from: u64,
         limit: ScanLimit,
     ) -> Result<Read<DequePage>, Fault> {
-        let tables = SpaceReads::open(&self.transaction, space)?;
+        let tables = self.tables(space)?;
         let locks = find_lock(&tables.locks, key)?.into_iter().collect();
         let Some((first, next)) = tables.deques.get(key.as_ref())?.map(|row| row.value()) else {
             return Ok(Read { result: DequePage { length: 0, elements: Vec::new() }, locks });
@@ -326,12 +330,12 @@ impl View {
     /// with fewer than two keys.
     ///
     /// Keys with a long common prefix are often read together, so the nearby key is chosen that shares least with the
-    /// one before it. Reads half of the range, since a page of the tree has keys and values together.
+    /// one before it. Reads half of the range's rows.
     pub(crate) fn middle_key(&self, range: RangeId) -> Result<Option<Key>, StorageError> {
         let Some(row) = self.group_row(range)? else { return Ok(None) };
         let descriptor = &row.group.descriptor;
         let find = |half: u64| {
-            let tables = SpaceReads::open(&self.transaction, descriptor.space)?;
+            let tables = self.tables(descriptor.space)?;
             let (mut bytes, mut before, mut best) = (0, Vec::new(), None::<(usize, Key)>);
             for item in tables.data.range::<&[u8]>(descriptor.keys.bounds())? {
                 let (key, value) = item?;
@@ -339,7 +343,7 @@ impl View {
                 if bytes >= half.max(1) && best.as_ref().is_none_or(|(least, _)| shared < *least) {
                     best = Some((shared, Key::copy_from_slice(key.value())));
                 }
-                bytes += (key.value().len() + value.value().len()) as u64;
+                bytes += (key.value().len() + self.blobs().value_length(value.value())) as u64;
                 if best.is_some() && bytes > half + half / 16 {
                     break;
                 }
@@ -370,7 +374,7 @@ fn find_lock(
 }
 
 pub(super) fn find_locks(
-    tables: &SpaceReads,
+    tables: &SpaceReads<'_>,
     keys: &KeyRange,
     limit: usize,
     filter: impl Fn(&ObservedLock) -> bool,

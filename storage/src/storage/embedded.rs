@@ -129,7 +129,7 @@ impl Embedded {
         let first = view.group(RangeId::FIRST_USER)?;
         Ok(Stats {
             keys: view.keys(Space::User)?,
-            state_bytes: self.store.pages().allocated_bytes()?,
+            state_bytes: self.store.allocated_bytes()?,
             log_bytes: self.log.bytes(),
             applied_index: first.map_or(0, |group| group.applied.index),
         })
@@ -160,6 +160,7 @@ async fn start(opened: Opened, threads: Threads) -> Arc<Running> {
     let (config, transport) = (opened.config.clone(), Arc::new(NoTransport));
     let (node, log_worker, applier) = opened.into_node(transport.clone());
     let client = Arc::new(Client::new(Some(Arc::clone(&node)), transport, Vec::new(), config));
+    node.enable_blob_files();
     let start = async {
         node.run(log_worker, applier).await?;
         // If the node does not lead yet, later requests give the reason.

@@ -21,7 +21,7 @@ impl Storage {
     ///
     /// Reads and writes wait meanwhile, which may be long.
     pub async fn compact(&self) -> Result<(), StorageError> {
-        self.with_client(|client| async move { client.node()?.shared.applier.compact().await }).await
+        self.with_client(|client| async move { client.node()?.compact().await }).await
     }
 
     /// Has every node rewrite its state and log and remove its quarantined files, while reads and writes go on.

@@ -240,8 +240,10 @@ impl Disk for SimulatedDisk {
 
     fn read_dir(&self, path: &Path) -> io::Result<Vec<String>> {
         let platter = self.0.lock();
-        let names = platter.names.keys().filter(|name| name.parent() == Some(path));
-        Ok(names.filter_map(|name| Some(name.file_name()?.to_str()?.to_owned())).collect())
+        // A directory exists while it has a file.
+        let names =
+            platter.names.keys().filter_map(|name| name.strip_prefix(path).ok()?.iter().next()?.to_str());
+        Ok(BTreeSet::from_iter(names).into_iter().map(str::to_owned).collect())
     }
 
     fn rename(&self, from: &Path, to: &Path) -> io::Result<()> {
@@ -371,6 +373,13 @@ impl DiskFile for SimulatedFile {
     fn write_vectored_at(&self, slices: &[IoSlice<'_>], offset: u64) -> io::Result<()> {
         let bytes: Vec<u8> = slices.iter().flat_map(|slice| slice.iter().copied()).collect();
         self.write_all_at(&bytes, offset)
+    }
+
+    fn erase(&self, bytes: Range<u64>) -> io::Result<()> {
+        let mut platter = self.disk.0.lock();
+        platter.operate()?;
+        platter.grow(self.file, 0..0)?.erase(bytes.start as usize..bytes.end as usize);
+        Ok(())
     }
 
     fn sync_data(&self) -> io::Result<()> {

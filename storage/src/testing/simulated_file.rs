@@ -73,6 +73,16 @@ impl Content {
         self.change(Change::Write(offset, data.to_vec()));
     }
 
+    /// Replaces bytes with zeros, and frees the blocks among them.
+    pub(super) fn erase(&mut self, bytes: Range<usize>) {
+        let bytes = bytes.start..bytes.end.min(self.seen.len());
+        if !bytes.is_empty() {
+            let freed = bytes.start.div_ceil(BLOCK_BYTES)..bytes.end / BLOCK_BYTES;
+            self.blocks.retain(|block| !freed.contains(block));
+            self.change(Change::Write(bytes.start, vec![0; bytes.len()]));
+        }
+    }
+
     pub(super) fn set_len(&mut self, length: usize) {
         self.blocks.split_off(&length.div_ceil(BLOCK_BYTES));
         self.change(Change::SetLength(length));

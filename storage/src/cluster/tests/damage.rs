@@ -25,6 +25,31 @@ fn flip(path: &Path, offset: u64) {
     file.write_all_at(&[byte[0] ^ 0x10], offset).unwrap();
 }
 
+/// Writes so many small values that the state file exceeds the cache.
+fn fill_state_file(storage: &Storage) {
+    let puts =
+        (0..3000).map(|number| crate::Operation::Put(format!("small {number}").into(), vec![1; 900].into()));
+    storage.write_blocking(puts.collect()).unwrap();
+}
+
+/// Reads all values, large and small.
+fn read_everything(storage: &Storage) -> Result<(), StorageError> {
+    let limit = ScanLimit { entries: usize::MAX, bytes: usize::MAX };
+    storage.scan_blocking(&KeyRange::all(), limit).map(drop)
+}
+
+/// Flips a bit of a value in each file of a state that has it.
+fn flip_value(directory: &Path, value: &[u8]) -> Vec<(PathBuf, u64)> {
+    let mut found = Vec::new();
+    for path in fs::read_dir(directory.join("state")).unwrap().map(|entry| entry.unwrap().path()) {
+        let bytes = fs::read(&path).unwrap();
+        let copies = (0..).zip(bytes.windows(value.len())).filter(|(_, bytes)| *bytes == value);
+        found.extend(copies.map(|(offset, _)| (path.clone(), offset)));
+    }
+    found.iter().for_each(|(path, offset)| flip(path, *offset));
+    found
+}
+
 /// Returns the directories with files that were quarantined.
 fn quarantined(directory: &Path) -> Vec<PathBuf> {
     let paths = fs::read_dir(directory).unwrap().map(|entry| entry.unwrap().path());
@@ -69,6 +94,7 @@ fn damage_that_is_detected_at_the_start_is_healed_by_the_others() {
 fn damage_that_a_read_meets_is_healed_by_the_others() {
     let cluster = Cluster::start();
     fill(&cluster.node(1).storage(), 0..KEYS);
+    fill_state_file(&cluster.node(1).storage());
     cluster.wait_healthy();
     let ClusterNode { current, watcher, .. } = cluster.node(2);
     // The repair must not begin while pages are still being damaged.
@@ -82,7 +108,7 @@ fn damage_that_a_read_meets_is_healed_by_the_others() {
     let wait = Wait::new();
     while cluster.node(2).damage().is_none() {
         // The other nodes serve the read, unless the node has met the damage by itself and closes.
-        let read = read_all(&nearby, KEYS);
+        let read = read_everything(&nearby);
         assert!(read.is_ok() || cluster.node(2).damage().is_some(), "{read:?}");
         wait.pause("never met");
     }
@@ -102,27 +128,41 @@ fn a_node_that_cannot_read_its_state_finds_the_placement_driver() {
 
 /// HEAL-4.
 #[test]
-fn a_damaged_value_costs_one_replica() {
+fn a_damaged_small_value_costs_one_replica() {
+    check_damaged_value([b"unique".as_slice(), &[b'!'; 900]].concat(), "redb");
+}
+
+/// HEAL-4.
+#[test]
+fn a_damaged_large_value_costs_one_replica() {
+    check_damaged_value([b"unique".as_slice(), &[b'!'; 9000]].concat(), "blob");
+}
+
+fn check_damaged_value(value: Vec<u8>, extension: &str) {
     let mut cluster = Cluster::start();
     let ranges = cluster.split([50, 100]);
     fill(&cluster.node(1).storage(), 0..KEYS);
+    let storage = cluster.node(1).storage();
+    // The neighbours keep other ranges out of the page of a small value.
+    let own = |number: u8| Key::from([&key(75)[..], &[number]].concat());
+    (0..20).for_each(|number| storage.block_on(storage.put(own(number), vec![number; 900])).unwrap());
+    storage.block_on(storage.put(own(10), value.clone())).unwrap();
     cluster.wait_healthy();
+    cluster
+        .node(2)
+        .storage()
+        .with_freshness(Freshness::LinearizableNearby)
+        .batch_get_blocking(&[own(10)])
+        .unwrap();
     let members =
         |cluster: &Cluster, range| cluster.running(3).store().group(range).unwrap().unwrap().membership.id;
     let before: Vec<_> = ranges.iter().map(|range| members(&cluster, *range)).collect();
     let mut damaged = Vec::new();
-    cluster.restart(2, |directory| {
-        let (path, needles) = (directory.join("state/0.redb"), [key(75), value(75)].concat());
-        let bytes = fs::read(&path).unwrap();
-        let pages = (0..)
-            .zip(bytes.chunks(4096))
-            .filter(|(_, page)| page.windows(99).take(64).any(|bytes| needles.starts_with(bytes)));
-        damaged.extend(pages.map(|(number, _)| number * 4096));
-        damaged.iter().for_each(|page| flip(&path, page + 2000));
-    });
+    cluster.restart(2, |directory| damaged = flip_value(directory, &value));
+    assert!(damaged.iter().all(|(path, _)| path.extension().unwrap() == extension), "{damaged:?}");
     // A reader may be descheduled after its page has failed, and before it names its key.
-    if let Some(running) = cluster.node(2).current.running() {
-        let _failed = running.node.store().pages().read_verified(damaged[0], &mut [0; 4096]);
+    if let Some(running) = cluster.node(2).current.running().filter(|_| extension == "redb") {
+        let _failed = running.node.store().pages().read_verified(damaged[0].1 / 4096 * 4096, &mut [0; 4096]);
         if running.node.store().is_damage_being_located() {
             drop(running);
             let mut diagnosis = healing::Diagnosis::default();
@@ -138,7 +178,9 @@ fn a_damaged_value_costs_one_replica() {
     wait_for("a new replica", || (members(&cluster, ranges[0]) != before[0]).then_some(()));
     cluster.wait_healthy();
     assert_eq!((quarantined(&cluster.path(2)), members(&cluster, ranges[1])), (Vec::new(), before[1]));
-    read_all(&cluster.node(2).storage().with_freshness(Freshness::Stale(PATIENCE)), KEYS).unwrap();
+    let nearby = cluster.node(2).storage().with_freshness(Freshness::Stale(PATIENCE));
+    assert_eq!(nearby.batch_get_blocking(&[own(10)]).unwrap(), [Some(value.into())]);
+    read_everything(&nearby).unwrap();
 }
 
 #[test]
@@ -151,20 +193,16 @@ fn damage_that_nobody_reads_is_detected_by_the_scrub() {
         let value = if number == 100 { b'!' } else { b'.' };
         storage.block_on(storage.put(format!("key {number:03}"), vec![value; 60_000])).unwrap();
     }
-    // A page in the cache is not read again, and a cache of any size may keep this one.
     node.stop().unwrap();
     drop((storage, node));
     let node = ClusterNode::start(config).unwrap();
-    let state = directory.path().join("state/0.redb");
-    let pages = fs::read(&state).unwrap();
-    let pages = (0..).zip(pages.chunks(4096)).filter(|(_, page)| *page == [b'!'; 4096]);
-    pages.for_each(|(number, _)| flip(&state, number * 4096));
+    flip_value(directory.path(), &[b'!'; 60_000]);
     let mut scrub = Scrub::new(Duration::ZERO);
     let mut step = || scrub.step(node.current.running().unwrap().node.store());
     step();
     assert!(node.damage().is_none(), "a step reads only a part");
     (0..2).for_each(|_| step());
-    assert!(node.damage().unwrap().to_string().contains("0.redb"));
+    assert!(node.damage().unwrap().to_string().contains("00000000.blob"));
 }
 
 #[test]
@@ -219,10 +257,12 @@ fn what_no_other_node_has_is_not_quarantined() {
     cluster.nodes[0] = Some(ClusterNode::start(config).unwrap());
     let node = cluster.node(1);
     read_all(&node.storage(), KEYS).unwrap();
+    fill_state_file(&node.storage());
+    node.storage().block_on(node.storage().checkpoint()).unwrap();
     let pages = fs::metadata(&state).unwrap().len() / 4096;
     (16..pages).for_each(|page| flip(&state, page * 4096 + 99));
     wait_for("the damage", || {
-        let _error_or_all = read_all(&node.storage(), KEYS);
+        let _error_or_all = read_everything(&node.storage());
         node.damage()
     });
     let life = Arc::downgrade(&node.current.running().unwrap());

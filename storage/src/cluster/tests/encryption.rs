@@ -34,11 +34,12 @@ fn open(disk: &SimulatedDisk, digits: &str) -> Result<Storage, StorageError> {
     Storage::open(DIRECTORY, config(disk, digits))
 }
 
-/// Returns the disk of a killed process, with one secret in the state and one only in the log.
+/// Returns the disk of a killed process, with secrets in the state file, in a blob file, and only in the log.
 fn killed(digits: &str) -> SimulatedDisk {
     let disk = SimulatedDisk::plain();
     let storage = open(&disk, digits).unwrap();
     storage.block_on(storage.put("in the state", SECRET)).unwrap();
+    storage.block_on(storage.put("in a blob file", SECRET.repeat(100))).unwrap();
     storage.block_on(storage.checkpoint()).unwrap();
     storage.block_on(storage.put("in the log", SECRET)).unwrap();
     disk.after_kill()
@@ -46,8 +47,9 @@ fn killed(digits: &str) -> SimulatedDisk {
 
 #[track_caller]
 fn expect_secrets(storage: &Storage) {
-    let found = storage.batch_get_blocking(&["in the state".into(), "in the log".into()]).unwrap();
-    assert_eq!(found, [Some(SECRET.into()), Some(SECRET.into())]);
+    let found =
+        storage.batch_get_blocking(&["in the state", "in a blob file", "in the log"].map(Key::from)).unwrap();
+    assert_eq!(found, [1, 100, 1].map(|count| Some(SECRET.repeat(count).into())));
 }
 
 /// Returns the extensions of the files that have the secret.
@@ -63,7 +65,7 @@ fn leaks(disk: &SimulatedDisk) -> String {
 /// CRYPT-1.
 #[test]
 fn a_wrong_key_is_not_damage() {
-    assert_eq!((leaks(&killed("")).as_str(), leaks(&killed("a")).as_str()), ("redb log", ""));
+    assert_eq!((leaks(&killed("")).as_str(), leaks(&killed("a")).as_str()), ("redb blob log", ""));
     for (written, given, message) in
         [("a", "", "no key"), ("a", "b", "wrong encryption key"), ("", "a", "not encrypted")]
     {
@@ -164,7 +166,7 @@ fn held_pages_are_encrypted() {
         });
         leaks(&with_held_file.unwrap())
     };
-    assert_eq!([leaks_of(""), leaks_of("a")], ["held redb log", ""]);
+    assert_eq!([leaks_of(""), leaks_of("a")], ["held redb blob log", ""]);
 }
 
 #[test]

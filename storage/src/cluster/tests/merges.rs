@@ -32,7 +32,7 @@ fn ranges_that_were_emptied_merge_by_themselves() {
     wait_for("removals", || (1..=3).all(|number| cluster.running(number).ranges().len() == 3).then_some(()));
     cluster.wait_healthy();
     read_all(&storage, 41).unwrap();
-    assert!(std::fs::read_to_string(cluster.path(2).join("FORMAT")).unwrap().contains("format 3"));
+    assert!(std::fs::read_to_string(cluster.path(2).join("FORMAT")).unwrap().contains("format 7"));
     let refused = admin.merge(RangeId::FIRST_USER).unwrap_err().to_string();
     assert!(refused.contains("there is no range before it"), "{refused}");
 }

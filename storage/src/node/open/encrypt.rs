@@ -48,7 +48,10 @@ pub fn encrypt(directory: &Path, config: &Config) -> Result<bool, StorageError> 
     Ok(true)
 }
 
-fn convert(Opened { store, log, directory, .. }: &Opened, disk: &Arc<dyn Disk>) -> Result<(), StorageError> {
+fn convert(
+    Opened { store, log, directory, config, .. }: &Opened,
+    disk: &Arc<dyn Disk>,
+) -> Result<(), StorageError> {
     if store.groups()?.iter().any(|group| group.phase == Phase::Installing) {
         let reason = "the node was installing a snapshot; start it without a key until it has caught up";
         return Err(StorageError::Refused { reason: reason.into() });
@@ -58,7 +61,7 @@ fn convert(Opened { store, log, directory, .. }: &Opened, disk: &Arc<dyn Disk>) 
         disk.create_dir(path).map_err(|error| StorageError::io("create", path, error))?;
     }
     log.copy_to(log_copy, Arc::clone(disk))?;
-    let mut rewrite = Rewrite::begin(&state_copy, Arc::clone(disk))?;
+    let mut rewrite = Rewrite::begin(&state_copy, Arc::clone(disk), config.blob_file_bytes())?;
     rewrite.catch_up(&store.view()?, &|| Ok(()))?;
     rewrite.publish(&state_copy.join(NEXT))?;
     conversion::commit(directory.path(), disk.as_ref())?;

@@ -11,7 +11,7 @@ use crate::{
     range::{RangeDescriptor, RangeId, Space},
     rpc::Admin,
     runtime::Runtime,
-    simulation::{trace::now, world::World},
+    simulation::{ballast, trace::now, world::World},
 };
 
 /// Time that an operator waits for a response.
@@ -85,6 +85,25 @@ impl Nemesis {
                 Runtime::sleep(world.draw_time(Duration::from_millis(200))).await;
             }
         });
+        true
+    }
+
+    pub(super) fn overwrite(&mut self) -> bool {
+        let world = Arc::clone(&self.world);
+        self.spawn(async move {
+            for _ in 0..12 {
+                let key = world.draw(|random| ballast::KEYS.choose(random).copied());
+                if ballast::put(&world, key.unwrap_or_default()).await.is_err() {
+                    break;
+                }
+            }
+        });
+        true
+    }
+
+    pub(super) fn vacuum(&mut self) -> bool {
+        let world = Arc::clone(&self.world);
+        self.spawn(async move { _ = Runtime::timeout(ADMIN_TIMEOUT, world.operator.vacuum()).await });
         true
     }
 

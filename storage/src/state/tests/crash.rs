@@ -5,7 +5,11 @@
 use std::sync::LazyLock;
 
 use super::*;
-use crate::{kv::End, state::page_file::PageFile, testing::Fault};
+use crate::{
+    kv::End,
+    state::{Effort, page_file::PageFile},
+    testing::Fault,
+};
 
 /// Live groups and the checksums of their rows.
 type Fingerprint = Vec<(Group, u64)>;
@@ -100,6 +104,7 @@ fn live(bench: &Bench, history: &mut History) {
     }
     let installed = installer.finish(store);
     history.note(store, installed.is_ok());
+    let _crashed = super::blobs::reclaim(store, Effort::Background);
     some_writes(bench, RangeId(9), "s", 8);
     history.note(store, false);
     checkpoint(history);
@@ -202,7 +207,7 @@ fn after_a_kill_the_header_is_beyond_doubt() {
         disk.operations() - before
     };
     let is_doubtful = |disk: &SimulatedDisk| {
-        let pages = PageFile::open(PATH.into(), Arc::new(disk.clone())).unwrap().unwrap();
+        let pages = PageFile::open(PATH.into(), Arc::new(disk.clone()), blobs(disk)).unwrap().unwrap();
         pages.header().unwrap().unwrap().is_doubtful
     };
     let operations = run(&SimulatedDisk::new(), None);
@@ -313,7 +318,7 @@ fn creating_is_all_or_nothing() {
     for number in 0.. {
         let disk = SimulatedDisk::new();
         disk.inject(Fault::Crash(number));
-        let created = Store::create(Path::new(PATH), &disk, &first_groups()).is_ok();
+        let created = Store::create(Path::new(PATH), Arc::new(disk.clone()), &first_groups()).is_ok();
         let after = disk.after_power_cut(number);
         match Store::open(PATH.into(), Arc::new(after.clone()), 1 << 20) {
             Ok(None) => assert!(!created, "crash at {number}"),

@@ -5,7 +5,7 @@ use std::collections::BTreeMap;
 use super::*;
 use crate::{
     disk::Disk,
-    state::{Excision, Loss},
+    state::{Effort, Excision, Loss},
 };
 
 /// The first byte of an inner page.
@@ -18,7 +18,7 @@ fn key(number: u64) -> Key {
     [b"a long common prefix".as_slice(), &[number as u8 / 2, 0, 0, number as u8 % 2]].concat().into()
 }
 
-/// Most values share their leaf with others, also across ranges; some fill several pages.
+/// Most values share their leaf with others, also across ranges; some are in blob files.
 fn value(number: u64) -> Value {
     vec![number as u8; if number % 17 < 3 { 9000 } else { 500 }].into()
 }
@@ -51,7 +51,8 @@ fn damage_and_repair(filled: &SimulatedDisk, pages: &[u64]) -> Option<usize> {
     let disk: Arc<dyn Disk> = Arc::new(simulated.clone());
     let store = Store::open(PATH.into(), Arc::clone(&disk), 1 << 20).ok()??;
     let first = (0..KEYS).find(|number| read(&store, *number).is_err())?;
-    let loss = Excision::plan(path, &disk, &store.damage_near()?, &BTreeMap::new());
+    store.damage_near()?;
+    let loss = Excision::plan(&store, &disk, &BTreeMap::new());
     let mut kind = [0];
     filled.open(path, false).unwrap().read_exact_at(&mut kind, pages[0] * 4096).unwrap();
     assert!(loss.is_some() || pages.len() > 1 || kind == [BRANCH], "page {pages:?}");
@@ -90,6 +91,9 @@ fn shrink(store: Store, loss: &Loss, seed: u64) {
     }
     assert_eq!(read(&bench.store, last).unwrap(), Some(value(3)));
     assert_eq!(bench.store.view().unwrap().keys(Space::User).unwrap(), 1);
+    // The large values whose references were in the leaf go too.
+    super::blobs::reclaim(&bench.store, Effort::Complete).unwrap();
+    assert_eq!(bench.store.allocated_bytes().unwrap(), bench.store.pages().allocated_bytes().unwrap());
 }
 
 /// HEAL-4: a range that stays has all its keys.
@@ -99,7 +103,7 @@ fn a_damaged_leaf_costs_only_the_ranges_that_overlap_it() {
     let bytes = disk.open(Path::new(PATH), false).unwrap().len().unwrap();
     let lost: BTreeMap<u64, usize> =
         (1..bytes / 4096).filter_map(|page| Some((page, damage_and_repair(&disk, &[page])?))).collect();
-    assert!(lost.len() as u64 > KEYS / 8, "{lost:?}");
+    assert!(lost.len() as u64 > KEYS / 10, "{lost:?}");
     assert!(lost.values().all(|ranges| (1..=2).contains(ranges)) && lost.values().any(|ranges| *ranges == 2));
     // Leaves that follow each other, as under bad sectors.
     let pages: Vec<u64> = lost.keys().copied().collect();

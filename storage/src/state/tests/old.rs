@@ -15,7 +15,8 @@ const STORE: TableDefinition<'static, &str, &[u8]> = TableDefinition::new("store
 /// Creates a file as the code of format 1 leaves it when it closes: two entries are applied, and the log
 /// continues at this segment and offset.
 fn old_file(disk: &SimulatedDisk, (segment, offset): (u64, u64)) {
-    let pages = Arc::new(PageFile::create(Path::new(PATH).with_file_name("new.redb"), disk).unwrap());
+    let pages =
+        Arc::new(PageFile::create(Path::new(PATH).with_file_name("new.redb"), disk, blobs(disk)).unwrap());
     let file = StateFile::open(Arc::clone(&pages), 1 << 20).unwrap();
     let written = file.write(Durability::Immediate, |transaction| {
         let mut data = transaction.open_table(DATA)?;

@@ -23,7 +23,7 @@ fn snapshot(applied: LogId) -> RaftSnapshot {
         merging: Default::default(),
     };
     let (path, disk) = (Path::new("/leader/0.redb"), SimulatedDisk::new());
-    Store::create(path, &disk, &[group]).unwrap();
+    Store::create(path, Arc::new(disk.clone()), &[group]).unwrap();
     let store = Store::open(path.into(), Arc::new(disk), 1 << 20).unwrap().unwrap();
     let (_, reader) = store.snapshot(RangeId(7)).unwrap();
     let id = Some(to_raft_log_id(applied));
