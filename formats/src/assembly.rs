@@ -4,7 +4,7 @@
 
 mod names;
 
-use std::{fmt::Write as _, sync::Arc};
+use std::{fmt::Write as _, io, ops::Range, sync::Arc};
 
 use base64::{Engine as _, engine::general_purpose::URL_SAFE_NO_PAD};
 use genomdb_genome::{Contig, ContigId, Contigs, Line, LineHead, Lines};
@@ -20,14 +20,14 @@ use crate::{
     error::printable,
     reader::{Codec, Progress, Reader},
     rejected::Findings,
-    sequences::{LineLengths, add, is_sequence_character, split_header},
+    sequences::{LineLengths, add, is_sequence_character, line_lengths, split_header},
     source::Input,
     warning::Warnings,
 };
 
 /// The bases of a piece: reading a few bases takes the bytes of one.
 pub const PIECE_BASES: usize = 32 << 10;
-/// The longest line; a line is held in memory as a whole.
+/// The longest line that is held in memory as a whole; lines of bases are read in parts.
 const LINE_BYTES_MAX: usize = 1 << 30;
 /// The bytes of SHA-512 in a refget digest.
 const REFGET_BYTES: usize = 24;
@@ -78,13 +78,13 @@ impl Counted {
         Ok(Self { line, name, length: 0, md5: Md5::new(), sha512: Sha512::new(), lines })
     }
 
-    /// Adds a line of bases; case says nothing about a sequence.
-    fn add(&mut self, bases: &str) {
-        let upper = bases.to_ascii_uppercase();
-        self.md5.update(&upper);
-        self.sha512.update(&upper);
+    /// Adds a line of bases, or a part of one; case says nothing about a sequence.
+    fn add(&mut self, bases: &mut str, is_within_line: bool) {
+        bases.make_ascii_uppercase();
+        self.md5.update(&bases);
+        self.sha512.update(&bases);
         self.length += bases.len() as u64;
-        self.lines.push(bases.len());
+        self.lines.push_part(bases.len(), is_within_line);
     }
 
     /// Appends the line of the file, and one as `samtools dict` writes it; returns the contig.
@@ -134,7 +134,7 @@ fn survey(
             reason: error.to_string(),
         })
     };
-    while let Some(line) = text.line(LINE_BYTES_MAX)? {
+    while let Some(line) = text.line_part(LINE_BYTES_MAX)? {
         if let Some(name) = line.strip_prefix(b">") {
             number += 1;
             let next = Counted::new(name, &mut warnings).map_err(|fault| wrong(number, fault))?;
@@ -146,7 +146,7 @@ fn survey(
         bases.clear();
         add(line, is_sequence_character, &mut bases, &mut warnings).map_err(|fault| wrong(number, fault))?;
         match &mut current {
-            Some(current) => current.add(&bases),
+            Some(current) => current.add(&mut bases, text.is_within_line()),
             None if bases.is_empty() => {}
             None => {
                 let reason = format!("`{}` appears before the first name", printable(line));
@@ -187,7 +187,7 @@ impl AssemblyCodec {
         self.bases.drain(..self.at);
         self.at = 0;
         while self.bases.len() < PIECE_BASES && self.text.peek()?.is_some_and(|byte| byte != b'>') {
-            let Some(line) = self.text.line(LINE_BYTES_MAX)? else { break };
+            let Some(line) = self.text.line_part(LINE_BYTES_MAX)? else { break };
             let number = self.contig.map_or(0, |contig| u64::from(contig.0) + 1);
             add(line, is_sequence_character, &mut self.bases, warnings)
                 .map_err(|fault| FormatError::record(&self.file, number, None, fault))?;
@@ -225,19 +225,44 @@ impl Codec for AssemblyCodec {
     }
 }
 
-/// Appends the pieces of a reference as the text that they were; `header` is the one of its source.
-pub fn put_assembly(header: &[u8], bases: impl Fn(&str) -> String, out: &mut Vec<u8>) {
-    let mut lines = header.split(|&byte| byte == b'\n');
+/// Writes a reference as the text that it was; `header` is the one of its source. `bases` returns a part of a sequence.
+///
+/// # Errors
+///
+/// If `bases` or the output fails.
+#[doc(hidden)]
+pub fn write_assembly<E: From<io::Error>>(
+    header: &[u8],
+    mut bases: impl FnMut(&str, Range<u64>) -> Result<String, E>,
+    output: &mut dyn io::Write,
+) -> Result<(), E> {
+    /// The bases that are in memory at once.
+    const WINDOW_BASES: u64 = 128 * PIECE_BASES as u64;
+    let (mut lines, mut text) = (header.split(|&byte| byte == b'\n'), Vec::new());
     while let (Some(name), Some(fields)) = (lines.next(), lines.next()) {
         let fields = String::from_utf8_lossy(fields);
-        let field = |key: &str| fields.split('\t').find_map(|field| field.strip_prefix(key));
-        out.extend_from_slice(name);
-        out.push(b'\n');
-        let (bases, form) = (bases(field("SN:").unwrap_or_default()), field("li:").unwrap_or_default());
-        if !bases.is_empty() || !form.is_empty() {
-            crate::sequences::put_lines(&bases, form, out);
+        let field =
+            |key: &str| fields.split('\t').find_map(|field| field.strip_prefix(key)).unwrap_or_default();
+        let (total, form) = (field("LN:").parse::<u64>().unwrap_or(0), field("li:"));
+        text.extend([name, b"\n"].concat());
+        let (mut window, mut used, mut end) = (Vec::new(), 0, 0);
+        for mut length in line_lengths(form, total as usize).filter(|_| total > 0 || !form.is_empty()) {
+            while length > 0 && (used < window.len() || end < total) {
+                if used == window.len() {
+                    output.write_all(&std::mem::take(&mut text))?;
+                    let start = end;
+                    end = total.min(start + WINDOW_BASES);
+                    (window, used) = (bases(field("SN:"), start..end)?.into_bytes(), 0);
+                }
+                let rest = window.get(used..).unwrap_or_default();
+                let part = rest.get(..length).unwrap_or(rest);
+                text.extend_from_slice(part);
+                (used, length) = (used + part.len(), length - part.len());
+            }
+            text.push(b'\n');
         }
     }
+    Ok(output.write_all(&text)?)
 }
 
 #[cfg(test)]

@@ -58,6 +58,8 @@ pub(crate) struct ByteStream {
     joined: Vec<u8>,
     /// Whether the file ended within a line.
     breaks_off: bool,
+    /// Whether the last part that was handed out is not the end of its line.
+    is_within_line: bool,
     /// The endings of the first line, and of the last one that is not blank.
     ends: Option<[&'static [u8]; 2]>,
     /// The blank lines at the end of the file.
@@ -89,8 +91,19 @@ impl ByteStream {
         };
         let (chunk, joined) = (Chunk::default(), Vec::new());
         let (utf16, breaks_off, ends, blank_end) = (None, false, None, Vec::new());
-        let mut stream =
-            Self { file, chunks, chunk, at: 0, utf16, line_end: b'\n', joined, breaks_off, ends, blank_end };
+        let mut stream = Self {
+            file,
+            chunks,
+            chunk,
+            at: 0,
+            utf16,
+            line_end: b'\n',
+            joined,
+            breaks_off,
+            is_within_line: false,
+            ends,
+            blank_end,
+        };
         stream.begin()?;
         Ok(stream)
     }
@@ -168,7 +181,22 @@ impl ByteStream {
     /// A line that no `\n` ends is complete if the file ends there. Blank lines at the end, which editors leave,
     /// are none. Gives up on a line of more than `length_max` bytes.
     pub(crate) fn line(&mut self, length_max: usize) -> Result<Option<&[u8]>, FormatError> {
-        let Some(span) = self.find_line(length_max)? else { return Ok(None) };
+        self.line_or_part(length_max, false)
+    }
+
+    /// As [`ByteStream::line`] for a FASTA, but a long line of bases comes in parts; see [`ByteStream::is_within_line`].
+    pub(crate) fn line_part(&mut self, length_max: usize) -> Result<Option<&[u8]>, FormatError> {
+        self.line_or_part(length_max, true)
+    }
+
+    /// Tells whether the last line was only a part, so that the next one continues it.
+    pub(crate) fn is_within_line(&self) -> bool {
+        self.is_within_line
+    }
+
+    #[inline]
+    fn line_or_part(&mut self, length_max: usize, may_cut: bool) -> Result<Option<&[u8]>, FormatError> {
+        let Some(span) = self.find_line(length_max, may_cut)? else { return Ok(None) };
         let (line, end) = self.line_at(&span);
         if line.first().is_none_or(u8::is_ascii_whitespace) && line.trim_ascii().is_empty() {
             let line = line.to_vec();
@@ -227,7 +255,8 @@ impl ByteStream {
         Ok(Some(blank))
     }
 
-    fn find_line(&mut self, length_max: usize) -> Result<Option<Line>, FormatError> {
+    fn find_line(&mut self, length_max: usize, may_cut: bool) -> Result<Option<Line>, FormatError> {
+        self.is_within_line = false;
         let rest = self.chunk.filled().get(self.at..).unwrap_or_default();
         if let Some(length) = memchr::memchr(self.line_end, rest) {
             let start = self.at;
@@ -255,6 +284,17 @@ impl ByteStream {
             if !self.next_chunk()? {
                 self.breaks_off |= !self.joined.is_empty();
                 return Ok(if self.joined.is_empty() { None } else { Some(Line::Joined) });
+            }
+            // Between two bases, neither part can be taken for a name, a blank line or an ending.
+            let letters = [self.joined.first(), self.joined.last(), self.chunk.filled().first()];
+            if may_cut
+                && self.joined.len() >= Self::STREAM_CHUNK_BYTES
+                && letters
+                    .into_iter()
+                    .all(|byte| byte.is_some_and(|byte| byte.is_ascii_graphic() && *byte != b'>'))
+            {
+                self.is_within_line = true;
+                return Ok(Some(Line::Joined));
             }
         }
     }

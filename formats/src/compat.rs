@@ -205,3 +205,19 @@ impl BcfField<'_> {
         self.put_strings(values)
     }
 }
+
+/// Appends the pieces of a reference as the text that they were; `header` is the one of its source.
+#[deprecated(note = "it holds a whole sequence in memory")]
+pub fn put_assembly(header: &[u8], bases: impl Fn(&str) -> String, out: &mut Vec<u8>) {
+    let mut lines = header.split(|&byte| byte == b'\n');
+    while let (Some(name), Some(fields)) = (lines.next(), lines.next()) {
+        let fields = String::from_utf8_lossy(fields);
+        let field = |key: &str| fields.split('\t').find_map(|field| field.strip_prefix(key));
+        out.extend_from_slice(name);
+        out.push(b'\n');
+        let (bases, form) = (bases(field("SN:").unwrap_or_default()), field("li:").unwrap_or_default());
+        if !bases.is_empty() || !form.is_empty() {
+            crate::sequences::text::put_lines(&bases, form, out);
+        }
+    }
+}

@@ -54,7 +54,7 @@ mod workers;
 
 pub use alignment_writer::{AlignmentFile, AlignmentForm, AlignmentWriter};
 pub use alignments::{AlignmentCodec, AlignmentReader, open, open_knowing, open_with};
-pub use assembly::{Aliases, AssemblyCodec, AssemblyReader, PIECE_BASES, put_assembly};
+pub use assembly::{Aliases, AssemblyCodec, AssemblyReader, PIECE_BASES, write_assembly};
 pub use bam::{BamWriter, LongFields};
 pub use batches::BatchReader;
 pub use batches::FetchRange;
@@ -104,5 +104,5 @@ pub use workers::Workers;
 #[expect(deprecated)]
 pub use crate::compat::{
     Beside, PIECE_LETTERS, Place, SetAside, Sheet, SheetOptions, SheetReader, Slip, Stretch, Stretches,
-    VariantTexts, feature_texts, join_stretches, variant_texts,
+    VariantTexts, feature_texts, join_stretches, put_assembly, variant_texts,
 };

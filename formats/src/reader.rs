@@ -8,7 +8,7 @@ use std::{
     },
 };
 
-use genomdb_genome::{Arena, Head};
+use genomdb_genome::{Arena, Contigs, Head};
 
 use crate::{
     Format, FormatError, FormatWarning, Header, LineEnds, RejectedRecord, rejected::Findings, source::Input,
@@ -46,6 +46,12 @@ pub trait Codec {
     /// Returns the line endings of a text that is written again byte for byte, once it is read to its end.
     fn line_ends(&self) -> LineEnds {
         LineEnds::default()
+    }
+
+    /// Returns the contigs of the header and of the records so far, if records may add to them.
+    #[doc(hidden)]
+    fn contigs(&self) -> Option<&Contigs> {
+        None
     }
 }
 
@@ -97,6 +103,20 @@ impl<C: Codec> Reader<C> {
     /// Returns the header.
     pub fn header(&self) -> &Header {
         &self.header
+    }
+
+    /// Returns the contigs by whose numbers the records so far have their positions.
+    #[doc(hidden)]
+    pub fn contigs(&self) -> &Contigs {
+        self.codec.contigs().unwrap_or(&self.header.contigs)
+    }
+
+    /// Returns all warnings of a file that was read to its end.
+    #[doc(hidden)]
+    pub fn into_warnings(mut self) -> Vec<FormatWarning> {
+        let unlisted = self.contigs().len() - self.header.contigs.len();
+        self.findings.warnings.note_unlisted(unlisted);
+        self.warnings().to_vec()
     }
 
     /// Returns the format of the file.

@@ -1,6 +1,6 @@
 //! Sequences: FASTA and FASTQ, a row for each.
 
-mod text;
+pub(crate) mod text;
 
 use std::{borrow::Cow, sync::Arc};
 
@@ -12,7 +12,7 @@ use arrow_schema::{DataType, Field, Schema, SchemaRef};
 
 use self::text::Sequence;
 pub use self::text::put_sequences;
-pub(crate) use self::text::{LineLengths, put_lines};
+pub(crate) use self::text::{LineLengths, line_lengths};
 use crate::{
     Fault, Format, FormatError, FormatWarning, OnBadRecord, OpenOptions, RecordLocation, RejectedRecord,
     Source, Tolerance,
@@ -112,6 +112,12 @@ impl SequenceReader {
     /// Returns the breaches of the format so far, one entry for each kind.
     pub fn warnings(&self) -> &[FormatWarning] {
         self.findings.warnings()
+    }
+
+    /// Returns whether reading has failed at a sequence of a FASTA that is too long for a row.
+    #[doc(hidden)]
+    pub fn has_met_long_sequence(&self) -> bool {
+        self.format == Format::Fasta && self.sequence.bases.len() > SEQUENCE_BYTES_MAX
     }
 
     /// Takes the sequences that were rejected since the last call.
@@ -255,11 +261,15 @@ impl SequenceReader {
     /// Reads bases up to a line that begins with `end`, or to the end of the file.
     fn read_bases(&mut self, end: u8) -> Result<(), FormatError> {
         while self.text.peek()?.is_some_and(|byte| byte != end) {
-            let Some(line) = self.text.line(SEQUENCE_BYTES_MAX)? else { break };
+            let line = match (self.format, &self.kept) {
+                (Format::Fasta, None) => self.text.line_part(SEQUENCE_BYTES_MAX)?,
+                _ => self.text.line(SEQUENCE_BYTES_MAX)?,
+            };
+            let Some(line) = line else { break };
             keep(line, &mut self.kept);
             let added =
                 add(line, is_sequence_character, &mut self.sequence.bases, &mut self.findings.warnings);
-            self.lengths.push(added.map_err(|fault| self.wrong(fault))?);
+            self.lengths.push_part(added.map_err(|fault| self.wrong(fault))?, self.text.is_within_line());
         }
         Ok(())
     }
@@ -407,7 +417,10 @@ pub(crate) fn add(
         }
     }
     if out.len() > SEQUENCE_BYTES_MAX {
-        return Err(Fault::new("sequence", format!("it has more than {SEQUENCE_BYTES_MAX} bases")));
+        let reason = format!(
+            "it has more than {SEQUENCE_BYTES_MAX} bases, which only a reference can hold; see CREATE REFERENCE"
+        );
+        return Err(Fault::new("sequence", reason));
     }
     Ok(out.len() - before)
 }

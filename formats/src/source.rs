@@ -39,6 +39,8 @@ pub(crate) struct Input {
     pub(crate) bytes_total: Option<u64>,
     /// Whether it is a file or standard input; bytes that a client sent must not make the reader open files.
     pub(crate) is_local: bool,
+    /// Whether its text may have packed lines.
+    pub(crate) is_packed: bool,
     /// How many bytes have been read, across threads.
     pub(crate) bytes_read: Arc<AtomicU64>,
     reader: Box<dyn Read + Send>,
@@ -48,6 +50,11 @@ pub(crate) struct Input {
 
 impl Input {
     pub(crate) fn open(source: Source) -> Result<Self, FormatError> {
+        Self::open_packed(source, false)
+    }
+
+    /// Opens a source. If it `may_pack`, the text of a file of PLINK has [packed lines](crate::packed_line).
+    pub(crate) fn open_packed(source: Source, may_pack: bool) -> Result<Self, FormatError> {
         let is_local = !matches!(source, Source::Reader { .. });
         let path = if let Source::Path(path) = &source { Some(path.clone()) } else { None };
         let mut is_plink = false;
@@ -66,13 +73,14 @@ impl Input {
         let bytes_read = Arc::new(AtomicU64::new(0));
         let counted = Counted { inner: reader, count: bytes_read.clone() };
         let reader: Box<dyn Read + Send> = match path.as_deref().zip(bytes_total).filter(|_| is_plink) {
-            Some((path, size)) => Box::new(plink::AsVcf::open(counted, path, size)?),
+            Some((path, size)) => Box::new(plink::AsVcf::open(counted, path, size, may_pack)?),
             None => Box::new(counted),
         };
         Ok(Self {
             name,
             bytes_total,
             is_local,
+            is_packed: is_plink && may_pack,
             bytes_read,
             reader,
             path: path.filter(|_| bytes_total.is_some()),

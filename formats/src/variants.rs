@@ -16,7 +16,7 @@ mod withdrawal;
 
 use std::sync::Arc;
 
-use genomdb_genome::{ContigId, Contigs, Line, LineHead, Lines, variant::Section};
+use genomdb_genome::{Contig, ContigId, Contigs, Line, LineHead, Lines, variant::Section};
 
 use crate::{
     Format, FormatError, Header, LineEnds, OpenOptions, RecordLocation, Source, Tolerance,
@@ -63,15 +63,16 @@ pub struct VariantCodec {
     /// Whether they also keep calls that have only GT.
     has_genotypes: bool,
     takes_packed_lines: bool,
+    /// The contigs of the header and of the variants so far, if a variant may name one that the header lacks.
+    contigs: Option<Contigs>,
 }
 
 /// Opens the inflated bytes of a source of variants after its header.
 fn open(
-    source: Source,
+    mut input: Input,
     options: &OpenOptions,
     warnings: &mut Warnings,
 ) -> Result<(Format, HeaderReader, Option<bcf::Records>, ByteStream, Progress), FormatError> {
-    let mut input = Input::open(source)?;
     let (compression, format) = detect(&mut input)?;
     if !matches!(format, Format::Vcf | Format::Bcf) {
         let (file, found) = (input.name.clone(), format!("found {format}, not variants"));
@@ -97,7 +98,7 @@ fn open(
 ///
 /// If the file cannot be read, or is damaged.
 pub fn variant_contigs(source: Source, options: &OpenOptions) -> Result<Contigs, FormatError> {
-    let (_, header, records, mut bytes, _) = open(source, options, &mut Warnings::new(false))?;
+    let (_, header, records, mut bytes, _) = open(Input::open(source)?, options, &mut Warnings::new(false))?;
     // The records of a BCF can name no other contigs.
     if records.is_some() {
         return Ok(header.header.contigs);
@@ -120,16 +121,37 @@ impl VariantReader {
         tolerance: Tolerance,
         contigs: Option<Contigs>,
     ) -> Result<Self, FormatError> {
-        let mut findings = Findings::new(tolerance);
+        Self::of_input(Input::open(source)?, options, tolerance, contigs)
+    }
+
+    /// As [`VariantReader::open`], but a file of PLINK may come as [packed lines](packed_line).
+    ///
+    /// # Errors
+    ///
+    /// As [`VariantReader::open`].
+    #[doc(hidden)]
+    pub fn open_packed(
+        source: Source,
+        options: &OpenOptions,
+        tolerance: Tolerance,
+        contigs: Option<Contigs>,
+    ) -> Result<Self, FormatError> {
+        // The rules of a strict reader are those of the text.
+        Self::of_input(Input::open_packed(source, !tolerance.strict)?, options, tolerance, contigs)
+    }
+
+    fn of_input(
+        input: Input,
+        options: &OpenOptions,
+        tolerance: Tolerance,
+        contigs: Option<Contigs>,
+    ) -> Result<Self, FormatError> {
+        let (mut findings, takes_packed_lines) = (Findings::new(tolerance), input.is_packed);
         let (format, HeaderReader { mut header, version, .. }, records, bytes, progress) =
-            open(source, options, &mut findings.warnings)?;
+            open(input, options, &mut findings.warnings)?;
         let file = Arc::clone(bytes.file());
         if let Some(contigs) = contigs {
-            if let new @ 1.. = contigs.len().saturating_sub(header.contigs.len()) {
-                let lacks = || format!("it lacks `##contig` for {new} contigs that variants name");
-                findings.warnings.at(RecordLocation::Header(None));
-                findings.warnings.note("##contig of variants", lacks);
-            }
+            findings.warnings.note_unlisted(contigs.len().saturating_sub(header.contigs.len()));
             header.contigs = contigs;
         }
         let rules = match tolerance.strict {
@@ -152,7 +174,8 @@ impl VariantReader {
             rules,
             has_calls: true,
             has_genotypes: true,
-            takes_packed_lines: false,
+            takes_packed_lines,
+            contigs: None,
         };
         Ok(Self::new((format, header), codec, progress, findings))
     }
@@ -169,6 +192,12 @@ impl VariantReader {
     /// Allows [packed lines](packed_line), which are not checked: the file must be one that this process wrote.
     pub const fn take_packed_lines(&mut self) {
         self.codec_mut().takes_packed_lines = true;
+    }
+
+    /// Lets variants name contigs that the header lacks. These follow the others in [`Reader::contigs`].
+    #[doc(hidden)]
+    pub fn take_unlisted_contigs(&mut self) {
+        self.codec.contigs = Some(self.header().contigs.clone());
     }
 }
 
@@ -210,7 +239,11 @@ impl Codec for VariantCodec {
         });
         match locus {
             Ok(locus) => {
-                let contig = contig_id(&header.contigs, locus.contig, &mut self.last);
+                let contigs = self.contigs.as_ref().unwrap_or(&header.contigs);
+                let contig = contig_id(contigs, locus.contig, &mut self.last).or_else(|| {
+                    let new = Contig { name: readable(locus.contig).into(), length: None, md5: None };
+                    self.contigs.as_mut()?.push(new).ok()
+                });
                 let Some(contig) = contig else {
                     let (file, contig) = (Arc::clone(&self.file), readable(locus.contig).into_owned());
                     return Err(FormatError::UnlistedContig { file, record: number, contig });
@@ -225,7 +258,9 @@ impl Codec for VariantCodec {
                 lines.push(&Line { contig: Some(contig), start: locus.start, end: locus.end, text });
             }
             Err(fault) => {
-                findings.reject(number, None, fault, || readable(line).into_owned()).map_err(|fault| {
+                let samples = packed.map_or(0, |_| header.samples.len());
+                let text = || readable(packed_line::unpacked(line, samples, &mut Vec::new())).into_owned();
+                findings.reject(number, None, fault, text).map_err(|fault| {
                     let line = memchr::memchr_iter(b'\n', &header.text).count() as u64 + number;
                     FormatError::record(
                         &self.file,
@@ -241,6 +276,10 @@ impl Codec for VariantCodec {
 
     fn line_ends(&self) -> LineEnds {
         self.bytes.line_ends()
+    }
+
+    fn contigs(&self) -> Option<&Contigs> {
+        self.contigs.as_ref()
     }
 }
 

@@ -71,6 +71,16 @@ impl Warnings {
         self.location = location;
     }
 
+    /// Notes that records name so many contigs which the header lacks, if they name any.
+    pub(crate) fn note_unlisted(&mut self, contigs: usize) {
+        if contigs > 0 {
+            let reason = format!("it lacks `##contig` for {contigs} contigs that variants name");
+            let (kind, first) = ("##contig of variants", RecordLocation::Header(None));
+            let index = self.all.partition_point(|known| matches!(known.first, RecordLocation::Header(_)));
+            self.all.insert(index, FormatWarning { kind, first, reason, count: 1 });
+        }
+    }
+
     /// Counts a warning; a strict reader gets it back as an error.
     ///
     /// `fault` is called for the first of its kind only: a file may have the same warning in every record.

@@ -104,8 +104,13 @@ pub(crate) fn undo(database: &Database, table: TableId, source: SourceId, error:
     if matches!(error, LoadError::Storage(StorageError::Unknown { .. })) {
         return;
     }
+    remove(database, table, source);
+}
+
+/// Removes what was written of a source that will never be visible.
+pub(crate) fn remove(database: &Database, table: TableId, source: SourceId) {
     if let Err(error) = journal::erase(database, database_id(database), [(table, source)]) {
-        tracing::warn!(%error, "the data of a failed load was not removed; the next load removes it");
+        tracing::warn!(%error, "the data of an unfinished source was not removed; the next load removes it");
     }
 }
 

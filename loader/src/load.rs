@@ -11,7 +11,10 @@ pub(crate) mod fields;
 pub(crate) mod input;
 pub(crate) mod intake;
 pub(crate) mod kind;
+mod numbering;
+mod order;
 pub(crate) mod pipeline;
+mod producer;
 pub(crate) mod progress;
 pub(crate) mod publish;
 mod query_records;
@@ -35,16 +38,15 @@ use genomdb_formats::{
     Aliases, AlignmentCodec, AssemblyCodec, FeatureCodec, Format, FormatError, Header, KnownSequences,
     OnBadRecord, OpenOptions, ReadOptions, Reader, Source, Tolerance, VariantCodec, format_with,
 };
-use genomdb_genome::Contigs;
-use genomdb_layout::catalog::{MergedContigs, SourceEntry, TableEntry, TableKind};
+use genomdb_layout::catalog::{TableEntry, TableKind};
 
 use self::{
     collect::Written,
-    contigs::{as_named, own_names},
+    contigs::as_named,
     input::Input,
-    intake::{Content, Intake},
+    intake::Content,
     kind::Kind,
-    pipeline::write_blocks,
+    numbering::Numbering,
     progress::{Phase, Progress, Reporter},
     publish::{Finished, publish},
     rejected::{Incomplete, Origin},
@@ -53,12 +55,11 @@ use self::{
 };
 use crate::{
     CancelToken, Config, Database, FileLoad, Garbage, LoadError, LoadReport, RejectedRecords,
-    catalog::{database_id, policy::StorageQuota, read_catalog},
+    catalog::{policy::StorageQuota, read_catalog},
     ingest::Unpublished,
-    journal, leftovers,
+    leftovers,
     references::{PathCheck, StoredReferences},
-    sort::{self, Order, SortConfig, batch::Pool},
-    write::{Stop, replaced::Replaced, reservation::Reservation},
+    write::{replaced::Replaced, reservation::Reservation},
 };
 
 pub use query_records::{QueryRecords, RecordsFile, load_records};
@@ -106,11 +107,7 @@ pub fn load_file(
         threads,
         check,
     } = request;
-    let mut config = Config { threads: threads.unwrap_or(config.threads), ..config }.bounded();
-    if assembly.is_some() {
-        // A query of a few bases reads one piece.
-        config.block.records_max = 1;
-    }
+    let config = Config { threads: threads.unwrap_or(config.threads), ..config }.bounded();
     let input = Input::new(source, &config.spill_folder).until(cancel);
     let options = OpenOptions { reference, threads: config.threads };
     let (finds_contigs, replaced) = (false, replace.then(|| Arc::new(Replaced::new(name.is_some()))));
@@ -143,7 +140,7 @@ fn load_any(
     started: Instant,
 ) -> Result<LoadReport, LoadError> {
     if settings.assembly.is_some() {
-        return load_kind::<AssemblyCodec>(database, (input, settings), reporter, cancel, started);
+        return load_reference(database, (input, settings), reporter, cancel, started);
     }
     let format = format_with(input.source(false), &settings.read)?;
     match format {
@@ -168,6 +165,18 @@ fn load_any(
         | Format::Fasta
         | Format::Fastq => tabular::load(database, (input, settings), format, reporter, cancel, started),
     }
+}
+
+fn load_reference(
+    database: &Database,
+    (input, mut settings): (Input, LoadSettings),
+    reporter: Reporter<'_>,
+    cancel: &CancelToken,
+    started: Instant,
+) -> Result<LoadReport, LoadError> {
+    // A query of a few bases reads one piece.
+    settings.config.block.records_max = 1;
+    load_kind::<AssemblyCodec>(database, (input, settings), reporter, cancel, started)
 }
 
 /// Loads a file of one kind of records.
@@ -215,6 +224,10 @@ pub(crate) struct LoadSettings {
 }
 
 impl LoadSettings {
+    fn destination<'a, K: Kind>(&'a self, target: &'a Target) -> Destination<'a> {
+        Destination { dataset: &self.dataset, table: &self.table, file: &target.file, kind: K::TABLE }
+    }
+
     /// Returns the options for reading a file that is not loaded.
     pub(crate) fn to_read(
         database: &Database,
@@ -246,11 +259,9 @@ struct Job<'a, K> {
     input: Input,
     settings: LoadSettings,
     header: Header,
-    /// The contigs of the header, as the table calls them.
-    named: Contigs,
+    numbering: Numbering,
     target: Target,
     reservation: Reservation,
-    contigs: MergedContigs,
     cancel: &'a CancelToken,
     reporter: Reporter<'a>,
     kind: PhantomData<K>,
@@ -283,30 +294,18 @@ impl<'a, K: Kind> Job<'a, K> {
             Destination { dataset: &settings.dataset, table: &settings.table, file: &file, kind: K::TABLE };
         let named = as_named(database, (&settings.dataset, &settings.table), &header.contigs)?;
         let (reservation, contigs) = reserve(database, to, &named, planned)?;
-        let names = own_names(&header.contigs, &named, &contigs.ids);
-        let entry = SourceEntry { header: header.text.clone(), contigs: contigs.ids.clone(), names };
+        let numbering = Numbering { own: header.contigs.clone(), named, merged: contigs };
+        // Packed lines are short; a block gets as many as would fill it with their columns.
+        let block = &mut settings.config.block;
+        block.records_max = block.records_max.min(block.bytes_max / (4 * samples).max(1) + 1);
         let Reservation { table, source, .. } = reservation;
         let layout = kind::Layout::read(database)?;
         let quota = StorageQuota::for_table(database, to.dataset, to.table);
-        let (database, follows_rule, line_ends) = (database.clone(), true, OnceLock::new());
-        let target = Target {
-            file,
-            format,
-            samples,
-            database,
-            table,
-            source,
-            entry,
-            layout,
-            quota,
-            follows_rule,
-            line_ends,
-        };
+        let (database, follows_rule, entry) = (database.clone(), true, OnceLock::new());
+        let target =
+            Target { file, format, samples, database, table, source, layout, quota, follows_rule, entry };
         let kind = PhantomData;
-        Ok((
-            Self { input, settings, header, named, target, reservation, contigs, cancel, reporter, kind },
-            reader,
-        ))
+        Ok((Self { input, settings, header, numbering, target, reservation, cancel, reporter, kind }, reader))
     }
 
     /// Writes everything and makes it visible.
@@ -386,18 +385,13 @@ impl<'a, K: Kind> Job<'a, K> {
         Ok((name, Some(rows)))
     }
 
-    fn destination(&self) -> Destination<'_> {
-        let LoadSettings { dataset, table, .. } = &self.settings;
-        Destination { dataset, table, file: &self.target.file, kind: K::TABLE }
-    }
-
     fn finished<'b>(&'b self, written: &'b Written, content: &Content) -> Finished<'b> {
         Finished {
-            to: self.destination(),
+            to: self.settings.destination::<K>(&self.target),
             reservation: &self.reservation,
-            contigs: &self.contigs,
+            contigs: &self.numbering.merged,
             header: &self.header,
-            named: &self.named,
+            named: &self.numbering.named,
             format: self.target.format,
             written,
             replaced: self.settings.replaced.as_deref(),
@@ -406,81 +400,6 @@ impl<'a, K: Kind> Job<'a, K> {
             name: self.settings.name.as_deref(),
             default_name: self.input.name(),
             sample: self.settings.sample.as_deref(),
-        }
-    }
-
-    /// Writes all blocks and the index; returns the summary of the file, and whether it had to be sorted.
-    fn write(&mut self, reader: Reader<K>) -> Result<(Written, Content, bool), LoadError> {
-        match self.write_as_it_comes(reader) {
-            Ok((written, content)) => return Ok((written, content, false)),
-            Err(Stop::Failed(error)) => return Err(error),
-            Err(Stop::OutOfOrder) => {}
-        }
-        journal::erase(
-            &self.target.database,
-            database_id(&self.target.database),
-            [(self.target.table, self.target.source)],
-        )?;
-        let reader = K::open(&self.input, &self.settings, true)?;
-        if *reader.header() != self.header {
-            return Err(LoadError::FileChanged { file: self.target.file.clone() });
-        }
-        let (written, content) = self.write_sorted(reader)?;
-        Ok((written, content, true))
-    }
-
-    /// Writes a file that is sorted, whatever its header states; stops at the first record out of order.
-    fn write_as_it_comes(&mut self, reader: Reader<K>) -> Result<(Written, Content), Stop> {
-        let pool = Pool::default();
-        let config = &self.settings.config;
-        let mut intake = Intake::new(reader, &self.contigs.ids, config);
-        let mut next = || {
-            let batch = intake.next_batch(&pool)?;
-            intake.report(Phase::Loading, &mut self.reporter);
-            match batch {
-                Some(batch) if !intake.is_in_order(&batch) => Err(Stop::OutOfOrder),
-                None => {
-                    self.target.note_line_ends(intake.line_ends());
-                    Ok(None)
-                }
-                batch => Ok(batch),
-            }
-        };
-        let written = write_blocks::<K::Encoder>(&mut next, &self.target, config, &pool, self.cancel)?;
-        Ok((written, intake.finish()))
-    }
-
-    fn write_sorted(&mut self, reader: Reader<K>) -> Result<(Written, Content), LoadError> {
-        let pool = Pool::default();
-        let config = &self.settings.config;
-        let mut intake = Intake::new(reader, &self.contigs.ids, config);
-        let sort_config = SortConfig {
-            order: Order::Position,
-            directory: config.spill_folder.clone(),
-            memory_bytes: config.memory_bytes,
-            threads: config.threads,
-            batch_bytes: config.batch_bytes,
-        };
-        let mut next = || {
-            self.cancel.check()?;
-            let batch = intake.next_batch(&pool)?;
-            intake.report(Phase::Sorting, &mut self.reporter);
-            Ok(batch)
-        };
-        let mut sorted = sort::sort(&mut next, (&sort_config, &pool), self.cancel)?;
-        self.target.note_line_ends(intake.line_ends());
-        let content = intake.finish();
-        let mut merged = 0;
-        let mut next = || {
-            let batch = sorted.next_batch(config.batch_bytes, &pool)?;
-            merged += batch.as_ref().map_or(0, |batch| batch.records.len() as u64);
-            self.reporter.report(content.progress(Phase::Merging, merged));
-            Ok(batch)
-        };
-        match write_blocks::<K::Encoder>(&mut next, &self.target, config, &pool, self.cancel) {
-            Ok(written) => Ok((written, content)),
-            Err(Stop::Failed(error)) => Err(error),
-            Err(Stop::OutOfOrder) => unreachable!("what was sorted is not asked for its order"),
         }
     }
 }

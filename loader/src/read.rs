@@ -70,11 +70,7 @@ impl SourceReader {
         let stored = database.source(table.id, summary.id);
         let header = stored.entry(summary)?;
         let contigs = header.contigs_as_named(&table.contigs);
-        let decode =
-            |block: &BlockReader, rows: &RowRanges, records: &mut Records, ordinals: &mut Vec<u64>| {
-                Ok(block.read_records(rows, records, ordinals)?)
-            };
-        let records = InFileOrder::open(stored, summary, config, Arc::new(decode))?;
+        let records = InFileOrder::open(stored, summary, config, alignment_decoder())?;
         Ok(Self { header, contigs, records })
     }
 
@@ -108,6 +104,11 @@ pub(crate) type Decode<H> = Arc<
     dyn Fn(&BlockReader, &RowRanges, &mut Arena<H>, &mut Vec<u64>) -> Result<(), LoadError> + Send + Sync,
 >;
 
+/// Returns a function that reads the alignments of a block.
+pub(crate) fn alignment_decoder() -> Decode<RecordHead> {
+    Arc::new(|block, rows, records, ordinals| Ok(block.read_records(rows, records, ordinals)?))
+}
+
 /// The records of a source in the order of its file.
 #[derive(derive_more::Debug)]
 #[debug("InFileOrder {{ next: {next_ordinal:?}, .. }}")]
@@ -126,7 +127,8 @@ impl<H: Sortable> InFileOrder<H> {
         config: Config,
         decode: Decode<H>,
     ) -> Result<Self, LoadError> {
-        let blocks = Blocks::open(stored, summary, decode, config.threads)?;
+        let pages = stored.root(summary)?.lines;
+        let blocks = Blocks::of_pages(stored, pages, decode, config.threads);
         Ok(Self { blocks, sorted: None, next_ordinal: 0, config: config.bounded() })
     }
 
@@ -178,14 +180,9 @@ pub(crate) struct Blocks<H> {
 }
 
 impl<H: Sortable> Blocks<H> {
-    pub(crate) fn open(
-        stored: Stored,
-        summary: &SourceSummary,
-        decode: Decode<H>,
-        threads: usize,
-    ) -> Result<Self, LoadError> {
-        let lines = stored.root(summary)?.lines.into_iter();
-        Ok(Self { stored, lines, entries: Vec::new().into_iter(), decode, workers: Workers::new(threads) })
+    pub(crate) fn of_pages(stored: Stored, pages: Vec<IndexLine>, decode: Decode<H>, threads: usize) -> Self {
+        let (lines, entries) = (pages.into_iter(), Vec::new().into_iter());
+        Self { stored, lines, entries, decode, workers: Workers::new(threads) }
     }
 
     /// Reads the records of the next block, and their numbers in the file.

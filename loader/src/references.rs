@@ -73,12 +73,8 @@ impl StoredSequence {
         Some(Self { stored, summary, contig, length, root: OnceLock::new() })
     }
 
-    /// Reads the whole sequence.
-    pub(crate) fn all(&self) -> Result<String, LoadError> {
-        self.read(&(0..self.length))
-    }
-
-    fn read(&self, range: &Range<u64>) -> Result<String, LoadError> {
+    /// Reads some bases.
+    pub(crate) fn read(&self, range: &Range<u64>) -> Result<String, LoadError> {
         let root = match self.root.get() {
             Some(root) => root,
             None => {

@@ -53,7 +53,7 @@ pub fn remove_samples(
     let DropSamples { dataset, table, config, keeps_alleles, .. } = request;
     let catalog = read_catalog(database)?;
     let table = read.or(catalog.table(dataset, table)).ok_or_else(|| unknown_table(dataset, table))?;
-    let (mut changes, mut alleles) = (Vec::new(), 0);
+    let mut changes = Vec::new();
     for source in &table.sources {
         let gone = Vec::from_iter(source.samples.iter().filter(|name| is_gone(source, name)).cloned());
         if !gone.is_empty() && gone.len() == source.samples.len() {
@@ -61,9 +61,10 @@ pub fn remove_samples(
         } else if !gone.is_empty() || !names.is_empty() {
             let mut header = StoredHeader::read(database, table, source)?;
             let ids = catalog.people().ids(source, &header.samples);
+            let is_dropped = HashSet::<_>::from_iter(&gone);
             // After a swap, the header calls a sample that stays by the name of one that goes.
             let is_misnamed = |(name, in_file): (&String, &String)| {
-                name != in_file && !gone.contains(name) && names.contains(in_file)
+                name != in_file && !is_dropped.contains(name) && names.contains(in_file)
             };
             let is_renamed =
                 !source.is_linked() && source.samples.iter().zip(&header.samples).any(is_misnamed);
@@ -73,34 +74,26 @@ pub fn remove_samples(
             }
             let words = header.words_for(source, &gone, names);
             if !gone.is_empty() || is_renamed || changed_copy::changes_header(table.kind, &header, &words) {
+                let kept = source.samples.iter().cloned().zip(ids.iter().copied());
+                let (samples, ids) = kept.filter(|(name, _)| !is_dropped.contains(name)).unzip();
+                let (group_ids, keeps_alleles) = (HashMap::new(), *keeps_alleles);
                 let copy = changed_copy::Request {
                     database,
                     table,
                     source,
-                    header: &header,
-                    words: &words,
-                    gone: &gone,
-                    group_ids: &HashMap::new(),
-                    keeps_alleles: *keeps_alleles,
+                    header,
+                    words,
+                    gone,
+                    group_ids,
+                    keeps_alleles,
                     config,
                 };
-                let (file, removed) = copy.write(cancel)?;
-                let kept = source
-                    .samples
-                    .iter()
-                    .cloned()
-                    .zip(ids.iter().copied())
-                    .filter(|(name, _)| !gone.contains(name));
-                let (samples, ids) = kept.unzip();
-                changes.push((
-                    source,
-                    Some((file, Successor { samples, ids, read_groups: source.read_groups.clone() })),
-                ));
-                alleles += removed;
+                let successor = Successor { samples, ids, read_groups: source.read_groups.clone() };
+                changes.push((source, Some((copy, successor))));
             }
         }
     }
-    Ok((alleles, replace_sources(database, table, changes, (config, cancel))?))
+    replace_sources(database, table, changes, (config, cancel))
 }
 
 /// Refuses a source with several samples, unless it has variants.

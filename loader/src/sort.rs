@@ -10,6 +10,7 @@ mod merge;
 pub(crate) mod records;
 mod run;
 mod spill;
+mod two_runs;
 
 use std::{
     collections::VecDeque,
@@ -25,6 +26,7 @@ use std::{
 use genomdb_genome::ContigId;
 use parking_lot::Mutex;
 
+pub(crate) use self::two_runs::TwoRuns;
 use self::{
     batch::{Batch, Pool, SortKey},
     merge::Merge,

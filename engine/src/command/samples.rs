@@ -30,7 +30,8 @@ pub(crate) async fn drop(
     let names =
         samples.iter().map(|sample| known(&entry, &present, sample)).collect::<Result<Vec<_>, _>>()?;
     let dropped = context.write(move |database, cancel| {
-        let is_in = &|_: &SourceSummary, name: &String| names.contains(name);
+        let chosen = HashSet::<_>::from_iter(&names);
+        let is_in = &|_: &SourceSummary, name: &String| chosen.contains(name);
         let alleles = eraser.withdraw(&entry, &Withdrawal { samples: &names, is_in, names: &[], keeps_alleles }, cancel)?;
         let (catalog, mut warnings) = (pin.catalog(), Vec::new());
         if alleles > 0 {

@@ -43,7 +43,10 @@ fn sequences_are_cut_and_come_back() {
         assert_eq!(by_name["chr1"], long);
         assert_eq!(pieces.len(), 4);
         let mut again = Vec::new();
-        put_assembly(&header.text, |name| by_name.get(name).cloned().unwrap_or_default(), &mut again);
+        let bases = |name: &str, range: Range<u64>| {
+            Ok::<_, io::Error>(by_name[name][range.start as usize..range.end as usize].to_owned())
+        };
+        write_assembly(&header.text, bases, &mut again).unwrap();
         assert_eq!(String::from_utf8(again).unwrap(), text);
     }
 }

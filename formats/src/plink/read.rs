@@ -9,10 +9,10 @@ use std::{
     sync::Arc,
 };
 
-use genomdb_genome::{Karyotype, notes::Note};
+use genomdb_genome::{Karyotype, notes::Note, variant::CallsBuilder};
 
 use super::{GENOTYPES, MARK, family::UNKNOWN};
-use crate::FormatError;
+use crate::{FormatError, packed_line};
 
 /// Whether a regular file is a `.bed` of PLINK.
 pub(crate) fn is_bed(path: &Path, file: &File) -> bool {
@@ -147,12 +147,14 @@ pub(crate) struct AsVcf<R> {
     codes: Vec<u8>,
     /// The four columns of each byte of codes.
     columns: Vec<[[u8; 4]; 4]>,
+    /// Present if the lines are packed; with the packed genotypes of the last one.
+    packer: Option<(CallsBuilder, Vec<u8>)>,
     text: Cursor<Vec<u8>>,
 }
 
 impl<R: Read> AsVcf<R> {
-    /// Opens the files beside a `bed` of this `path` and `size`.
-    pub(crate) fn open(bed: R, path: &Path, size: u64) -> Result<Self, FormatError> {
+    /// Opens the files beside a `bed` of this `path` and `size`. If it `may_pack`, the text has [packed lines](packed_line).
+    pub(crate) fn open(bed: R, path: &Path, size: u64, may_pack: bool) -> Result<Self, FormatError> {
         let [bim, fam] = ["bim", "fam"].map(|extension| path.with_extension(extension));
         let (samples, notes) = samples(Lines::open(&fam)?)?;
         let (header, variants) = header(Lines::open(&bim)?, &samples, &notes)?;
@@ -170,7 +172,8 @@ impl<R: Read> AsVcf<R> {
         let column = |code: usize| GENOTYPES.get(code & 3).map_or([0; 4], |&[a, b, c]| [b'\t', a, b, c]);
         let columns = (0..256).map(|byte| [0, 2, 4, 6].map(|shift| column(byte >> shift))).collect();
         let (bim, text) = (Lines::open(&bim)?, Cursor::new(header.into_bytes()));
-        Ok(Self { bed, bim, samples: samples.len(), codes: vec![0; width], columns, text })
+        let packer = (may_pack && samples.len() >= packed_line::SAMPLES_MIN).then(Default::default);
+        Ok(Self { bed, bim, samples: samples.len(), codes: vec![0; width], columns, packer, text })
     }
 
     /// Replaces the text by the next line, or by nothing for an excluded variant; returns false at the end.
@@ -195,11 +198,22 @@ impl<R: Read> AsVcf<R> {
             known(reference, "N"),
             known(alternative, ".")
         )?;
-        let end = text.len() + 4 * self.samples;
-        for columns in self.codes.iter().filter_map(|byte| self.columns.get(usize::from(*byte))) {
-            text.extend_from_slice(columns.as_flattened());
+        if let Some((builder, packed)) = &mut self.packer {
+            packed.clear();
+            builder.finish_two_bits(
+                GENOTYPES.each_ref().map(|text| &text[..]),
+                &self.codes,
+                self.samples,
+                packed,
+            );
+            packed_line::put(packed, text);
+        } else {
+            let end = text.len() + 4 * self.samples;
+            for columns in self.codes.iter().filter_map(|byte| self.columns.get(usize::from(*byte))) {
+                text.extend_from_slice(columns.as_flattened());
+            }
+            text.truncate(end);
         }
-        text.truncate(end);
         text.push(b'\n');
         Ok(true)
     }

@@ -22,13 +22,24 @@ pub(super) struct Sequence {
     pub(super) lines: Option<String>,
 }
 
-/// The lengths of the lines of a sequence, each with the number of lines that have it one after the other.
+/// The lengths of the lines of a sequence, each with the number of lines that have it one after the other; and the
+/// bases so far of a line that has not ended.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
-pub(crate) struct LineLengths(Vec<(usize, usize)>);
+pub(crate) struct LineLengths(Vec<(usize, usize)>, usize);
 
 impl LineLengths {
     pub(super) fn clear(&mut self) {
         self.0.clear();
+        self.1 = 0;
+    }
+
+    /// Adds a part of a line.
+    pub(crate) fn push_part(&mut self, length: usize, is_within_line: bool) {
+        self.1 += length;
+        if !is_within_line {
+            let length = std::mem::take(&mut self.1);
+            self.push(length);
+        }
     }
 
     /// Adds a line. Several blank lines are one.
@@ -117,35 +128,37 @@ pub(super) fn put_sequence(
 }
 
 /// Appends a text in lines of the given lengths.
-///
-/// If these are of a text of another length, as after a query has changed it, the first length holds for all lines.
 pub(crate) fn put_lines(mut text: &str, lines: &str, out: &mut Vec<u8>) {
     if lines.is_empty() {
         out.extend_from_slice(text.as_bytes());
         return out.push(b'\n');
     }
+    for length in line_lengths(lines, text.len()) {
+        let line;
+        (line, text) = text.split_at_checked(length).unwrap_or((text, ""));
+        out.extend_from_slice(line.as_bytes());
+        out.push(b'\n');
+    }
+}
+
+/// Returns the length of each line of a text of `total` bytes, whose `lines` are as [`Sequence::lines`] has them.
+///
+/// If these are of a text of another length, as after a query has changed it, the first length holds for all lines.
+pub(crate) fn line_lengths(lines: &str, total: usize) -> impl Iterator<Item = usize> + use<> {
     let run = |run: &str| {
         let (length, count) = run.split_once('x')?;
         length.parse::<usize>().ok().zip(count.parse::<usize>().ok())
     };
     let runs: Option<Vec<_>> = lines.split(',').map(run).collect();
-    let total = |runs: &Vec<(usize, usize)>| {
+    let sum = |runs: &Vec<(usize, usize)>| {
         runs.iter().try_fold(0_usize, |sum, (length, count)| sum.checked_add(length.checked_mul(*count)?))
     };
-    let first = lines.split('x').next().and_then(|length| length.parse().ok()).filter(|length| *length > 0);
-    let runs = runs.filter(|runs| total(runs) == Some(text.len()));
-    let mut put = |length: usize| {
-        let (line, rest) = text.split_at_checked(length).unwrap_or((text, ""));
-        out.extend_from_slice(line.as_bytes());
-        out.push(b'\n');
-        text = rest;
-        !rest.is_empty()
-    };
-    match runs {
-        Some(runs) => runs
-            .into_iter()
-            .flat_map(|(length, count)| std::iter::repeat_n(length, count))
-            .for_each(|length| _ = put(length)),
-        None => while put(first.unwrap_or(usize::MAX)) {},
-    }
+    let runs = runs.filter(|runs| sum(runs) == Some(total)).unwrap_or_else(|| {
+        let first =
+            lines.split('x').next().and_then(|length| length.parse().ok()).filter(|length| *length > 0);
+        let length = first.unwrap_or(usize::MAX);
+        let full = total.saturating_sub(1) / length;
+        vec![(length, full), (total - full * length, 1)]
+    });
+    runs.into_iter().flat_map(|(length, count)| std::iter::repeat_n(length, count))
 }

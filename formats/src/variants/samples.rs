@@ -18,7 +18,7 @@ pub fn put_samples(line: &[u8], chosen: &[usize], out: &mut Vec<u8>) {
             out.push(b'\t');
         }
         match index {
-            INFO => put_info(fixed, &calls, out),
+            INFO => put_info(column, || counts_of_columns(fixed, &calls), out),
             _ => out.extend_from_slice(column),
         }
     }
@@ -28,15 +28,14 @@ pub fn put_samples(line: &[u8], chosen: &[usize], out: &mut Vec<u8>) {
     }
 }
 
-/// Appends INFO with AC and AN of the calls; without genotypes, these are left out.
-fn put_info(fixed: &[&[u8]], calls: &[&[u8]], out: &mut Vec<u8>) {
-    let column = |index: usize| fixed.get(index).copied().unwrap_or_default();
-    let (info, start) = (column(INFO), out.len());
+/// Appends INFO with AC and AN of the calls of each allele; without genotypes, these are left out.
+pub(super) fn put_info(info: &[u8], counts: impl FnOnce() -> Option<Vec<usize>>, out: &mut Vec<u8>) {
+    let start = out.len();
     let is_count = |field: &[u8]| field.starts_with(b"AC=") || field.starts_with(b"AN=");
     if !info.split(|&byte| byte == b';').any(is_count) {
         return out.extend_from_slice(info);
     }
-    let counts = counts(column(4), column(FIXED - 1), calls);
+    let counts = counts();
     for field in info.split(|&byte| byte == b';') {
         let of_calls = match (&counts, is_count(field)) {
             (None, true) => continue,
@@ -58,24 +57,40 @@ fn put_info(fixed: &[&[u8]], calls: &[&[u8]], out: &mut Vec<u8>) {
     }
 }
 
-/// Counts the calls of each allele, that of the reference first; `None` if the calls have no genotypes.
-pub(super) fn counts(alternatives: &[u8], format: &[u8], calls: &[&[u8]]) -> Option<Vec<usize>> {
+/// As [`counts`], for the columns of a line.
+pub(super) fn counts_of_columns(fixed: &[&[u8]], calls: &[&[u8]]) -> Option<Vec<usize>> {
+    counts(fixed, calls.iter().map(|call| (*call, 1)))
+}
+
+/// Counts the calls of each allele, that of the reference first; `None` if the calls have no genotypes. Each call comes with
+/// the number of samples that have it.
+pub(super) fn counts<'c>(
+    fixed: &[&[u8]],
+    calls: impl Iterator<Item = (&'c [u8], u32)>,
+) -> Option<Vec<usize>> {
+    let (&alternatives, format) = (fixed.get(4)?, fixed.get(FIXED - 1)?);
     let index = format.split(|&byte| byte == b':').position(|id| id == b"GT")?;
     let alleles = if alternatives == b"." { 0 } else { alternatives.split(|&byte| byte == b',').count() };
     let mut counts = vec![0; alleles + 1];
-    for call in calls {
+    for (call, samples) in calls {
         if let (0, [first @ b'0'..=b'9', b'|' | b'/', second @ b'0'..=b'9', rest @ ..]) = (index, call)
             && matches!(rest, [] | [b':', ..])
         {
             for allele in [first, second] {
-                counts.get_mut(usize::from(allele - b'0')).into_iter().for_each(|count| *count += 1);
+                counts
+                    .get_mut(usize::from(allele - b'0'))
+                    .into_iter()
+                    .for_each(|count| *count += samples as usize);
             }
             continue;
         }
         let genotype = call.split(|&byte| byte == b':').nth(index).unwrap_or_default();
         for allele in genotype.split(|byte| matches!(byte, b'|' | b'/')) {
             let allele = std::str::from_utf8(allele).ok().and_then(|allele| allele.parse::<usize>().ok());
-            allele.and_then(|allele| counts.get_mut(allele)).into_iter().for_each(|count| *count += 1);
+            allele
+                .and_then(|allele| counts.get_mut(allele))
+                .into_iter()
+                .for_each(|count| *count += samples as usize);
         }
     }
     Some(counts)

@@ -1,13 +1,19 @@
 //! A VCF without some of its samples, and without what else it tells about them.
 
-use std::collections::HashMap;
+use std::collections::{HashMap, HashSet};
 
 use genomdb_genome::{
     notes::Note,
-    variant::{FieldMerger, FieldRule, RecordKind, Renumbering, Section, Site, is_breakend},
+    variant::{
+        Calls, CallsBuilder, FieldMerger, FieldRule, RecordKind, Renumbering, Roster, SampleSubset, Section,
+        Site, is_breakend,
+    },
 };
 
-use super::samples::{counts, put_samples};
+use super::{
+    packed_line,
+    samples::{counts, counts_of_columns, put_info, put_samples},
+};
 use crate::{has_word, is_distinctive, mentions::is_definition, plink::family::with_names};
 
 /// Takes samples out of the lines of one file.
@@ -15,12 +21,15 @@ use crate::{has_word, is_distinctive, mentions::is_definition, plink::family::wi
 pub struct Withdrawal {
     /// The columns of the other samples, from 0.
     kept: Vec<usize>,
-    names: std::collections::HashSet<String>,
+    /// The number of all samples.
+    samples: usize,
+    /// The other samples, for packed genotypes.
+    subset: Option<(Roster, SampleSubset)>,
+    names: HashSet<String>,
     /// Whether there are columns to take out; otherwise only the header changes.
     has_columns: bool,
     keeps_alleles: bool,
     rules: HashMap<(Section, Vec<u8>), FieldRule>,
-    line: Vec<u8>,
     /// The number of alleles so far that only these samples had.
     pub removed_alleles: u64,
 }
@@ -37,15 +46,18 @@ fn field<'a>(info: &'a [u8], id: &[u8]) -> Option<&'a [u8]> {
 impl Withdrawal {
     /// Prepares to take `names` out of a file with these `samples`. Their own alleles go too, unless it `keeps_alleles`.
     pub fn new(samples: &[String], names: &[String], keeps_alleles: bool) -> Self {
+        let names: HashSet<String> = names.iter().cloned().collect();
         let kept: Vec<_> =
-            (0..).zip(samples).filter(|(_, name)| !names.contains(name)).map(|(column, _)| column).collect();
+            (0..).zip(samples).filter(|(_, name)| !names.contains(*name)).map(|(column, _)| column).collect();
+        let roster = || samples.iter().map(|name| (!names.contains(name)).then_some("")).collect();
         Self {
             has_columns: kept.len() < samples.len(),
+            samples: samples.len(),
+            subset: SampleSubset::new(&kept).map(|subset| (roster(), subset)),
             kept,
-            names: names.iter().cloned().collect(),
+            names,
             keeps_alleles,
             rules: HashMap::new(),
-            line: Vec::new(),
             removed_alleles: 0,
         }
     }
@@ -75,44 +87,96 @@ impl Withdrawal {
         }
     }
 
-    /// Returns a record with `.` for each value of INFO that is one of the names, if it has any.
-    fn without_names(&self, line: &[u8]) -> Option<Vec<u8>> {
+    /// Returns INFO with `.` for each value that is one of the names.
+    fn without_names(&self, info: &[u8]) -> Vec<u8> {
         let is_name = |value: &[u8]| {
             str::from_utf8(value).is_ok_and(|value| self.names.contains(value) && is_distinctive(value))
         };
-        let mut columns = Vec::from_iter(line.splitn(9, |byte| *byte == b'\t'));
-        let info =
-            columns.get(7).filter(|info| self.names.iter().any(|name| has_word(info, name.as_bytes())))?;
         let (mut new, mut is_value) = (Vec::new(), false);
         for part in info.split_inclusive(|byte| b";=,".contains(byte)) {
             let (text, end) = part
                 .split_at(part.len() - usize::from(part.last().is_some_and(|last| b";=,".contains(last))));
-            new.extend([if is_value && is_name(text) { b"." } else { text }, end].concat());
+            new.extend_from_slice(if is_value && is_name(text) { b"." } else { text });
+            new.extend_from_slice(end);
             is_value = end != b";";
         }
-        *columns.get_mut(7)? = &new;
-        Some(columns.join(&b'\t'))
+        new
     }
 
     fn put_record(&mut self, line: &[u8], out: &mut Vec<u8>) {
-        self.line.clear();
-        let unnamed = self.without_names(line);
-        let line = unnamed.as_deref().unwrap_or(line);
-        put_samples(line, &self.kept, &mut self.line);
-        let [old, new] = [line, &self.line].map(|line| split(line, b'\t').collect::<Vec<_>>());
-        let counted = |columns: &[&[u8]]| counts(columns.get(4)?, columns.get(8)?, columns.get(9..)?);
-        let (Some(before), Some(after), [chrom, pos, id, reference, _, _, _, info, format], Some(calls)) =
-            (counted(&old), counted(&new), new.get(..9).unwrap_or_default(), new.get(9..))
-        else {
-            return out.extend_from_slice(&self.line);
+        let removed = match packed_line::split(line, self.samples).zip(self.subset.as_ref()) {
+            Some(((site, genotypes), subset)) => self.put_packed(site, &genotypes.bytes(), subset, out),
+            None => self.put_text(packed_line::unpacked(line, self.samples, &mut Vec::new()), out),
         };
-        let alleles: Vec<&[u8]> = new
-            .get(3..5)
-            .unwrap_or_default()
-            .iter()
-            .flat_map(|names| split(names, b','))
-            .take(after.len())
-            .collect();
+        self.removed_alleles += removed as u64;
+    }
+
+    /// Appends what remains of a line with a column for each sample; returns the number of alleles that go.
+    fn put_text(&self, line: &[u8], out: &mut Vec<u8>) -> usize {
+        let mut columns = Vec::from_iter(genomdb_kernels::split(line, b'\t'));
+        let info = columns.get(7).map(|info| self.without_names(info)).unwrap_or_default();
+        columns.get_mut(7).into_iter().for_each(|own| *own = &info);
+        let (fixed, all) = columns.split_at_checked(9).unwrap_or_default();
+        let calls = Vec::from_iter(self.kept.iter().map(|sample| all.get(*sample).copied().unwrap_or(b".")));
+        let counts = counts_of_columns(fixed, all).zip(counts_of_columns(fixed, &calls));
+        let (Ok(fixed @ [.., format]), Some(counts), false) =
+            (<[_; 9]>::try_from(fixed), counts, calls.is_empty())
+        else {
+            put_samples(&columns.join(&b'\t'), &self.kept, out);
+            return 0;
+        };
+        let (removed, record) = self.put_site(fixed, counts.into(), out);
+        for (record, call) in record.iter().cycle().zip(calls) {
+            out.push(b'\t');
+            record.put_call(format, call, out);
+        }
+        removed
+    }
+
+    /// As [`Withdrawal::put_text`], for the two parts of a packed line.
+    fn put_packed(
+        &self,
+        site: &[u8],
+        packed: &[u8],
+        (roster, subset): &(Roster, SampleSubset),
+        out: &mut Vec<u8>,
+    ) -> usize {
+        let (all, mut counted, mut kept) = (Calls::of(packed), Vec::new(), Vec::new());
+        all.put_among(roster, true, &mut counted);
+        subset.put(Calls::of(&counted), &mut kept);
+        let calls = Calls::of(&kept);
+        let mut columns = split(site, b'\t');
+        let mut fixed: [&[u8]; 9] = std::array::from_fn(|_| columns.next().unwrap_or_default());
+        let info = self.without_names(fixed[7]);
+        fixed[7] = &info;
+        let counts = [all, calls].map(|calls| counts(&fixed, calls.genotypes()).unwrap_or_default());
+        let (removed, record) = self.put_site(fixed, counts, out);
+        let Some(record) = record else { return removed };
+        // A palette must not keep a genotype that only these samples had.
+        let has_lost =
+            all.genotypes().zip(calls.genotypes()).any(|((_, before), (_, after))| before > 0 && after == 0);
+        if has_lost || removed > 0 {
+            let mut renumbered = Vec::new();
+            calls.put_rewritten(|genotype, out| record.put_call(b"GT", genotype, out), &mut renumbered);
+            kept.clear();
+            CallsBuilder::default().repack(Calls::of(&renumbered), &mut kept);
+        }
+        packed_line::put(&kept, out);
+        removed
+    }
+
+    /// Appends the columns of a record up to FORMAT, unless it goes with the samples. `counts` has the calls of each allele
+    /// with these samples and without them. Returns the number of alleles that go, and the record if it stays.
+    fn put_site(
+        &self,
+        [chrom, pos, id, reference, alternatives, quality, filter, old_info, format]: [&[u8]; 9],
+        [before, after]: [Vec<usize>; 2],
+        out: &mut Vec<u8>,
+    ) -> (usize, Option<Record<'_>>) {
+        let mut info = Vec::new();
+        put_info(old_info, || Some(after.clone()), &mut info);
+        let alleles = [reference, alternatives].into_iter().flat_map(|names| split(names, b','));
+        let alleles = Vec::from_iter(alleles.take(after.len()));
         let is_private = |allele: usize| {
             !self.keeps_alleles
                 && allele > 0
@@ -122,11 +186,11 @@ impl Withdrawal {
         let left: Vec<usize> = (0..after.len()).filter(|allele| !is_private(*allele)).collect();
         let names: Vec<&[u8]> =
             left.iter().skip(1).filter_map(|allele| alleles.get(*allele).copied()).collect();
-        self.removed_alleles += (after.len() - left.len()) as u64;
+        let removed = after.len() - left.len();
         let is_variant = RecordKind::of(names.iter().filter_map(|name| str::from_utf8(name).ok()), false)
             == RecordKind::Variant;
-        if left.len() < after.len() && !is_variant {
-            return;
+        if removed > 0 && !is_variant {
+            return (removed, None);
         }
         let renumbering = Renumbering::new(
             (0..after.len()).map(|allele| left.iter().position(|own| *own == allele)).collect(),
@@ -135,22 +199,13 @@ impl Withdrawal {
         let text = |allele: &&[u8]| String::from_utf8_lossy(allele).into_owned();
         let kept = left.iter().filter_map(|allele| alleles.get(*allele)).map(text).collect();
         let renumbering = renumbering.with_alleles(alleles.iter().map(text).collect(), kept);
-        let number = old
-            .get(7)
-            .and_then(|info| field(info, b"AN"))
-            .and_then(|own| str::from_utf8(own).ok()?.parse().ok());
+        let number = field(old_info, b"AN").and_then(|own| str::from_utf8(own).ok()?.parse().ok());
         let is_of_more_samples = number.is_some_and(|number: usize| number > before.iter().sum());
         let record = Record { renumbering, rules: &self.rules, counts: [before, after], is_of_more_samples };
         let alternatives = if names.is_empty() { b".".to_vec() } else { names.join(&b',') };
-        let (middle, ids) = (new.get(5..7).unwrap_or_default(), ids_of(id, &alleles, &left));
-        let info = record.info(info, pos);
-        out.extend(
-            [&[*chrom, pos, &ids, reference, &alternatives], middle, &[&info, format]].concat().join(&b'\t'),
-        );
-        for call in calls {
-            out.push(b'\t');
-            record.put_call(format, call, out);
-        }
+        let (ids, info) = (ids_of(id, &alleles, &left), record.info(&info, pos));
+        out.extend([chrom, pos, &ids, reference, &alternatives, quality, filter, &info, format].join(&b'\t'));
+        (removed, Some(record))
     }
 }
 

@@ -13,6 +13,7 @@ mod dictionary;
 mod roster;
 mod subset;
 mod text;
+mod two_bits;
 
 pub use builder::CallsBuilder;
 pub use dictionary::GenotypeDictionary;

@@ -1,17 +1,15 @@
-//! A source without some samples, or with other IDs of read groups, as a temporary file.
+//! A source without some samples, or with other IDs of read groups, as the bytes of a file.
 
 use std::{
     collections::{BTreeMap, HashMap},
-    fs,
-    io::{self, BufWriter, Write},
+    io::{self, Write},
 };
 
 use genomdb_formats::{
-    AlignmentFile, AlignmentForm, AlignmentWriter, BgzfWriter, Withdrawal, with_read_groups, without_mentions,
+    AlignmentFile, AlignmentForm, AlignmentWriter, Withdrawal, with_read_groups, without_mentions,
 };
 use genomdb_genome::alignment::{Record, tag::tags};
 use genomdb_layout::catalog::{Catalog, SourceSummary, TableEntry, TableKind};
-use genomdb_storage::TempFile;
 
 use crate::{
     CancelToken, Config, Database, Export, ExportError, LoadError, Recipient, SourceReader, StoredHeader,
@@ -22,13 +20,13 @@ pub(crate) struct Request<'a> {
     pub(crate) database: &'a Database,
     pub(crate) table: &'a TableEntry,
     pub(crate) source: &'a SourceSummary,
-    pub(crate) header: &'a StoredHeader,
+    pub(crate) header: StoredHeader,
     /// The names that leave the header.
-    pub(crate) words: &'a [String],
+    pub(crate) words: Vec<String>,
     /// The samples that are left out, by their names in the table.
-    pub(crate) gone: &'a [String],
+    pub(crate) gone: Vec<String>,
     /// The new IDs of read groups.
-    pub(crate) group_ids: &'a HashMap<&'a str, &'a str>,
+    pub(crate) group_ids: HashMap<String, String>,
     pub(crate) keeps_alleles: bool,
     pub(crate) config: &'a Config,
 }
@@ -51,37 +49,23 @@ pub(crate) fn changes_header(
 }
 
 impl Request<'_> {
-    /// Returns the file, and the number of removed alleles.
-    pub(crate) fn write(&self, cancel: &CancelToken) -> Result<(TempFile, u64), LoadError> {
-        let directory = &self.config.spill_folder;
-        let written = (|| {
-            let mut file =
-                BufWriter::new(fs::create_dir_all(directory).and_then(|()| TempFile::new_in(directory))?);
-            let removed = match self.table.kind {
-                TableKind::Alignments => self.write_reads(&mut file, cancel).map(|()| 0)?,
-                _ => self.write_variants(&mut file, cancel)?,
-            };
-            Ok((file.into_inner().map_err(io::IntoInnerError::into_error)?, removed))
-        })();
-        written.map_err(|error| match error {
-            ExportError::Read(error) => error,
-            ExportError::Write(source) => LoadError::Spill { folder: directory.clone(), source },
-        })
+    /// Writes the file, and returns the number of removed alleles.
+    pub(crate) fn write(&self, file: &mut dyn Write, cancel: &CancelToken) -> Result<u64, ExportError> {
+        match self.table.kind {
+            TableKind::Alignments => self.write_reads(file, cancel).map(|()| 0),
+            _ => self.write_variants(file, cancel),
+        }
     }
 
-    fn write_variants(
-        &self,
-        file: &mut BufWriter<TempFile>,
-        cancel: &CancelToken,
-    ) -> Result<u64, ExportError> {
+    fn write_variants(&self, output: &mut dyn Write, cancel: &CancelToken) -> Result<u64, ExportError> {
         let (TableEntry { dataset, name: table, .. }, config) = (self.table, self.config);
         // The copy keeps the names of the header, which its other lines use too.
         let source = SourceSummary { samples: self.header.samples.clone(), ..self.source.clone() };
         let only = TableEntry { sources: vec![source], ..self.table.without_sources() };
         let catalog = Catalog { tables: vec![only.into()], ..Catalog::default() };
         let mut copy = Copy {
-            withdrawal: Withdrawal::new(&self.header.samples, self.words, self.keeps_alleles),
-            output: BgzfWriter::with_threads(file, config.threads),
+            withdrawal: Withdrawal::new(&self.header.samples, &self.words, self.keeps_alleles),
+            output,
             line: Vec::new(),
             rest: Vec::new(),
         };
@@ -90,17 +74,16 @@ impl Request<'_> {
             self.database,
             &catalog,
             source,
-            (&Export::default(), Recipient::Table),
+            (&Export::default(), Recipient::Copy),
             (config, cancel),
             &mut copy,
         )?;
         // The last line may lack its end.
         copy.write_all(b"\n")?;
-        copy.output.finish()?;
         Ok(copy.withdrawal.removed_alleles)
     }
 
-    fn write_reads(&self, file: &mut BufWriter<TempFile>, cancel: &CancelToken) -> Result<(), ExportError> {
+    fn write_reads(&self, file: &mut dyn Write, cancel: &CancelToken) -> Result<(), ExportError> {
         let mut reader = SourceReader::open(self.database, self.table, self.source, self.config.clone())?;
         let groups = self.source.read_groups.iter().map(|group| (group.id.as_str(), group.sample.as_deref()));
         let (gone, kept): (BTreeMap<_, _>, BTreeMap<_, _>) = groups.partition(|(_, sample)| {
@@ -112,7 +95,7 @@ impl Request<'_> {
             with_read_groups(&self.header.text, &kept)
         };
         let (header, contigs) =
-            (self.with_new_ids(&without_mentions(&header, self.words)), reader.contigs().clone());
+            (self.with_new_ids(&without_mentions(&header, &self.words)), reader.contigs().clone());
         let bam = AlignmentFile {
             form: AlignmentForm::Bam,
             header: &header,
@@ -182,25 +165,28 @@ fn around<'t>(tags: &'t [u8], value: &[u8]) -> Option<[&'t [u8]; 2]> {
 }
 
 /// Takes the text of a VCF, and writes what remains of it.
-struct Copy<W: Write> {
+struct Copy<'a> {
     withdrawal: Withdrawal,
-    output: BgzfWriter<W>,
+    output: &'a mut dyn Write,
     line: Vec<u8>,
     rest: Vec<u8>,
 }
 
-impl<W: Write> Write for Copy<W> {
+impl Write for Copy<'_> {
     fn write(&mut self, text: &[u8]) -> io::Result<usize> {
-        for part in text.split_inclusive(|byte| *byte == b'\n') {
-            self.line.extend_from_slice(part);
-            if let Some(line) = self.line.strip_suffix(b"\n") {
-                self.rest.clear();
-                self.withdrawal.put(line.strip_suffix(b"\r").unwrap_or(line), &mut self.rest);
-                self.output.write_all(&self.rest)?;
-                self.line.clear();
-            }
+        let Some(end) = genomdb_kernels::find(text, b'\n') else {
+            self.line.extend_from_slice(text);
+            return Ok(text.len());
+        };
+        let mut line = text.get(..end).unwrap_or_default();
+        if !self.line.is_empty() {
+            self.line.extend_from_slice(line);
+            line = &self.line;
         }
-        Ok(text.len())
+        self.rest.clear();
+        self.withdrawal.put(line.strip_suffix(b"\r").unwrap_or(line), &mut self.rest);
+        self.line.clear();
+        self.output.write_all(&self.rest).map(|()| end + 1)
     }
 
     fn flush(&mut self) -> io::Result<()> {

@@ -1,5 +1,6 @@
 //! The checksum of a file's content: header and records, whatever the compression around them.
 
+use genomdb_formats::Header;
 use genomdb_genome::Arena;
 use xxhash_rust::xxh3::xxh3_128;
 
@@ -7,20 +8,27 @@ use crate::sort::records::Sortable;
 
 /// A checksum that grows over the records of a file, in file order, whatever the batches.
 #[derive(Debug)]
-pub(crate) struct ContentChecksum(u128);
+pub(crate) struct ContentChecksum {
+    sum: u128,
+    samples: usize,
+    /// The text of a packed line.
+    buffer: Vec<u8>,
+}
 
 impl ContentChecksum {
-    pub(crate) fn new(header_text: &[u8]) -> Self {
-        Self(xxh3_128(header_text))
+    pub(crate) fn new(header: &Header) -> Self {
+        Self { sum: xxh3_128(&header.text), samples: header.samples.len(), buffer: Vec::new() }
     }
 
     /// Adds records, whose contigs have the file's numbers.
     pub(crate) fn update<H: Sortable>(&mut self, records: &Arena<H>) {
-        let add = |sum, index| H::add_to_checksum(&records.get(index), records.variable_bytes(index), sum);
-        self.0 = (0..records.len()).fold(self.0, add);
+        for index in 0..records.len() {
+            let bytes = H::unpacked(records.variable_bytes(index), self.samples, &mut self.buffer);
+            self.sum = H::add_to_checksum(&records.get(index), bytes, self.sum);
+        }
     }
 
     pub(crate) fn finish(self) -> u128 {
-        self.0
+        self.sum
     }
 }

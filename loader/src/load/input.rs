@@ -1,7 +1,5 @@
-//! A file that can be read twice, even if it is a pipe.
-//!
-//! A load assumes that its file is sorted, and starts again if it is not. For that, the bytes of a pipe are
-//! kept, compressed as they came, in a file without a name.
+//! The input of a load. The bytes of a pipe are kept in a file without a name for as long as a reader may start again:
+//! for its header, or for the first pass over a format that needs two.
 
 use std::{
     fs::{self, File},
@@ -22,6 +20,8 @@ pub(crate) enum Input {
     Stream {
         name: String,
         stream: Arc<Mutex<Stream>>,
+        /// Whether this process writes the bytes.
+        is_own: bool,
     },
     /// A file without a path.
     Temporary {
@@ -37,7 +37,7 @@ impl Input {
             let (directory, copy) = (directory.to_owned(), None);
             let stream =
                 Stream { reader, directory, copy, copied: 0, generation: 0, keeps: true, cancel: None };
-            Self::Stream { name: name.to_owned(), stream: Arc::new(Mutex::new(stream)) }
+            Self::Stream { name: name.to_owned(), stream: Arc::new(Mutex::new(stream)), is_own: false }
         };
         match source {
             Source::Path(path) => {
@@ -50,6 +50,28 @@ impl Input {
             }
             Source::Stdin => stream("standard input", Box::new(io::stdin())),
             Source::Reader { name, reader } => stream(&name, reader),
+        }
+    }
+
+    /// Creates the input of a pipe that this process writes.
+    pub(crate) fn of_own_pipe(name: &str, reader: Box<dyn Read + Send>, directory: &Path) -> Self {
+        let mut input = Self::new(Source::Reader { name: name.to_owned(), reader }, directory);
+        if let Self::Stream { is_own, .. } = &mut input {
+            *is_own = true;
+        }
+        input
+    }
+
+    /// Returns whether this process has written the bytes.
+    pub(crate) const fn is_own(&self) -> bool {
+        matches!(self, Self::Temporary { .. } | Self::Stream { is_own: true, .. })
+    }
+
+    /// Returns whether [`Input::source`] can be called again.
+    pub(crate) fn can_be_read_again(&self) -> bool {
+        match self {
+            Self::Stream { stream, .. } => stream.lock().keeps,
+            Self::File(_) | Self::Temporary { .. } => true,
         }
     }
 
@@ -101,7 +123,7 @@ impl Input {
                 let reader = file.reader_at(0);
                 Source::Reader { name: name.clone(), reader: Box::new(reader) }
             }
-            Self::Stream { name, stream } => {
+            Self::Stream { name, stream, .. } => {
                 let mut locked = stream.lock();
                 locked.generation += 1;
                 locked.keeps = !last;

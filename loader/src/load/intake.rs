@@ -1,38 +1,37 @@
 //! Reads a file batch by batch: numbers its contigs as the table does, adds up its checksum, watches its order.
 
 use genomdb_formats::{FormatWarning, LineEnds, Reader};
-use genomdb_genome::ContigId;
 
 use crate::{
-    Config, LoadError,
+    Config, Database, LoadError,
     load::{
         checksum::ContentChecksum,
+        input::Input,
         kind::Kind,
+        numbering::Numbering,
         progress::{Phase, Progress, Reporter},
         rejected,
+        reserve::Destination,
     },
     sort::batch::{Batch, Ordinals, Pool, SortKey},
 };
 
 /// A file that is being read.
-pub(crate) struct Intake<'a, K> {
+pub(crate) struct Intake<K> {
     reader: Reader<K>,
-    /// For each contig of the file, its number in the table; `None` where they are the same.
-    numbers: Option<&'a [ContigId]>,
-    checksum: ContentChecksum,
+    /// `None` for a file that this process writes, whose content is never compared.
+    checksum: Option<ContentChecksum>,
     records: u64,
     last: SortKey,
     batch_bytes: usize,
     rejected: rejected::Log,
 }
 
-impl<'a, K: Kind> Intake<'a, K> {
-    pub(crate) fn new(reader: Reader<K>, numbers: &'a [ContigId], config: &Config) -> Self {
-        let same = (0..).zip(numbers).all(|(number, &ContigId(id))| number == id);
+impl<K: Kind> Intake<K> {
+    pub(crate) fn new(reader: Reader<K>, input: &Input, config: &Config) -> Self {
         Self {
-            checksum: ContentChecksum::new(&reader.header().text),
+            checksum: (!input.is_own()).then(|| ContentChecksum::new(reader.header())),
             reader,
-            numbers: (!same).then_some(numbers),
             records: 0,
             last: SortKey::FIRST,
             batch_bytes: config.batch_bytes,
@@ -40,18 +39,23 @@ impl<'a, K: Kind> Intake<'a, K> {
         }
     }
 
-    /// Returns the next records, `None` at the end.
-    pub(crate) fn next_batch(&mut self, pool: &Pool<K::Head>) -> Result<Option<Batch<K::Head>>, LoadError> {
+    /// Returns the next records, `None` at the end. Contigs that they are the first to name join the `numbering`.
+    pub(crate) fn next_batch(
+        &mut self,
+        pool: &Pool<K::Head>,
+        (database, to): (&Database, Destination<'_>),
+        numbering: &mut Numbering,
+    ) -> Result<Option<Batch<K::Head>>, LoadError> {
         let mut records = pool.take();
         let is_more = self.reader.read_batch(&mut records, self.batch_bytes)?;
         self.rejected.push(&self.reader.take_rejected())?;
         if !is_more {
             return Ok(None);
         }
-        self.checksum.update(&records);
-        if let Some(numbers) = self.numbers {
-            // Codecs let no contig pass that their header does not list.
-            records.renumber_contigs(|id| numbers.get(id.0 as usize).copied().unwrap_or(id));
+        self.checksum.iter_mut().for_each(|checksum| checksum.update(&records));
+        numbering.extend(database, to, self.reader.contigs())?;
+        if !numbering.is_identity() {
+            records.renumber_contigs(|id| numbering.merged.ids.get(id.0 as usize).copied().unwrap_or(id));
         }
         let ordinals = Ordinals::From(self.records);
         self.records += records.len() as u64;
@@ -83,11 +87,11 @@ impl<'a, K: Kind> Intake<'a, K> {
     /// Returns the summary of the file, once it was read to its end.
     pub(crate) fn finish(self) -> Content {
         Content {
-            checksum: self.checksum.finish(),
+            checksum: self.checksum.map_or(0, ContentChecksum::finish),
             records: self.records,
             bytes_read: self.reader.bytes_read(),
             bytes_total: self.reader.bytes_total(),
-            warnings: self.reader.warnings().to_vec(),
+            warnings: self.reader.into_warnings(),
             rejected: self.rejected,
         }
     }

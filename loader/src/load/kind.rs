@@ -8,7 +8,7 @@ use genomdb_formats::{
     variant_columns, variant_contigs, variant_values,
 };
 use genomdb_genome::{
-    Head, Line, LineHead,
+    Contigs, Head, Line, LineHead,
     alignment::{Record, RecordHead},
     feature::{FeatureFormat, STRING_COLUMNS},
     masked, variant,
@@ -23,6 +23,7 @@ use genomdb_layout::{
 
 use crate::{
     load::{LoadSettings, input::Input},
+    read::{Decode, alignment_decoder, export::variant_decoder},
     sort::records::Sortable,
 };
 
@@ -34,6 +35,12 @@ pub(crate) trait Kind: Codec<Head: Sortable> + Sized {
 
     /// Opens a file; after the `last` time, a pipe's bytes are not kept any more.
     fn open(input: &Input, settings: &LoadSettings, last: bool) -> Result<Reader<Self>, FormatError>;
+
+    /// Returns the function that reads stored records as they were loaded. A kind without one is read twice anyway, so its
+    /// pipes are kept.
+    fn decoder(_contigs: Contigs, _samples: usize) -> Option<Decode<Self::Head>> {
+        None
+    }
 }
 
 /// The form of the blocks that are made of a file.
@@ -83,9 +90,13 @@ impl Kind for AlignmentCodec {
     type Encoder = AlignmentBlockBuilder;
     const TABLE: TableKind = TableKind::Alignments;
 
-    fn open(input: &Input, settings: &LoadSettings, last: bool) -> Result<Reader<Self>, FormatError> {
+    fn open(input: &Input, settings: &LoadSettings, _: bool) -> Result<Reader<Self>, FormatError> {
         let known = Some(Arc::clone(&settings.references));
-        genomdb_formats::open_knowing(input.source(last), &settings.options, settings.tolerance, known)
+        genomdb_formats::open_knowing(input.source(true), &settings.options, settings.tolerance, known)
+    }
+
+    fn decoder(_: Contigs, _: usize) -> Option<Decode<RecordHead>> {
+        Some(alignment_decoder())
     }
 }
 
@@ -167,17 +178,24 @@ impl Kind for VariantCodec {
     type Encoder = VariantEncoder;
     const TABLE: TableKind = TableKind::Variants;
 
-    fn open(input: &Input, settings: &LoadSettings, last: bool) -> Result<Reader<Self>, FormatError> {
+    fn open(input: &Input, settings: &LoadSettings, _: bool) -> Result<Reader<Self>, FormatError> {
         let contigs = match settings.finds_contigs {
             true => Some(variant_contigs(input.source(false), &settings.options)?),
             false => None,
         };
         let mut reader =
-            VariantReader::open(input.source(last), &settings.options, settings.tolerance, contigs)?;
-        if matches!(input, Input::Temporary { .. }) {
+            VariantReader::open_packed(input.source(true), &settings.options, settings.tolerance, contigs)?;
+        if input.is_own() {
             reader.take_packed_lines();
         }
+        if matches!(input, Input::Stream { .. }) {
+            reader.take_unlisted_contigs();
+        }
         Ok(reader)
+    }
+
+    fn decoder(contigs: Contigs, samples: usize) -> Option<Decode<LineHead>> {
+        Some(variant_decoder(contigs, samples))
     }
 }
 

@@ -88,16 +88,13 @@ fn load<K: Kind>(
         let input = Input::Temporary { name, file };
         let (mut job, reader) =
             Job::<K>::prepare(database, (input, settings), Some(&planned), Reporter::new(&|_| ()), cancel)?;
-        // Packed lines are short; a block gets as many as would fill it with their columns.
-        let block = &mut job.settings.config.block;
-        block.records_max = block.records_max.min(block.bytes_max / (4 * job.target.samples).max(1) + 1);
         reserved.push((job.target.table, job.target.source));
         let (written, content, was_unsorted) = job.write(reader)?;
         if was_unsorted && records.mode != IngestMode::Append {
             let (file, reason) = (job.target.file.into(), "they are not coordinate-sorted".to_owned());
             return Err(FormatError::Container { file, place: "records", offset: None, reason }.into());
         }
-        planned.contigs = job.contigs.contigs.clone();
+        planned.contigs = job.numbering.merged.contigs.clone();
         jobs.push((job, written, content));
     }
     cancel.check()?;

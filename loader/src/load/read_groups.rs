@@ -39,8 +39,7 @@ pub fn rename_read_groups(
         let mut read_groups = source.read_groups.clone();
         read_groups.iter_mut().for_each(|group| group.id = pseudonyms.in_text(&group.id).into_owned());
         let pairs = source.read_groups.iter().zip(&read_groups).filter(|(old, new)| old.id != new.id);
-        let group_ids =
-            HashMap::<_, _>::from_iter(pairs.map(|(old, new)| (old.id.as_str(), new.id.as_str())));
+        let group_ids = HashMap::<_, _>::from_iter(pairs.map(|(old, new)| (old.id.clone(), new.id.clone())));
         let Some(first) = group_ids.keys().min() else { continue };
         let are_distinct =
             HashSet::<_>::from_iter(read_groups.iter().map(|group| &group.id)).len() == read_groups.len();
@@ -51,22 +50,23 @@ pub fn rename_read_groups(
             ));
             continue;
         }
+        let ids = catalog.people().ids(source, &header.samples).to_vec();
+        let (words, gone, keeps_alleles) = (Vec::new(), Vec::new(), true);
         let copy = changed_copy::Request {
             database,
             table,
             source,
-            header: &header,
-            words: &[],
-            gone: &[],
-            group_ids: &group_ids,
-            keeps_alleles: true,
+            header,
+            words,
+            gone,
+            group_ids,
+            keeps_alleles,
             config,
         };
-        let (file, ids) = (copy.write(cancel)?.0, catalog.people().ids(source, &header.samples).to_vec());
-        changes.push((source, Some((file, Successor { samples: source.samples.clone(), ids, read_groups }))));
+        changes.push((source, Some((copy, Successor { samples: source.samples.clone(), ids, read_groups }))));
     }
     if !changes.is_empty() {
-        replace_sources(database, table, changes, (config, cancel))?.retain()?;
+        replace_sources(database, table, changes, (config, cancel))?.1.retain()?;
     }
     Ok(warnings)
 }

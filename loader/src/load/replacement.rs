@@ -1,5 +1,7 @@
 //! Sources of variants or alignments give way to changed copies, in one transaction.
 
+use std::io::{self, Read};
+
 use genomdb_formats::{AlignmentCodec, ReadOptions, VariantCodec};
 use genomdb_layout::{
     catalog::{
@@ -8,19 +10,18 @@ use genomdb_layout::{
     },
     key::{SourceId, TableId},
 };
-use genomdb_storage::TempFile;
 
-use super::{Job, LoadSettings};
+use super::{Job, LoadSettings, changed_copy, collect::Written, intake::Content, producer};
 use crate::{
-    CancelToken, Config, Database, Garbage, LoadError,
+    CancelToken, Config, Database, ExportError, Garbage, LoadError,
     catalog::{change_together, settled, source_numbered},
     leftovers,
     load::{input::Input, kind::Kind, progress::Reporter},
     write::carry_over,
 };
 
-/// A source, and the file that replaces it if one does.
-type Change<'a> = (&'a SourceSummary, Option<(TempFile, Successor)>);
+/// A source, and the copy that replaces it if one does.
+type Change<'a> = (&'a SourceSummary, Option<(changed_copy::Request<'a>, Successor)>);
 
 /// The samples of a changed copy as the table knows them; its header has the names that the file had.
 pub(crate) struct Successor {
@@ -30,13 +31,14 @@ pub(crate) struct Successor {
     pub(crate) read_groups: Vec<ReadGroupEntry>,
 }
 
-/// Removes sources of a table. A file that stands for one gets its index, name, format, checksum and archive. Blocks.
+/// Removes sources of a table. A copy of one gets its index, name, format, checksum and archive. Also returns the number of
+/// alleles that the copies lack. Blocks.
 pub(crate) fn replace_sources(
     database: &Database,
     table: &TableEntry,
     changes: Vec<Change<'_>>,
     limits: (&Config, &CancelToken),
-) -> Result<Garbage, LoadError> {
+) -> Result<(u64, Garbage), LoadError> {
     let mut reserved = Vec::new();
     let replace =
         if table.kind == TableKind::Alignments { replace::<AlignmentCodec> } else { replace::<VariantCodec> };
@@ -50,24 +52,25 @@ fn replace<K: Kind>(
     (table, changes): (&TableEntry, Vec<Change<'_>>),
     reserved: &mut Vec<(TableId, SourceId)>,
     (config, cancel): (&Config, &CancelToken),
-) -> Result<Garbage, LoadError> {
-    let mut loads = Vec::new();
-    for (old, file) in changes {
-        let load = file.map(|(file, successor)| {
-            let settings = LoadSettings::to_read(database, config, ReadOptions::default(), None);
-            let settings = LoadSettings {
-                dataset: table.dataset.clone(),
-                table: table.name.clone(),
-                force: true,
-                finds_contigs: true,
-                ..settings
+) -> Result<(u64, Garbage), LoadError> {
+    let (mut loads, mut alleles) = (Vec::new(), 0);
+    for (old, copy) in changes {
+        let load = copy.map(|(copy, successor)| {
+            let (removed, loaded) = producer::pipe(
+                |file| copy.write(file, cancel),
+                |file| load_copy::<K>(database, (table, old), file, reserved, (config, cancel)),
+            );
+            // Each side fails when the other one has failed.
+            alleles += match removed {
+                Err(ExportError::Write(error)) if error.kind() == io::ErrorKind::BrokenPipe => 0,
+                Err(ExportError::Write(error)) => {
+                    return Err(LoadError::refused(format!("'{}' cannot be copied: {error}", old.name)));
+                }
+                Err(ExportError::Read(error)) => return Err(error),
+                Ok(removed) => removed,
             };
-            let input = Input::Temporary { name: old.name.clone(), file };
-            let (mut job, reader) =
-                Job::<K>::prepare(database, (input, settings), None, Reporter::new(&|_| ()), cancel)?;
-            job.target.follows_rule = false;
-            reserved.push((job.target.table, job.target.source));
-            job.write(reader).map(|(written, content, _)| (job, written, content, successor))
+            let (job, written, content) = loaded?;
+            Ok((job, written, content, successor))
         });
         loads.push((old, load.transpose()?));
     }
@@ -86,7 +89,27 @@ fn replace<K: Kind>(
     let find = |catalog: &Catalog| {
         loads.iter().all(|(old, _)| source_numbered(catalog, table.id, old.id).is_none()).then_some(())
     };
-    Ok(Garbage::new(database, settled(database, changed, find)?.0.version))
+    Ok((alleles, Garbage::new(database, settled(database, changed, find)?.0.version)))
+}
+
+/// Writes the blocks of the copy of a source, and notes its numbers among the `reserved`.
+fn load_copy<'c, K: Kind>(
+    database: &Database,
+    (table, old): (&TableEntry, &SourceSummary),
+    file: Box<dyn Read + Send>,
+    reserved: &mut Vec<(TableId, SourceId)>,
+    (config, cancel): (&Config, &'c CancelToken),
+) -> Result<(Job<'c, K>, Written, Content), LoadError> {
+    let settings = LoadSettings::to_read(database, config, ReadOptions::default(), None);
+    let settings =
+        LoadSettings { dataset: table.dataset.clone(), table: table.name.clone(), force: true, ..settings };
+    let input = Input::of_own_pipe(&old.name, file, &config.spill_folder);
+    let (mut job, reader) =
+        Job::<K>::prepare(database, (input, settings), None, Reporter::new(&|_| ()), cancel)?;
+    job.target.follows_rule = false;
+    let written = job.write(reader);
+    reserved.push((job.target.table, job.target.source));
+    written.map(|(written, content, _)| (job, written, content))
 }
 
 /// Removes a source, and moves the last one to its index if that is its `successor`.

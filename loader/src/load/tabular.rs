@@ -6,8 +6,8 @@ use std::time::Instant;
 use arrow_array::RecordBatch;
 use arrow_schema::SchemaRef;
 use genomdb_formats::{
-    BatchReader, Format, FormatError, FormatWarning, OnBadRecord, RejectedRecord, SequenceReader,
-    TabularLayout, TabularReader, is_named_as_features,
+    BatchReader, Format, FormatError, FormatWarning, OnBadRecord, RecordLocation, RejectedRecord,
+    SequenceReader, TabularLayout, TabularReader, is_named_as_features,
 };
 use genomdb_layout::catalog::{Catalog, TableEntry, TableKind, column_default};
 
@@ -19,6 +19,7 @@ use crate::{
     load::{
         LoadSettings,
         input::Input,
+        load_reference,
         progress::{Phase, Progress, Reporter},
         rejected::{Incomplete, Log, Origin},
     },
@@ -131,6 +132,10 @@ impl Rows {
         }
     }
 
+    fn has_met_long_sequence(&self) -> bool {
+        matches!(self, Self::Sequences(reader) if reader.has_met_long_sequence())
+    }
+
     /// Takes the rows that were rejected since the last call; columns have none.
     fn take_rejected(&mut self) -> Vec<RejectedRecord> {
         match self {
@@ -175,22 +180,7 @@ pub(crate) fn load(
         other => other,
     })?;
     rows.check_defaults(&input.name())?;
-    let file = RowsFile {
-        path: path.clone(),
-        name: input.name(),
-        format: format.to_string(),
-        sample: settings.sample.clone(),
-        force: settings.force,
-    };
-    let request = IngestRequest {
-        dataset: settings.dataset.clone(),
-        table: settings.table.clone(),
-        mode: IngestMode::CreateOrAppend,
-        schema: rows.schema().clone(),
-        name: settings.name.clone(),
-        file: Some(file),
-        config: settings.config.clone(),
-    };
+    let request = request(&input, format, rows.schema(), &settings);
     let (mut records, mut bytes_read) = (0, 0);
     let mut rejected = Log::new(&request.config.spill_folder);
     let mut next = || {
@@ -203,7 +193,13 @@ pub(crate) fn load(
         reporter.report(Progress { phase, records, records_total, bytes_read, bytes_total });
         Ok(batch)
     };
-    let written = ingest::write(database, &request, &mut next, cancel)?;
+    let written = match ingest::write(database, &request, &mut next, cancel) {
+        Err(_) if rows.has_met_long_sequence() && known.is_none() && input.can_be_read_again() => {
+            drop(rows);
+            return load_as_reference(database, (input, settings), reporter, cancel, started);
+        }
+        written => written?,
+    };
     let load =
         Incomplete { database, config: &request.config, origin, is_named: request.name.is_some(), cancel };
     let published =
@@ -226,6 +222,48 @@ pub(crate) fn load(
         sorted_here: false,
         duration: started.elapsed(),
     })
+}
+
+fn request(input: &Input, format: Format, schema: &SchemaRef, settings: &LoadSettings) -> IngestRequest {
+    let file = RowsFile {
+        path: input.path(),
+        name: input.name(),
+        format: format.to_string(),
+        sample: settings.sample.clone(),
+        force: settings.force,
+    };
+    IngestRequest {
+        dataset: settings.dataset.clone(),
+        table: settings.table.clone(),
+        mode: IngestMode::CreateOrAppend,
+        schema: schema.clone(),
+        name: settings.name.clone(),
+        file: Some(file),
+        config: settings.config.clone(),
+    }
+}
+
+/// Loads a FASTA with a sequence that no row can hold.
+fn load_as_reference(
+    database: &Database,
+    (input, settings): (Input, LoadSettings),
+    reporter: Reporter<'_>,
+    cancel: &CancelToken,
+    started: Instant,
+) -> Result<LoadReport, LoadError> {
+    let mut report = load_reference(database, (input, settings), reporter, cancel, started)?;
+    let reason = format!(
+        "a sequence is too long for a row, so `{0}` is a reference, with a row for each piece of a sequence; \
+         SHOW CONTIGS FROM {0} lists the sequences",
+        report.table_name
+    );
+    report.slips.push(FormatWarning {
+        kind: "long sequence",
+        first: RecordLocation::Header(None),
+        reason,
+        count: 1,
+    });
+    Ok(report)
 }
 
 /// Makes the rows visible, with those that were rejected.

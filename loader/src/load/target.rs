@@ -24,26 +24,30 @@ pub(crate) struct Target {
     pub(crate) database: Database,
     pub(crate) table: TableId,
     pub(crate) source: SourceId,
-    pub(crate) entry: SourceEntry,
     pub(crate) layout: Layout,
     pub(crate) quota: Option<StorageQuota>,
     /// Whether the blocks go straight into an archive if the rule of the table requires that.
     pub(crate) follows_rule: bool,
-    /// Set when the last record is read.
-    pub(crate) line_ends: OnceLock<LineEnds>,
+    /// The stored form of the source's entry, which is set when the last record is read.
+    pub(crate) entry: OnceLock<Bytes>,
 }
 
 impl Target {
-    /// Keeps the line endings of the file, unless a node of the previous release would have to read them.
-    pub(crate) fn note_line_ends(&self, line_ends: LineEnds) {
-        if self.layout != Layout::Version8 {
-            self.line_ends.get_or_init(|| line_ends);
-        }
+    /// Sets the entry of the source. It keeps the line endings of the file, unless a node of an earlier release would have to
+    /// read them.
+    pub(crate) fn set_entry(&self, entry: &SourceEntry, line_ends: &LineEnds) {
+        let line_ends = if self.layout == Layout::Version8 { Vec::new() } else { line_ends.to_bytes() };
+        self.entry.get_or_init(|| entry.to_bytes_with(&line_ends).into());
     }
 
     /// Returns the stored form of the source's entry.
     pub(crate) fn stored_entry(&self) -> Bytes {
-        self.entry.to_bytes_with(&self.line_ends.get().map(LineEnds::to_bytes).unwrap_or_default()).into()
+        self.entry.get().cloned().unwrap_or_default()
+    }
+
+    /// Returns the destination of the same file under other numbers.
+    pub(crate) fn with_numbers(&self, table: TableId, source: SourceId) -> Self {
+        Self { table, source, entry: OnceLock::new(), ..self.clone() }
     }
 
     /// Returns the form of the blocks that are stored, with all of their columns.

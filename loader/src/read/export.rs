@@ -5,6 +5,7 @@ mod lines;
 mod sequences;
 mod variants;
 
+pub(crate) use lines::variant_decoder;
 pub use lines::{indexed, lines_of, packed_lines_of};
 
 use std::{
@@ -62,6 +63,9 @@ pub enum Recipient {
     Table,
     /// Gets the notes, and [packed lines](genomdb_formats::packed_line).
     Plink,
+    /// Gets the notes, and packed lines in which each genotype is as it was loaded. Each line ends with LF.
+    #[doc(hidden)]
+    Copy,
 }
 
 /// The error of writing a source.

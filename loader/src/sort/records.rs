@@ -12,6 +12,10 @@ pub(crate) trait Sortable: Head {
     /// Adds a record to the checksum of its file, with the file's numbers for contigs; `variable` are its variable
     /// fields.
     fn add_to_checksum(record: &Self::Record<'_>, variable: &[u8], sum: u128) -> u128;
+    /// Returns the variable fields of a record as its file has them, which for a packed line is in the `buffer`.
+    fn unpacked<'a>(variable: &'a [u8], _samples: usize, _buffer: &'a mut Vec<u8>) -> &'a [u8] {
+        variable
+    }
     /// Returns contig and start of a borrowed record.
     fn position_of(record: &Self::Record<'_>) -> (Option<ContigId>, i64);
     /// Appends a record in a form that [`Sortable::take`] reads.
@@ -125,10 +129,14 @@ impl Sortable for RecordHead {
 }
 
 impl Sortable for LineHead {
-    fn add_to_checksum(line: &Line<'_>, _: &[u8], sum: u128) -> u128 {
+    fn add_to_checksum(_: &Line<'_>, text: &[u8], sum: u128) -> u128 {
         // The text holds the position.
-        let sums = [sum.to_le_bytes(), xxh3_128(line.text).to_le_bytes()];
-        xxh3_128(&sums.concat())
+        let sums = [sum.to_le_bytes(), xxh3_128(text).to_le_bytes()];
+        xxh3_128(sums.as_flattened())
+    }
+
+    fn unpacked<'a>(text: &'a [u8], samples: usize, buffer: &'a mut Vec<u8>) -> &'a [u8] {
+        genomdb_formats::packed_line::unpacked(text, samples, buffer)
     }
 
     fn position_of(line: &Line<'_>) -> (Option<ContigId>, i64) {

@@ -1,5 +1,7 @@
 //! The stored header of a source of records, with the names that its file gave to the samples.
 
+use std::collections::HashSet;
+
 use genomdb_formats::{has_word, is_distinctive};
 use genomdb_genome::{header_lines, pseudonyms::samples_of_vcf};
 use genomdb_layout::catalog::{SourceSummary, TableEntry, TableKind};
@@ -61,12 +63,13 @@ impl StoredHeader {
 
     /// Returns the words that leave the header when some samples of its source are `gone`, and some `names` erased.
     pub(crate) fn words_for(&self, source: &SourceSummary, gone: &[String], names: &[String]) -> Vec<String> {
-        let in_file = source.samples.iter().zip(&self.samples).filter(|(name, _)| gone.contains(name));
+        let (is_gone, is_in_file) = (HashSet::<_>::from_iter(gone), HashSet::<_>::from_iter(&self.samples));
+        let in_file = source.samples.iter().zip(&self.samples).filter(|(name, _)| is_gone.contains(name));
         // The header may mean another sample by a present name.
         let mentioned = gone.iter().chain(names.iter().filter(|name| self.mentions(name)));
         in_file
             .map(|(_, name)| name)
-            .chain(mentioned.filter(|name| !self.samples.contains(name)))
+            .chain(mentioned.filter(|name| !is_in_file.contains(name)))
             .cloned()
             .collect()
     }

@@ -7,6 +7,11 @@ const LISTED_ONE_IN: usize = 32;
 /// So many codes are listed however few the samples are.
 const LISTED_MIN: usize = 2;
 
+/// Returns whether the codes are listed, if so many `others` of the `samples` have another code than 0.
+pub(super) fn is_listed(others: usize, samples: usize) -> bool {
+    others <= (samples / LISTED_ONE_IN).max(LISTED_MIN)
+}
+
 /// Packs the genotypes of one variant after the other.
 #[derive(Clone, Debug, Default)]
 pub struct CallsBuilder {
@@ -19,7 +24,7 @@ pub struct CallsBuilder {
     /// The first sample that can still be set.
     next: usize,
     /// The variant's genotypes with their counts.
-    found: Vec<(u32, u32)>,
+    pub(super) found: Vec<(u32, u32)>,
     /// For each number of the dictionary: its count, and later its code.
     by_number: Vec<u32>,
     palette: Vec<u8>,
@@ -102,20 +107,14 @@ impl CallsBuilder {
                 .map(|sample| old.next_if(|old| old.0 == sample).unwrap_or((sample, usual)));
             self.others = all.filter(|(_, number)| *number != common).collect();
         }
-        let is_listed = self.others.len() <= (samples / LISTED_ONE_IN).max(LISTED_MIN);
+        let is_listed = is_listed(self.others.len(), samples);
         if !is_listed {
             self.spread_over_planes();
         }
-        self.palette.clear();
-        for (code, &(number, count)) in (0..).zip(&self.found) {
-            let text = if count > 0 { self.dictionary.text(number) } else { &[] };
-            put(&mut self.palette, text.len());
-            self.palette.extend_from_slice(text);
-            self.by_number.get_mut(number as usize).into_iter().for_each(|known| *known = code);
+        for (code, (number, _)) in (0..).zip(&self.found) {
+            self.by_number.get_mut(*number as usize).into_iter().for_each(|known| *known = code);
         }
-        let form = if is_listed { CallsForm::List } else { CallsForm::Planes };
-        Calls::put_head(samples, form, (&self.palette, self.found.len()), out);
-        self.found.iter().for_each(|(_, count)| put(out, *count as usize));
+        self.put_counts(samples, if is_listed { CallsForm::List } else { CallsForm::Planes }, out);
         let code = |number: u32| self.by_number.get(number as usize).map_or(0, |code| *code as usize);
         if is_listed {
             self.others.iter().for_each(|&(sample, number)| {
@@ -137,7 +136,32 @@ impl CallsBuilder {
         self.next = 0;
     }
 
-    /// Lists the variant's genotypes: the most frequent one, then the others in the order of their strings.
+    /// Appends all that comes before the codes.
+    pub(super) fn put_counts(&mut self, samples: usize, form: CallsForm, out: &mut Vec<u8>) {
+        self.palette.clear();
+        for &(number, count) in &self.found {
+            let text = if count > 0 { self.dictionary.text(number) } else { &[] };
+            put(&mut self.palette, text.len());
+            self.palette.extend_from_slice(text);
+        }
+        Calls::put_head(samples, form, (&self.palette, self.found.len()), out);
+        self.found.iter().for_each(|(_, count)| put(out, *count as usize));
+    }
+
+    /// Appends the same calls in the form that [`CallsBuilder::finish`] gives them: their palette has no unused genotype,
+    /// and none twice.
+    #[doc(hidden)]
+    pub fn repack(&mut self, calls: Calls<'_>, out: &mut Vec<u8>) {
+        let numbers = Vec::from_iter(calls.genotypes().map(|(text, _)| self.dictionary.number(text)));
+        let mut others = Vec::new();
+        calls.each(|sample, code| others.extend(numbers.get(code).map(|number| (sample, *number))));
+        others.sort_unstable();
+        numbers.first().into_iter().for_each(|usual| self.begin(*usual));
+        others.into_iter().for_each(|(sample, number)| self.set_number(sample, number));
+        self.finish(calls.samples(), out);
+    }
+
+    /// Lists the variant's genotypes with their counts.
     fn count(&mut self, samples: usize, usual: u32) {
         self.found.clear();
         self.by_number.resize(self.dictionary.genotypes().len(), 0);
@@ -152,6 +176,11 @@ impl CallsBuilder {
         }
         let rest = (samples - self.others.len()) as u32;
         self.found.extend((rest > 0 || samples == 0).then_some((usual, rest)));
+        self.sort_found();
+    }
+
+    /// Puts the most frequent genotype first, and the others in the order of their strings.
+    pub(super) fn sort_found(&mut self) {
         if self.found.len() > 1 {
             self.found.sort_unstable_by_key(|(number, _)| self.dictionary.text(*number));
             let most = self.found.iter().enumerate().rev().max_by_key(|(_, (_, count))| *count);
@@ -161,7 +190,7 @@ impl CallsBuilder {
     }
 
     /// Chooses codes whose two lowest bits follow the first two alleles, so that linked variants have similar planes.
-    fn spread_over_planes(&mut self) {
+    pub(super) fn spread_over_planes(&mut self) {
         let mut taken = [0_usize; 4];
         let codes = self.found.iter().map(|(number, _)| {
             let mut alleles = self.dictionary.text(*number).split(|byte| matches!(byte, b'|' | b'/'));

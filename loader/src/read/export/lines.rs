@@ -58,11 +58,12 @@ pub(super) fn write(
     };
     let trailer = around.next().unwrap_or_default();
     let is_plink = recipient == Recipient::Plink;
-    let line_ends = if samples.is_none() && !is_plink { line_ends } else { LineEnds::default() };
+    let is_packed = is_plink || recipient == Recipient::Copy;
+    let line_ends = if samples.is_none() && !is_packed { line_ends } else { LineEnds::default() };
     let shortcut = if is_plink && samples.is_none() { Shortcut::Plink } else { Shortcut::PackedLine };
     let records = trailer.is_empty().then_some(summary.records);
     let mut writer =
-        LineWriter::with_line_ends(output, file, line_ends, records)?.keeping_packed_lines(is_plink);
+        LineWriter::with_line_ends(output, file, line_ends, records)?.keeping_packed_lines(is_packed);
     let (names, known, encoder) = (contigs.clone(), summary.clone(), writer.bcf_encoder());
     let is_encoded = encoder.is_some();
     let decode: Decode<LineHead> = Arc::new(move |block, rows, lines, ordinals| {
@@ -150,6 +151,20 @@ fn put(
         Some(format) => features(block, format, contigs, lines),
         None => put_variants(block, contigs, (source.samples.len(), shortcut), lines),
     }
+}
+
+/// Returns a function that reads the variants of a block as they were loaded.
+pub(crate) fn variant_decoder(contigs: Contigs, samples: usize) -> Decode<LineHead> {
+    Arc::new(move |block, rows, lines, ordinals| {
+        let mut texts = Lines::default();
+        put_variants((block, rows), &contigs, (samples, Shortcut::None), &mut texts)?;
+        // Only these have the end of a variant before the first base.
+        let (starts, ends) = (block.start(rows)?, block.end(rows)?);
+        let bounds = starts.values().iter().zip(ends.values());
+        texts.iter().zip(bounds).for_each(|(line, (&start, &end))| lines.push(&Line { start, end, ..line }));
+        ordinals.extend_from_slice(block.ordinal(rows)?.values());
+        Ok(())
+    })
 }
 
 /// Reads the names that the variants of a source use.

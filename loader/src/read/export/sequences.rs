@@ -1,9 +1,9 @@
 //! Writes FASTA and FASTQ: of references, and of tables of rows.
 
-use std::{cell::Cell, io::Write};
+use std::io::Write;
 
 use arrow_array::RecordBatch;
-use genomdb_formats::{put_assembly, put_sequences};
+use genomdb_formats::{put_sequences, write_assembly};
 use genomdb_layout::{
     block::RowRanges,
     catalog::{SourceSummary, TableEntry},
@@ -12,33 +12,21 @@ use genomdb_layout::{
 use super::ExportError;
 use crate::{CancelToken, LoadError, references::StoredSequence, stored::Stored};
 
-/// Writes the sequences of a reference, one at a time.
+/// Writes the sequences of a reference.
 pub(super) fn write_reference(
     stored: &Stored,
     table: &TableEntry,
     summary: &SourceSummary,
     output: &mut dyn Write,
 ) -> Result<(), ExportError> {
-    let header = stored.entry(summary)?.header;
-    let mut lines = header.split_inclusive(|&byte| byte == b'\n');
-    // Two lines describe each sequence.
-    while let (Some(name), Some(fields)) = (lines.next(), lines.next()) {
-        let failure = Cell::new(None);
-        let bases = |name: &str| {
-            let sequence = StoredSequence::named(stored, table, summary, name);
-            sequence.map_or(Ok(String::new()), |sequence| sequence.all()).unwrap_or_else(|error| {
-                failure.set(Some(error));
-                String::new()
-            })
-        };
-        let mut text = Vec::new();
-        put_assembly(&[name, fields].concat(), bases, &mut text);
-        if let Some(error) = failure.into_inner() {
-            return Err(error.into());
-        }
-        output.write_all(&text)?;
-    }
-    Ok(())
+    let mut last: Option<(String, Option<StoredSequence>)> = None;
+    let bases = |name: &str, range| {
+        last.take_if(|(known, _)| known != name);
+        let (_, sequence) = last
+            .get_or_insert_with(|| (name.to_owned(), StoredSequence::named(stored, table, summary, name)));
+        Ok(sequence.as_ref().map_or(Ok(String::new()), |sequence| sequence.read(&range))?)
+    };
+    write_assembly(&stored.entry(summary)?.header, bases, output)
 }
 
 /// Writes the sequences of a table of rows.
