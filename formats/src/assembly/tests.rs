@@ -52,6 +52,34 @@ fn sequences_are_cut_and_come_back() {
 }
 
 #[test]
+fn a_long_line_is_read_in_parts() {
+    let long = "ACGTn".repeat(1 << 20);
+    for ending in ["\n", "\r\n"] {
+        let text = format!(">a\n{long}\nAC\n>b\n{long}\n");
+        let saved = text.replace('\n', ending);
+        let source = |_| Source::Reader { name: "x.fa".into(), reader: Box::new(Cursor::new(saved.clone())) };
+        let options = (OpenOptions::default(), Tolerance { strict: true, ..Tolerance::default() });
+        let mut reader = AssemblyReader::open(source, &options.0, options.1, &Aliases::default()).unwrap();
+        let (mut lines, mut sequences) = (Lines::default(), [String::new(), String::new()]);
+        while reader.read_batch(&mut lines, 1 << 16).unwrap() {
+            assert!(reader.codec.bases.len() < 1 << 20, "{} bases are in memory", reader.codec.bases.len());
+        }
+        for line in lines.iter() {
+            sequences[line.contig.unwrap().0 as usize] += str::from_utf8(line.text).unwrap();
+        }
+        let bases = |name: &str, range: Range<u64>| {
+            assert!(range.end - range.start < long.len() as u64);
+            Ok::<_, io::Error>(
+                sequences[usize::from(name == "b")][range.start as usize..range.end as usize].to_owned(),
+            )
+        };
+        let mut again = Vec::new();
+        write_assembly(&reader.header().text, bases, &mut again).unwrap();
+        assert!(again == text.as_bytes());
+    }
+}
+
+#[test]
 fn digests_are_those_of_others() {
     let (header, _) = read(">chrM\nac\ngt\n", false).unwrap();
     // From the refget specification: the digest of ACGT.

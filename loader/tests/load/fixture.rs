@@ -5,8 +5,10 @@ use std::{fmt::Write, io::Cursor, sync::Arc};
 use genomdb_formats::{Header, Source, sam};
 use genomdb_layout::block::BlockConfig;
 use genomdb_loader::{
-    CancelToken, Config, Database, LoadError, LoadReport, LoadRequest, catalog::read_catalog, load,
-    read::read_source,
+    CancelToken, Config, Database, Export, LoadError, LoadReport, LoadRequest, Recipient,
+    catalog::read_catalog,
+    load,
+    read::{export::write_with_notes, read_source},
 };
 use genomdb_storage::{KeyRange, ScanLimit, Storage, testing::SimulatedDisk};
 use rand::{Rng, SeedableRng, rngs::StdRng};
@@ -119,6 +121,14 @@ pub(crate) fn dump(database: &Database, source: &str) -> String {
         }
     }
     String::from_utf8(writer.into_inner()).unwrap()
+}
+
+/// Returns a source of the table `variants` as VCF.
+pub(crate) fn variants_text(database: &Database, source: &str) -> String {
+    let (catalog, mut text) = (read_catalog(database).unwrap(), Vec::new());
+    let (export, limits) = ((&Export::default(), Recipient::User), (&tiny(), &CancelToken::new()));
+    write_with_notes(database, &catalog, ("main", "variants", source), export, limits, &mut text).unwrap();
+    String::from_utf8(text).unwrap()
 }
 
 /// Returns every key but those of the catalog and its history.

@@ -111,3 +111,19 @@ fn two_sources_in_one_table() {
         check_dump(&database, name, text);
     }
 }
+
+#[test]
+#[ignore = "soak"]
+fn a_sequence_that_no_row_can_hold_makes_its_file_a_reference() {
+    let directory = tempfile::tempdir().unwrap();
+    let path = directory.path().join("wheat.fa");
+    std::fs::write(&path, format!(">short\nAC\n>long\n{}\n", "ACGT".repeat(63 << 20))).unwrap();
+    let database = open(&SimulatedDisk::new());
+    let request = genomdb_loader::LoadRequest::new(genomdb_formats::Source::Path(path), "main", "");
+    let report =
+        genomdb_loader::load(&database, request, &|_| {}, &genomdb_loader::CancelToken::new()).unwrap();
+    assert_eq!(Vec::from_iter(report.slips.iter().map(|warning| warning.kind)), ["long sequence"]);
+    let catalog = genomdb_loader::catalog::read_catalog(&database).unwrap();
+    let lengths = catalog.table("main", "wheat").unwrap().contigs.iter().map(|contig| contig.length);
+    assert_eq!(Vec::from_iter(lengths), [Some(2), Some(252 << 20)]);
+}

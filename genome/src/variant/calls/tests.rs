@@ -28,6 +28,22 @@ fn counts(calls: Calls<'_>) -> Vec<(&[u8], u32)> {
 
 proptest! {
     #[test]
+    fn two_bits_are_packed_as_their_text_is(
+        codes in (0..4_u8, 1..60_u32, 1..=4_u8).prop_flat_map(|(usual, weight, kinds)| {
+            prop::collection::vec(prop_oneof![weight => Just(usual), 1 => 0..kinds], 1..400)
+        }),
+        padding: u8,
+    ) {
+        let genotypes: [&[u8]; 4] = [b"1/1", b"./.", b"0/1", b"0/0"];
+        let bytes = codes.chunks(4).map(|four| four.iter().rev().fold(padding, |byte, code| byte << 2 | code));
+        let (mut builder, mut packed, mut expected) = (CallsBuilder::default(), Vec::new(), Vec::new());
+        builder.finish_two_bits(genotypes, &Vec::from_iter(bytes), codes.len(), &mut packed);
+        codes.iter().enumerate().for_each(|(sample, code)| builder.set(sample, genotypes[usize::from(*code)]));
+        builder.finish(codes.len(), &mut expected);
+        prop_assert_eq!(packed, expected);
+    }
+
+    #[test]
     fn every_way_of_reading_gives_the_genotypes(strings in genotypes(), from in 0..200_usize, step in 1..4_usize) {
         let (mut builder, mut bytes, mut again) = (CallsBuilder::default(), Vec::new(), Vec::new());
         builder.set_all(strings.join("\t").as_bytes());
