@@ -13,6 +13,10 @@ const FORMAT_1: &str = concat!(env!("CARGO_MANIFEST_DIR"), "/tests/fixtures/form
 const FORMAT_3: &str = concat!(env!("CARGO_MANIFEST_DIR"), "/tests/fixtures/format3");
 /// That directory after `genomdb encrypt`, with the key of 64 times `a`.
 const FORMAT_5: &str = concat!(env!("CARGO_MANIFEST_DIR"), "/tests/fixtures/format5");
+/// The same keys with values of ten times the length, of which those from `key11` on are in blob files.
+const FORMAT_6: &str = concat!(env!("CARGO_MANIFEST_DIR"), "/tests/fixtures/format6");
+/// The same values, encrypted with the key of 64 times `a`.
+const FORMAT_8: &str = concat!(env!("CARGO_MANIFEST_DIR"), "/tests/fixtures/format8");
 
 fn copy(from: &Path, to: &Path) {
     fs::create_dir_all(to).unwrap();
@@ -28,10 +32,14 @@ fn copy(from: &Path, to: &Path) {
 }
 
 fn expect_all(storage: &Storage) {
+    expect_values(storage, 10);
+}
+
+fn expect_values(storage: &Storage, step: usize) {
     let page = storage.scan_blocking(&KeyRange::all(), ScanLimit::default()).unwrap();
     let numbers = (0..20_u8).filter(|number| *number != 7);
     let expected = numbers
-        .map(|number| (format!("key{number:02}").into(), vec![number; 10 * usize::from(number)].into()));
+        .map(|number| (format!("key{number:02}").into(), vec![number; step * usize::from(number)].into()));
     assert!(page.entries.into_iter().eq(expected));
 }
 
@@ -75,4 +83,17 @@ fn check_merge(fixture: &str, config: Config) {
     storage.close_blocking().unwrap();
     drop(storage);
     expect_all(&Storage::open(directory.path(), config).unwrap());
+}
+
+#[test]
+fn directories_of_formats_6_and_8_have_values_in_blob_files() {
+    let encrypted = Config::default().with_encryption(Keyring::parse(&"a".repeat(64)).unwrap());
+    for (fixture, config) in [(FORMAT_6, Config::default()), (FORMAT_8, encrypted)] {
+        let directory = tempfile::tempdir().unwrap();
+        copy(Path::new(fixture), directory.path());
+        let storage = Storage::open(directory.path(), config).unwrap();
+        expect_values(&storage, 100);
+        storage.block_on(storage.vacuum()).unwrap().remove(0).bytes.unwrap();
+        expect_values(&storage, 100);
+    }
 }

@@ -52,7 +52,7 @@ impl Node {
     }
 
     /// Does the work of one turn in the background.
-    pub(crate) async fn reclaim_turn(self: &Arc<Self>, may_convert: bool) -> Result<(), StorageError> {
+    pub(super) async fn reclaim_turn(self: &Arc<Self>, may_convert: bool) -> Result<(), StorageError> {
         let Ok(_turn) = self.vacuums.running.try_lock() else { return Ok(()) };
         self.check_running()?;
         let store = self.store();

@@ -3,6 +3,8 @@
 #![cfg(not(simulation))]
 #![expect(clippy::disallowed_methods, reason = "what runs beside a test ends with it")]
 
+mod reclaim;
+
 use std::{path::Path, sync::Arc};
 
 use bytes::Bytes;
