@@ -258,7 +258,7 @@ def genotypes(_: Genome, options: argparse.Namespace) -> None:
 
 
 def long_sequence(_: Genome, options: argparse.Namespace) -> None:
-    bases = round(2**32 * options.scale) + 1000
+    bases = max(2**28, round(2**32 * options.scale)) + 1000
     write_sequence("long.fa", bases)
     print(f"loading {bases:,} bases:", measure("genomdb", "load", "-q", "--data", "data", "long.fa"))
     last = query("data", f"SELECT sequence('long', 'long', {bases - 60}, {bases})").split()[-1]

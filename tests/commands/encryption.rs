@@ -207,7 +207,7 @@ fn a_directory_is_encrypted_later_and_its_key_is_rotated() {
 fn a_released_build_refuses_an_encrypted_directory() {
     let site = Site::new();
     site.run("old", &["kv", "put", NAME, SEQUENCE]);
-    assert_eq!(fs::read_to_string(site.path("data/FORMAT")).unwrap(), "genomdb data folder, format 4\n");
+    assert_eq!(fs::read_to_string(site.path("data/FORMAT")).unwrap(), "genomdb data folder, format 8\n");
     let Ok(released) = std::env::var("GENOMDB_RELEASED") else {
         return skip(Missing::Resource, "GENOMDB_RELEASED does not name the `genomdb` of a release");
     };
@@ -215,7 +215,7 @@ fn a_released_build_refuses_an_encrypted_directory() {
     for arguments in [&["query", "SHOW TABLES"][..], &["serve", "--listen", "127.0.0.1:0", "--http", "off"]] {
         let (code, _, err) = parts(site.command(&released, "", arguments).output().unwrap());
         assert!(
-            code == 3 && ["format version 4", "is encrypted"].iter().any(|cause| err.contains(cause)),
+            code == 3 && ["format version 8", "is encrypted"].iter().any(|cause| err.contains(cause)),
             "{err}"
         );
     }
