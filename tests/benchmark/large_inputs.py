@@ -98,8 +98,9 @@ class Genome:
                 for offset, positions in self._positions.items():
                     self._set(offset, positions + copy * self.period)
                 copies -= 1
-                # Each copy has its own names of reads.
-                self._set(NAME, int.from_bytes(bytes(65 + copies // 26**n % 26 for n in range(4)), "little"))
+                # Each copy and each sample have their own names of reads; a backup would store equal data once.
+                tag = copies + zlib.crc32(sample.encode())
+                self._set(NAME, int.from_bytes(bytes(65 + tag // 26**n % 26 for n in range(4)), "little"))
                 yield bgzf(self._bytes.data)
         yield BGZF_END
 
