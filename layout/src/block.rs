@@ -38,7 +38,7 @@ pub use directory::{PageDirectory, PageLocation, Piece};
 pub use entry::{BlockEntry, Field};
 pub use genotypes::SharedCalls;
 pub use part_rows::PartRows;
-pub use pieces::{PIECE_BYTES_MAX, cut};
+pub use pieces::{PIECE_BYTES_MAX, PieceRule, cut};
 pub use reader::BlockReader;
 pub use rows::RowRanges;
 pub use selection::Selection;

@@ -27,6 +27,9 @@ pub(crate) const WITH_PUBLICATIONS: u16 = 17;
 /// The first version with the ids of samples, and with the owners of publications.
 pub(crate) const WITH_SAMPLE_IDS: u16 = 18;
 
+/// The first version whose blocks are cut into pieces between their pages.
+pub(crate) const WITH_PIECES_BY_PAGES: u16 = 19;
+
 /// Frames a payload.
 pub(crate) fn seal(payload: &[u8]) -> Vec<u8> {
     seal_as(SHARED, payload)

@@ -32,6 +32,7 @@ mod access;
 mod lifecycle;
 mod modelled;
 mod people;
+mod pieces;
 mod publication;
 mod qualities;
 mod sequences;
@@ -176,6 +177,7 @@ fn write() -> Values {
     sequences::write(&mut catalog, &mut put);
     qualities::write(&mut catalog, &mut put);
     modelled::write(&mut catalog, &mut put);
+    pieces::write(&mut catalog, &mut put);
     access::write(&mut catalog, &mut values);
     lifecycle::write(&mut catalog, &mut values);
     publication::write(&mut values);
@@ -450,6 +452,9 @@ fn every_version_stays_readable() {
         }
         if version >= 18 {
             people::check(&values);
+        }
+        if version >= 19 {
+            pieces::check(&values);
         }
     }
 }

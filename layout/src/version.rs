@@ -22,6 +22,7 @@
 /// | 16 | groups, logins and ids of users; quotas of CPU time; details of audit entries; erasures; origins of tables; defaults of columns |
 /// | 17 | publications and source files; attached datasets in the catalog; linked sources |
 /// | 18 | the ids and former names of samples in the catalog; the owners of publications; revoked tokens |
+/// | 19 | blocks whose pieces end between pages |
 ///
 /// Any change of stored bytes raises the version, changes `docs/internals/on-disk-format.md`, and adds a fixture.
-pub const FORMAT_VERSION: u16 = 18;
+pub const FORMAT_VERSION: u16 = 19;

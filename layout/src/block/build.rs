@@ -11,8 +11,8 @@ use genomdb_genome::{
 };
 
 use super::{
-    BlockEntry, Bounds, Column, ColumnGroup, PageDirectory, Piece, Selection, coordinates::Page, long_fields,
-    pieces, tags::Tags,
+    BlockEntry, Bounds, Column, ColumnGroup, PageDirectory, Piece, PieceRule, Selection, coordinates::Page,
+    long_fields, pieces, tags::Tags,
 };
 use crate::{
     LayoutError,
@@ -78,6 +78,19 @@ impl EncodedBlock {
                 .zip(pieces)
                 .map(move |(number, value)| (self.entry.key(table, source, piece(number)), value.clone()))
         })
+    }
+
+    /// Cuts the groups into pieces by a rule, unless they are cut by it already.
+    #[doc(hidden)]
+    pub fn cut_by(&mut self, rule: PieceRule) {
+        if std::mem::replace(&mut self.entry.directory.piece_rule, rule) == rule {
+            return;
+        }
+        for (group, pieces) in &mut self.groups {
+            let bytes = if let [one] = pieces.as_slice() { one.clone() } else { pieces.concat().into() };
+            let ranges = self.entry.directory.pieces_of_group(*group);
+            *pieces = ranges.map(|(_, range)| bytes.slice(range)).collect();
+        }
     }
 
     /// Returns the bytes of all values.

@@ -2,7 +2,7 @@
 
 use std::collections::BTreeSet;
 
-use super::{Bounds, Column, ColumnGroup, Field, NamedColumn, TagColumn, pieces};
+use super::{Bounds, Column, ColumnGroup, Field, NamedColumn, PieceRule, TagColumn, pieces};
 use genomdb_genome::alignment::tag::TagKey;
 
 /// The locations of a block's pages, in the order in which their groups hold them.
@@ -11,6 +11,7 @@ pub struct PageDirectory {
     pages: Vec<PageLocation>,
     /// The zones of some columns, each with the index of its page.
     pub(crate) zones: Vec<(u16, Bounds)>,
+    pub(crate) piece_rule: PieceRule,
 }
 
 /// The location of a page.
@@ -129,14 +130,23 @@ impl PageDirectory {
 
     /// Returns the bytes of a piece; 0 for one that the block does not have.
     pub fn piece_bytes(&self, piece: Piece) -> usize {
-        let mut pieces = pieces::numbered(self.group_bytes(piece.group));
+        let mut pieces = self.pieces_of_group(piece.group);
         pieces.find(|(number, _)| *number == piece.number).map_or(0, |(_, bytes)| bytes.len())
+    }
+
+    /// Returns the number and the bytes of each piece of a group.
+    pub(super) fn pieces_of_group(&self, group: ColumnGroup) -> pieces::Numbered {
+        let pages = self.pages.iter().filter(|page| page.group == group);
+        match self.piece_rule {
+            PieceRule::ByLength => pieces::numbered(self.group_bytes(group)),
+            PieceRule::ByPages => pieces::numbered_by_pages(pages.map(|page| page.length)),
+        }
     }
 
     fn pieces_of(&self, page: PageLocation) -> impl Iterator<Item = u16> + use<> {
         let start = page.offset as usize;
         let end = start + page.length as usize;
-        let pieces = pieces::numbered(self.group_bytes(page.group));
+        let pieces = self.pieces_of_group(page.group);
         pieces.filter(move |(_, piece)| piece.start < end && start < piece.end).map(|(number, _)| number)
     }
 }

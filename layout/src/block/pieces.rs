@@ -1,19 +1,40 @@
-//! Cuts the bytes of a column group into values.
+//! Cuts stored bytes into values.
 //!
 //! redb keeps a value in a run of 4 KiB pages whose number is a power of two, with its key and 12 bytes of
 //! framing: 65,500 bytes under a key of 29 take 131,072, and 65,492 take 65,536. A value below a page shares
-//! its page with others.
+//! its page with others. A blob file wastes nothing, so the blocks of layout 19 have fewer and longer pieces.
 
-use std::ops::Range;
+use std::{
+    iter::Zip,
+    ops::{Range, RangeInclusive},
+    vec,
+};
 
 use bytes::Bytes;
 
-/// The most bytes of a piece.
+/// The most bytes of a piece that [`cut`] makes.
 pub const PIECE_BYTES_MAX: usize = (1 << 16) - FRAMING;
 
 /// The bytes in addition to a value in its page: redb's framing and the key of a block, 12 + 29, and a little to
 /// spare.
 pub(super) const FRAMING: usize = 44;
+
+/// The most pieces that keys can number.
+const PIECES_MAX: usize = u16::MAX as usize + 1;
+
+/// Pieces in ascending order: the number and the bytes of each.
+pub(crate) type Numbered = Zip<RangeInclusive<u16>, vec::IntoIter<Range<usize>>>;
+
+/// The rule by which the column groups of a block are cut into pieces.
+#[doc(hidden)]
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
+pub enum PieceRule {
+    /// As [`cut`] does.
+    #[default]
+    ByLength,
+    /// Between pages, so that a page is read without a copy. Layout 19 has this rule.
+    ByPages,
+}
 
 /// Cuts bytes into pieces, each one value.
 ///
@@ -27,10 +48,30 @@ pub fn cut(bytes: Bytes) -> Vec<Bytes> {
 ///
 /// The result is part of the stored form: a reader computes from it which pieces hold a page. A damaged length
 /// may request more pieces than a key can number; those are left out, and their bytes are then missing.
-pub(crate) fn numbered(length: u64) -> impl Iterator<Item = (u16, Range<usize>)> {
-    const LENGTH_MAX: usize = (u16::MAX as usize + 1) * PIECE_BYTES_MAX;
+pub(crate) fn numbered(length: u64) -> Numbered {
+    const LENGTH_MAX: usize = PIECES_MAX * PIECE_BYTES_MAX;
     let length = usize::try_from(length).unwrap_or(usize::MAX).min(LENGTH_MAX);
     (0..=u16::MAX).zip(ranges(length))
+}
+
+/// As [`numbered`], for consecutive pages of these lengths and [`PieceRule::ByPages`].
+pub(super) fn numbered_by_pages(lengths: impl Iterator<Item = u32>) -> Numbered {
+    /// The most bytes of a piece with several pages, of which a query may need only one.
+    const SHARED_BYTES_MAX: usize = 64 << 10;
+    const OWN_BYTES_MAX: usize = 1 << 20;
+    let mut ranges = Vec::<Range<usize>>::new();
+    for length in lengths {
+        let start = ranges.last().map_or(0, |last| last.end);
+        let (end, room) = (start + length as usize, PIECES_MAX - ranges.len());
+        match ranges.last_mut() {
+            Some(last) if end - last.start <= SHARED_BYTES_MAX => last.end = end,
+            _ => {
+                let starts = (start..end).step_by(OWN_BYTES_MAX).take(room);
+                ranges.extend(starts.map(|start| start..end.min(start + OWN_BYTES_MAX)));
+            }
+        }
+    }
+    (0..=u16::MAX).zip(ranges)
 }
 
 fn ranges(length: usize) -> Vec<Range<usize>> {
@@ -56,6 +97,19 @@ fn piece_length(left: usize) -> usize {
 #[cfg(test)]
 mod tests {
     use super::*;
+
+    #[test]
+    fn short_pages_share_a_piece_and_long_ones_have_their_own() {
+        let check = |pages: &[u32], expected: &[usize]| {
+            let pieces = numbered_by_pages(pages.iter().copied());
+            assert_eq!(Vec::from_iter(pieces.map(|(_, bytes)| bytes.len())), expected);
+        };
+        check(&[0], &[]);
+        check(&[0, 65_000, 536, 0, 1], &[65_536, 1]);
+        check(&[10, 300_000, 0, 20, 30], &[10, 300_000, 50]);
+        check(&[(2 << 20) + 5, 7], &[1 << 20, 1 << 20, 12]);
+        assert_eq!(numbered_by_pages([u32::MAX; 20].into_iter()).count(), PIECES_MAX);
+    }
 
     #[test]
     fn pieces_cover_the_bytes_and_waste_little() {

@@ -4,7 +4,7 @@ use std::{borrow::Cow, cell::OnceCell, collections::BTreeMap};
 
 use bytes::Bytes;
 
-use super::{BlockEntry, Column, Field, PageLocation, Piece, SharedCalls, pieces};
+use super::{BlockEntry, Column, Field, PageLocation, Piece, SharedCalls};
 use crate::{
     LayoutError,
     cursor::Cursor,
@@ -120,7 +120,7 @@ impl BlockReader {
         let column = location.column;
         let (start, end) = (location.offset as usize, location.offset as usize + location.length as usize);
         let mut parts = Vec::new();
-        for (number, range) in pieces::numbered(self.entry.directory.group_bytes(location.group)) {
+        for (number, range) in self.entry.directory.pieces_of_group(location.group) {
             if range.end <= start || end <= range.start {
                 continue;
             }

@@ -8,8 +8,8 @@ use super::overlaps;
 use crate::{
     LayoutError,
     block::{
-        BlockEntry, Bounds, Column, ColumnGroup, NamedColumn, PageDirectory, PageLocation, put_tag_column,
-        tag_column,
+        BlockEntry, Bounds, Column, ColumnGroup, NamedColumn, PageDirectory, PageLocation, PieceRule,
+        put_tag_column, tag_column,
     },
     catalog::codec::{put_list, read_list},
     cursor::{Cursor, put_varint},
@@ -50,11 +50,14 @@ pub struct IndexPageBuilder {
 }
 
 impl IndexPageBuilder {
-    /// Returns whether an entry may join: it is of the same contig, and there is room.
+    /// Returns whether an entry may join: it is of the same contig and layout, and there is room.
     pub fn accepts(&self, entry: &BlockEntry) -> bool {
         match self.entries.first() {
             None => true,
-            Some(first) => first.contig == entry.contig && self.entries.len() < PAGE_BLOCKS_MAX,
+            Some(first) => {
+                (first.contig, first.directory.piece_rule) == (entry.contig, entry.directory.piece_rule)
+                    && self.entries.len() < PAGE_BLOCKS_MAX
+            }
         }
     }
 
@@ -235,16 +238,18 @@ impl IndexPage {
         put_column(&mut out, self.flag_ands.iter().map(|&value| value.into()).collect(), Order::None);
         put_column(&mut out, self.flag_ors.iter().map(|&value| value.into()).collect(), Order::None);
         put_directories(&mut out, &self.directories);
-        if self.directories.iter().all(|directory| directory.zones.is_empty()) {
-            return envelope::seal_released(&out);
-        }
-        for directory in &self.directories {
+        let has_zones = self.directories.iter().any(|directory| !directory.zones.is_empty());
+        for directory in self.directories.iter().filter(|_| has_zones) {
             put_list(&mut out, &directory.zones, |out, (page, Bounds(bits))| {
                 put_varint(out, (*page).into());
                 out.extend(bits.iter().flat_map(|bits| bits.to_le_bytes()));
             });
         }
-        envelope::seal(&out)
+        match self.directories.first().map(|first| first.piece_rule) {
+            Some(PieceRule::ByPages) => envelope::seal_as(envelope::WITH_PIECES_BY_PAGES, &out),
+            _ if has_zones => envelope::seal(&out),
+            _ => envelope::seal_released(&out),
+        }
     }
 
     /// Reads a page back.
@@ -274,6 +279,9 @@ impl IndexPage {
             directories: read_directories(&mut cursor, count)?,
             zones: Vec::new(),
         };
+        if envelope::version(bytes) >= envelope::WITH_PIECES_BY_PAGES {
+            page.directories.iter_mut().for_each(|directory| directory.piece_rule = PieceRule::ByPages);
+        }
         if !cursor.is_empty() {
             let zone = |cursor: &mut Cursor<'_>| {
                 Ok((cursor.number(u16::MAX)?, Bounds([cursor.u32()?, cursor.u32()?])))

@@ -5,7 +5,7 @@ use std::collections::BTreeSet;
 use bytes::Bytes;
 use genomdb_genome::alignment::tag::{TagKey, TagType};
 use genomdb_layout::{
-    block::{self, EncodedBlock},
+    block::{self, EncodedBlock, PieceRule},
     catalog::SourceSummary,
     index::{IndexLine, IndexPageBuilder, IndexRoot},
     key::{Key, SourceId, TableId},
@@ -63,7 +63,8 @@ impl<'a> Collector<'a> {
         Self { ids, layout, writer, page: IndexPageBuilder::default(), written: Written::default() }
     }
 
-    pub(crate) fn push(&mut self, block: EncodedBlock) {
+    pub(crate) fn push(&mut self, mut block: EncodedBlock) {
+        block.cut_by(if self.layout == Layout::Current { PieceRule::ByPages } else { PieceRule::ByLength });
         self.writer.put_block(&block);
         let EncodedBlock { mut entry, tags_seen, fields_seen, .. } = block;
         self.written.records += u64::from(entry.records);
@@ -87,8 +88,8 @@ impl<'a> Collector<'a> {
         let (table, source) = self.ids;
         self.written.entry_bytes = entry.len();
         let root = Bytes::from(match self.layout {
-            Layout::Current => self.written.index.to_bytes_of_layout_15(),
-            _ => self.written.index.to_bytes(),
+            Layout::Version15 | Layout::Current => self.written.index.to_bytes_of_layout_15(),
+            Layout::Version8 | Layout::Version13 => self.written.index.to_bytes(),
         });
         self.written.index_root_bytes = root.len();
         let roots = (0..).zip(block::cut(root));

@@ -55,10 +55,11 @@ pub(crate) struct BlockForm {
 }
 
 /// The newest layout that every node reads.
-#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
 pub(crate) enum Layout {
     Version8,
     Version13,
+    Version15,
     Current,
 }
 
@@ -67,8 +68,11 @@ impl Layout {
     pub(crate) fn read(database: &crate::Database) -> Result<Self, crate::LoadError> {
         Ok(if crate::catalog::upgrade::is_held_back_now(database)? {
             Self::Version8
-        } else if database.admin().is_none_or(|admin| admin.all_read_layout_15().unwrap_or(false)) {
+        } else if database.admin().is_none_or(|admin| admin.all_read_layout_18().unwrap_or(false)) {
+            // No release reads layout 18 but not 19.
             Self::Current
+        } else if database.admin().is_none_or(|admin| admin.all_read_layout_15().unwrap_or(false)) {
+            Self::Version15
         } else {
             Self::Version13
         })
@@ -108,7 +112,7 @@ impl Encoder for AlignmentBlockBuilder {
         match form.layout {
             Layout::Version8 => builder.without_fast_codes(),
             Layout::Version13 => builder.for_layout_13(),
-            Layout::Current => builder,
+            Layout::Version15 | Layout::Current => builder,
         }
     }
 
@@ -217,7 +221,7 @@ impl Encoder for VariantEncoder {
         let builder = match layout {
             Layout::Version8 => builder.without_packing(),
             Layout::Version13 => builder.for_layout_13(),
-            Layout::Current => builder.with_wide_parts(),
+            Layout::Version15 | Layout::Current => builder.with_wide_parts(),
         };
         Self {
             builder,

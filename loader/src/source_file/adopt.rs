@@ -83,7 +83,8 @@ pub fn adopt(
     (dataset, table): (&str, Option<&str>),
     (config, watch): (&Config, Watch<'_>),
 ) -> Result<Warned<Adopted>, LoadError> {
-    if Layout::read(database)? != Layout::Current {
+    let layout = Layout::read(database)?;
+    if layout < Layout::Version15 {
         return Err(upgrade::refusal("source files"));
     }
     let files = paths.iter().map(|path| SourceFile::open(database, path)).collect::<Result<Vec<_>, _>>()?;
@@ -102,7 +103,7 @@ pub fn adopt(
     let meter = Meter::new(watch, files.iter().map(|file| file.source.bytes).sum());
     let mut reserved = Vec::new();
     let copied = files.iter().map(|file| {
-        let copied = file.copy(database, &planned, (config, &meter), &mut reserved)?;
+        let copied = file.copy(database, &planned, (config, layout, &meter), &mut reserved)?;
         warnings.extend(file.warnings(&catalog, &planned));
         planned.contigs = copied.contigs.contigs.clone();
         copied.join(&mut planned)?;
@@ -258,7 +259,7 @@ impl SourceFile {
         &self,
         database: &Database,
         planned: &TableEntry,
-        (config, meter): (&Config, &Meter<'_>),
+        (config, layout, meter): (&Config, Layout, &Meter<'_>),
         reserved: &mut Vec<(TableId, SourceId)>,
     ) -> Result<Copied<'_>, LoadError> {
         let to = self.destination((&planned.dataset, &planned.name));
@@ -281,7 +282,7 @@ impl SourceFile {
         };
         write_source(database, ids, config, |writer| match self.table.kind {
             TableKind::Rows => copied.write_rows(&self.stored(database), writer.within(quota), meter),
-            _ => copied.write_records(&self.stored(database), writer.within(quota), meter),
+            _ => copied.write_records(&self.stored(database), (writer.within(quota), layout), meter),
         })?;
         Ok(copied)
     }
@@ -312,7 +313,7 @@ impl Copied<'_> {
     fn write_records(
         &mut self,
         from: &Stored,
-        writer: JournaledWriter<'_>,
+        (writer, layout): (JournaledWriter<'_>, Layout),
         meter: &Meter<'_>,
     ) -> Result<(), LoadError> {
         let (SourceFile { table, source, .. }, ids) = (self.file, &self.contigs.ids);
@@ -333,7 +334,7 @@ impl Copied<'_> {
         })?;
         blocks.sort_by_key(|(contig, _)| contig_number(*contig));
         let Reservation { table: id, source: number, .. } = self.reservation;
-        let mut collector = Collector::new((id, number), Layout::Current, writer);
+        let mut collector = Collector::new((id, number), layout, writer);
         for (number, (contig, block)) in (0..).zip(blocks) {
             let mut block = from.encoded(block)?;
             meter.add(block.byte_count())?;
