@@ -32,6 +32,20 @@ pub fn collect_leftovers(database: &Database) -> Result<usize, LoadError> {
     if left.is_empty() { Ok(0) } else { collect(database, left) }
 }
 
+/// Returns whether data belongs to a load or a drop of another process, which runs or has died while its lease lasts.
+/// Blocks.
+///
+/// # Errors
+///
+/// If the storage fails.
+pub fn has_foreign_journals(database: &Database) -> Result<bool, LoadError> {
+    let running = Running::shared(database);
+    // A load of this process that ends meanwhile must not count: it is on the list, or else its journal is gone.
+    let absent = journals(database)?.into_keys().filter(|(_, source)| !running.has(*source));
+    let absent = BTreeSet::from_iter(absent);
+    Ok(!absent.is_empty() && journals(database)?.keys().any(|source| absent.contains(source)))
+}
+
 /// Removes leftovers and expired history before a load. Neither hinders it: even a full disk may have room for it.
 pub(crate) fn tidy(database: &Database) {
     let database = database.outside_draft();

@@ -55,6 +55,11 @@ pub(crate) fn purge(
         };
         list.push(format!("source '{source}' of `{table}` is not erased: {reason}"));
     }
+    if loader::leftovers::has_foreign_journals(database)? {
+        let warning = "the data of an unfinished load or transaction of another process is not erased; if it was killed, \
+                       repeat VACUUM after a minute";
+        left.warnings.push(warning.to_owned());
+    }
     cancel.check()?;
     let cleaned = loader::archiving::clean_archives(database)?;
     left.failures.extend(cleaned.value);
