@@ -6,6 +6,7 @@ mod custody;
 mod encryption;
 mod exporting;
 mod habits;
+mod killed;
 mod kinds;
 mod linking;
 mod locations;

@@ -67,6 +67,10 @@ impl Codec for AlignmentCodec {
             Inner::Cram(reader) => reader.read(records, findings),
         }
     }
+
+    fn breaks_off(&self) -> bool {
+        matches!(&self.0, Inner::Sam(reader) if reader.breaks_off())
+    }
 }
 
 /// Opens a source and reads its header; the format is detected from the content, never by the name.

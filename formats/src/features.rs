@@ -227,6 +227,10 @@ impl Codec for FeatureCodec {
     fn line_ends(&self) -> LineEnds {
         self.bytes.line_ends()
     }
+
+    fn breaks_off(&self) -> bool {
+        self.bytes.breaks_off()
+    }
 }
 
 /// Finds a contig, which most lines have in common with the line before.

@@ -48,6 +48,12 @@ pub trait Codec {
         LineEnds::default()
     }
 
+    /// Returns whether the input is a text whose last line has no end, once it is read to its end.
+    #[doc(hidden)]
+    fn breaks_off(&self) -> bool {
+        false
+    }
+
     /// Returns the contigs of the header and of the records so far, if records may add to them.
     #[doc(hidden)]
     fn contigs(&self) -> Option<&Contigs> {
@@ -137,6 +143,12 @@ impl<C: Codec> Reader<C> {
     /// Returns the line endings of the file, once it is read to its end.
     pub fn line_ends(&self) -> LineEnds {
         self.codec.line_ends()
+    }
+
+    /// Returns whether the file is a text whose last line has no end, once it is read to its end.
+    #[doc(hidden)]
+    pub fn breaks_off(&self) -> bool {
+        self.codec.breaks_off()
     }
 
     /// Returns the breaches of the specification so far, one entry for each kind.

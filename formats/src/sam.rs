@@ -66,6 +66,10 @@ impl Reader {
         Ok((header, Self { file, bytes, record: 0, parser: record::Parser::default() }))
     }
 
+    pub(crate) fn breaks_off(&self) -> bool {
+        self.bytes.breaks_off()
+    }
+
     /// Reads a line; returns false at the end.
     pub(crate) fn read(
         &mut self,

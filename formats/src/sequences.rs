@@ -418,7 +418,7 @@ pub(crate) fn add(
     }
     if out.len() > SEQUENCE_BYTES_MAX {
         let reason = format!(
-            "it has more than {SEQUENCE_BYTES_MAX} bases, which only a reference can hold; see CREATE REFERENCE"
+            "it has more than {SEQUENCE_BYTES_MAX} bases, which only a reference can hold; use CREATE REFERENCE, with '/dev/stdin' for a pipe"
         );
         return Err(Fault::new("sequence", reason));
     }

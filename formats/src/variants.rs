@@ -278,6 +278,10 @@ impl Codec for VariantCodec {
         self.bytes.line_ends()
     }
 
+    fn breaks_off(&self) -> bool {
+        self.bytes.breaks_off()
+    }
+
     fn contigs(&self) -> Option<&Contigs> {
         self.contigs.as_ref()
     }

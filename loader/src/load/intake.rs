@@ -1,6 +1,6 @@
 //! Reads a file batch by batch: numbers its contigs as the table does, adds up its checksum, watches its order.
 
-use genomdb_formats::{FormatWarning, LineEnds, Reader};
+use genomdb_formats::{FormatWarning, LineEnds, Reader, RecordLocation};
 
 use crate::{
     Config, Database, LoadError,
@@ -21,6 +21,7 @@ pub(crate) struct Intake<K> {
     reader: Reader<K>,
     /// `None` for a file that this process writes, whose content is never compared.
     checksum: Option<ContentChecksum>,
+    is_pipe: bool,
     records: u64,
     last: SortKey,
     batch_bytes: usize,
@@ -31,6 +32,7 @@ impl<K: Kind> Intake<K> {
     pub(crate) fn new(reader: Reader<K>, input: &Input, config: &Config) -> Self {
         Self {
             checksum: (!input.is_own()).then(|| ContentChecksum::new(reader.header())),
+            is_pipe: matches!(input, Input::Stream { is_own: false, .. }),
             reader,
             records: 0,
             last: SortKey::FIRST,
@@ -86,12 +88,19 @@ impl<K: Kind> Intake<K> {
 
     /// Returns the summary of the file, once it was read to its end.
     pub(crate) fn finish(self) -> Content {
+        // Editors save files without a last line end, but a program that writes to a pipe ends its lines.
+        let cut_off = (self.is_pipe && self.reader.breaks_off()).then(|| FormatWarning {
+            kind: "last line",
+            first: RecordLocation::Record(self.records),
+            reason: "the last line does not end, so the input may be cut off".to_owned(),
+            count: 1,
+        });
         Content {
             checksum: self.checksum.map_or(0, ContentChecksum::finish),
             records: self.records,
             bytes_read: self.reader.bytes_read(),
             bytes_total: self.reader.bytes_total(),
-            warnings: self.reader.into_warnings(),
+            warnings: self.reader.into_warnings().into_iter().chain(cut_off).collect(),
             rejected: self.rejected,
         }
     }
