@@ -27,7 +27,7 @@ fn backups_and_archives_continue_when_their_disk_has_space() {
 #[test]
 fn restore_and_vacuum_continue_when_the_data_directory_has_space() {
     let (old, new) = (tempfile::tempdir().unwrap(), tempfile::tempdir().unwrap());
-    let Some(disk) = SmallDisk::mount(new.path(), 40) else { return };
+    let Some(disk) = SmallDisk::mount(new.path(), 26) else { return };
     let (database, restored) =
         (Database::in_directory(&old.path().join("data")), Database::in_directory(&new.path().join("data")));
     let (checksum, backup) = (database.fill_wide(), old.path().join("backup"));
@@ -37,15 +37,16 @@ fn restore_and_vacuum_continue_when_the_data_directory_has_space() {
     disk.resize(300);
     restored.run(&["restore", text(&backup)]);
 
-    // Another program leaves the reserve free, but no room for a copy of the state.
+    // Another program leaves less than the reserve free, and then the reserve but no room for a copy of the data.
     let filler = new.path().join("filler");
     assert!(std::fs::write(&filler, vec![0; 300 << 20]).is_err());
     let file = std::fs::File::options().write(true).open(&filler).unwrap();
-    file.set_len(file.metadata().unwrap().len() - (20 << 20)).unwrap();
+    let full = file.metadata().unwrap().len();
+    file.set_len(full - (12 << 20)).unwrap();
     let said = restored.fails(&["query", "VACUUM"], "node 1 may still hold dropped data");
     assert!(said.contains("is full"), "{said}");
     assert_eq!(restored.rows(checksum), database.rows(checksum));
-    file.set_len(0).unwrap();
+    file.set_len(full - (20 << 20)).unwrap();
     assert_eq!(restored.sql("VACUUM").matches("warning").count(), 0);
     assert_eq!(restored.rows(checksum), database.rows(checksum));
 }
