@@ -110,7 +110,7 @@ def copies_for(genome: Genome, size: float) -> int:
 def small_changes(data: str) -> tuple[Cost, Cost]:
     """Measures a VACUUM after a small DROP, and an erasure from a small file."""
     vacuums, erasures = [], []
-    for turn in range(RUNS):
+    for turn in range(3 * RUNS):
         query(data, "CREATE TABLE two AS FROM (VALUES (1), (2)); DROP TABLE two")
         vacuums.append(statement(data, "VACUUM"))
         person = f"P{disk_bytes(data)}x{turn}"

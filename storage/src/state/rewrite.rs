@@ -11,7 +11,7 @@
 
 use std::{
     collections::BTreeMap,
-    ops::ControlFlow,
+    ops::{Bound, ControlFlow},
     path::{Path, PathBuf},
     sync::Arc,
 };
@@ -28,12 +28,13 @@ use super::{
     rows::{self, Row, RowKey},
     state_file::StateFile,
     store::{Store, write_groups},
-    tables::{GROUPS, SESSIONS},
+    tables::{GROUPS, SESSIONS, definition},
     view::View,
 };
 use crate::{
     disk::Disk,
     error::StorageError,
+    kv::Key,
     range::{RangeDescriptor, RangeId},
 };
 
@@ -42,7 +43,8 @@ const DRAFT: &str = "new.redb";
 pub(crate) const NEXT: &str = "next.redb";
 /// Bytes of rows that one transaction copies.
 const PIECE_BYTES: usize = 4 << 20;
-const CACHE_BYTES: u64 = 32 << 20;
+/// A draft is written in the order of its keys, so a small cache is enough, and saves page faults.
+const CACHE_BYTES: u64 = 4 << 20;
 
 /// A check before each piece of a copy, whose error ends it.
 pub(crate) type Proceed<'a> = &'a (dyn Fn() -> Result<(), StorageError> + Sync);
@@ -157,7 +159,7 @@ impl Rewrite {
         Ok(())
     }
 
-    /// Copies the rows of a range; returns the bytes of its keys and values.
+    /// Copies the rows of a range; returns the bytes of its keys and values, if the draft has its own blob files.
     fn copy_rows(
         &self,
         view: &View,
@@ -166,10 +168,12 @@ impl Rewrite {
         proceed: Proceed<'_>,
     ) -> Result<u64, StorageError> {
         let (mut after, mut bytes) = (None, 0_u64);
+        if self.blob_files == BlobFiles::Shared {
+            after = self.copy_stored_values(view, range, proceed)?.map(RowKey::Value);
+        }
         loop {
             proceed()?;
-            let (piece, last) = read_piece(view, range, after.as_ref(), self.blob_files)
-                .map_err(|fault| view.error(fault))?;
+            let (piece, last) = read_piece(view, range, after.as_ref()).map_err(|fault| view.error(fault))?;
             let rows = decode_rows(piece.freeze(), &range.keys);
             let mut rows = rows.map_err(|reason| StorageError::Snapshot { range: range.id, reason })?;
             rows.retain(|row| with_sessions || !matches!(row, Row::Session(..)));
@@ -181,6 +185,36 @@ impl Rewrite {
                 return Ok(bytes);
             }
         }
+    }
+
+    /// Copies the values of a range as they are stored, references as references; returns the last key.
+    fn copy_stored_values(
+        &self,
+        view: &View,
+        range: &RangeDescriptor,
+        proceed: Proceed<'_>,
+    ) -> Result<Option<Key>, StorageError> {
+        let unreadable = |fault: Fault| view.error(fault.near(&range.keys.start));
+        let source = view.tables(range.space).map_err(unreadable)?.data;
+        let mut rows =
+            source.range::<&[u8]>(range.keys.bounds()).map_err(|error| unreadable(error.into()))?;
+        let mut next = || rows.next().transpose().map_err(|error| unreadable(error.into()));
+        let (mut row, mut last) = (next()?, None);
+        while let Some((first, _)) = &row {
+            proceed()?;
+            let first = Key::copy_from_slice(first.value());
+            self.write(Durability::None, |transaction| {
+                let mut table = transaction.open_table(definition(range.space).data)?;
+                let (mut cursor, mut bytes) = (table.lower_bound_mut(Bound::Included(first.as_ref()))?, 0);
+                while let Some((key, value)) = row.take_if(|_| bytes < PIECE_BYTES) {
+                    cursor.insert_before(key.value(), value.value())?;
+                    bytes += key.value().len() + value.value().len();
+                    (row, last) = (next()?, Some(key));
+                }
+                Ok(cursor.close()?)
+            })?;
+        }
+        Ok(last.map(|key| Key::copy_from_slice(key.value())))
     }
 
     /// Writes to the draft; a write that the file did not take is an error.
@@ -266,10 +300,8 @@ fn read_piece(
     view: &View,
     range: &RangeDescriptor,
     after: Option<&RowKey>,
-    blob_files: BlobFiles,
 ) -> Result<(BytesMut, Option<RowKey>), Fault> {
-    let mut tables = view.tables(range.space)?;
-    tables.blobs.take_if(|_| blob_files == BlobFiles::Shared);
+    let tables = view.tables(range.space)?;
     let sessions = view.transaction.open_table(SESSIONS)?;
     let (mut piece, mut last) = (BytesMut::new(), None);
     let _ended = rows::visit(&tables, &sessions, range, after, &mut |row| {

@@ -60,13 +60,25 @@ macro_rules! tables {
             fn locks(&self) -> &impl ReadableTable<Slice, Slice> { &self.locks }
             fn decisions(&self) -> &impl ReadableTable<(Slice, u128), Slice> { &self.decisions }
             fn blob(&self, key: &[u8], row: &[u8]) -> Result<Option<Value>, StorageError> {
-                self.blobs.as_ref().map_or(Ok(None), |blobs| blobs.blob(key, row))
+                <$tables>::read_blob(self, key, row)
             }
         })*
     };
 }
 
 tables!(SpaceTables<'_, '_> SpaceReads<'_>);
+
+impl SpaceTables<'_, '_> {
+    fn read_blob(&self, key: &[u8], row: &[u8]) -> Result<Option<Value>, StorageError> {
+        self.blobs.as_ref().map_or(Ok(None), |blobs| blobs.blob(key, row))
+    }
+}
+
+impl SpaceReads<'_> {
+    fn read_blob(&self, key: &[u8], row: &[u8]) -> Result<Option<Value>, StorageError> {
+        self.blobs.blob(key, row)
+    }
+}
 
 /// The key of a row, from which a visit can continue.
 #[derive(Clone, Debug)]

@@ -122,8 +122,7 @@ pub(super) struct SpaceReads<'v> {
     pub(super) elements: ReadOnlyTable<(Bytes_, i64), Bytes_>,
     pub(super) locks: ReadOnlyTable<Bytes_, Bytes_>,
     pub(super) decisions: ReadOnlyTable<(Bytes_, u128), Bytes_>,
-    /// The files of large values; without them, rows are visited as they are stored.
-    pub(super) blobs: Option<&'v Blobs>,
+    pub(super) blobs: &'v Blobs,
 }
 
 impl<'v> SpaceReads<'v> {
@@ -137,7 +136,7 @@ impl<'v> SpaceReads<'v> {
             elements: transaction.open_table(tables.elements)?,
             locks: transaction.open_table(tables.locks)?,
             decisions: transaction.open_table(tables.decisions)?,
-            blobs: Some(blobs),
+            blobs,
         })
     }
 }
