@@ -20,7 +20,7 @@ use crate::{
     range::NodeId,
     rpc::{Request, is_unknown_request},
     runtime::InRuntime,
-    state::{Excision, Loss},
+    state::{Excision, Loss, Store},
 };
 
 /// The time between two checks of a running node for damage.
@@ -100,10 +100,10 @@ impl Diagnosis {
     pub(crate) async fn permitted(&mut self, node: &Node, client: &Client) -> Result<Repair, StorageError> {
         // A damaged node can no longer report on ranges that it leads, and the driver needs these reports.
         node.hand_over().await;
-        let repair = self.repair.get_or_insert_with(|| {
-            let plan = || Excision::plan(node.store(), &node.shared.config.disk, &node.ranges());
-            node.shared.log.damage().is_none().then(plan).flatten().map_or(Repair::Node, Repair::Ranges)
-        });
+        let repair = match self.repair.take() {
+            Some(planned) => self.repair.insert(planned),
+            None => self.repair.insert(Repair::plan(node).await),
+        };
         if let Repair::Ranges(loss) = repair {
             let request =
                 Request::GiveUpRanges { node: node.id(), ranges: loss.ranges.keys().copied().collect() };
@@ -117,6 +117,17 @@ impl Diagnosis {
 }
 
 impl Repair {
+    async fn plan(node: &Node) -> Self {
+        if node.shared.log.damage().is_some() {
+            return Self::Node;
+        }
+        let (disk, replicas) = (Arc::clone(&node.shared.config.disk), node.ranges());
+        let plan = move |store: &Store| Ok(Excision::plan(store, &disk, &replicas));
+        // The plan reads the state file itself, so no checkpoint may run meanwhile. An applier that refuses makes none.
+        let loss = node.shared.applier.run(plan.clone()).await.or_else(|_| plan(node.store()));
+        loss.ok().flatten().map_or(Self::Node, Self::Ranges)
+    }
+
     /// Gives up the data of a node that does not run; its next start removes or quarantines it.
     pub(crate) fn begin(
         &self,

@@ -171,9 +171,21 @@ fn check_damaged_value(value: Vec<u8>, extension: &str) {
         }
     }
     let mut scrub = Scrub::new(Duration::ZERO);
-    wait_for("the scrub", || {
-        cluster.node(2).current.running().into_iter().for_each(|running| scrub.step(running.node.store()));
-        cluster.node(2).current.last_damage()
+    let current = &cluster.node(2).current;
+    std::thread::scope(|scope| {
+        // A damaged blob file does not stop checkpoints, which must not disturb the search for the damage.
+        scope.spawn(|| {
+            while let Some(running) = current.running().filter(|_| current.last_damage().is_none()) {
+                let checkpoint = running.node.shared.applier.run(|store| store.checkpoint());
+                if crate::block_on::block_on(checkpoint).is_err() {
+                    break;
+                }
+            }
+        });
+        wait_for("the scrub", || {
+            current.running().into_iter().for_each(|running| scrub.step(running.node.store()));
+            current.last_damage()
+        });
     });
     wait_for("a new replica", || (members(&cluster, ranges[0]) != before[0]).then_some(()));
     cluster.wait_healthy();
