@@ -113,9 +113,9 @@ def small_changes(data: str) -> tuple[Cost, Cost]:
     for turn in range(3 * RUNS):
         query(data, "CREATE TABLE two AS FROM (VALUES (1), (2)); DROP TABLE two")
         vacuums.append(statement(data, "VACUUM"))
-        person = f"P{disk_bytes(data)}x{turn}"
-        Path(f"{person}.vcf").write_text(CALLS.format(person))
-        run(f"genomdb load -q --data {data} --into {person} {person}.vcf")
+        person, table = f"Person{turn}x{disk_bytes(data)}", f"calls{time.time_ns()}"
+        Path("calls.vcf").write_text(CALLS.format(person))
+        run(f"genomdb load -q --data {data} --into {table} calls.vcf")
         erasures.append(statement(data, f"ERASE SAMPLE '{person}'"))
     assert subprocess.run(["grep", "-rlF", person, data], check=False).returncode == 1
     return median(vacuums), median(erasures)
