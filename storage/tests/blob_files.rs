@@ -65,7 +65,7 @@ fn a_vacuum_writes_no_more_in_a_larger_store() {
         write(&storage, &sources);
         vacuum(&storage);
         delete(&storage, 'x');
-        // There is no room for a copy of the data.
+        // The disk has no room for a copy of the data.
         disk.set_capacity(disk.used_bytes() + (1 << 20), true);
         let before = disk.operations();
         vacuum(&storage);

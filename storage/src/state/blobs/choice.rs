@@ -20,7 +20,7 @@ pub(crate) enum Effort {
 /// The way in which a file loses its deleted values.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) enum Method {
-    /// They are erased in place.
+    /// The deleted values are erased in place.
     Erase,
     /// The file is deleted, after its live values were copied to the current file. Without space for them, as
     /// [`Method::Erase`].
