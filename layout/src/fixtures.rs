@@ -92,6 +92,24 @@ fn records() -> Records {
     records
 }
 
+fn unmapped_read() -> Record<'static> {
+    Record {
+        flag: 4,
+        contig: None,
+        start: -1,
+        mapping_quality: 0,
+        mate_contig: None,
+        mate_start: -1,
+        template_length: 0,
+        name: b"read",
+        cigar: Cigar::from_bytes(&[]),
+        base_count: 0,
+        bases: &[],
+        quality_scores: &[],
+        tags: &[],
+    }
+}
+
 pub(crate) fn summary(
     id: SourceId,
     records: usize,
