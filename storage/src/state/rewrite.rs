@@ -42,9 +42,10 @@ const DRAFT: &str = "new.redb";
 /// The name of a complete copy, which the next opening makes the state file.
 pub(crate) const NEXT: &str = "next.redb";
 /// Bytes of rows that one transaction copies.
-const PIECE_BYTES: usize = 4 << 20;
-/// A draft is written in the order of its keys, so a small cache is enough, and saves page faults.
-const CACHE_BYTES: u64 = 4 << 20;
+const PIECE_BYTES: usize = 1 << 20;
+/// A draft is written in the order of its keys, so a small cache is enough, and saves page faults. The pages of a piece
+/// must fit into half of it, or redb writes them twice.
+const CACHE_BYTES: u64 = 4 * PIECE_BYTES as u64;
 
 /// A check before each piece of a copy, whose error ends it.
 pub(crate) type Proceed<'a> = &'a (dyn Fn() -> Result<(), StorageError> + Sync);
