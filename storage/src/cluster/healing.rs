@@ -20,7 +20,7 @@ use crate::{
     range::NodeId,
     rpc::{Request, is_unknown_request},
     runtime::InRuntime,
-    state::{Excision, Loss, Store},
+    state::{Excision, Loss},
 };
 
 /// The time between two checks of a running node for damage.
@@ -102,7 +102,7 @@ impl Diagnosis {
         node.hand_over().await;
         let repair = match self.repair.take() {
             Some(planned) => self.repair.insert(planned),
-            None => self.repair.insert(Repair::plan(node).await),
+            None => self.repair.insert(Repair::plan(node).await?),
         };
         if let Repair::Ranges(loss) = repair {
             let request =
@@ -117,15 +117,14 @@ impl Diagnosis {
 }
 
 impl Repair {
-    async fn plan(node: &Node) -> Self {
+    async fn plan(node: &Node) -> Result<Self, StorageError> {
         if node.shared.log.damage().is_some() {
-            return Self::Node;
+            return Ok(Self::Node);
         }
         let (disk, replicas) = (Arc::clone(&node.shared.config.disk), node.ranges());
-        let plan = move |store: &Store| Ok(Excision::plan(store, &disk, &replicas));
-        // The plan reads the state file itself, so no checkpoint may run meanwhile. An applier that refuses makes none.
-        let loss = node.shared.applier.run(plan.clone()).await.or_else(|_| plan(node.store()));
-        loss.ok().flatten().map_or(Self::Node, Self::Ranges)
+        // The plan reads the state file itself, so no checkpoint may run meanwhile.
+        let loss = node.shared.applier.run(move |store| Ok(Excision::plan(store, &disk, &replicas))).await?;
+        Ok(loss.map_or(Self::Node, Self::Ranges))
     }
 
     /// Gives up the data of a node that does not run; its next start removes or quarantines it.
