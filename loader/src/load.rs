@@ -126,79 +126,74 @@ pub fn load_file(
         tolerance: Tolerance { strict, on_bad_record },
         config,
     };
-    let report = load_any(database, (input, settings), Reporter::new(on_progress), cancel, started);
+    let reporter = Reporter::new(on_progress);
+    let report = Load { database, input, settings, reporter, cancel, started }.run();
     let is_cut_off = |error: &LoadError| cancel.is_cancelled() && matches!(error, LoadError::Format(_));
     let report = report.map_err(|error| if is_cut_off(&error) { LoadError::Cancelled } else { error })?;
     Ok((report, replaced.and_then(|replaced| replaced.garbage(database))))
 }
 
-fn load_any(
-    database: &Database,
-    (input, settings): (Input, LoadSettings),
-    reporter: Reporter<'_>,
-    cancel: &CancelToken,
+/// A load whose file has not been opened yet.
+struct Load<'a> {
+    database: &'a Database,
+    input: Input,
+    settings: LoadSettings,
+    reporter: Reporter<'a>,
+    cancel: &'a CancelToken,
     started: Instant,
-) -> Result<LoadReport, LoadError> {
-    if settings.assembly.is_some() {
-        return load_reference(database, (input, settings), reporter, cancel, started);
-    }
-    let format = format_with(input.source(false), &settings.read)?;
-    match format {
-        Format::Features(_) if tabular::is_for_rows(database, &input, &settings)? => {
-            tabular::load(database, (input, settings), format, reporter, cancel, started)
-        }
-        Format::Features(_) => {
-            load_kind::<FeatureCodec>(database, (input, settings), reporter, cancel, started)
-        }
-        Format::Sam | Format::Bam | Format::Cram => {
-            load_kind::<AlignmentCodec>(database, (input, settings), reporter, cancel, started)
-        }
-        Format::Vcf | Format::Bcf => {
-            load_kind::<VariantCodec>(database, (input, settings), reporter, cancel, started)
-        }
-        Format::Csv
-        | Format::Tsv
-        | Format::Xlsx
-        | Format::Parquet
-        | Format::Json
-        | Format::Arrow
-        | Format::Fasta
-        | Format::Fastq => tabular::load(database, (input, settings), format, reporter, cancel, started),
-    }
 }
 
-fn load_reference(
-    database: &Database,
-    (input, mut settings): (Input, LoadSettings),
-    reporter: Reporter<'_>,
-    cancel: &CancelToken,
-    started: Instant,
-) -> Result<LoadReport, LoadError> {
-    // A query of a few bases reads one piece.
-    settings.config.block.records_max = 1;
-    load_kind::<AssemblyCodec>(database, (input, settings), reporter, cancel, started)
-}
-
-/// Loads a file of one kind of records.
-fn load_kind<K: Kind>(
-    database: &Database,
-    (input, settings): (Input, LoadSettings),
-    reporter: Reporter<'_>,
-    cancel: &CancelToken,
-    started: Instant,
-) -> Result<LoadReport, LoadError> {
-    let (mut job, reader) = Job::<K>::prepare(database, (input, settings), None, reporter, cancel)?;
-    let error = match job.run(reader, started) {
-        Ok(report) => return Ok(report),
-        Err(error) => error,
-    };
-    leftovers::undo(database, job.target.table, job.target.source, &error);
-    let Job { input, mut settings, reporter, .. } = job;
-    let is_unlisted = matches!(error, LoadError::Format(FormatError::UnlistedContig { .. }));
-    if !is_unlisted || std::mem::replace(&mut settings.finds_contigs, true) {
-        return Err(error);
+impl<'a> Load<'a> {
+    /// Creates a load that reports no progress.
+    fn silent(database: &'a Database, input: Input, settings: LoadSettings, cancel: &'a CancelToken) -> Self {
+        Self { database, input, settings, reporter: Reporter::new(&|_| ()), cancel, started: Instant::now() }
     }
-    load_kind::<K>(database, (input, settings), reporter, cancel, started)
+
+    /// Loads the file as the kind of table that its format asks for.
+    fn run(self) -> Result<LoadReport, LoadError> {
+        if self.settings.assembly.is_some() {
+            return self.run_as_reference();
+        }
+        let format = format_with(self.input.source(false), &self.settings.read)?;
+        match format {
+            Format::Features(_) if tabular::is_for_rows(self.database, &self.input, &self.settings)? => {
+                tabular::load(self, format)
+            }
+            Format::Features(_) => self.run_as::<FeatureCodec>(),
+            Format::Sam | Format::Bam | Format::Cram => self.run_as::<AlignmentCodec>(),
+            Format::Vcf | Format::Bcf => self.run_as::<VariantCodec>(),
+            Format::Csv
+            | Format::Tsv
+            | Format::Xlsx
+            | Format::Parquet
+            | Format::Json
+            | Format::Arrow
+            | Format::Fasta
+            | Format::Fastq => tabular::load(self, format),
+        }
+    }
+
+    fn run_as_reference(mut self) -> Result<LoadReport, LoadError> {
+        // A query of a few bases reads one piece.
+        self.settings.config.block.records_max = 1;
+        self.run_as::<AssemblyCodec>()
+    }
+
+    fn run_as<K: Kind>(self) -> Result<LoadReport, LoadError> {
+        let Self { database, started, .. } = self;
+        let (mut job, reader) = Job::<K>::prepare(self, None)?;
+        let error = match job.run(reader, started) {
+            Ok(report) => return Ok(report),
+            Err(error) => error,
+        };
+        leftovers::undo(database, job.target.table, job.target.source, &error);
+        let Job { input, mut settings, reporter, cancel, .. } = job;
+        let is_unlisted = matches!(error, LoadError::Format(FormatError::UnlistedContig { .. }));
+        if !is_unlisted || std::mem::replace(&mut settings.finds_contigs, true) {
+            return Err(error);
+        }
+        Self { database, input, settings, reporter, cancel, started }.run_as::<K>()
+    }
 }
 
 /// A request for a load, without its file.
@@ -269,13 +264,8 @@ struct Job<'a, K> {
 
 impl<'a, K: Kind> Job<'a, K> {
     /// Opens the file and takes the numbers of table and source.
-    fn prepare(
-        database: &Database,
-        (input, mut settings): (Input, LoadSettings),
-        planned: Option<&TableEntry>,
-        reporter: Reporter<'a>,
-        cancel: &'a CancelToken,
-    ) -> Result<(Self, Reader<K>), LoadError> {
+    fn prepare(load: Load<'a>, planned: Option<&TableEntry>) -> Result<(Self, Reader<K>), LoadError> {
+        let Load { database, input, mut settings, reporter, cancel, .. } = load;
         if settings.table.is_empty() {
             settings.table = K::TABLE.usual_table().to_owned();
         }
@@ -284,7 +274,7 @@ impl<'a, K: Kind> Job<'a, K> {
             let origin = Origin { dataset: &settings.dataset, table: &settings.table, file: &file };
             origin.check(&*read_catalog(database)?)?;
         }
-        let reader = K::open(&input, &settings, false)?;
+        let reader = K::open(&input, &settings, K::DECODER.is_some())?;
         let (header, format) = (reader.header().clone(), reader.format());
         let samples = header.samples.len();
         if samples > 1 && settings.sample.is_some() {

@@ -26,6 +26,11 @@ pub(crate) fn is_held_back_now(database: &Database) -> Result<bool, LoadError> {
     Ok(database.admin().is_some() && is_held_back(database, &read(database)?))
 }
 
+/// Returns the newest layout that all nodes report to read; 0 if one is silent or reports none. Blocks.
+pub(crate) fn shared_layout(database: &Database) -> u16 {
+    database.admin().map_or(u16::MAX, |admin| admin.shared_layout().unwrap_or(0))
+}
+
 /// Returns whether all nodes read the values of layout 16, which tell users apart and record erasures. Blocks.
 pub fn all_read_layout_16(database: &Database) -> bool {
     // Once a node has found that, one that is down does not matter.
@@ -48,8 +53,7 @@ pub fn expect_layout_16(database: &Database, feature: &str) -> Result<(), LoadEr
 
 /// Returns whether all nodes read the identities of samples. Blocks.
 pub(crate) fn all_read_layout_18(database: &Database, catalog: &Catalog) -> bool {
-    !catalog.people().is_empty()
-        || database.admin().is_none_or(|admin| admin.all_read_layout_18().unwrap_or(false))
+    !catalog.people().is_empty() || shared_layout(database) >= 18
 }
 
 /// Refuses a feature that needs the identities of samples while a node could not read them. Blocks.

@@ -22,6 +22,7 @@ use genomdb_layout::{
 };
 
 use crate::{
+    catalog::upgrade,
     load::{LoadSettings, input::Input},
     read::{Decode, alignment_decoder, export::variant_decoder},
     sort::records::Sortable,
@@ -32,16 +33,15 @@ pub(crate) trait Kind: Codec<Head: Sortable> + Sized {
     type Encoder: Encoder<Head = Self::Head>;
     /// The kind of the table that the records become.
     const TABLE: TableKind;
+    /// Makes the function that reads stored records as they were loaded, from the contigs and the number of samples. A
+    /// kind without one is read twice anyway, so its pipes are kept.
+    const DECODER: Option<NewDecoder<Self::Head>> = None;
 
     /// Opens a file; after the `last` time, a pipe's bytes are not kept any more.
     fn open(input: &Input, settings: &LoadSettings, last: bool) -> Result<Reader<Self>, FormatError>;
-
-    /// Returns the function that reads stored records as they were loaded. A kind without one is read twice anyway, so its
-    /// pipes are kept.
-    fn decoder(_contigs: Contigs, _samples: usize) -> Option<Decode<Self::Head>> {
-        None
-    }
 }
+
+type NewDecoder<H> = fn(Contigs, usize) -> Decode<H>;
 
 /// The form of the blocks that are made of a file.
 #[derive(Clone, Debug)]
@@ -66,15 +66,14 @@ pub(crate) enum Layout {
 impl Layout {
     /// Asks the nodes of a cluster. Blocks.
     pub(crate) fn read(database: &crate::Database) -> Result<Self, crate::LoadError> {
-        Ok(if crate::catalog::upgrade::is_held_back_now(database)? {
-            Self::Version8
-        } else if database.admin().is_none_or(|admin| admin.all_read_layout_18().unwrap_or(false)) {
+        if upgrade::is_held_back_now(database)? {
+            return Ok(Self::Version8);
+        }
+        Ok(match upgrade::shared_layout(database) {
             // No release reads layout 18 but not 19.
-            Self::Current
-        } else if database.admin().is_none_or(|admin| admin.all_read_layout_15().unwrap_or(false)) {
-            Self::Version15
-        } else {
-            Self::Version13
+            18.. => Self::Current,
+            15.. => Self::Version15,
+            _ => Self::Version13,
         })
     }
 }
@@ -93,14 +92,11 @@ pub(crate) trait Encoder {
 impl Kind for AlignmentCodec {
     type Encoder = AlignmentBlockBuilder;
     const TABLE: TableKind = TableKind::Alignments;
+    const DECODER: Option<NewDecoder<RecordHead>> = Some(|_, _| alignment_decoder());
 
-    fn open(input: &Input, settings: &LoadSettings, _: bool) -> Result<Reader<Self>, FormatError> {
+    fn open(input: &Input, settings: &LoadSettings, last: bool) -> Result<Reader<Self>, FormatError> {
         let known = Some(Arc::clone(&settings.references));
-        genomdb_formats::open_knowing(input.source(true), &settings.options, settings.tolerance, known)
-    }
-
-    fn decoder(_: Contigs, _: usize) -> Option<Decode<RecordHead>> {
-        Some(alignment_decoder())
+        genomdb_formats::open_knowing(input.source(last), &settings.options, settings.tolerance, known)
     }
 }
 
@@ -181,14 +177,15 @@ impl Encoder for FeatureEncoder {
 impl Kind for VariantCodec {
     type Encoder = VariantEncoder;
     const TABLE: TableKind = TableKind::Variants;
+    const DECODER: Option<NewDecoder<LineHead>> = Some(variant_decoder);
 
-    fn open(input: &Input, settings: &LoadSettings, _: bool) -> Result<Reader<Self>, FormatError> {
+    fn open(input: &Input, settings: &LoadSettings, last: bool) -> Result<Reader<Self>, FormatError> {
         let contigs = match settings.finds_contigs {
             true => Some(variant_contigs(input.source(false), &settings.options)?),
             false => None,
         };
         let mut reader =
-            VariantReader::open_packed(input.source(true), &settings.options, settings.tolerance, contigs)?;
+            VariantReader::open_packed(input.source(last), &settings.options, settings.tolerance, contigs)?;
         if input.is_own() {
             reader.take_packed_lines();
         }
@@ -196,10 +193,6 @@ impl Kind for VariantCodec {
             reader.take_unlisted_contigs();
         }
         Ok(reader)
-    }
-
-    fn decoder(contigs: Contigs, samples: usize) -> Option<Decode<LineHead>> {
-        Some(variant_decoder(contigs, samples))
     }
 }
 

@@ -18,7 +18,7 @@ use crate::{
     LoadError,
     catalog::database_id,
     journal, leftovers,
-    read::{Blocks, Decode},
+    read::Blocks,
     sort::{
         self, Order, SortConfig, TwoRuns,
         batch::{Batch, Pool},
@@ -99,8 +99,8 @@ impl<K: Kind> Job<'_, K> {
         let (database, to) = (self.target.database.clone(), self.settings.destination::<K>(&self.target));
         let entry = self.numbering.entry(&self.header.text);
         let contigs = entry.contigs_as_named(&self.numbering.merged.contigs);
-        let decode: Option<Decode<K::Head>> = K::decoder(contigs, self.target.samples);
-        let decode = decode.ok_or_else(|| LoadError::FileChanged { file: self.target.file.clone() })?;
+        let decoder = K::DECODER.ok_or_else(|| LoadError::FileChanged { file: self.target.file.clone() })?;
+        let decode = decoder(contigs, self.target.samples);
         let stored = database.source(self.target.table, self.target.source);
         let stored = Blocks::of_pages(stored, written.index.lines, decode, self.settings.config.threads);
         let (reservation, _) = reserve(&database, to, &self.numbering.named, None)?;

@@ -9,14 +9,13 @@ use genomdb_layout::{
 };
 use genomdb_storage::TempFile;
 
-use super::{Job, LoadSettings};
+use super::{Job, Load, LoadSettings};
 use crate::{
     CancelToken, Config, Database, Garbage, IngestMode, LoadError,
     catalog::{change_together, settled, source_numbered},
     leftovers,
     load::{
-        collect::Written, input::Input, intake::Content, kind::Kind, progress::Reporter, publish::Finished,
-        reserve::Destination,
+        collect::Written, input::Input, intake::Content, kind::Kind, publish::Finished, reserve::Destination,
     },
 };
 
@@ -87,7 +86,7 @@ fn load<K: Kind>(
         let name = settings.name.clone().unwrap_or_else(|| "the result".to_owned());
         let input = Input::Temporary { name, file };
         let (mut job, reader) =
-            Job::<K>::prepare(database, (input, settings), Some(&planned), Reporter::new(&|_| ()), cancel)?;
+            Job::<K>::prepare(Load::silent(database, input, settings, cancel), Some(&planned))?;
         reserved.push((job.target.table, job.target.source));
         let (written, content, was_unsorted) = job.write(reader)?;
         if was_unsorted && records.mode != IngestMode::Append {

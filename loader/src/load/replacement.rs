@@ -11,12 +11,12 @@ use genomdb_layout::{
     key::{SourceId, TableId},
 };
 
-use super::{Job, LoadSettings, changed_copy, collect::Written, intake::Content, producer};
+use super::{Job, Load, LoadSettings, changed_copy, collect::Written, intake::Content, producer};
 use crate::{
     CancelToken, Config, Database, ExportError, Garbage, LoadError,
     catalog::{change_together, settled, source_numbered},
     leftovers,
-    load::{input::Input, kind::Kind, progress::Reporter},
+    load::{input::Input, kind::Kind},
     write::carry_over,
 };
 
@@ -94,7 +94,7 @@ fn replace<K: Kind>(
 
 /// Writes the blocks of the copy of a source, and notes its numbers among the `reserved`.
 fn load_copy<'c, K: Kind>(
-    database: &Database,
+    database: &'c Database,
     (table, old): (&TableEntry, &SourceSummary),
     file: Box<dyn Read + Send>,
     reserved: &mut Vec<(TableId, SourceId)>,
@@ -104,8 +104,7 @@ fn load_copy<'c, K: Kind>(
     let settings =
         LoadSettings { dataset: table.dataset.clone(), table: table.name.clone(), force: true, ..settings };
     let input = Input::of_own_pipe(&old.name, file, &config.spill_folder);
-    let (mut job, reader) =
-        Job::<K>::prepare(database, (input, settings), None, Reporter::new(&|_| ()), cancel)?;
+    let (mut job, reader) = Job::<K>::prepare(Load::silent(database, input, settings, cancel), None)?;
     job.target.follows_rule = false;
     let written = job.write(reader);
     reserved.push((job.target.table, job.target.source));

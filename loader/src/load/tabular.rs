@@ -1,8 +1,6 @@
 //! Loads files of rows: tabular files, sequences, Parquet, Arrow and JSON lines. Their rows are written as those of any other
 //! table of rows.
 
-use std::time::Instant;
-
 use arrow_array::RecordBatch;
 use arrow_schema::SchemaRef;
 use genomdb_formats::{
@@ -12,15 +10,13 @@ use genomdb_formats::{
 use genomdb_layout::catalog::{Catalog, TableEntry, TableKind, column_default};
 
 use crate::{
-    CancelToken, Database, IngestMode, IngestReport, IngestRequest, LoadError, LoadReport, RejectedRecords,
-    RowsFile,
+    Database, IngestMode, IngestReport, IngestRequest, LoadError, LoadReport, RejectedRecords, RowsFile,
     catalog::{names::free_name, read_catalog},
     ingest::{self, Unpublished},
     load::{
-        LoadSettings,
+        Load, LoadSettings,
         input::Input,
-        load_reference,
-        progress::{Phase, Progress, Reporter},
+        progress::{Phase, Progress},
         rejected::{Incomplete, Log, Origin},
     },
 };
@@ -156,14 +152,8 @@ impl Rows {
 }
 
 /// Loads a file of rows into a table, which is made if there is none.
-pub(crate) fn load(
-    database: &Database,
-    (input, mut settings): (Input, LoadSettings),
-    format: Format,
-    mut reporter: Reporter<'_>,
-    cancel: &CancelToken,
-    started: Instant,
-) -> Result<LoadReport, LoadError> {
+pub(super) fn load(load: Load<'_>, format: Format) -> Result<LoadReport, LoadError> {
+    let Load { database, input, mut settings, mut reporter, cancel, started } = load;
     if settings.table.is_empty() {
         settings.table = table_of(&input.name());
     }
@@ -196,7 +186,7 @@ pub(crate) fn load(
     let written = match ingest::write(database, &request, &mut next, cancel) {
         Err(_) if rows.has_met_long_sequence() && known.is_none() && input.can_be_read_again() => {
             drop(rows);
-            return load_as_reference(database, (input, settings), reporter, cancel, started);
+            return load_as_reference(Load { database, input, settings, reporter, cancel, started });
         }
         written => written?,
     };
@@ -244,14 +234,8 @@ fn request(input: &Input, format: Format, schema: &SchemaRef, settings: &LoadSet
 }
 
 /// Loads a FASTA with a sequence that no row can hold.
-fn load_as_reference(
-    database: &Database,
-    (input, settings): (Input, LoadSettings),
-    reporter: Reporter<'_>,
-    cancel: &CancelToken,
-    started: Instant,
-) -> Result<LoadReport, LoadError> {
-    let mut report = load_reference(database, (input, settings), reporter, cancel, started)?;
+fn load_as_reference(load: Load<'_>) -> Result<LoadReport, LoadError> {
+    let mut report = load.run_as_reference()?;
     let reason = format!(
         "a sequence is too long for a row, so `{0}` is a reference, with a row for each piece of a sequence; \
          SHOW CONTIGS FROM {0} lists the sequences",

@@ -39,11 +39,11 @@ impl Client {
         Ok(())
     }
 
-    /// Returns whether every node responds with a version that has a property.
-    pub(crate) async fn all_versions(&self, has_property: fn(&Version) -> bool) -> bool {
+    /// Returns the least value of a property among the versions of all nodes; a silent node has the default.
+    pub(crate) async fn least_of_versions<T: Ord + Default>(&self, property: fn(&Version) -> T) -> T {
         let nodes: Vec<NodeId> = self.transport.peers().iter().map(|peer| peer.node).collect();
-        let mut versions = self.versions(&nodes).await.into_iter();
-        !nodes.is_empty() && versions.all(|(_, version)| version.as_ref().is_some_and(has_property))
+        let versions = self.versions(&nodes).await.into_iter();
+        versions.map(|(_, version)| version.as_ref().map(property)).min().flatten().unwrap_or_default()
     }
 
     /// Returns whether a node may be too old to report its version. One that is silent may be, unless another node

@@ -15,7 +15,7 @@ use crate::{
     network::ClusterTls,
     placement::{Lag, PlacementError, Settings, Status},
     range::{NodeId, RangeId},
-    rpc::{self, Reply, Request, decode_lags, decode_status},
+    rpc::{self, Reply, Request, Version, decode_lags, decode_status},
 };
 
 /// The time that the placement driver may take to respond.
@@ -97,15 +97,14 @@ impl Admin {
 
     /// Returns whether every node responds that it reads layout 15 of tables.
     pub fn all_read_layout_15(&self) -> Result<bool, StorageError> {
-        let (client, timers) = self.0.client()?;
-        block_on(timers.run(client.all_versions(|version| version.reads_layout_15)))
+        Ok(self.shared_layout()? >= 15)
     }
 
-    /// Returns whether every node responds that it reads layout 18 of tables.
+    /// Returns the newest layout of tables that every node reports to read; 0 if one is silent or reports none.
     #[doc(hidden)]
-    pub fn all_read_layout_18(&self) -> Result<bool, StorageError> {
+    pub fn shared_layout(&self) -> Result<u16, StorageError> {
         let (client, timers) = self.0.client()?;
-        block_on(timers.run(client.all_versions(|version| version.reads_layout_18)))
+        block_on(timers.run(client.least_of_versions(Version::layout)))
     }
 
     /// Returns a channel to the [extension](super::ClusterNode::extend) of the node at an address. It connects when it is

@@ -64,7 +64,7 @@ async fn enable_blob_files(node: Weak<Node>, client: Weak<Client>, every: Durati
     while let (Some(node), Some(client)) = (Node::next_turn(&node, every).await, client.upgrade())
         && node.store().blobs.file_bytes().is_none()
     {
-        if client.all_versions(|version| version.has_blob_files).await {
+        if client.least_of_versions(|version| version.has_blob_files).await {
             node.enable_blob_files();
         }
     }

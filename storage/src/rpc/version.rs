@@ -32,6 +32,15 @@ impl Version {
         }
     }
 
+    /// Returns the newest layout of tables that the node reports to read, or 0.
+    pub(crate) const fn layout(&self) -> u16 {
+        match (self.reads_layout_18, self.reads_layout_15) {
+            (true, _) => 18,
+            (false, true) => 15,
+            (false, false) => 0,
+        }
+    }
+
     pub(crate) fn encode(&self) -> Bytes {
         let mut writer = Writer::default();
         writer
