@@ -129,8 +129,25 @@ impl World {
         self.may_keep_erased = self.has_transaction && names(&report, "dropped data");
         match self.places_outside(row.person)?.iter().find(|place| !names(&report, place)) {
             Some(place) => Err(format!("{place} has {row:?}, but the report is {report:?}").into()),
-            None => self.check_erased(),
+            None => self.check_erased().and_then(|()| self.check_blob_files(row.person)),
         }
+    }
+
+    /// Checks that no blob file has the bytes of a person who has just been erased.
+    fn check_blob_files(&self, person: usize) -> Outcome {
+        if self.setting != Setting::Plain || self.may_keep_erased {
+            return Ok(());
+        }
+        for entry in fs::read_dir(self.directory.join("state"))? {
+            let path = entry?.path();
+            if path.extension().is_some_and(|extension| extension == "blob") {
+                let text = decoded(&fs::read(&path)?);
+                if let Some(trace) = self.traces(person).iter().find(|trace| text.contains(*trace)) {
+                    return Err(format!("{} has {trace}, of a person who was erased", path.display()).into());
+                }
+            }
+        }
+        Ok(())
     }
 
     /// Returns the places that an erasure leaves to the user, as its report must name them.

@@ -2,6 +2,8 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
+use xxhash_rust::xxh3::xxh3_64;
+
 use crate::model::access::Access;
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -185,6 +187,7 @@ impl Table {
         let lines =
             |line: &dyn Fn(&Row) -> String| rows.iter().map(|row| line(row) + "\n").collect::<String>();
         let first = rows.first().unwrap();
+        let padding = padding(first.person);
         match self.kind {
             Kind::Rows => {
                 let extra = if self.has_extra { ",extra" } else { "" };
@@ -196,7 +199,7 @@ impl Table {
                 let read = |row: &Row| {
                     let (name, bases) = (row.name(), row.bases());
                     format!(
-                        "{name}\t0\tchr1\t{}\t60\t{}M\t*\t0\t0\t{bases}\t*\tRG:Z:{group}",
+                        "{name}\t0\tchr1\t{}\t60\t{}M\t*\t0\t0\t{bases}\t*\tRG:Z:{group}\tCO:Z:{padding}",
                         row.id,
                         bases.len()
                     )
@@ -204,7 +207,7 @@ impl Table {
                 (
                     "sam",
                     format!(
-                        "@SQ\tSN:chr1\tLN:1000000\n@RG\tID:{group}\tSM:{}\n{}",
+                        "@SQ\tSN:chr1\tLN:1000000\n@RG\tID:{group}\tSM:{}\n@CO\t{padding}\n{}",
                         first.sample,
                         lines(&read)
                     ),
@@ -226,7 +229,7 @@ impl Table {
                     format!("chr1\t{}\t.\tA\tC{private}\t.\t.\t.\tGT{genotypes}\n", calls.first().unwrap().id)
                 });
                 let header = format!(
-                    "##fileformat=VCFv4.2\n##contig=<ID=chr1>\n##command=merge{}\n\
+                    "##fileformat=VCFv4.2\n##contig=<ID=chr1>\n##command=merge{}\n##padding={padding}\n\
                     ##FORMAT=<ID=GT,Number=1,Type=String,Description=\"Genotype\">\n\
                     #CHROM\tPOS\tID\tREF\tALT\tQUAL\tFILTER\tINFO\tFORMAT",
                     samples.replace('\t', " ")
@@ -240,4 +243,11 @@ impl Table {
             Kind::Calls => unreachable!("only a query makes such a table"),
         }
     }
+}
+
+/// Returns a text for the files that begin with a person. For every second one, it is so long that the values with it are
+/// stored in blob files.
+fn padding(person: usize) -> String {
+    let words = if person.is_multiple_of(2) { 200_u64 } else { 1 };
+    (0..words).map(|word| xxh3_64(&word.to_le_bytes()).to_string()).collect()
 }
