@@ -69,7 +69,7 @@ impl Node {
         }
         let (free, all) = (self.shared.health.reusable_bytes(), store.pages().allocated_bytes()?);
         if free >= self.shared.config.blob_file_bytes() / 2 && free >= all - all / 8 {
-            self.rewrite_state().await?;
+            self.replace_state(self.copy_state().await?).await?;
         }
         Ok(())
     }

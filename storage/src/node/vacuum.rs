@@ -115,11 +115,15 @@ impl Node {
             clear_cache(&directory.join("cache"), disk.as_ref())
         })
         .await?;
-        self.renew_log().await?;
-        // Deleted values go first, as their space may be needed.
+        // Deleted values go first, as their space may be needed; so may that of the log.
+        if self.check_room(self.store().view()?.state_data_bytes()?).is_err() {
+            self.renew_log().await?;
+        }
         self.reclaim(Effort::Complete).await?;
         self.convert_all().await?;
-        self.rewrite_state().await?;
+        // Renewing the log is mostly waiting, so the state is copied meanwhile.
+        let (renewed, copy) = futures_util::join!(self.renew_log(), self.copy_state());
+        self.replace_state(renewed.and(copy)?).await?;
         // Every file that is left has the current key, which completes a rotation of keys.
         keys::list_only_current(self.shared.health.directory(), self.shared.config.disk.as_ref())?;
         Ok((before, bytes()?))
@@ -179,8 +183,8 @@ impl Node {
         self.shared.config.disk.sync_dir(&wal).map_err(|error| StorageError::io("sync", wal, error))
     }
 
-    /// Replaces the state file with a copy that has no free pages.
-    pub(super) async fn rewrite_state(self: &Arc<Self>) -> Result<(), StorageError> {
+    /// Copies the state file, without its free pages, while writes go on.
+    pub(super) async fn copy_state(self: &Arc<Self>) -> Result<Rewrite, StorageError> {
         let bytes = self.store().view()?.state_data_bytes()?;
         if self.check_room(bytes).is_err() {
             // Compaction in place needs no second file. It fails while others read.
@@ -188,25 +192,32 @@ impl Node {
             self.check_room(bytes)?;
         }
         let node = Arc::clone(self);
-        let proceed = move || node.check_running().and_then(|()| node.check_room(0));
-        let (store, first) = (Arc::clone(self.store()), proceed.clone());
-        let disk = Arc::clone(&self.shared.config.disk);
-        let rewrite = runtime::blocking(move || {
-            let (mut rewrite, mut before) = (Rewrite::begin_beside(&store, disk)?, u64::MAX);
+        runtime::blocking(move || {
+            let (store, disk) = (node.store(), Arc::clone(&node.shared.config.disk));
+            let (mut rewrite, mut before) = (Rewrite::begin_beside(store, disk)?, u64::MAX);
             for _ in 0..PASSES_MAX {
                 let view = store.view()?;
                 let pending = rewrite.pending_bytes(&view)?;
                 if pending == 0 || pending > before / 2 {
                     break;
                 }
-                rewrite.catch_up(&view, &first)?;
+                rewrite.catch_up(&view, &|| node.check_copying())?;
                 before = pending;
             }
             rewrite.sync().map(|()| rewrite)
-        });
-        let rewrite = rewrite.await?;
-        self.shared.applier.run(move |store| rewrite.replace(store, &proceed)).await?;
+        })
+        .await
+    }
+
+    /// Completes a copy of the state file, and replaces the file with it.
+    pub(super) async fn replace_state(self: &Arc<Self>, copy: Rewrite) -> Result<(), StorageError> {
+        let node = Arc::clone(self);
+        self.shared.applier.run(move |store| copy.replace(store, &|| node.check_copying())).await?;
         self.shared.applier.checkpoint().await.map(drop)
+    }
+
+    fn check_copying(&self) -> Result<(), StorageError> {
+        self.check_running().and_then(|()| self.check_room(0))
     }
 
     /// Checks that a copy of `bytes` leaves the reserve of the disk free.
