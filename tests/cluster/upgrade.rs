@@ -1,6 +1,7 @@
 //! Three nodes of the previous release, upgraded one at a time under reads, writes and loads.
 
 use std::{
+    fs,
     process::Command,
     sync::{
         Mutex,
@@ -84,6 +85,7 @@ fn a_rolling_upgrade_loses_nothing() {
                 let versions = [1, 2, 3].map(|id| cluster.node(id)["version"].to_string());
                 assert!(versions[0].contains('+') && versions[2] != versions[0], "{versions:?}");
                 expect_mixed_releases_to_work(&cluster);
+                assert_eq!(nodes_with_blob_files(&cluster), 0, "an upgraded node could not go back");
                 *old_clients.lock().unwrap() = false;
             }
             let node = cluster.nodes.remove(index).restart(&[]);
@@ -96,6 +98,10 @@ fn a_rolling_upgrade_loses_nothing() {
     });
 
     let run = |arguments: &[&str]| succeed(&[arguments, &connect].concat());
+    eventually("the conversion", || {
+        run(&["query", "VACUUM"]);
+        nodes_with_blob_files(&cluster) == 3
+    });
     let count =
         |query: &str| run(&["query", "--format", "csv", &format!("SELECT count(*) AS n FROM {query}")]);
     for (round, [key, row, load]) in &acknowledged {
@@ -115,6 +121,14 @@ fn a_rolling_upgrade_loses_nothing() {
     assert!(run(&["query", "ERASE SAMPLE 'NA12878'"]).contains("erased"));
     assert_eq!(count("reads"), "n\n0\n");
     run(&["cluster", "check", "--all"]);
+}
+
+fn nodes_with_blob_files(cluster: &Cluster) -> usize {
+    let has_one = |id: &&str| {
+        let mut files = fs::read_dir(cluster.folder.path().join(id).join("state")).unwrap();
+        files.any(|file| file.unwrap().path().extension().is_some_and(|extension| extension == "blob"))
+    };
+    ["1", "2", "3"].into_iter().filter(has_one).count()
 }
 
 /// Checks the features that the last node, which is not upgraded yet, does not know.
