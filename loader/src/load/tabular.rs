@@ -184,9 +184,11 @@ pub(super) fn load(load: Load<'_>, format: Format) -> Result<LoadReport, LoadErr
         Ok(batch)
     };
     let written = match ingest::write(database, &request, &mut next, cancel) {
-        Err(_) if rows.has_met_long_sequence() && known.is_none() && input.can_be_read_again() => {
+        Err(LoadError::Rows(FormatError::Record { record, .. }))
+            if rows.has_met_long_sequence() && known.is_none() && input.can_be_read_again() =>
+        {
             drop(rows);
-            return load_as_reference(Load { database, input, settings, reporter, cancel, started });
+            return load_as_reference(Load { database, input, settings, reporter, cancel, started }, record);
         }
         written => written?,
     };
@@ -233,17 +235,17 @@ fn request(input: &Input, format: Format, schema: &SchemaRef, settings: &LoadSet
     }
 }
 
-/// Loads a FASTA with a sequence that no row can hold.
-fn load_as_reference(load: Load<'_>) -> Result<LoadReport, LoadError> {
+/// Loads a FASTA in which no row can hold the sequence with the number `record`.
+fn load_as_reference(load: Load<'_>, record: u64) -> Result<LoadReport, LoadError> {
     let mut report = load.run_as_reference()?;
     let reason = format!(
-        "a sequence is too long for a row, so `{0}` is a reference, with a row for each piece of a sequence; \
+        "the sequence is too long for a row, so `{0}` is a reference, with a row for each piece of a sequence; \
          SHOW CONTIGS FROM {0} lists the sequences",
         report.table_name
     );
     report.slips.push(FormatWarning {
         kind: "long sequence",
-        first: RecordLocation::Header(None),
+        first: RecordLocation::Record(record),
         reason,
         count: 1,
     });

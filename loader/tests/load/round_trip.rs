@@ -122,7 +122,8 @@ fn a_sequence_that_no_row_can_hold_makes_its_file_a_reference() {
     let request = genomdb_loader::LoadRequest::new(genomdb_formats::Source::Path(path), "main", "");
     let report =
         genomdb_loader::load(&database, request, &|_| {}, &genomdb_loader::CancelToken::new()).unwrap();
-    assert_eq!(Vec::from_iter(report.slips.iter().map(|warning| warning.kind)), ["long sequence"]);
+    let [warning] = &report.slips[..] else { panic!("{:?}", report.slips) };
+    assert!(warning.to_string().starts_with("record 2: the sequence is too long for a row"), "{warning}");
     let catalog = genomdb_loader::catalog::read_catalog(&database).unwrap();
     let lengths = catalog.table("main", "wheat").unwrap().contigs.iter().map(|contig| contig.length);
     assert_eq!(Vec::from_iter(lengths), [Some(2), Some(252 << 20)]);
