@@ -65,7 +65,11 @@ impl Node {
         if store.is_unconverted()? {
             // Until the state file is rewritten, each converted value takes its space twice; loads need some too.
             self.check_room(store.view()?.state_data_bytes()?.saturating_mul(2))?;
-            return self.convert(CONVERT_STEPS).await.map(drop);
+            self.convert(CONVERT_STEPS).await?;
+            if !store.is_unconverted()? {
+                tracing::info!("all large values have moved to blob files");
+            }
+            return Ok(());
         }
         let (free, all) = (self.shared.health.reusable_bytes(), store.pages().allocated_bytes()?);
         if free >= self.shared.config.blob_file_bytes() / 2 && free >= all - all / 8 {
