@@ -150,7 +150,7 @@ def whole_genome(genome: Genome, options: argparse.Namespace) -> None:
     def timed() -> Iterator[bytes]:
         for count, part in enumerate(genome.bam("S", copies)):
             if count % (copies // 5) == 0:
-                times.append(time.monotonic())
+                times.append((time.monotonic(), time.thread_time()))
             yield part
 
     arguments = load_arguments(["--data", "data"], "reads", "genome")
@@ -158,7 +158,10 @@ def whole_genome(genome: Genome, options: argparse.Namespace) -> None:
     stored, reads = disk_bytes("data"), copies * genome.reads_per_copy
     print(f"{reads:,} reads, {stored / GB:.1f} GB: {cost}")
     print(f"for each stored byte: {cost.disk / stored:.3f} on disk, {cost.written / stored:.2f} written")
-    print("fifths:", *(f"{end - start:.0f} s" for start, end in pairwise(times[:6])))
+    # Making the reads is the same work in each fifth, so its CPU time follows the speed of the machine.
+    for (start, cpu_start), (end, cpu_end) in pairwise(times[:6]):
+        seconds, making = end - start, cpu_end - cpu_start
+        print(f"a fifth: {seconds:.0f} s; making its reads {making:.1f} CPU s; ratio {seconds / making:.2f}")
     with subprocess.Popen([*arguments[:-2], "killed", "-"], stdin=subprocess.PIPE) as process:
         assert process.stdin
         process.stdin.writelines(islice(genome.bam("killed", genome.copies), 1000))
