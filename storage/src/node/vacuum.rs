@@ -2,7 +2,7 @@
 
 use std::{collections::VecDeque, io, path::Path, sync::Arc, time::Duration};
 
-use futures_util::future::{join_all, try_join_all};
+use futures_util::future::{FutureExt as _, join_all, try_join_all};
 use openraft::{AsyncRuntime as _, Instant as _};
 use parking_lot::Mutex;
 
@@ -115,14 +115,15 @@ impl Node {
             clear_cache(&directory.join("cache"), disk.as_ref())
         })
         .await?;
-        // Deleted values go first, as their space may be needed; so may that of the log.
+        // Renewing the log is mostly waiting, so the state is copied meanwhile, unless the copy needs the log's space.
+        let renewal = self.renew_log().shared();
         if self.check_room(self.store().view()?.state_data_bytes()?).is_err() {
-            self.renew_log().await?;
+            renewal.clone().await?;
         }
+        // Deleted values go first, as their space may be needed.
         self.reclaim(Effort::Complete).await?;
         self.convert_all().await?;
-        // Renewing the log is mostly waiting, so the state is copied meanwhile.
-        let (renewed, copy) = futures_util::join!(self.renew_log(), self.copy_state());
+        let (renewed, copy) = futures_util::join!(renewal, self.copy_state());
         self.replace_state(renewed.and(copy)?).await?;
         // Every file that is left has the current key, which completes a rotation of keys.
         keys::list_only_current(self.shared.health.directory(), self.shared.config.disk.as_ref())?;
