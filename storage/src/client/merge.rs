@@ -3,15 +3,16 @@
 use std::{sync::Arc, time::Duration};
 
 use futures_util::future::try_join_all;
+use openraft::AsyncRuntime as _;
 
 use super::{Client, RetryPolicy, write::ProposalResponse};
 use crate::{
-    action::{Action, Proposal, Response},
+    action::{Action, Response},
     error::StorageError,
     node::Node,
     range::{NodeId, RangeDescriptor, RangeId},
-    rpc::{Request, Route},
-    runtime,
+    rpc::{Failure, Request, Route},
+    runtime::{self, Runtime},
     state::Group,
 };
 
@@ -33,7 +34,8 @@ impl Client {
             return Ok(());
         };
         // RANGE-3: if the range is not frozen after `left` was read, that version of `left` is from before the merge.
-        group.barrier().await.map_err(failed)?;
+        let barrier = Runtime::timeout(self.config.attempt_timeout, group.barrier()).await;
+        barrier.unwrap_or(Err(Failure::NotLeader { range, leader: None })).map_err(failed)?;
         let Group { descriptor, merging, .. } = stored(node, range)?;
         if !merging.is_frozen {
             let members = group.members();
@@ -48,9 +50,7 @@ impl Client {
                     left.descriptor.id
                 )));
             }
-            let (version, now) = (descriptor.version, self.config.clock.wall());
-            let freeze = Proposal { version, session: None, now, action: Action::Freeze };
-            node.propose(range, freeze.encode()).await.map_err(failed)?;
+            node.propose_own(range, descriptor.version, Action::Freeze).await.map_err(failed)?;
         }
         self.finish_merge(range).await
     }

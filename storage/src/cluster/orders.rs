@@ -11,7 +11,7 @@ use parking_lot::Mutex;
 
 use super::reporter::range_report;
 use crate::{
-    action::{Action, Proposal},
+    action::Action,
     client::Client,
     node::Node,
     placement::{Knowledge, Order, Supervision, may_drop, voters_are_safe},
@@ -141,9 +141,7 @@ async fn carry(node: &Arc<Node>, order: Order, lag_max: u64, silent_max: Duratio
                     .map_err(|error| node.failure(error))?,
             };
             let at = at.ok_or_else(|| no("the range has no key to be split at"))?;
-            let now = node.shared.config.clock.wall();
-            let proposal = Proposal { version, session: None, now, action: Action::Split { at, child } };
-            node.propose(range, proposal.encode()).await.map(drop)
+            node.propose_own(range, version, Action::Split { at, child }).await
         }
     }
 }

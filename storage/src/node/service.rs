@@ -200,6 +200,21 @@ impl Node {
         self.propose_for(Purpose::Store, range, proposal).await
     }
 
+    /// Proposes an action of this node itself to a range that it leads.
+    ///
+    /// The wait is limited: a leader whose followers have dropped the range never learns that it was replaced.
+    pub(crate) async fn propose_own(
+        &self,
+        range: RangeId,
+        version: u64,
+        action: Action,
+    ) -> Result<(), Failure> {
+        let config = &self.shared.config;
+        let proposal = Proposal { version, session: None, now: config.clock.wall(), action }.encode();
+        let proposed = Runtime::timeout(config.attempt_timeout, self.propose(range, proposal));
+        proposed.await.unwrap_or(Err(Failure::LeaderChanged { range, leader: None })).map(drop)
+    }
+
     /// Waits, once in the node's life, until another node has reported the time: by a wrong clock, a new leader
     /// could remove values and sessions that have not expired.
     async fn wait_for_time(&self) {

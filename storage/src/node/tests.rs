@@ -5,7 +5,7 @@
 
 mod reclaim;
 
-use std::{path::Path, sync::Arc};
+use std::{path::Path, sync::Arc, time::Duration};
 
 use bytes::Bytes;
 use genomdb_test_support::{PATIENCE, Wait};
@@ -46,7 +46,7 @@ fn write(batch: WriteBatch) -> Bytes {
 }
 
 async fn start(disk: &SimulatedDisk) -> Arc<Node> {
-    let node = try_start(disk).await.unwrap();
+    let node = try_start(config(disk)).await.unwrap();
     settled(&node).await;
     node
 }
@@ -63,11 +63,13 @@ async fn settled(node: &Arc<Node>) {
     }
 }
 
-async fn try_start(disk: &SimulatedDisk) -> Result<Arc<Node>, StorageError> {
-    let directory = DataDirectory::open(Path::new("/data"), disk)?;
-    let disk = Arc::new(disk.clone());
+fn config(disk: &SimulatedDisk) -> Config {
     // Small files: a disk in memory is copied at every crash.
-    let config = Config { cache_bytes: 1 << 20, segment_bytes: 1 << 20, disk, ..Config::default() };
+    Config { cache_bytes: 1 << 20, segment_bytes: 1 << 20, disk: Arc::new(disk.clone()), ..Config::default() }
+}
+
+async fn try_start(config: Config) -> Result<Arc<Node>, StorageError> {
+    let directory = DataDirectory::open(Path::new("/data"), config.disk.as_ref())?;
     let who = NodeIdentity { node: NodeId(4), cluster: 9, incarnation: 1 };
     Node::start(Opened::open(directory, config, who, false)?, Arc::new(NoTransport)).await
 }
@@ -165,18 +167,47 @@ async fn a_turn_removes_all_values_whose_time_is_over() {
     node.stop().await.unwrap();
 }
 
+/// A leader that is cut off gets no response to its proposals either. Its upkeep and its orders must go on.
+#[tokio::test]
+async fn a_turn_ends_although_its_proposal_does_not() {
+    let disk = SimulatedDisk::new();
+    alone(&disk).await.stop().await.unwrap();
+    let config = Config { attempt_timeout: Duration::from_millis(50), ..config(&disk) };
+    let node = try_start(config).await.unwrap();
+    settled(&node).await;
+    let group = node.group(RANGE).unwrap();
+    assert!(group.wait_leads(PATIENCE).await);
+    let mut batch = WriteBatch::new();
+    batch.put_until("expired", "value", Timestamp(1));
+    group.propose(write(batch)).await.unwrap();
+    let release = hold_applier(&node).await;
+    let turn = tokio::time::timeout(PATIENCE, node.upkeep()).await;
+    drop(release);
+    assert!(turn.is_ok());
+    node.stop().await.unwrap();
+}
+
+/// Keeps the applier busy until the result is dropped.
+async fn hold_applier(node: &Node) -> std::sync::mpsc::Sender<()> {
+    let (release, held) = std::sync::mpsc::channel();
+    let (begin, begun) = tokio::sync::oneshot::channel();
+    let hold = move |_: &Store| {
+        begin.send(()).unwrap();
+        held.recv().unwrap_err();
+        Ok(())
+    };
+    let applier = node.shared.applier.clone();
+    drop(tokio::spawn(async move { applier.run(hold).await.unwrap() }));
+    begun.await.unwrap();
+    release
+}
+
 /// A node is drained while it lags in applying.
 #[tokio::test]
 async fn a_replica_that_is_removed_applies_nothing_more() {
     let node = alone(&SimulatedDisk::new()).await;
     let group = node.group(RANGE).unwrap();
-    let (release, held) = std::sync::mpsc::channel::<()>();
-    let applier = node.shared.applier.clone();
-    let hold = move |_: &Store| {
-        held.recv().unwrap();
-        Ok(())
-    };
-    let busy = tokio::spawn(async move { applier.run(hold).await });
+    let release = hold_applier(&node).await;
     let wait = Wait::new();
     let committed = || node.shared.log.group(RANGE, None).state().committed;
     for key in ["a", "b", "c"] {
@@ -195,8 +226,7 @@ async fn a_replica_that_is_removed_applies_nothing_more() {
     for _ in 0..1000 {
         tokio::task::yield_now().await;
     }
-    release.send(()).unwrap();
-    busy.await.unwrap().unwrap();
+    drop(release);
     removed.await.unwrap().unwrap();
     assert!(node.shared.health.poisoned().is_none());
     node.stop().await.unwrap();
@@ -360,7 +390,7 @@ async fn a_read_error_that_passes_costs_no_replica() {
     for number in 0.. {
         let disk = half.after_kill();
         disk.inject(Fault::FailRead(number));
-        if let Ok(node) = try_start(&disk).await {
+        if let Ok(node) = try_start(config(&disk)).await {
             let wait = Wait::new();
             // After an error of its state a node does nothing more before it is opened again.
             let stopped =
@@ -386,7 +416,7 @@ async fn a_replica_that_a_full_disk_holds_up_runs_once_there_is_space() {
     // The snapshot takes more than is free within the state file.
     let disk = CutOff::half_installed(4 << 20).await;
     disk.set_capacity(disk.used_bytes(), true);
-    let node = try_start(&disk).await.unwrap();
+    let node = try_start(config(&disk)).await.unwrap();
     let wait = Wait::new();
     while !node.shared.health.is_full() {
         tokio::time::sleep(wait.next_pause("there was space")).await;

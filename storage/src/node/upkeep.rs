@@ -7,7 +7,7 @@ use openraft::AsyncRuntime as _;
 
 use super::Node;
 use crate::{
-    action::{Action, Proposal},
+    action::Action,
     kv::{Key, KeyRange},
     raft::group::{Group, Shared},
     range::Space,
@@ -126,10 +126,8 @@ impl Node {
             return false;
         }
         let more = entries.len() == EXPIRE_MAX;
-        let action = Action::Expire { entries };
-        let proposal = Proposal { version, session: None, now, action };
         // If this fails, the next turn tries again.
-        let done = self.propose(range, proposal.encode()).await.is_ok();
+        let done = self.propose_own(range, version, Action::Expire { entries }).await.is_ok();
         more && done
     }
 }
