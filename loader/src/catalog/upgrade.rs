@@ -39,7 +39,7 @@ pub fn all_read_layout_16(database: &Database) -> bool {
             || database.block_on(database.get(AuditWriter::prefix())).is_ok_and(|mark| mark.is_some())
     };
     // No release reads layout 15 but not 16.
-    database.admin().is_none_or(|admin| was_found() || admin.all_read_layout_15().unwrap_or(false))
+    database.admin().is_none() || was_found() || shared_layout(database) >= 15
 }
 
 /// Refuses a feature of layout 16 while a node could not read it. Blocks.

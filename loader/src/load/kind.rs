@@ -70,8 +70,7 @@ impl Layout {
             return Ok(Self::Version8);
         }
         Ok(match upgrade::shared_layout(database) {
-            // No release reads layout 18 but not 19.
-            18.. => Self::Current,
+            19.. => Self::Current,
             15.. => Self::Version15,
             _ => Self::Version13,
         })

@@ -15,7 +15,7 @@ use crate::{
     network::ClusterTls,
     placement::{Lag, PlacementError, Settings, Status},
     range::{NodeId, RangeId},
-    rpc::{self, Reply, Request, Version, decode_lags, decode_status},
+    rpc::{self, Reply, Request, decode_lags, decode_status},
 };
 
 /// The time that the placement driver may take to respond.
@@ -104,7 +104,7 @@ impl Admin {
     #[doc(hidden)]
     pub fn shared_layout(&self) -> Result<u16, StorageError> {
         let (client, timers) = self.0.client()?;
-        block_on(timers.run(client.least_of_versions(Version::layout)))
+        block_on(timers.run(client.least_of_versions(|version| version.layout)))
     }
 
     /// Returns a channel to the [extension](super::ClusterNode::extend) of the node at an address. It connects when it is

@@ -119,8 +119,7 @@ impl Node {
                         is_cluster_upgraded,
                         knows_read_replicas: true,
                         lock,
-                        reads_layout_15: true,
-                        reads_layout_18: true,
+                        layout: crate::rpc::Version::LAYOUT,
                         has_blob_files: true,
                     }
                     .encode(),

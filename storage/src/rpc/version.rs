@@ -13,12 +13,15 @@ pub(crate) struct Version {
     pub(crate) knows_read_replicas: bool,
     /// The text of `LOCK` in its directory.
     pub(crate) lock: String,
-    pub(crate) reads_layout_15: bool,
-    pub(crate) reads_layout_18: bool,
+    /// The newest layout of tables that the node reports to read, or 0.
+    pub(crate) layout: u16,
     pub(crate) has_blob_files: bool,
 }
 
 impl Version {
+    /// The newest layout of tables that this program reads.
+    pub(crate) const LAYOUT: u16 = 19;
+
     /// Returns the version of a node that does not know the request.
     pub(crate) fn unnumbered() -> Self {
         Self {
@@ -26,18 +29,8 @@ impl Version {
             is_cluster_upgraded: false,
             knows_read_replicas: false,
             lock: String::new(),
-            reads_layout_15: false,
-            reads_layout_18: false,
+            layout: 0,
             has_blob_files: false,
-        }
-    }
-
-    /// Returns the newest layout of tables that the node reports to read, or 0.
-    pub(crate) const fn layout(&self) -> u16 {
-        match (self.reads_layout_18, self.reads_layout_15) {
-            (true, _) => 18,
-            (false, true) => 15,
-            (false, false) => 0,
         }
     }
 
@@ -48,8 +41,8 @@ impl Version {
             .flag(self.is_cluster_upgraded)
             .flag(self.knows_read_replicas)
             .bytes(self.lock.as_bytes())
-            .flag(self.reads_layout_15)
-            .flag(self.reads_layout_18)
+            .flag(self.layout >= 15)
+            .u64(self.layout.into())
             .flag(self.has_blob_files);
         writer.finish()
     }
@@ -62,9 +55,14 @@ impl Version {
             is_cluster_upgraded: reader.flag()?,
             knows_read_replicas: reader.flag().unwrap_or(false),
             lock: reader.text().unwrap_or_default(),
-            reads_layout_15: reader.flag().unwrap_or(false),
-            reads_layout_18: reader.flag().unwrap_or(false),
+            layout: read_layout(&mut reader),
             has_blob_files: reader.flag().unwrap_or(false),
         })
     }
+}
+
+/// Reads the number of the layout. Earlier releases send only the flag before it, or neither.
+fn read_layout(reader: &mut Reader) -> u16 {
+    let by_flag = if reader.flag().unwrap_or(false) { 15 } else { 0 };
+    reader.u64().map_or(by_flag, |layout| u16::try_from(layout).unwrap_or(u16::MAX))
 }
