@@ -134,6 +134,13 @@ fn a_power_cut_at_any_step_of_a_vacuum_loses_nothing() {
     }
 }
 
+/// Returns the number of the newest segment of the log.
+fn last_segment(disk: &SimulatedDisk) -> u64 {
+    let number =
+        |path: &Path| u64::from_str_radix(path.file_name()?.to_str()?.strip_suffix(".log")?, 16).ok();
+    disk.files().iter().filter_map(|(path, _)| number(path)).max().unwrap()
+}
+
 #[test]
 fn a_vacuum_without_room_fails_and_can_be_repeated() {
     let disk = SimulatedDisk::new();
@@ -145,8 +152,11 @@ fn a_vacuum_without_room_fails_and_can_be_repeated() {
     }
     vacuum(&storage).unwrap();
     disk.set_capacity(disk.used_bytes() + (1 << 20), true);
+    let before = last_segment(&disk);
     let error = vacuum(&storage).unwrap_err();
     assert!(error.contains("full"), "{error}");
+    // A second renewal of the log would run beside the compaction in place, and make it fail.
+    assert_eq!(last_segment(&disk), before + 1);
     check_retained(&storage);
     disk.set_capacity(1 << 30, true);
     vacuum(&storage).unwrap();

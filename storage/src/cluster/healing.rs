@@ -117,7 +117,7 @@ impl Diagnosis {
 }
 
 impl Repair {
-    async fn plan(node: &Node) -> Result<Self, StorageError> {
+    pub(super) async fn plan(node: &Node) -> Result<Self, StorageError> {
         if node.shared.log.damage().is_some() {
             return Ok(Self::Node);
         }

@@ -287,6 +287,18 @@ fn what_no_other_node_has_is_not_quarantined() {
     assert_eq!(quarantined(&cluster.path(1)), [] as [PathBuf; 0]);
 }
 
+/// An error of the applier says nothing about the damage, and must not cost the node its replicas.
+#[test]
+fn no_repair_is_planned_for_a_node_that_has_stopped() {
+    let directory = tempfile::tempdir().unwrap();
+    let cluster_node = ClusterNode::start(NodeConfig::new(directory.path())).unwrap();
+    let node = Arc::clone(&cluster_node.current.running().unwrap().node);
+    let threads = cluster_node.current.threads.handle();
+    threads.block_on(node.stop()).unwrap();
+    let planned = threads.block_on(healing::Repair::plan(&node));
+    assert!(planned.is_err(), "{planned:?}");
+}
+
 #[test]
 fn a_node_that_begins_again_leaves_nothing_of_its_former_life_open() {
     let directory = tempfile::tempdir().unwrap();
