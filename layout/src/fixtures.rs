@@ -93,21 +93,7 @@ fn records() -> Records {
 }
 
 fn unmapped_read() -> Record<'static> {
-    Record {
-        flag: 4,
-        contig: None,
-        start: -1,
-        mapping_quality: 0,
-        mate_contig: None,
-        mate_start: -1,
-        template_length: 0,
-        name: b"read",
-        cigar: Cigar::from_bytes(&[]),
-        base_count: 0,
-        bases: &[],
-        quality_scores: &[],
-        tags: &[],
-    }
+    Record { flag: 4, name: b"read", ..Record::EMPTY }
 }
 
 pub(crate) fn summary(
