@@ -44,7 +44,7 @@ const STEPS: usize = 30;
 const S3_ADDRESS: &str = "GENOMDB_MODEL_S3";
 
 fn seeds() -> Range<u64> {
-    let Ok(text) = env::var("GENOMDB_MODEL_SEEDS") else { return 0..8 };
+    let Ok(text) = env::var("GENOMDB_MODEL_SEEDS") else { return 0..12 };
     let (start, end) = text.split_once("..").expect("GENOMDB_MODEL_SEEDS is a range such as 0..100");
     start.parse().unwrap()..end.parse().unwrap()
 }

@@ -1,7 +1,7 @@
 //! Three nodes of the previous release, upgraded one at a time under reads, writes and loads.
 
 use std::{
-    fs,
+    panic::{AssertUnwindSafe, catch_unwind},
     process::Command,
     sync::{
         Mutex,
@@ -10,7 +10,7 @@ use std::{
     thread,
 };
 
-use genomdb_test_support::{Missing, eventually, skip};
+use genomdb_test_support::{Missing, blob_files, eventually, skip};
 
 use super::{
     operators::{position, resume},
@@ -79,21 +79,26 @@ fn a_rolling_upgrade_loses_nothing() {
             let goal = rounds.load(Ordering::Relaxed) + 4;
             eventually("four more rounds", || rounds.load(Ordering::Relaxed) >= goal || worker.is_finished());
         };
-        for index in 0..3 {
-            after_more_rounds();
-            if index == 2 {
-                let versions = [1, 2, 3].map(|id| cluster.node(id)["version"].to_string());
-                assert!(versions[0].contains('+') && versions[2] != versions[0], "{versions:?}");
-                expect_mixed_releases_to_work(&cluster);
-                assert_eq!(nodes_with_blob_files(&cluster), 0, "an upgraded node could not go back");
-                *old_clients.lock().unwrap() = false;
+        let upgrade = || {
+            for index in 0..3 {
+                after_more_rounds();
+                if index == 2 {
+                    let versions = [1, 2, 3].map(|id| cluster.node(id)["version"].to_string());
+                    assert!(versions[0].contains('+') && versions[2] != versions[0], "{versions:?}");
+                    expect_mixed_releases_to_work(&cluster);
+                    assert_eq!(nodes_with_blob_files(&cluster), 0, "an upgraded node could not go back");
+                    *old_clients.lock().unwrap() = false;
+                }
+                let node = cluster.nodes.remove(index).restart(&[]);
+                cluster.nodes.insert(index, node);
+                cluster.wait_until_settled();
             }
-            let node = cluster.nodes.remove(index).restart(&[]);
-            cluster.nodes.insert(index, node);
-            cluster.wait_until_settled();
-        }
-        after_more_rounds();
+            after_more_rounds();
+        };
+        // The worker must end even if a check fails.
+        let upgraded = catch_unwind(AssertUnwindSafe(upgrade));
         is_done.store(true, Ordering::Relaxed);
+        upgraded.unwrap();
         worker.join().unwrap()
     });
 
@@ -124,10 +129,7 @@ fn a_rolling_upgrade_loses_nothing() {
 }
 
 fn nodes_with_blob_files(cluster: &Cluster) -> usize {
-    let has_one = |id: &&str| {
-        let mut files = fs::read_dir(cluster.folder.path().join(id).join("state")).unwrap();
-        files.any(|file| file.unwrap().path().extension().is_some_and(|extension| extension == "blob"))
-    };
+    let has_one = |id: &&str| !blob_files(&cluster.folder.path().join(id)).unwrap().is_empty();
     ["1", "2", "3"].into_iter().filter(has_one).count()
 }
 

@@ -138,13 +138,10 @@ impl World {
         if self.setting != Setting::Plain || self.may_keep_erased {
             return Ok(());
         }
-        for entry in fs::read_dir(self.directory.join("state"))? {
-            let path = entry?.path();
-            if path.extension().is_some_and(|extension| extension == "blob") {
-                let text = decoded(&fs::read(&path)?);
-                if let Some(trace) = self.traces(person).iter().find(|trace| text.contains(*trace)) {
-                    return Err(format!("{} has {trace}, of a person who was erased", path.display()).into());
-                }
+        for path in genomdb_test_support::blob_files(&self.directory)? {
+            let text = decoded(&fs::read(&path)?);
+            if let Some(trace) = self.traces(person).iter().find(|trace| text.contains(*trace)) {
+                return Err(format!("{} has {trace}, of a person who was erased", path.display()).into());
             }
         }
         Ok(())

@@ -147,6 +147,18 @@ pub fn corpus_root() -> Option<PathBuf> {
     corpus_path("ORACLE.tsv")?.parent().map(Path::to_owned)
 }
 
+/// Lists the blob files of a data directory that is not encrypted.
+///
+/// # Errors
+///
+/// If its directory `state` cannot be read.
+pub fn blob_files(directory: &Path) -> io::Result<Vec<PathBuf>> {
+    let paths = std::fs::read_dir(directory.join("state"))?.map(|entry| Ok(entry?.path()));
+    let mut paths = paths.collect::<io::Result<Vec<PathBuf>>>()?;
+    paths.retain(|path| path.extension().is_some_and(|extension| extension == "blob"));
+    Ok(paths)
+}
+
 #[track_caller]
 fn skip_line(missing: Missing, reason: &str, is_required: bool) -> String {
     assert!(!is_required || missing != Missing::Oracle, "GENOMDB_ORACLES=required, but {reason}");
