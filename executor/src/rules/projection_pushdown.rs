@@ -1,8 +1,10 @@
-//! DataFusion's projection pushdown, kept from two mistakes.
+//! DataFusion's projection pushdown, kept from three mistakes.
 //!
 //! - It computes those parts of a nested-loop join's condition that read one input before the join. A part within a
 //!   CASE must stay there: it may fail for the rows that the CASE keeps from it.
 //! - It moves a projection below a filter as if the filter returned all columns of its input, and so reads others.
+//! - Where it merges a projection into a filter, it forgets that the filter makes an expression constant. A sort above
+//!   may have left that key out, and the plan is then refused.
 
 use std::sync::Arc;
 
@@ -13,7 +15,10 @@ use datafusion::{
         tree_node::{Transformed, TransformedResult, TreeNode},
     },
     physical_expr::expressions::{CaseExpr, Column},
-    physical_optimizer::{PhysicalOptimizerRule, projection_pushdown::ProjectionPushdown},
+    physical_optimizer::{
+        PhysicalOptimizerRule, projection_pushdown::ProjectionPushdown,
+        sanity_checker::input_requirements_hold,
+    },
     physical_plan::{
         ExecutionPlan, Partitioning,
         filter::{FilterExec, FilterExecBuilder},
@@ -35,16 +40,18 @@ impl PhysicalOptimizerRule for GuardedProjectionPushdown {
         plan: Arc<dyn ExecutionPlan>,
         config: &ConfigOptions,
     ) -> Result<Arc<dyn ExecutionPlan>> {
+        let before = Arc::clone(&plan);
         let plan = plan.transform_up(with_own_projection).data()?.transform_up(into_scan).data()?;
         let has_case = plan.exists(|node| {
             let filter = node.downcast_ref::<NestedLoopJoinExec>().and_then(NestedLoopJoinExec::filter);
             filter.map_or(Ok(false), |filter| filter.expression().exists(|expr| Ok(expr.is::<CaseExpr>())))
         })?;
-        if has_case {
-            plan.transform_down(remove_unnecessary_projections).data()
+        let plan = if has_case {
+            plan.transform_down(remove_unnecessary_projections).data()?
         } else {
-            self.0.optimize(plan, config)
-        }
+            self.0.optimize(plan, config)?
+        };
+        Ok(if input_requirements_hold(&plan) || !input_requirements_hold(&before) { plan } else { before })
     }
 
     fn name(&self) -> &str {
