@@ -69,7 +69,7 @@ fn subject(test: &Expr) -> Option<String> {
     let mut columns = Vec::from_iter(test.column_refs().into_iter().map(|column| column.name.as_str()));
     columns.sort_unstable();
     let is_suspect =
-        |all: &String| all.contains(['*', '.', '=', '/']) || columns == [SOURCE] || all == "PASS";
+        |all: &String| all.contains(['*', '.', '=', '/']) || columns == [SOURCE] || is_negated(test);
     let strings = match (compared_strings(test), test) {
         (Some((_, strings)), _) => Some(strings.concat()).filter(is_suspect)?,
         (None, Expr::BinaryExpr(test)) if matches!(test.op, Operator::Eq | Operator::NotEq) => {
@@ -99,6 +99,10 @@ fn of_test(test: &Expr, node: &LogicalPlan) -> Option<Warning> {
         "filter" if is_negated(test) && strings == ["PASS"] && value.has_sibling("info") => Some(warning(
             "`filter <> 'PASS'` also drops the records whose FILTER is `.`, because it is NULL",
             "write filter IS DISTINCT FROM 'PASS' to keep them, as bcftools does",
+        )),
+        "chrom" if is_negated(test) && !strings.contains(&"*") && value.has_sibling("tags") => Some(warning(
+            "this condition also drops the unplaced reads, because their `chrom` is NULL",
+            "write IS DISTINCT FROM, or add OR chrom IS NULL, to keep them",
         )),
         // `id <> '.'` leaves out the rows that it is meant to.
         _ if !is_negated(test) => of_missing(&value, &strings),
