@@ -4,6 +4,7 @@ pub(crate) mod adapter;
 mod few_groups;
 pub(crate) mod genome_order;
 pub(crate) mod join_names;
+pub(crate) mod lambda_variables;
 pub(crate) mod large_join;
 pub(crate) mod large_limit;
 pub(crate) mod large_values;

@@ -41,8 +41,9 @@ use crate::{
         spill::SpillDirectory,
     },
     rules::{
-        genome_order::GenomeOrderRule, join_names::JoinNamesRule, large_limit::LargeLimitRule,
-        projection_pushdown::GuardedProjectionPushdown, ranks::RanksRule, yielding::YieldingRule,
+        genome_order::GenomeOrderRule, join_names::JoinNamesRule, lambda_variables::LambdaVariablesRule,
+        large_limit::LargeLimitRule, projection_pushdown::GuardedProjectionPushdown, ranks::RanksRule,
+        yielding::YieldingRule,
     },
     scan::TopRowsRule,
     settings::{GenomdbOptions, pushdown},
@@ -245,6 +246,7 @@ fn rules() -> Vec<Arc<dyn datafusion::physical_optimizer::PhysicalOptimizerRule 
     let guarded: Arc<dyn datafusion::physical_optimizer::PhysicalOptimizerRule + Send + Sync> =
         Arc::new(GuardedProjectionPushdown::default());
     rules.iter_mut().filter(|rule| rule.name() == guarded.name()).for_each(|rule| *rule = guarded.clone());
+    rules.insert(0, Arc::new(LambdaVariablesRule));
     rules.push(Arc::new(GenomeOrderRule));
     rules.push(Arc::new(LargeLimitRule));
     rules.push(Arc::new(TopRowsRule));
