@@ -151,5 +151,5 @@ macro_rules! files {
 files! {
     arithmetic arrays changes cohorts column_types comparisons contigs everyday formats indexes intervals macros
     names operators order patterns queries relations rewrites samples sets sources stars statements
-    subqueries upserts using variants views warnings windows
+    subqueries table_order upserts using variants views warnings whole_numbers windows
 }

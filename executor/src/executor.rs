@@ -25,7 +25,7 @@ use datafusion::{
 use genomdb_layout::catalog::{Catalog, TableKind};
 use genomdb_planner::{
     Bound, ColumnDefinition, Parameters, Purpose, Query, RecordPlan, TableMetadata, WarningCode, Warnings,
-    bind_contigs, explain_call, needs_parameter_types,
+    aggregate_in_table_order, bind_contigs, explain_call, needs_parameter_types, result_in_table_order,
 };
 use genomdb_storage::{Storage, ValueStore};
 use parking_lot::Mutex;
@@ -459,8 +459,15 @@ impl Executor {
         let origin = self.origin();
         state.mark_start_execution();
         state.execution_props_mut().query_execution_start_time = Some(origin.time.into());
-        let plan =
-            off_the_reactor(|| state.optimize(&plan)).map_err(|error| explain_call(error, &self.state))?;
+        let plan = off_the_reactor(|| {
+            let plan = state.optimize(&plan).map_err(|error| explain_call(error, &self.state))?;
+            let plan = aggregate_in_table_order(plan)?;
+            if settings::keeps_table_order(state.config_options()) {
+                result_in_table_order(plan)
+            } else {
+                Ok(plan)
+            }
+        })?;
         Ok(Prepared {
             levels: crate::executor::shared_view::levels(&plan)?,
             schema: Arc::clone(plan.schema().inner()),

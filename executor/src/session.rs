@@ -26,7 +26,7 @@ use datafusion::{
 use genomdb_planner::{
     ArithmeticRule, ContigNumberRule, DecorrelateRule, DistinctTuplesRule, ExistenceRule, FilterPushdownRule,
     GuardRule, LateralUnnestRule, LeafPushdownRule, OverlapCountRule, RangeFrameRule, SameTextRule,
-    SampleRule, SingleDistinctRule, TagViewPlanner, functions,
+    SampleRule, SingleDistinctRule, TagViewPlanner, WholeNumberRule, functions,
     genotypes::{CallCountsRule, PackRule},
 };
 
@@ -192,6 +192,7 @@ fn optimizer_rules() -> Vec<Arc<dyn OptimizerRule + Send + Sync>> {
     let mut rules: Vec<Arc<dyn OptimizerRule + Send + Sync>> = Vec::new();
     for rule in Optimizer::new().rules {
         if rule.name() == pushdown.name() {
+            rules.push(Arc::new(Optional(WholeNumberRule)));
             // Guards come before common subexpressions are moved out of their filters.
             rules.extend([Arc::clone(&pushdown) as _, Arc::new(GuardRule) as _]);
         } else if rule.name() == SingleDistinctRule::default().name() {

@@ -19,6 +19,9 @@ extensions_options! {
         /// Whether tables show two columns that exports use. `tags.BAM` has all tags of a read in BAM's encoding.
         /// `record` is the number of a variant or feature in its file.
         pub raw_tags: bool, default = false
+        /// Whether a query without ORDER BY returns its rows in the order of their table, also after a join. Exports
+        /// without coordinates use it.
+        pub table_order: bool, default = false
     }
 }
 
@@ -34,6 +37,11 @@ pub(crate) fn pushdown(config: &ConfigOptions) -> bool {
 /// Whether tables have the columns from which files are written again.
 pub(crate) fn has_raw_tags(config: &ConfigOptions) -> bool {
     config.extensions.get::<GenomdbOptions>().is_some_and(|options| options.raw_tags)
+}
+
+/// Whether results keep the order of the tables that supply their rows, even if that takes a sort.
+pub(crate) fn keeps_table_order(config: &ConfigOptions) -> bool {
+    config.extensions.get::<GenomdbOptions>().is_some_and(|options| options.table_order)
 }
 
 /// A setting: its name, its value and what it does.

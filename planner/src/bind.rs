@@ -15,13 +15,14 @@ mod depth_rows;
 pub(crate) mod field_rules;
 mod fields;
 mod file_value;
+pub(crate) mod integers;
 pub(crate) mod joined_alleles;
 mod meanings;
 pub(crate) mod modifiers;
 mod negated_fields;
 pub(crate) mod numbers;
 pub(crate) mod operators;
-mod order;
+pub(crate) mod order;
 mod outer_column;
 mod planned;
 pub(crate) mod result_names;
@@ -79,6 +80,8 @@ pub(crate) enum Site {
     Caret,
     /// The operand of a minus sign.
     Negated,
+    /// A count or a distance, such as that after LIMIT.
+    Integer,
     /// The argument of `sum`, `median` or FLOOR.
     Number,
     /// The argument of `avg`, a variance or CEIL, whose fraction matters.
@@ -230,6 +233,7 @@ impl Binder {
             Site::Division => self.check_division(&expr, schema, span)?,
             Site::Caret => self.check_caret(&expr, schema, span)?,
             Site::Negated => expr = numbers::negatable(expr, schema),
+            Site::Integer => expr = integers::as_integer(&expr, schema).unwrap_or(expr),
             Site::Number => numbers::make_summable(&mut expr, schema),
             Site::Fraction => {
                 numbers::make_summable(&mut expr, schema);

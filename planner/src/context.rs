@@ -453,8 +453,10 @@ impl ContextProvider for Context<'_> {
             .with_query_execution_start_time(start)
             .build();
         let (simplifier, schema) = (ExprSimplifier::new(context), DFSchema::empty());
-        let arguments =
-            arguments.into_iter().map(|argument| simplifier.simplify(simplifier.coerce(argument, &schema)?));
+        let arguments = arguments.into_iter().map(|argument| {
+            let argument = bind::integers::as_integer(&argument, &schema).unwrap_or(argument);
+            simplifier.simplify(simplifier.coerce(argument, &schema)?)
+        });
         let arguments = arguments.collect::<Result<Vec<_>>>()?;
         let arguments = datafusion::catalog::TableFunctionArgs::new(&arguments, self.state);
         Ok(provider_as_source(function.create_table_provider_with_args(arguments)?))

@@ -55,6 +55,11 @@ pub(crate) fn value_type(expr: &Expr, schema: &DFSchema) -> DataType {
     }
 }
 
+/// Returns all columns of a plan.
+pub(crate) fn columns_of(plan: &LogicalPlan) -> Vec<Expr> {
+    plan.schema().columns().into_iter().map(Expr::Column).collect()
+}
+
 /// Returns the first column of a name.
 pub(crate) fn column_named(plan: &LogicalPlan, name: &str) -> Result<Expr> {
     let index = plan.schema().inner().index_of(name);

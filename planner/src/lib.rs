@@ -40,6 +40,7 @@ mod tables;
 mod traversal;
 
 pub use bind::Meanings;
+pub use bind::order::depends_on_order;
 pub use bind::result_names::deduplicate_names;
 pub use bind::tag_views::TagViewPlanner;
 pub use call_errors::accepted_types::usage_of;
@@ -93,5 +94,7 @@ pub use rules::overlap_count::{OVERLAP_COUNT, OVERLAP_COUNT_REFUSED, OverlapCoun
 pub use rules::seq_length::SeqLengthRule;
 pub use rules::single_distinct::SingleDistinctRule;
 pub use rules::stored_calls::StoredCallsRule;
+pub use rules::table_order::{TABLE_ORDER, aggregate_in_table_order, result_in_table_order};
+pub use rules::whole_numbers::WholeNumberRule;
 pub use stack::{LARGE_STACK_BYTES, with_large_stack};
 pub use tables::Tables;

@@ -13,3 +13,5 @@ pub(crate) mod overlap_count;
 pub(crate) mod seq_length;
 pub(crate) mod single_distinct;
 pub(crate) mod stored_calls;
+pub(crate) mod table_order;
+pub(crate) mod whole_numbers;

@@ -217,6 +217,32 @@ fn sequences_come_out_with_their_index() {
 }
 
 #[test]
+fn mates_stay_in_step_after_a_join() {
+    let directory = tempfile::tempdir().unwrap();
+    let path = |name: &str| directory.path().join(name).display().to_string();
+    let read = |number: u32, bases: &str| format!("@p{number}\n{bases}\n+\n{}\n", "I".repeat(bases.len()));
+    for (name, step) in [("in1.fq", 7), ("in2.fq", 5)] {
+        let reads = (1..=60_000).map(|number| read(number, if number % step == 0 { "AC" } else { "ACGT" }));
+        std::fs::write(path(name), reads.collect::<String>()).unwrap();
+    }
+    let pairs = (1..=60_000).filter(|number| number % 7 != 0 && number % 5 != 0);
+    let expected: String = pairs.map(|number| read(number, "ACGT")).collect();
+    let data = directory.path().join("data");
+    said(&data, &["load", &path("in1.fq")]);
+    let joined =
+        format!("FROM in1 a JOIN '{}' b USING (name) WHERE least(a.length, b.length) > 2", path("in2.fq"));
+    let listed = format!(
+        "FROM in1 WHERE length > 2 AND name IN (SELECT name FROM '{}' WHERE length > 2)",
+        path("in2.fq")
+    );
+    for query in [format!("SELECT a.* {joined}"), format!("SELECT b.* {joined}"), listed] {
+        said(&data, &["query", &format!("COPY ({query}) TO '{}'", path("out.fq"))]);
+        assert!(std::fs::read_to_string(path("out.fq")).unwrap() == expected, "COPY of {query}");
+        assert!(genomdb(&data, &["query", "--format", "fastq", &query]).1 == expected, "{query}");
+    }
+}
+
+#[test]
 fn reads_come_out_as_cram() {
     let directory = loaded();
     let path = |name: &str| directory.path().join(name).display().to_string();

@@ -9,6 +9,7 @@ import re
 from dataclasses import dataclass, field
 
 import macros
+from dialect import either
 from differences import (
     float_division,
     float_literal,
@@ -93,6 +94,8 @@ _PRODUCTIONS = {
         "length({texts_term})",
         "({ints_term})[{index}]",
         "if({bool}, {int}, {int})",
+        "list_transform([{int}, {int_literal}], lambda x: x + {int_term})[{index}]",
+        "length(list_filter({texts_term}, lambda x: x <> {text_term}))",
         *macros.CALLS["int"],
         *_conditionals("int"),
     ],
@@ -115,6 +118,7 @@ _PRODUCTIONS = {
         "string_split({text}, 'r')[{index}]",
         "printf('%s:%03d', {text}, {int})",
         "substr({text}, {positive}, {positive})",
+        "substr({text}, " + either("{positive1}.0", "{positive1}") + ")",
         "replace({text}, 'chr', '')",
         "CAST({int} AS TEXT)",
         "({texts_term})[{index}]",

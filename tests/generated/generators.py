@@ -12,7 +12,7 @@ import times
 import typed_values
 import variants
 from dialect import either
-from expressions import expand, expression, item
+from expressions import expand, expression, item, term
 from interval_predicates import overlap_predicate
 from relations import table
 from scope import Choices, Item, Query, Relation, Scope
@@ -77,6 +77,21 @@ def _ordered_subquery(rng: Choices) -> Query:
     return Query(outer.items, selects.filtered(rng, outer.scope), suffix=suffix, ordered=True)
 
 
+def _table_order(rng: Choices) -> Query:
+    """Collects values in the order of their table. Only the oracle is told that order."""
+    scope = selects.filtered(rng, Relation("@numbers", NUMBERS.terms).scope(rng))
+    order = either("", f" ORDER BY {scope.alias}.rowid")
+    if rng.percent(40):
+        other = table(rng).scope(rng)
+        condition = joins.key_predicate(rng, scope, other)
+        sides = rng.sample([scope.sql, other.sql], 2)
+        scope = replace(scope, sql=f"{sides[0]} JOIN {sides[1]} ON {condition}")
+    keys = [item(rng, scope) for _ in range(rng.randrange(2))]
+    call, type_ = rng.choice([("string_agg({}, ','{})", "text"), ("first({}{})", "int"), ("last({}{})", "int")])
+    value = Item(call.format(term(rng, scope, type_), order), type_)
+    return Query([*keys, value], scope, suffix=" GROUP BY 1" if keys else "")
+
+
 def _overlap_count(rng: Choices) -> Query:
     """Counts the overlaps of each group, which the optimizer does without listing them."""
     left, right = (table_functions.intervals(rng).scope(rng) for _ in range(2))
@@ -107,6 +122,7 @@ GENERATORS: dict[str, tuple[int, Generator]] = {
     "set_operation": (3, _set_operation),
     "pivot": (2, _pivot),
     "ordered_subquery": (3, _ordered_subquery),
+    "table_order": (2, _table_order),
     "typed_comparison": (4, typed_values.comparison),
     "interval_order": (1, typed_values.interval_order),
     "time": (5, times.query),

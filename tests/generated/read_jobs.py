@@ -51,6 +51,10 @@ def other(rng: Choices) -> Relation:
             f"count_reads((SELECT * EXCLUDE (type) FROM {genes}), {reads}, pairs => true, summary => true{key})",
             {"int": ["$.count"], "text": ["$.status"]},
         ),
+        (
+            f"count_reads((SELECT * EXCLUDE (type) FROM {genes}), {reads}, pairs => true{key})",
+            {"int": ["$.count"], "text": ["$.gene"]},
+        ),
     ]
     call, terms = rng.choice(calls)
     return Relation(gql_only(call), terms)

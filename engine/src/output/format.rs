@@ -19,6 +19,9 @@ use super::{
     table, vertical, xlsx,
 };
 
+/// The setting with which rows are written in the order of their table.
+pub(crate) const TABLE_ORDER: (&str, &str) = ("genomdb.table_order", "true");
+
 /// The formats in which a result can be written, in the order of their rows.
 #[doc(hidden)]
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -252,7 +255,12 @@ impl ResultFormat {
 
     /// Returns the name and the value of a setting without which the format would lose something.
     pub const fn setting(self) -> Option<(&'static str, &'static str)> {
-        if matches!(self, Self::Sam) { Some(sam::SETTING) } else { None }
+        match self {
+            Self::Sam => Some(sam::SETTING),
+            // The mates of paired reads are matched by their positions in two files.
+            Self::Fasta | Self::Fastq => Some(TABLE_ORDER),
+            _ => None,
+        }
     }
 
     /// Creates a writer, and writes the beginning of the result.

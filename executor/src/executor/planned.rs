@@ -8,11 +8,13 @@ use datafusion::{
     logical_expr::{ExplainFormat, LogicalPlan},
     physical_plan::{
         ExecutionPlan,
+        aggregates::AggregateExec,
         analyze::AnalyzeExec,
         execute_stream,
         joins::{CrossJoinExec, NestedLoopJoinExec},
         memory::LazyMemoryExec,
         recursive_query::RecursiveQueryExec,
+        sorts::sort::SortExec,
         streaming::StreamingTableExec,
     },
 };
@@ -54,7 +56,7 @@ impl Planned {
                 return scan.is_ordered();
             }
             match plan.children().as_slice() {
-                [only] => plan = only,
+                [only] if !reorders(plan) => plan = only,
                 _ => return false,
             }
         }
@@ -118,6 +120,12 @@ impl Planned {
         }
         Ok(Running { stream, plan })
     }
+}
+
+fn reorders(plan: &Arc<dyn ExecutionPlan>) -> bool {
+    plan.is::<SortExec>()
+        || plan.is::<AggregateExec>()
+        || plan.properties().partitioning.partition_count() > 1
 }
 
 fn bytes(plan: &Arc<dyn ExecutionPlan>) -> Option<u64> {

@@ -13,7 +13,9 @@ use datafusion::{
     optimizer::{AnalyzerRule, analyzer::type_coercion::TypeCoercion},
 };
 use genomdb_layout::catalog::Catalog;
-use genomdb_planner::{ContigNumberRule, TableMetadata, Warnings, check_whole, stored_metadata};
+use genomdb_planner::{
+    ContigNumberRule, TableMetadata, Warnings, WholeNumberRule, check_whole, stored_metadata,
+};
 
 use super::parameters::Unbound;
 use crate::{Origin, resources::reactor::off_the_reactor};
@@ -117,7 +119,7 @@ impl Prepared {
 /// Computes casts of values: the type of a parameter was not known when the plan was made.
 fn folded(plan: LogicalPlan) -> Result<LogicalPlan> {
     let folded = plan.transform_up_with_subqueries(|node| {
-        node.map_expressions(|expr| {
+        let node = node.map_expressions(|expr| {
             expr.transform_up(|expr| match &expr {
                 Expr::Cast(cast) => match cast.expr.as_ref() {
                     Expr::Literal(value, metadata) => {
@@ -131,7 +133,8 @@ fn folded(plan: LogicalPlan) -> Result<LogicalPlan> {
                 },
                 _ => Ok(Transformed::no(expr)),
             })
-        })
+        })?;
+        node.transform_data(WholeNumberRule::apply)
     })?;
     Ok(folded.data)
 }

@@ -3,16 +3,23 @@
 //!
 //! A scan is planned as several streams, because aggregates and joins use them in parallel. Where nothing
 //! but filters, projections, limits and splits of variants are above it, their interleaving would lose the order:
-//! there the scan becomes one stream, which reads ahead and decodes in parallel and leaves in order.
+//! there the scan becomes one stream, which reads ahead and decodes in parallel and leaves in order. The same happens
+//! below a window without keys, and below an aggregate without groups that depends on the order of its rows.
 
 use std::sync::Arc;
 
 use datafusion::{
-    common::{Result, config::ConfigOptions},
+    common::{
+        Result,
+        config::ConfigOptions,
+        tree_node::{Transformed, TransformedResult as _, TreeNode as _},
+    },
     datasource::source::DataSourceExec,
+    physical_expr::aggregate::AggregateFunctionExpr,
     physical_optimizer::PhysicalOptimizerRule,
     physical_plan::{
         ExecutionPlan, Partitioning,
+        aggregates::AggregateExec,
         analyze::AnalyzeExec,
         coalesce_partitions::CoalescePartitionsExec,
         coop::CooperativeExec,
@@ -22,9 +29,10 @@ use datafusion::{
         repartition::RepartitionExec,
         streaming::StreamingTableExec,
         unnest::UnnestExec,
+        windows::{BoundedWindowAggExec, WindowAggExec},
     },
 };
-use genomdb_planner::alleles::is_new_record;
+use genomdb_planner::{alleles::is_new_record, depends_on_order};
 
 use crate::{
     interval_operator::{IntervalExec, in_genome_order},
@@ -41,7 +49,9 @@ impl PhysicalOptimizerRule for GenomeOrderRule {
         plan: Arc<dyn ExecutionPlan>,
         config: &ConfigOptions,
     ) -> Result<Arc<dyn ExecutionPlan>> {
-        let plan = one_stream(&plan, true)?.unwrap_or(plan);
+        let plan = plan.transform_up(with_ordered_input).data()?;
+        let reach = if crate::settings::keeps_table_order(config) { Reach::Streams } else { Reach::Sorts };
+        let plan = one_stream(&plan, reach)?.unwrap_or(plan);
         if crate::settings::pushdown(config) { in_genome_order(plan, ordered) } else { Ok(plan) }
     }
 
@@ -56,23 +66,60 @@ impl PhysicalOptimizerRule for GenomeOrderRule {
 
 /// Returns the plan as one ordered stream; `None` where something in it makes its own order.
 fn ordered(plan: &Arc<dyn ExecutionPlan>) -> Result<Option<Arc<dyn ExecutionPlan>>> {
-    one_stream(plan, false)
+    one_stream(plan, Reach::Scans)
 }
 
-/// As [`ordered`]. If it `keeps_sorts`, a sort ends the search: DataFusion deals out sorted rows to a projection above
-/// it, such as that for a writer, and so loses their order.
-fn one_stream(plan: &Arc<dyn ExecutionPlan>, keeps_sorts: bool) -> Result<Option<Arc<dyn ExecutionPlan>>> {
+/// The orders that are kept. Each includes those before it.
+#[derive(Clone, Copy, PartialEq, PartialOrd)]
+enum Reach {
+    /// Those of tables and table functions.
+    Scans,
+    /// Those of sorts, and of sources such as `range`. DataFusion deals their rows out to a projection above.
+    Sorts,
+    /// Those of lists that are unnested.
+    Streams,
+}
+
+/// Orders the input of an operator that takes its rows as they come.
+fn with_ordered_input(plan: Arc<dyn ExecutionPlan>) -> Result<Transformed<Arc<dyn ExecutionPlan>>> {
+    if (is_window_without_keys(&plan) || plan.downcast_ref().is_some_and(collects_in_order))
+        && let [input] = plan.children().as_slice()
+        && let Some(input) = one_stream(input, Reach::Streams)?
+    {
+        return with_input(&plan, input).map(Transformed::yes);
+    }
+    Ok(Transformed::no(plan))
+}
+
+fn is_window_without_keys(plan: &Arc<dyn ExecutionPlan>) -> bool {
+    let calls = plan.downcast_ref().map(BoundedWindowAggExec::window_expr);
+    let calls = calls.or_else(|| plan.downcast_ref().map(WindowAggExec::window_expr));
+    calls.is_some_and(|calls| {
+        calls.iter().all(|call| call.partition_by().is_empty() && call.order_by().is_empty())
+    })
+}
+
+fn collects_in_order(aggregate: &AggregateExec) -> bool {
+    let takes_order = |call: &Arc<AggregateFunctionExpr>| {
+        depends_on_order(call.fun().name()) && call.order_bys().is_empty() && !call.is_distinct()
+    };
+    aggregate.group_expr().is_empty() && aggregate.aggr_expr().iter().any(takes_order)
+}
+
+/// As [`ordered`], for the orders within a `reach`.
+fn one_stream(plan: &Arc<dyn ExecutionPlan>, reach: Reach) -> Result<Option<Arc<dyn ExecutionPlan>>> {
     if let Some(scan) = plan.downcast_ref::<TableScanExec>() {
         return Ok(Some(Arc::new(scan.ordered())));
     }
     // The rows of a temporary table or a shared view are in order as long as they are one stream.
-    if plan.is::<DataSourceExec>() || plan.is::<StreamingTableExec>() {
+    let is_other_source = reach >= Reach::Sorts && plan.children().is_empty();
+    if plan.is::<DataSourceExec>() || plan.is::<StreamingTableExec>() || is_other_source {
         return Ok((plan.properties().partitioning.partition_count() == 1).then(|| Arc::clone(plan)));
     }
     if let Some(operator) = plan.downcast_ref::<IntervalExec>() {
         return Ok((!operator.is_by_partition()).then(|| Arc::clone(plan)));
     }
-    let sorted = (keeps_sorts
+    let sorted = (reach >= Reach::Sorts
         && plan.properties().partitioning.partition_count() == 1
         && plan.properties().output_ordering().is_some())
     .then(|| Arc::clone(plan));
@@ -85,7 +132,9 @@ fn one_stream(plan: &Arc<dyn ExecutionPlan>, keeps_sorts: bool) -> Result<Option
         || plan.is::<CooperativeExec>()
         || plan.is::<GlobalLimitExec>()
         || plan.is::<LocalLimitExec>()
-        || keeps_sorts && is_split(plan);
+        || is_window_without_keys(plan)
+        || reach >= Reach::Sorts && is_split(plan)
+        || reach == Reach::Streams && plan.is::<UnnestExec>();
     let round_robin = plan
         .downcast_ref::<RepartitionExec>()
         .is_some_and(|repartition| matches!(repartition.partitioning(), Partitioning::RoundRobinBatch(_)));
@@ -93,7 +142,7 @@ fn one_stream(plan: &Arc<dyn ExecutionPlan>, keeps_sorts: bool) -> Result<Option
     if !keeps && !round_robin && coalesce.is_none() {
         return Ok(sorted);
     }
-    let Some(input) = one_stream(input, keeps_sorts)? else { return Ok(None) };
+    let Some(input) = one_stream(input, reach)? else { return Ok(None) };
     Ok(Some(match coalesce.map(ExecutionPlan::fetch) {
         Some(Some(fetch)) => Arc::new(GlobalLimitExec::new(input, 0, Some(fetch))),
         Some(None) => input,

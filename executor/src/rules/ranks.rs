@@ -72,7 +72,8 @@ fn ranks(window: &BoundedWindowAggExec) -> Option<Arc<dyn ExecutionPlan>> {
         let function =
             if lag.is_some() { 0 } else { FUNCTIONS.iter().position(|known| *known == call.fun().name())? };
         let order = expr.order_by().iter().filter(|_| function > 0).map(|key| Arc::clone(&key.expr));
-        let is_known = !expr.partition_by().is_empty()
+        // Only the first row of a partition starts the ranks.
+        let is_known = (function == 0 || !expr.partition_by().is_empty())
             && (lag.is_some() || *expr.field().ok()?.data_type() == DataType::UInt64);
         is_known.then_some(Counter {
             function,

@@ -12,8 +12,10 @@ use datafusion::{
         filter::FilterExec,
         projection::ProjectionExec,
         repartition::RepartitionExec,
+        windows::BoundedWindowAggExec,
     },
 };
+use genomdb_planner::TABLE_ORDER;
 
 use super::TableScanExec;
 use crate::columns::Origin;
@@ -46,12 +48,20 @@ pub(crate) fn narrowed_below<const N: usize>(
         columns.map(|index| {
             filter.projection().as_ref().map_or(Some(index), |projection| projection.get(index).copied())
         })
+    } else if let Some(window) = plan.downcast_ref::<BoundedWindowAggExec>().filter(|own| numbers_table(own))
+    {
+        columns.map(|index| (index < window.input().schema().fields().len()).then_some(index))
     } else {
         return Ok(None);
     };
     let inputs = plan.children();
     let (Some(below), [input]) = (all(below), inputs.as_slice()) else { return Ok(None) };
     narrowed_below(input, below, column, narrow)?.map(|input| with_input(plan, input)).transpose()
+}
+
+/// Whether a window only notes the order of its rows, for which the numbers may have gaps.
+fn numbers_table(window: &BoundedWindowAggExec) -> bool {
+    window.window_expr().iter().all(|call| call.name().starts_with(TABLE_ORDER))
 }
 
 fn all<T, const N: usize>(items: [Option<T>; N]) -> Option<[T; N]> {

@@ -65,6 +65,30 @@ async fn explain_shows_what_is_read() {
 }
 
 #[tokio::test]
+async fn whole_doubles_select_the_blocks_of_integers() {
+    let store = Store::random(3, 1, 600, 10);
+    let blocks = |plan: &str| plan.split("blocks=").nth(1).unwrap().split(',').next().unwrap().to_owned();
+    let query =
+        |from: &str| format!("SELECT pos FROM reads WHERE chrom = 'chr1' AND pos BETWEEN {from} AND 150");
+    let expected = blocks(&store.explain(&query("100"), false).await);
+    assert_ne!(expected, blocks(&store.explain(&query("1"), false).await));
+    assert_eq!(blocks(&store.explain(&query("100.0"), false).await), expected);
+    let prepared = store.prepare(&query("$1"), true).unwrap();
+    let running = store.executor.run(&prepared, Some(vec![ScalarValue::from(100.0)].into())).await.unwrap();
+    assert_eq!(blocks(&displayable(running.plan.as_ref()).indent(false).to_string()), expected);
+}
+
+#[tokio::test]
+async fn an_aggregate_sees_the_reads_in_order_of_the_genome() {
+    let store = Store::random(7, 3, 300, 11);
+    let names = Vec::from_iter(store.in_order().into_iter().map(|read| read.name.as_str())).join(" ");
+    for groups in ["", "GROUP BY mapq > 255"] {
+        let text = format!("SELECT string_agg(qname, ' ') FROM reads {groups}");
+        assert_eq!(store.rows(&text, true).await.unwrap(), [names.as_str()], "{text}");
+    }
+}
+
+#[tokio::test]
 async fn a_prepared_query_takes_its_region_later() {
     let store = Store::random(5, 2, 200, 10);
     let prepared = store.prepare("SELECT qname FROM reads WHERE interval INTERSECTS $1", true).unwrap();

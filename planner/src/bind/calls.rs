@@ -113,6 +113,7 @@ impl Binder {
         comparison::bind_extreme(expr, schema);
         super::times::bind_field(expr, schema);
         super::time_format::bind(expr, schema)?;
+        super::integers::convert_arguments(expr, schema);
         if let Expr::ScalarFunction(call) = expr
             && let Some(whole) = self.sequence_across_origin(call, schema)?
         {

@@ -69,8 +69,10 @@ impl ExprPlanner for Operators {
         // DataFusion counts elements in BIGINT. `cardinality` and most columns have other types, and a sum of
         // both is a decimal.
         let index = |index: Box<Expr>| match index.get_type(schema) {
-            Ok(known) if is_whole(&known) => Box::new(cast(*index, DataType::Int64)),
-            _ => index,
+            Ok(known) if known.is_integer() && known != DataType::Int64 => {
+                Box::new(cast(*index, DataType::Int64))
+            }
+            _ => super::integers::as_integer(&index, schema).map_or(index, Box::new),
         };
         let is_text = match expr.expr.get_type(schema) {
             Ok(DataType::Dictionary(_, values)) => values.is_string(),
@@ -124,13 +126,4 @@ const fn positive(expr: &Expr) -> Option<i64> {
 const fn is_comparison(operator: &BinaryOperator) -> bool {
     use BinaryOperator::{Eq, Gt, GtEq, Lt, LtEq, NotEq};
     matches!(operator, Eq | NotEq | Lt | LtEq | Gt | GtEq)
-}
-
-/// Whether a type other than the one that counts elements holds whole numbers alone.
-fn is_whole(data_type: &DataType) -> bool {
-    match data_type {
-        DataType::Int64 => false,
-        DataType::Decimal128(_, 0) | DataType::Decimal256(_, 0) => true,
-        other => other.is_integer(),
-    }
 }

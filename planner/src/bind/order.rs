@@ -18,23 +18,26 @@ use datafusion::{
 
 use super::collecting;
 use crate::{
-    expressions::{column_named, project},
+    expressions::{column_named, columns_of, project},
     stack::with_stack,
     traversal::{has_node, with_input},
 };
 
-/// Aggregates and window functions whose result depends on the order of their rows.
-const ORDER_SENSITIVE: [&str; 9] = [
-    "array_agg",
-    "string_agg",
-    "first_value",
-    "last_value",
-    "nth_value",
-    "row_number",
-    "ntile",
-    "lag",
-    "lead",
-];
+/// Whether the result of an aggregate or a window function depends on the order of its rows.
+pub fn depends_on_order(function: &str) -> bool {
+    matches!(
+        function,
+        "array_agg"
+            | "string_agg"
+            | "first_value"
+            | "last_value"
+            | "nth_value"
+            | "row_number"
+            | "ntile"
+            | "lag"
+            | "lead"
+    )
+}
 
 /// Moves each sort of a plan to where its order is needed.
 pub(super) fn move_sorts(plan: LogicalPlan) -> Result<LogicalPlan> {
@@ -106,7 +109,7 @@ impl Sorts {
                 self.inputs(node, Self::sorted)
             }
             LogicalPlan::MaterializedCte(MaterializedCtePlan::Cte(_)) => self.inputs(node, Self::sorted),
-            _ if self.has_order(&node) => project(columns(&node), self.keyed(node)?.sort()?),
+            _ if self.has_order(&node) => project(columns_of(&node), self.keyed(node)?.sort()?),
             _ => self.unsorted(node),
         }
     }
@@ -127,7 +130,7 @@ impl Sorts {
             _ => false,
         };
         if needs_keys {
-            project(columns(&node), self.keyed(node)?.rows)
+            project(columns_of(&node), self.keyed(node)?.rows)
         } else {
             self.inputs(node, Self::unsorted)
         }
@@ -208,7 +211,7 @@ impl Sorts {
         let names = (self.keys..).map(|number| format!("__order{number}"));
         let keys: Vec<_> = names.zip(sort.expr.iter().cloned()).collect();
         self.keys += keys.len();
-        let mut exprs = columns(&sort.input);
+        let mut exprs = columns_of(&sort.input);
         exprs.extend(keys.iter().map(|(name, key)| key.expr.clone().unalias().alias(name)));
         Ok(Keyed { rows: project(exprs, self.unsorted(LogicalPlan::clone(&sort.input))?)?, keys })
     }
@@ -225,31 +228,32 @@ fn ordered_window(calls: Vec<Expr>, rows: LogicalPlan, order: &[SortExpr]) -> Re
 }
 
 /// Whether a call depends on the order of its rows, and states none.
-fn takes_order(call: &Expr) -> bool {
+pub(crate) fn takes_order(call: &Expr) -> bool {
     match call {
         Expr::Alias(alias) => takes_order(&alias.expr),
         Expr::AggregateFunction(call) => {
-            call.params.order_by.is_empty()
-                && !call.params.distinct
-                && ORDER_SENSITIVE.contains(&call.func.name())
+            call.params.order_by.is_empty() && !call.params.distinct && depends_on_order(call.func.name())
         }
         Expr::WindowFunction(call) => {
             let frame = &call.params.window_frame;
             let is_whole = frame.start_bound.is_unbounded() && frame.end_bound.is_unbounded();
             call.params.order_by.is_empty()
                 && frame.units == WindowFrameUnits::Rows
-                && (!is_whole || ORDER_SENSITIVE.contains(&call.fun.name()))
+                && (!is_whole || depends_on_order(call.fun.name()))
         }
         _ => false,
     }
 }
 
-fn with_order(call: Expr, order: &[SortExpr]) -> Expr {
+/// Gives an order to a call that [takes one](takes_order); its column keeps its name.
+pub(crate) fn with_order(mut call: Expr, order: &[SortExpr]) -> Expr {
     if !takes_order(&call) {
         return call;
     }
-    let name = call.schema_name().to_string();
-    let mut call = call.unalias();
+    let (table, name) = call.qualified_name();
+    while let Expr::Alias(alias) = call {
+        call = *alias.expr;
+    }
     match &mut call {
         Expr::AggregateFunction(call) => {
             call.params.order_by = order.to_vec();
@@ -258,7 +262,7 @@ fn with_order(call: Expr, order: &[SortExpr]) -> Expr {
         Expr::WindowFunction(call) => call.params.order_by = order.to_vec(),
         _ => {}
     }
-    call.alias(name)
+    call.alias_qualified(table, name)
 }
 
 fn is_column(expr: &Expr) -> bool {
@@ -266,8 +270,4 @@ fn is_column(expr: &Expr) -> bool {
         Expr::Alias(alias) => is_column(&alias.expr),
         other => matches!(other, Expr::Column(_)),
     }
-}
-
-fn columns(node: &LogicalPlan) -> Vec<Expr> {
-    node.schema().columns().into_iter().map(Expr::Column).collect()
 }

@@ -44,6 +44,11 @@ impl Lower<'_> {
         self.call(MARKER, [site, expr].into_iter().chain(others).collect(), span)
     }
 
+    /// Lowers a count or a distance.
+    pub(super) fn integer(&self, expr: &Expr) -> super::Result<sql::Expr> {
+        Ok(self.mark(Site::Integer, self.expr(expr)?, expr.at.0))
+    }
+
     /// Returns a column of a table that a function of reads takes. The blocks of features serve as a `cigar`.
     pub(super) fn read_column(&self, table: &[Ident], name: &str, span: Span) -> sql::Expr {
         let column = |name| self.interval_column(table, name, span);
@@ -96,9 +101,13 @@ impl Lower<'_> {
                 return self.in_any_meaning(lowered, span);
             }
             (ExprKind::Column(_) | ExprKind::Access(..), _) => Site::Access,
-            (ExprKind::Function(_) | ExprKind::Extract { .. }, _) => {
-                Site::Call { is_aggregated: self.is_aggregated.get() }
-            }
+            (
+                ExprKind::Function(_)
+                | ExprKind::Extract { .. }
+                | ExprKind::Substring { .. }
+                | ExprKind::Overlay { .. },
+                _,
+            ) => Site::Call { is_aggregated: self.is_aggregated.get() },
             (ExprKind::InList { operand, .. } | ExprKind::InQuery { operand, .. }, _) => {
                 self.watch_contig_equality(operand, span);
                 Site::Comparison

@@ -204,13 +204,13 @@ impl Lower<'_> {
                 return Err(LowerError::unsupported("FETCH of a PERCENT of the rows", span));
             }
             (_, Some((.., true))) => return Err(LowerError::unsupported("FETCH … WITH TIES", span)),
-            (Some(limit), _) | (None, Some((Some(limit), ..))) => Some(self.expr(limit)?),
+            (Some(limit), _) | (None, Some((Some(limit), ..))) => Some(self.integer(limit)?),
             (None, Some((None, ..))) => {
                 Some(sql::Expr::Value(sql::Value::Number("1".to_owned(), false).into()))
             }
             (None, None) => None,
         };
-        let offset = limit.offset.as_ref().map(|offset| self.expr(offset)).transpose()?;
+        let offset = limit.offset.as_ref().map(|offset| self.integer(offset)).transpose()?;
         Ok(match (number, offset) {
             (None, None) => None,
             (Some(number), Some(offset)) if limit.comma => {

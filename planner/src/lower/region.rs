@@ -135,7 +135,7 @@ impl Lower<'_> {
                 compare(left("end"), sql::BinaryOperator::LtEq, right("end")),
             ),
             (RegionOperator::Within, Some(distance)) => {
-                let far = |end| Ok(binary(end, sql::BinaryOperator::Plus, nested(self.expr(distance)?)));
+                let far = |end| Ok(binary(end, sql::BinaryOperator::Plus, nested(self.integer(distance)?)));
                 (
                     compare(left("start"), sql::BinaryOperator::LtEq, far(right("end"))?),
                     compare(right("start"), sql::BinaryOperator::LtEq, far(left("end"))?),
@@ -183,7 +183,7 @@ impl Lower<'_> {
             (RegionOperator::Contains, _) => "contains_region",
             (RegionOperator::Within, None) => "within_region",
             (RegionOperator::Within, Some(distance)) => {
-                arguments.push(self.expr(distance)?);
+                arguments.push(self.integer(distance)?);
                 "within_distance"
             }
         };

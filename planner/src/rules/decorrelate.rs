@@ -20,7 +20,7 @@ use datafusion::{
         exec_err,
         tree_node::{Transformed, TreeNode, TreeNodeRecursion},
     },
-    functions_aggregate::expr_fn::{count, first_value},
+    functions_aggregate::expr_fn::{any_value, count},
     logical_expr::{
         ColumnarValue, Distinct, Expr, ExprSchemable, FetchType, Join, JoinType, LogicalPlan,
         LogicalPlanBuilder, MaterializedCte, MaterializedCteId, MaterializedCtePlan, MaterializedCteScan,
@@ -283,7 +283,7 @@ fn scalar(
     if subquery.max_rows().is_some_and(|rows| rows <= 1) {
         return Ok((rows.build()?, ident(name)));
     }
-    let aggregates = [first_value(ident(&name), Vec::new()).alias(&name), count(lit(1)).alias(&row_count)];
+    let aggregates = [any_value(ident(&name)).alias(&name), count(lit(1)).alias(&row_count)];
     let check = create_udf(
         "is_one_row",
         vec![DataType::Int64],

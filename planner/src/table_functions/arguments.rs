@@ -26,7 +26,11 @@ use super::{
 };
 use crate::{
     ColumnMetadata, ContigNames, References,
-    bind::{Binder, samples_in},
+    bind::{
+        Binder,
+        integers::{whole_number, whole_numbers},
+        samples_in,
+    },
     column_metadata::sample_set::SampleSet,
     contig_names::Aliases,
     contigs::{
@@ -185,6 +189,11 @@ impl Arguments {
         if parameter.kind == ParameterType::Flags && value.data_type().is_integer() && !value.is_null() {
             return value.cast_to(&DataType::Utf8);
         }
+        let value = match (parameter.kind, value) {
+            (ParameterType::Number, value) if let Some(number) = whole_number(&value) => number.into(),
+            (ParameterType::Numbers, value) if let Some(numbers) = whole_numbers(&value) => numbers,
+            (_, value) => value,
+        };
         let fits = match (parameter.kind, &value) {
             (ParameterType::Fraction, value) => value.data_type().is_numeric() && !value.is_null(),
             (ParameterType::Number | ParameterType::Rows, value) => {

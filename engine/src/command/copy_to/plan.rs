@@ -21,7 +21,12 @@ use super::{
     sink::{Content, Sink},
     target::{AnalysisFile, FileKind, Target},
 };
-use crate::{Context, QueryError, catalog::Pin, output::ResultFormat, queries::Started};
+use crate::{
+    Context, QueryError,
+    catalog::Pin,
+    output::{ResultFormat, TABLE_ORDER},
+    queries::Started,
+};
 
 const BED: RecordFormat = RecordFormat::Features(FeatureFormat::Bed);
 /// A position and a value. A bedGraph that has its value in the fourth column is written as a relative of BED.
@@ -131,7 +136,8 @@ impl Planner<'_> {
     fn rows(&self) -> Result<(Prepared, Content), QueryError> {
         let format = self.target.format()?;
         self.options.check(None)?;
-        let executor = executor_with(self.context, format.setting())?;
+        let (name, value) = TABLE_ORDER;
+        let executor = executor_with(self.context, format.setting())?.with_setting(name, value)?;
         let mut plan = executor.plan(self.pin.catalog(), self.query.0, self.query.1)?;
         if let Some(source) = &self.options.source {
             plan = of_source(plan, source)?;

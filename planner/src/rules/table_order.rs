@@ -1,0 +1,228 @@
+//! Where the order of rows has a meaning and the query states none, it is the order of their table.
+//!
+//! The rows are numbered while they are still one stream, and the numbers travel up as further columns. This happens
+//! after the optimizer, because no filter can move below the numbering.
+
+use std::{collections::BTreeSet, sync::Arc};
+
+use arrow::datatypes::{DataType, Field, Schema};
+use datafusion::{
+    common::{DFSchema, Result, ScalarValue, tree_node::Transformed},
+    functions_window::expr_fn::row_number,
+    logical_expr::{
+        Aggregate, Expr, Join, JoinType, LogicalPlan, MaterializedCtePlan, Sort, SortExpr, Union, Window,
+        ident, lit,
+    },
+};
+
+use crate::{
+    bind::order::{takes_order, with_order},
+    expressions::{column_named, columns_of, project},
+    stack::with_stack,
+    traversal::{Traversal as _, has_node, with_input},
+};
+
+/// The prefix of the columns that hold the numbers.
+pub const TABLE_ORDER: &str = "__table_order";
+
+/// Gives each aggregate that depends on the order of its rows, such as `string_agg`, the order of their table.
+///
+/// # Errors
+///
+/// If the plan is invalid.
+pub fn aggregate_in_table_order(plan: LogicalPlan) -> Result<LogicalPlan> {
+    if !has_node(&plan, needs_numbers)? {
+        return Ok(plan);
+    }
+    let mut numbering = Numbering::default();
+    let ordered = plan.rewrite_up(|node| match &node {
+        LogicalPlan::Aggregate(aggregate) if needs_numbers(&node) => {
+            Ok(numbering.aggregate(aggregate)?.map_or(Transformed::no(node), Transformed::yes))
+        }
+        _ => Ok(Transformed::no(node)),
+    });
+    Ok(ordered?.data)
+}
+
+/// Sorts the result of a join, a window or a UNION ALL into the order of the tables that supply its columns.
+///
+/// # Errors
+///
+/// If the plan is invalid.
+pub fn result_in_table_order(plan: LogicalPlan) -> Result<LogicalPlan> {
+    if is_stream(&plan) {
+        return Ok(plan);
+    }
+    let all = (0..plan.schema().fields().len()).collect();
+    match Numbering::default().rows(&plan, &all)? {
+        Some(numbered) => project(columns_of(&plan), numbered.sorted()?),
+        None => Ok(plan),
+    }
+}
+
+/// An aggregate without groups reads a stream as it comes, and so needs no numbers.
+fn needs_numbers(node: &LogicalPlan) -> bool {
+    matches!(node, LogicalPlan::Aggregate(own)
+        if own.aggr_expr.iter().any(takes_order) && !(own.group_expr.is_empty() && is_stream(&own.input)))
+}
+
+/// Whether the executor can return the rows of a node in their order without sorting them.
+fn is_stream(mut node: &LogicalPlan) -> bool {
+    loop {
+        node = match node {
+            LogicalPlan::Filter(own) => &own.input,
+            LogicalPlan::Limit(own) => &own.input,
+            LogicalPlan::Projection(own) => &own.input,
+            LogicalPlan::SubqueryAlias(own) => &own.input,
+            LogicalPlan::Unnest(own) => &own.input,
+            LogicalPlan::Window(own) if !own.window_expr.iter().any(sorts_rows) => &own.input,
+            LogicalPlan::EmptyRelation(_)
+            | LogicalPlan::Extension(_)
+            | LogicalPlan::TableScan(_)
+            | LogicalPlan::Values(_) => return true,
+            _ => return false,
+        };
+    }
+}
+
+fn sorts_rows(call: &Expr) -> bool {
+    match call {
+        Expr::Alias(alias) => sorts_rows(&alias.expr),
+        Expr::WindowFunction(call) => {
+            !call.params.partition_by.is_empty() || !call.params.order_by.is_empty()
+        }
+        _ => true,
+    }
+}
+
+/// The indexes of some columns.
+type Indexes = BTreeSet<usize>;
+
+/// Returns the columns of `input` that some expressions read.
+fn read_by<'a>(exprs: impl Iterator<Item = &'a Expr>, input: &LogicalPlan) -> Indexes {
+    let columns = exprs.flat_map(Expr::column_refs);
+    columns.filter_map(|column| input.schema().maybe_index_of_column(column)).collect()
+}
+
+/// Rows with further columns, which give their order.
+struct Numbered {
+    rows: LogicalPlan,
+    /// The names of these columns, the most significant first.
+    keys: Vec<String>,
+}
+
+impl Numbered {
+    fn columns(&self) -> Result<Vec<Expr>> {
+        self.keys.iter().map(|name| column_named(&self.rows, name)).collect()
+    }
+
+    fn order(&self) -> Result<Vec<SortExpr>> {
+        Ok(self.columns()?.into_iter().map(|key| key.sort(true, false)).collect())
+    }
+
+    fn sorted(&self) -> Result<LogicalPlan> {
+        Ok(LogicalPlan::Sort(Sort { expr: self.order()?, input: Arc::new(self.rows.clone()), fetch: None }))
+    }
+}
+
+#[derive(Default)]
+struct Numbering {
+    /// The number of key columns so far.
+    keys: usize,
+}
+
+impl Numbering {
+    fn new_key(&mut self) -> String {
+        self.keys += 1;
+        format!("{TABLE_ORDER}{}", self.keys)
+    }
+
+    fn aggregate(&mut self, aggregate: &Aggregate) -> Result<Option<LogicalPlan>> {
+        let Aggregate { input, group_expr, aggr_expr, .. } = aggregate;
+        let wanted = read_by(aggr_expr.iter().filter(|call| takes_order(call)), input);
+        let Some(numbered) = self.rows(input, &wanted)? else { return Ok(None) };
+        let order = numbered.order()?;
+        let calls = aggr_expr.iter().map(|call| with_order(call.clone(), &order)).collect();
+        let ordered = Aggregate::try_new(Arc::new(numbered.rows), group_expr.clone(), calls)?;
+        Ok(Some(LogicalPlan::Aggregate(ordered)))
+    }
+
+    /// Numbers the rows of the tables that supply the `wanted` columns; `None` if they have no order.
+    fn rows(&mut self, node: &LogicalPlan, wanted: &Indexes) -> Result<Option<Numbered>> {
+        if is_stream(node) {
+            return self.stream(node).map(Some);
+        }
+        let (input, wanted) = match node {
+            LogicalPlan::Join(join) => return self.join(join, wanted),
+            LogicalPlan::Union(union) => return self.union(union, wanted),
+            LogicalPlan::Projection(own) => {
+                (&own.input, &read_by(wanted.iter().filter_map(|index| own.expr.get(*index)), &own.input))
+            }
+            LogicalPlan::Filter(own) => (&own.input, wanted),
+            LogicalPlan::Limit(own) => (&own.input, wanted),
+            LogicalPlan::MaterializedCte(MaterializedCtePlan::Cte(own)) => (&own.continuation, wanted),
+            LogicalPlan::SubqueryAlias(own) => (&own.input, wanted),
+            LogicalPlan::Window(own) => (&own.input, wanted),
+            _ => return Ok(None),
+        };
+        let Some(below) = with_stack(|| self.rows(input, wanted))? else { return Ok(None) };
+        let rows = match node {
+            LogicalPlan::Projection(own) => {
+                project([own.expr.clone(), below.columns()?].concat(), below.rows)?
+            }
+            LogicalPlan::Limit(_) => with_input(node.clone(), 0, below.sorted()?)?,
+            _ => with_input(node.clone(), node.inputs().len() - 1, below.rows)?,
+        };
+        Ok(Some(Numbered { rows, keys: below.keys }))
+    }
+
+    fn stream(&mut self, node: &LogicalPlan) -> Result<Numbered> {
+        let (number, key) = (self.new_key(), self.new_key());
+        let window = Window::try_new(vec![row_number().alias(&number)], Arc::new(node.clone()))?;
+        // If DataFusion knew that the numbers ascend, it would rely on a join to keep them so, which then cannot spill.
+        let opaque = (ident(number) | lit(0_u64)).alias(&key);
+        let rows = project([columns_of(node), vec![opaque]].concat(), LogicalPlan::Window(window))?;
+        Ok(Numbered { rows, keys: vec![key] })
+    }
+
+    /// If both sides supply columns, the left one comes first.
+    fn join(&mut self, join: &Join, wanted: &Indexes) -> Result<Option<Numbered>> {
+        let [left, right] = [&join.left, &join.right].map(|side| side.schema().fields().len());
+        let shown = match join.join_type {
+            JoinType::Inner | JoinType::Left | JoinType::Right | JoinType::Full => {
+                [0..left, left..left + right]
+            }
+            JoinType::LeftSemi | JoinType::LeftAnti | JoinType::LeftMark => [0..left, 0..0],
+            JoinType::RightSemi | JoinType::RightAnti | JoinType::RightMark => [0..0, 0..right],
+        };
+        let mut numbered = Numbered { rows: LogicalPlan::Join(join.clone()), keys: Vec::new() };
+        for (side, (input, shown)) in [&join.left, &join.right].into_iter().zip(shown).enumerate() {
+            let wanted: Indexes = wanted.range(shown.clone()).map(|index| index - shown.start).collect();
+            if !wanted.is_empty()
+                && let Some(Numbered { rows, keys }) = with_stack(|| self.rows(input, &wanted))?
+            {
+                numbered.rows = with_input(numbered.rows, side, rows)?;
+                numbered.keys.extend(keys);
+            }
+        }
+        Ok((!numbered.keys.is_empty()).then_some(numbered))
+    }
+
+    /// The rows of each input follow those of the input before it.
+    fn union(&mut self, union: &Union, wanted: &Indexes) -> Result<Option<Numbered>> {
+        let inputs = union.inputs.iter().map(|input| with_stack(|| self.rows(input, wanted)));
+        let Some(inputs) = inputs.collect::<Result<Option<Vec<_>>>>()? else { return Ok(None) };
+        let width = inputs.iter().map(|input| input.keys.len()).max().unwrap_or_default();
+        let keys: Vec<String> = (0..=width).map(|_| self.new_key()).collect();
+        let inputs = union.inputs.iter().zip(inputs).zip(0_u64..).map(|((input, numbered), index)| {
+            let missing = std::iter::repeat(lit(ScalarValue::UInt64(None)));
+            let values = std::iter::once(lit(index)).chain(numbered.columns()?).chain(missing);
+            let values = values.zip(&keys).map(|(value, name)| value.alias(name));
+            project(columns_of(input).into_iter().chain(values).collect(), numbered.rows).map(Arc::new)
+        });
+        let inputs = inputs.collect::<Result<_>>()?;
+        let fields = keys.iter().map(|name| Field::new(name, DataType::UInt64, true));
+        let schema = Arc::new(union.schema.join(&DFSchema::try_from(Schema::new(Vec::from_iter(fields)))?)?);
+        Ok(Some(Numbered { rows: LogicalPlan::Union(Union { inputs, schema }), keys }))
+    }
+}
