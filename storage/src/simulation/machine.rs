@@ -7,7 +7,6 @@ use parking_lot::Mutex;
 use tokio::sync::Semaphore;
 
 use super::{
-    ballast,
     clock::SimulatedClock,
     network::{OUTSIDE, SimulatedNetwork, address_of},
     options::Options,
@@ -18,7 +17,7 @@ use crate::{
     cluster::{self, Diagnosis, Neighbours, NodeConfig, PeersFile, Repair},
     config::Config,
     error::StorageError,
-    kv::Timestamp,
+    kv::{KeyRange, ScanLimit, Timestamp},
     network::{Identity, Transport},
     node::{Node, NodeHandler},
     placement::READ_REPLICA,
@@ -314,10 +313,9 @@ impl Machine {
     /// Reads all values; returns their damage, if there is any, once its repair is permitted.
     pub(super) async fn diagnose(&self) -> Option<(Repair, StorageError)> {
         let Running { node, client, .. } = self.running()?;
-        for key in ballast::KEYS {
-            let _damaged =
-                node.store().view().and_then(|view| view.batch_get(Space::User, &[key.into()], Timestamp(0)));
-        }
+        let (keys, all) = (KeyRange::all(), ScanLimit { entries: usize::MAX, bytes: usize::MAX });
+        let _damaged =
+            node.store().view().and_then(|view| view.scan_entries(Space::User, &keys, all, Timestamp(0)));
         let (damage, mut diagnosis) = (node.damage()?, Diagnosis::default());
         loop {
             match diagnosis.permitted(&node, &client).await {
