@@ -63,7 +63,27 @@ pub fn result_in_table_order(plan: LogicalPlan) -> Result<LogicalPlan> {
 /// An aggregate without groups reads a stream as it comes, and so needs no numbers.
 fn needs_numbers(node: &LogicalPlan) -> bool {
     matches!(node, LogicalPlan::Aggregate(own)
-        if own.aggr_expr.iter().any(takes_order) && !(own.group_expr.is_empty() && is_stream(&own.input)))
+        if calls(own).any(|call| takes_order(&call)) && !(own.group_expr.is_empty() && is_stream(&own.input)))
+}
+
+/// Returns the calls of an aggregate without an order that is the same within each group, as that of DISTINCT ON is.
+fn calls(aggregate: &Aggregate) -> impl Iterator<Item = Expr> {
+    let is_group =
+        |key: &SortExpr| aggregate.group_expr.iter().any(|group| *unaliased(group) == *unaliased(&key.expr));
+    aggregate.aggr_expr.iter().map(move |call| match unaliased(call) {
+        Expr::AggregateFunction(own)
+            if !own.params.order_by.is_empty() && own.params.order_by.iter().all(is_group) =>
+        {
+            let (mut own, (table, name)) = (own.clone(), call.qualified_name());
+            own.params.order_by.clear();
+            Expr::AggregateFunction(own).alias_qualified(table, name)
+        }
+        _ => call.clone(),
+    })
+}
+
+fn unaliased(expr: &Expr) -> &Expr {
+    if let Expr::Alias(alias) = expr { unaliased(&alias.expr) } else { expr }
 }
 
 /// Whether the executor can return the rows of a node in their order without sorting them.
@@ -138,11 +158,11 @@ impl Numbering {
     }
 
     fn aggregate(&mut self, aggregate: &Aggregate) -> Result<Option<LogicalPlan>> {
-        let Aggregate { input, group_expr, aggr_expr, .. } = aggregate;
-        let wanted = read_by(aggr_expr.iter().filter(|call| takes_order(call)), input);
+        let (Aggregate { input, group_expr, .. }, calls) = (aggregate, Vec::from_iter(calls(aggregate)));
+        let wanted = read_by(calls.iter().filter(|call| takes_order(call)), input);
         let Some(numbered) = self.rows(input, &wanted)? else { return Ok(None) };
         let order = numbered.order()?;
-        let calls = aggr_expr.iter().map(|call| with_order(call.clone(), &order)).collect();
+        let calls = calls.into_iter().map(|call| with_order(call, &order)).collect();
         let ordered = Aggregate::try_new(Arc::new(numbered.rows), group_expr.clone(), calls)?;
         Ok(Some(LogicalPlan::Aggregate(ordered)))
     }
