@@ -89,7 +89,7 @@ fn errors_point_and_the_code_says_which_kind() {
     assert_eq!((code, out.as_str()), (1, ""));
     assert!(err.contains("line 1, column 8") && err.contains("did you mean `mapq`?"), "{err}");
     let (_, _, err) = genomdb(directory.path(), &["query", "SELECT 1 AS xx;\nSELECT tags['XX'] FROM reads"]);
-    assert!(err.contains("no field `XX`") && err.contains("line 2, column 14"), "{err}");
+    assert!(err.contains("no field `XX`") && err.contains("line 2, column 8"), "{err}");
     let (code, _, err) =
         genomdb(directory.path(), &["query", "SELECT 1 FROM reads WHERE interval INTERSECTS 'chr99'"]);
     assert!(code == 1 && err.contains("has no contig `chr99`"), "{err}");

@@ -8,16 +8,16 @@ mod annotation;
 mod calls;
 mod circular;
 mod collecting;
-mod column_case;
 pub(crate) mod comparison;
 pub(crate) mod data_types;
 mod depth_rows;
 pub(crate) mod field_rules;
-mod fields;
+pub(crate) mod fields;
 mod file_value;
 pub(crate) mod integers;
 pub(crate) mod joined_alleles;
 mod meanings;
+mod mentions;
 pub(crate) mod modifiers;
 mod negated_fields;
 pub(crate) mod numbers;
@@ -44,9 +44,10 @@ use std::{
 
 use arrow::datatypes::{DataType, Field, FieldRef};
 use datafusion::{
-    common::{Column, DFSchema, Result, ScalarValue, plan_err},
+    common::{Column, DFSchema, DataFusionError, Result, ScalarValue, plan_err, tree_node::TreeNode as _},
     logical_expr::{
-        BinaryExpr, Expr, LogicalPlan, MaterializedCteId, ScalarUDF, Volatility, create_udf,
+        BinaryExpr, Expr, ExprSchemable as _, LogicalPlan, MaterializedCteId, ScalarUDF, Volatility,
+        create_udf,
         planner::{
             ExprPlanner, PlannerResult, RawAggregateExpr, RawBinaryExpr, RawFieldAccessExpr, RawScalarExpr,
             RawWindowExpr,
@@ -60,15 +61,17 @@ use crate::{
     ColumnMetadata, WarningCode, Warnings,
     alleles::describe::described,
     contigs::matching::{ContigColumn, match_contigs},
+    diagnostics::location::located,
 };
 
 pub(crate) use annotation::plain_schema;
 pub use meanings::Meanings;
-pub(crate) use planned::samples_in;
+pub(crate) use mentions::Mentions;
+pub(crate) use planned::{samples_in, table_named};
 pub(crate) use times::may_be_finer;
 pub(crate) use twins::without_marks;
 
-/// The name of markers: `__bind(site, expression, …)`.
+/// The start of the names of markers, which end in the number of their site: `__bind7(7, expression, …)`.
 pub(crate) const MARKER: &str = "__bind";
 
 /// The role of a marked expression in its query.
@@ -96,10 +99,16 @@ pub(crate) enum Site {
     SameContig,
     /// A region predicate, followed by the intervals that may cross the origin of their contig.
     Region,
-    /// A cast to an integer, or any cast in a query whose keys print alike.
+    /// A cast to an integer.
     Cast,
-    /// A name, followed by what it means if it is no column: the expression of an alias, or another column.
-    OtherMeaning { is_alias: bool },
+    /// A cast in a query whose keys may print alike.
+    Twin,
+    /// The result of operators.
+    Operation,
+    /// The expression that an alias of the select list stands for.
+    Alias(String),
+    /// The name of a field as the query writes it, without quotes.
+    Field,
     /// The first value of the rows with this number.
     Constant { rows: usize },
     /// A parameter whose value has this type.
@@ -116,23 +125,16 @@ pub(crate) enum Site {
     Cell(FieldRef),
     /// A name whose meaning is noted.
     Name(String),
-    /// An unquoted column name, followed by its spellings in other case; `written` is the one of the query.
-    Column { written: Option<usize> },
 }
+
+/// The span of a site in the statement, for warnings, and in the text that it was lowered from, for errors.
+pub(crate) type Spans = (Option<Span>, Option<datafusion::common::Span>);
 
 /// Facts that one attempt to plan a query learns too late to use, and passes to the next.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub(crate) struct Findings {
-    /// Column names with capital letters that the query writes without quotes.
-    spellings: BTreeSet<String>,
     /// Annotations of columns that a UNION mixes with other values.
     mixed: BTreeSet<String>,
-    /// Whether the query names a column `source` that it does not have.
-    lacks_source: bool,
-    /// Whether the query has a name that is no column.
-    lacks_column: bool,
-    /// Whether two keys of a GROUP BY print alike, as `f(x)` and `f(x)::TEXT` do.
-    has_twin_keys: bool,
     /// The columns that hold an integer divided by a constant, and the spans of these divisions.
     quotients: BTreeMap<String, Option<Span>>,
     /// The volatile queries in WITH that have several uses.
@@ -153,12 +155,17 @@ pub(crate) struct Binder {
 
 #[derive(Debug, Default)]
 struct State {
-    sites: Vec<(Site, Option<Span>)>,
+    sites: Vec<(Site, Spans)>,
+    /// The sites whose expressions DataFusion is planning, the outermost first.
+    open_sites: Vec<usize>,
+    /// The plans that the lowered query names by their numbers.
+    tables: Vec<LogicalPlan>,
+    /// The column names that the statement and its views mention.
+    mentions: Mentions,
+    /// Whether the columns that the result leaves unnamed are called by their text.
+    uses_plain_names: bool,
     /// The metadata of the tables' columns by annotation, in the order of the tables.
     columns: Vec<(String, ColumnMetadata)>,
-    /// The names of columns that have capital letters, and the unquoted names of the query.
-    capitalized: BTreeSet<String>,
-    unquoted: BTreeSet<String>,
     /// Integer divisions by a constant, which are sound unless the quotient is used as a fraction.
     quotients: Vec<(Expr, Option<Span>)>,
     /// The span of the last use of each attribute.
@@ -188,18 +195,6 @@ impl Binder {
         Self { known, ..Self::default() }
     }
 
-    pub(crate) const fn lacks_source(&self) -> bool {
-        self.known.lacks_source
-    }
-
-    pub(crate) const fn lacks_column(&self) -> bool {
-        self.known.lacks_column
-    }
-
-    pub(crate) const fn has_twin_keys(&self) -> bool {
-        self.known.has_twin_keys
-    }
-
     /// Adds the operators of a plan; returns those of all plans so far.
     pub(crate) fn count_operators(&self, more: usize) -> usize {
         let operators = &mut self.state.lock().operators;
@@ -208,10 +203,30 @@ impl Binder {
     }
 
     /// Registers a site, and returns the number by which its marker names it.
-    pub(crate) fn site(&self, site: Site, span: Option<Span>) -> usize {
+    pub(crate) fn site(&self, site: Site, spans: Spans) -> usize {
         let sites = &mut self.state.lock().sites;
-        sites.push((site, span));
+        sites.push((site, spans));
         sites.len() - 1
+    }
+
+    /// Returns the function of markers, if `name` is that of a marker. DataFusion plans its expression next.
+    pub(crate) fn open_marker(&self, name: &str) -> Option<Arc<ScalarUDF>> {
+        static FUNCTION: LazyLock<Arc<ScalarUDF>> = LazyLock::new(|| {
+            let never_runs = Arc::new(|_: &[_]| plan_err!("unknown function `{MARKER}`"));
+            Arc::new(create_udf(MARKER, Vec::new(), DataType::Null, Volatility::Immutable, never_runs))
+        });
+        let site = name.strip_prefix(MARKER)?.parse().ok()?;
+        self.state.lock().open_sites.push(site);
+        Some(Arc::clone(&FUNCTION))
+    }
+
+    /// Runs DataFusion's planner. An error without a location gets that of the innermost marker around its cause.
+    pub(crate) fn locating<T>(&self, plan: impl FnOnce() -> Result<T>) -> Result<T> {
+        self.state.lock().open_sites.clear();
+        let planned = plan();
+        let mut state = self.state.lock();
+        let innermost = std::mem::take(&mut state.open_sites).pop().and_then(|site| state.sites.get(site));
+        planned.map_err(|error| located(error, innermost.and_then(|(_, (_, location))| *location)))
     }
 
     /// Returns an expression that names contigs, with its metadata.
@@ -226,9 +241,24 @@ impl Binder {
             _ => None,
         };
         let site = site.and_then(|site| self.state.lock().sites.get(site).cloned());
-        let Some(((site, span), mut expr)) = site.zip(arguments.next()) else {
+        let Some(((site, (span, _)), expr)) = site.zip(arguments.next()) else {
             return plan_err!("unknown function `{MARKER}`");
         };
+        let is_checked = matches!(site, Site::Access | Site::Call { .. } | Site::Operation);
+        let bound = self.bind_site((site, span), expr, arguments, schema)?;
+        let checked = if is_checked { with_valid_types(bound, schema)? } else { bound };
+        self.state.lock().open_sites.pop();
+        Ok(checked)
+    }
+
+    /// Checks or rewrites an expression; `arguments` are those that follow it in its marker.
+    fn bind_site(
+        &self,
+        (site, span): (Site, Option<Span>),
+        mut expr: Expr,
+        mut arguments: std::vec::IntoIter<Expr>,
+        schema: &DFSchema,
+    ) -> Result<Expr> {
         match site {
             Site::Division => self.check_division(&expr, schema, span)?,
             Site::Caret => self.check_caret(&expr, schema, span)?,
@@ -259,15 +289,14 @@ impl Binder {
                     self.same_contig([left, right], schema, span)?;
                 }
             }
-            Site::Cast => {
-                self.check_cast(&expr, schema, span)?;
-                if self.has_twin_keys() {
-                    self.distinguish_cast(&mut expr);
-                }
+            Site::Cast => self.check_cast(&expr, schema, span)?,
+            Site::Twin => self.distinguish_cast(&mut expr),
+            Site::Operation => {}
+            Site::Alias(name) if expr.is_volatile() => {
+                return plan_err!("`{name}` has another value at each use; compute it in a subquery");
             }
-            Site::OtherMeaning { is_alias } => {
-                expr = column_case::or_other(expr, arguments.next(), is_alias, schema)?
-            }
+            Site::Alias(_) => {}
+            Site::Field => expr = fields::in_any_case(expr),
             Site::Constant { rows } => expr = self.first_value(rows)?.unwrap_or(expr),
             Site::Parameter(data_type) => {
                 if let Expr::Placeholder(placeholder) = &mut expr {
@@ -282,11 +311,6 @@ impl Binder {
                 let metadata = self.metadata(&expr, schema);
                 expr =
                     crate::functions::consequences::call(expr, &Vec::from_iter(arguments), metadata, schema)?;
-            }
-            Site::Column { written } => {
-                let others: Vec<Expr> = arguments.collect();
-                self.check_case(&expr, written.and_then(|index| others.get(index)), schema, span)?;
-                expr = column_case::resolve(expr, others, schema);
             }
         }
         Ok(expr)
@@ -305,13 +329,17 @@ impl Binder {
     }
 }
 
-/// Returns the function of markers, if `name` is its name.
-pub(crate) fn function(name: &str) -> Option<Arc<ScalarUDF>> {
-    static FUNCTION: LazyLock<Arc<ScalarUDF>> = LazyLock::new(|| {
-        let never_runs = Arc::new(|_: &[_]| plan_err!("unknown function `{MARKER}`"));
-        Arc::new(create_udf(MARKER, Vec::new(), DataType::Null, Volatility::Immutable, never_runs))
-    });
-    (name == MARKER).then(|| Arc::clone(&FUNCTION))
+/// Refuses an expression whose operands have the wrong types, here where its span is known.
+fn with_valid_types(expr: Expr, schema: &DFSchema) -> Result<Expr> {
+    if expr.get_type(schema).is_ok() {
+        return Ok(expr);
+    }
+    let expr = tag_views::on_matching_views(expr, schema)?.data;
+    let Err(error) = expr.get_type(schema) else { return Ok(expr) };
+    // DataFusion has yet to infer the types of parameters, and to find the keys of USING.
+    let is_early = matches!(error.find_root(), DataFusionError::SchemaError(..))
+        || expr.exists(|part| Ok(matches!(part, Expr::Placeholder(own) if own.field.is_none())))?;
+    if is_early { Ok(expr) } else { Err(error) }
 }
 
 impl ExprPlanner for Binder {
@@ -331,7 +359,7 @@ impl ExprPlanner for Binder {
         access: RawFieldAccessExpr,
         schema: &DFSchema,
     ) -> Result<PlannerResult<RawFieldAccessExpr>> {
-        Ok(crate::functions::attribute_access::plan_access(access, schema))
+        Ok(crate::functions::attribute_access::plan_access(fields::with_own_case(access, schema), schema))
     }
 
     fn plan_aggregate(&self, call: RawAggregateExpr) -> Result<PlannerResult<RawAggregateExpr>> {

@@ -5,9 +5,10 @@ mod known_tables;
 use std::sync::Arc;
 
 use datafusion::{
-    arrow::datatypes::{DataType, Schema, SchemaRef},
+    arrow::datatypes::{DataType, Schema},
+    catalog::TableFunction,
     common::{DFSchema, DataFusionError, Result, TableReference, config::ConfigOptions, plan_err},
-    datasource::{ViewTable, cte_worktable::CteWorkTable, provider_as_source},
+    datasource::{ViewTable, provider_as_source},
     execution::SessionState,
     logical_expr::{
         AggregateUDF, HigherOrderUDF, LogicalPlan, LogicalPlanBuilder, LogicalTableSource, ScalarUDF,
@@ -29,15 +30,15 @@ use crate::{
     TableMetadata, TableName, Tables, Warnings,
     bind::{
         self, Binder, Findings,
-        data_types::{DataTypes, keep_digits},
-        modifiers,
+        data_types::DataTypes,
         operators::Operators,
         result_names::{self, ColumnName},
         tag_views,
     },
+    call_errors::unknown_function::hint_of_table,
     explain_call,
     functions::{self, pattern},
-    lower::{LowerError, Naming, lower_columns, lower_to_plan, names_in},
+    lower::{lower_columns, lower_to_plan},
     macros,
     parameters::literals::Uses,
     plan_size::{OPERATORS_MAX, too_large},
@@ -104,48 +105,27 @@ fn bind_named(
     tables: &dyn Tables,
     names: &[ColumnName],
 ) -> Result<Bound> {
-    let (mut first, mut findings) = (None, Findings::default());
-    // A query that fails with the plain names of columns may use DataFusion's names.
-    for naming in Naming::ALL {
-        // Findings only grow, and are limited by the names in the query.
-        let (binder, planned) = loop {
-            let context = Context::new(state, tables, naming, findings.clone());
-            let planned = context.plan(query, text, false).and_then(|plan| match tables.purpose() {
-                Purpose::Table => context.binder.with_chosen_samples(plan),
-                _ => Ok(plan),
-            });
-            match context.binder.new_findings(&planned, tables)? {
-                Some(more) => findings = more,
-                None => break (context.binder, planned),
-            }
-        };
-        match planned {
-            Ok(plan) => {
-                let plan = if names.is_empty() { plan } else { result_names::rename(plan, names, false)? };
-                let metadata = binder.metadata_of_result(plan.schema());
-                let meanings = match tables.purpose() {
-                    Purpose::Meanings => binder.meanings_with(&plan)?,
-                    _ => Meanings::default(),
-                };
-                let (plan, warnings) = (binder.finish(plan)?, binder.warnings.clone());
-                return Ok(Bound { plan, metadata, warnings, meanings, is_ordered: query.is_ordered() });
-            }
-            Err(error) if is_of_names(&error) => first.get_or_insert(error),
-            Err(error) => return Err(error),
-        };
-    }
-    first.map_or_else(|| plan_err!("no way to name columns"), Err)
-}
-
-/// Whether other names of columns may help.
-fn is_of_names(error: &DataFusionError) -> bool {
-    match error.find_root() {
-        DataFusionError::SchemaError(..) => true,
-        DataFusionError::Plan(text) => ["unique expression names", "select list", "given as column alias"]
-            .iter()
-            .any(|piece| text.contains(piece)),
-        _ => false,
-    }
+    let mut findings = Findings::default();
+    // Findings only grow, and are limited by the names in the query.
+    let (binder, plan) = loop {
+        let context = Context::new(state, tables, findings);
+        let planned = context.plan(query, text, false).and_then(|plan| match tables.purpose() {
+            Purpose::Table => context.binder.with_chosen_samples(plan),
+            _ => Ok(plan),
+        });
+        match context.binder.new_findings(&planned, tables)? {
+            Some(more) => findings = more,
+            None => break (context.binder, planned?),
+        }
+    };
+    let plan = if names.is_empty() { plan } else { result_names::rename(plan, names, false)? };
+    let metadata = binder.metadata_of_result(plan.schema());
+    let meanings = match tables.purpose() {
+        Purpose::Meanings => binder.meanings_with(&plan)?,
+        _ => Meanings::default(),
+    };
+    let (plan, warnings) = (binder.finish(plan)?, binder.warnings.clone());
+    Ok(Bound { plan, metadata, warnings, meanings, is_ordered: query.is_ordered() })
 }
 
 /// Returns the schema of the columns that `CREATE TABLE` lists; `text` is what they were parsed from.
@@ -160,7 +140,7 @@ pub fn columns(
     tables: &dyn Tables,
 ) -> Result<Schema> {
     let columns = lower_columns(columns, text).map_err(external)?;
-    Context::new(state, tables, Naming::Fields, Findings::default()).sql_to_rel().build_schema(columns)
+    Context::new(state, tables, Findings::default()).sql_to_rel().build_schema(columns)
 }
 
 #[derive(Clone)]
@@ -173,25 +153,25 @@ struct Context<'a> {
     moment: Option<Moment>,
     /// The dataset of the attached view around the query, which reads no other dataset, no file and no reference.
     attached: Option<String>,
-    naming: Naming,
     binder: Arc<Binder>,
     operators: Arc<[Arc<dyn ExprPlanner>]>,
     relations: Arc<[Arc<dyn RelationPlanner>]>,
 }
 
 impl<'a> Context<'a> {
-    fn new(state: &'a SessionState, tables: &'a dyn Tables, naming: Naming, findings: Findings) -> Self {
+    fn new(state: &'a SessionState, tables: &'a dyn Tables, findings: Findings) -> Self {
         let binder = Arc::new(Binder::new(findings));
         let own: [Arc<dyn ExprPlanner>; 2] = [binder.clone(), Arc::new(Operators)];
         let operators = own.into_iter().chain(state.expr_planners().iter().cloned()).collect();
         let relations = Arc::default();
-        Self { state, tables, depth: 0, moment: None, attached: None, naming, binder, operators, relations }
+        Self { state, tables, depth: 0, moment: None, attached: None, binder, operators, relations }
             .with_relations()
     }
 
     fn with_relations(self) -> Self {
-        let own: [Arc<dyn RelationPlanner>; 2] = [
+        let own: [Arc<dyn RelationPlanner>; 3] = [
             Arc::new(Sampling(self.tables.sample_seed().into())),
+            self.binder.clone(),
             Arc::new(BoundTableFunctions::new(Arc::clone(&self.binder), self.references())),
         ];
         Self {
@@ -209,44 +189,15 @@ impl Context<'_> {
     /// Plans a query; with `unique`, no two of its columns are called alike.
     fn plan(&self, query: &Query, text: &str, unique: bool) -> Result<LogicalPlan> {
         let query = &*macros::expanded(query, text, &|name| self.tables.view(&self.current(name)))?;
-        let lowered = lower_to_plan(query, text, self.naming, (&self.plain_columns(query, text), self));
-        let (mut statement, names) = lowered.map_err(|error| match error {
-            LowerError::Unplanned { error, .. } => DataFusionError::Shared(error.0),
-            error => external(error),
-        })?;
-        keep_digits(&mut statement);
-        modifiers::check(&mut statement, self)?;
-        let plan = self.sql_to_rel().sql_statement_to_plan(statement);
-        let plan = plan.map_err(|error| explain_call(error, self.state))?;
+        let (plan, names) =
+            lower_to_plan(query, text, self).map_err(|error| explain_call(error, self.state))?;
         // Each level of views counts the plans below it again.
         if self.binder.count_operators(PlanSize::of(&plan).check()?.operators)
             > OPERATORS_MAX * VIEW_DEPTH_MAX
         {
             return too_large();
         }
-        let plan = tag_views::resolve(plan)?;
-        if unique && self.naming == Naming::Engine {
-            Ok(plan)
-        } else {
-            result_names::rename(plan, &names, unique)
-        }
-    }
-
-    /// Returns the names that GQL gives to intervals of the genome and the query's tables to columns of their own.
-    fn plain_columns(&self, query: &Query, text: &str) -> Vec<&'static str> {
-        // Tables with coordinates have the column of the second name, too.
-        const NAMES: [(&str, &str); 2] = [("stop", "end"), ("interval", "start")];
-        let lowercase_text = text.to_ascii_lowercase();
-        let mut names = Vec::from(NAMES);
-        names.retain(|(name, _)| lowercase_text.contains(name));
-        if names.is_empty() {
-            return Vec::new();
-        }
-        let tables = names_in(query, text).0.into_iter().filter(|table| table.dataset != FILES);
-        let sources = tables.filter_map(|table| self.tables.table(&self.current(table)));
-        let schemas: Vec<SchemaRef> = sources.map(|source| source.schema()).collect();
-        let has = |name: &str| schemas.iter().any(|schema| schema.index_of(name).is_ok());
-        names.into_iter().filter(|(name, place)| has(name) && !has(place)).map(|(name, _)| name).collect()
+        result_names::rename(tag_views::resolve(plan)?, &names, unique)
     }
 
     fn sql_to_rel(&self) -> SqlToRel<'_, Self> {
@@ -256,15 +207,22 @@ impl Context<'_> {
 
     /// Returns a function that only a lowered query calls.
     fn inner_function(&self, name: &str) -> Option<Arc<ScalarUDF>> {
-        bind::function(name)
+        self.binder
+            .open_marker(name)
             .or_else(|| pattern::function(name))
             .or_else(|| self.binder.function_named(name))
             .or_else(|| crate::alleles::normalize::function(name, || self.references()))
     }
 
+    fn table_function(&self, name: &str) -> Result<&TableFunction> {
+        match self.state.table_functions().get(&name.to_lowercase()) {
+            Some(function) => Ok(function),
+            None => plan_err!("unknown table function `{name}`; {}", hint_of_table(name)),
+        }
+    }
+
     /// Returns a table whose fields lead to their metadata.
     fn annotated(&self, name: &TableName, table: Arc<dyn TableSource>) -> Result<Arc<dyn TableSource>> {
-        self.binder.note_columns(table.schema().fields().iter().map(|field| field.name()));
         let metadata = self.tables.metadata(&table)?;
         Ok(self.binder.annotate(&name.written(), table, &metadata))
     }
@@ -301,7 +259,6 @@ impl Context<'_> {
         }
         .with_relations();
         let plan = crate::stack::with_stack(|| inner.plan(&query, text, true))?;
-        self.binder.note_columns(plan.schema().fields().iter().map(|field| field.name()));
         if *self.tables.purpose() == Purpose::Meanings {
             return Ok(Arc::new(LogicalTableSource::new(Arc::clone(plan.schema().inner()))));
         }
@@ -387,10 +344,6 @@ impl ContextProvider for Context<'_> {
         &self.relations
     }
 
-    fn create_cte_work_table(&self, name: &str, schema: SchemaRef) -> Result<Arc<dyn TableSource>> {
-        Ok(provider_as_source(Arc::new(CteWorkTable::new(name, Binder::plain(&schema)))))
-    }
-
     fn get_function_meta(&self, name: &str) -> Option<Arc<ScalarUDF>> {
         let function =
             self.state.scalar_functions().get(name).cloned().or_else(|| self.inner_function(name))?;
@@ -440,12 +393,7 @@ impl ContextProvider for Context<'_> {
         name: &str,
         arguments: Vec<datafusion::logical_expr::Expr>,
     ) -> Result<Arc<dyn TableSource>> {
-        let Some(function) = self.state.table_functions().get(&name.to_lowercase()) else {
-            return plan_err!(
-                "unknown table function `{name}`; {}",
-                crate::call_errors::unknown_function::hint_of_table(name)
-            );
-        };
+        let function = self.table_function(name)?;
         // `range(1, 1 + 2)` and `range(DATE '2020-01-01', …)`: a function takes values alone.
         let start = self.state.execution_props().query_execution_start_time;
         let context = SimplifyContext::builder()

@@ -57,6 +57,7 @@ pub use contigs::known::{
     TableContigs, bind_contigs, bind_contigs_and_warn, needs_contigs, needs_parameter_types,
 };
 pub use diagnostics::error::PlanError;
+pub use diagnostics::location::location;
 pub use diagnostics::messages::in_plain_words;
 pub use diagnostics::type_name::type_name;
 pub use diagnostics::warning::{Warning, WarningCode, WarningLevels, Warnings};

@@ -49,8 +49,7 @@
 //! `within_distance(chrom, start, end, distance, region)` and `region(chrom, start, end)`; a NULL contig
 //! gives what the region `*` means for it.
 //!
-//! A query that itself gives the name `stop` or `interval` to a column means that column; the same holds for
-//! a table named like a tag column.
+//! A column that is called `stop` or `interval` hides these meanings. `resolve` has the rules for names.
 //!
 //! Long chains of AND and of OR become balanced trees: DataFusion walks expressions by recursion, and a chain
 //! of 10,000 terms must not be 10,000 deep.
@@ -60,7 +59,6 @@ mod column_name;
 mod columns;
 mod data_type;
 mod digits;
-mod earlier_alias;
 mod error;
 mod expression;
 mod file;
@@ -74,6 +72,7 @@ mod predicate;
 mod query;
 mod records;
 mod region;
+mod resolve;
 mod sample_list;
 mod samples;
 mod scope;
@@ -90,15 +89,17 @@ mod using;
 mod value;
 mod variant;
 mod window;
+mod with;
 
-use std::{
-    cell::{Cell, RefCell},
-    collections::HashSet,
-};
+use std::cell::{Cell, RefCell};
 
-use datafusion::sql::sqlparser::{
-    ast as sql,
-    tokenizer::{Location, Span as SqlSpan},
+use datafusion::{
+    common::{DFSchemaRef, DataFusionError},
+    logical_expr::LogicalPlan,
+    sql::sqlparser::{
+        ast as sql,
+        tokenizer::{Location, Span as SqlSpan},
+    },
 };
 use genomdb_grammar::{
     LineIndex, Span,
@@ -106,11 +107,15 @@ use genomdb_grammar::{
 };
 
 use self::{data_type::cast_to_text, names::Names, scope::Scope};
-use crate::{TableName, bind::result_names::ColumnName, stack::with_stack};
+use crate::{
+    TableName,
+    bind::{Mentions, result_names::ColumnName},
+    diagnostics::location::located,
+    stack::with_stack,
+};
 
 #[expect(deprecated)]
 pub use crate::compat::lower_expression;
-pub(crate) use column_name::Naming;
 pub use error::{LowerError, Unplanned};
 pub(crate) use scope::KnownTables;
 
@@ -129,20 +134,36 @@ pub(crate) fn names_in(query: &Query, text: &str) -> (Vec<TableName>, Vec<String
     (tables.iter().map(|name| TableName::new(name.schema(), name.table())).collect(), lower.references.take())
 }
 
-/// Lowers a query whose tables are known, and have columns called `plain`. Also returns the names of the result's
-/// columns.
+/// Lowers and plans a query whose tables are known. Also returns the names of the result's columns.
 pub(crate) fn lower_to_plan(
     query: &Query,
     text: &str,
-    naming: Naming,
-    (plain, tables): (&[&str], &dyn KnownTables),
-) -> Result<(sql::Statement, Vec<ColumnName>)> {
-    let scope = Scope::new(tables, naming, column_name::first_select(query));
-    let lower = Lower::new(text, Names::from_query(query).with_columns(plain), Some(scope));
-    let mut lowered = lower.query(query)?;
-    lower.mark_cells(&mut lowered, query);
-    let statement = sql::Statement::Query(Box::new(lowered));
-    Ok((statement, lower.result_names(query)))
+    tables: &dyn KnownTables,
+) -> datafusion::common::Result<(LogicalPlan, Vec<ColumnName>)> {
+    let mentions = mentions_in(text, |lower| lower.query(query));
+    let scope = Scope::new(tables, query, (mentions.clone(), tables.binder().mentions()));
+    let lower = Lower::new(text, Names::from_query(query), Some(scope));
+    tables.binder().with_mentions(&mentions, || {
+        let mut lowered = lower.query(query).map_err(|error| match error {
+            LowerError::Unplanned { error, span } => {
+                located(DataFusionError::Shared(error.0), lower.location(span))
+            }
+            error => DataFusionError::External(Box::new(error)),
+        })?;
+        lower.mark_cells(&mut lowered, query);
+        let plan = tables.plan(lowered, Vec::new())?;
+        match &lower.scope {
+            Some(scope) => scope.with_names(plan),
+            None => Ok((plan, Vec::new())),
+        }
+    })
+}
+
+/// Collects the column names that a lowering without tables meets. Its errors arise again when the tables are known.
+fn mentions_in<T>(text: &str, lower: impl FnOnce(&Lower<'_>) -> Result<T>) -> Mentions {
+    let without_tables = Lower::new(text, Names::default(), None);
+    let _arises_again = lower(&without_tables);
+    without_tables.mentions.take()
 }
 
 /// Lowers the columns that `CREATE TABLE` lists.
@@ -175,19 +196,28 @@ pub(crate) struct Lower<'t> {
     is_in_condition: Cell<bool>,
     /// Whether the argument of an aggregate of numbers is being lowered.
     is_aggregated: Cell<bool>,
-    /// The names and aliases of the tables so far, also of those in subqueries of expressions.
-    tables: RefCell<HashSet<String>>,
     /// The items of the SELECT that is lowered; neither a subquery nor a lambda sees those around it.
     items: RefCell<Items>,
     /// The bytes of the expressions that have stood in for their aliases.
     repeated_bytes: Cell<usize>,
-    /// The items that `COLUMNS(…)` has made several of.
-    repeated_items: RefCell<Vec<Span>>,
-    /// The keys of the joins with USING or NATURAL in the SELECT that is lowered.
-    merged_keys: RefCell<Vec<merged_key::MergedKey>>,
+    /// The FROM clause of the SELECT that is lowered.
+    from: RefCell<From>,
+    /// The column names so far, if the tables are not known.
+    mentions: RefCell<Mentions>,
     /// The references that functions name, if the tables are not known.
     references: RefCell<Vec<String>>,
     size: size::Size,
+}
+
+/// The state of lowering the FROM clause of one SELECT.
+#[derive(Default)]
+struct From {
+    /// The columns of the tables on the left of the one that is lowered.
+    left: Vec<DFSchemaRef>,
+    /// The keys of the joins with USING or NATURAL.
+    merged_keys: Vec<merged_key::MergedKey>,
+    /// The tabular files that were given the column `source`.
+    with_source: Vec<String>,
 }
 
 /// The state of lowering the items of one SELECT.
@@ -210,11 +240,10 @@ impl<'t> Lower<'t> {
             names_windows: Cell::new(false),
             is_in_condition: Cell::new(false),
             is_aggregated: Cell::new(false),
-            tables: RefCell::default(),
             items: RefCell::default(),
             repeated_bytes: Cell::new(0),
-            repeated_items: RefCell::default(),
-            merged_keys: RefCell::default(),
+            from: RefCell::default(),
+            mentions: RefCell::default(),
             references: RefCell::default(),
             size: size::Size::default(),
         }
@@ -231,12 +260,23 @@ impl Lower<'_> {
         SqlSpan::new(location(span.range().start), location(span.range().end))
     }
 
+    fn location(&self, span: Span) -> Option<datafusion::common::Span> {
+        datafusion::common::Span::try_from_sqlparser_span(self.span(span))
+    }
+
+    /// Notes the name of a column.
+    fn mention(&self, name: &str) {
+        if self.scope.is_none() {
+            self.mentions.borrow_mut().add(name);
+        }
+    }
+
     /// Lowers a part of a query that has names of its own.
     fn apart<T>(&self, lower: impl FnOnce() -> T) -> T {
-        let (outside, keys) = (self.items.take(), self.merged_keys.take());
+        let (items, from) = (self.items.take(), self.from.take());
         let lowered = lower();
-        self.items.replace(outside);
-        self.merged_keys.replace(keys);
+        self.items.replace(items);
+        self.from.replace(from);
         lowered
     }
 

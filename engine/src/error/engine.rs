@@ -5,8 +5,8 @@ use datafusion::{
     common::{Location, SchemaError},
     error::DataFusionError,
 };
-use genomdb_grammar::{Span, line_column};
-use genomdb_planner::{PlanError, did_you_mean, in_plain_words, lower::LowerError};
+use genomdb_grammar::{LineIndex, Span};
+use genomdb_planner::{PlanError, did_you_mean, in_plain_words, location, lower::LowerError};
 
 use super::{ErrorClass, Existence, QueryErrorKind, remote::RemoteError, unknown_column::column_hint};
 
@@ -37,22 +37,21 @@ const fn invalid(message: String, span: Option<Span>, hint: Option<String>) -> O
 /// Returns a clearer error, with a span and a hint if they are known; `None` if only the message is.
 pub(super) fn explain(error: &DataFusionError, text: &str, statement: Span) -> Option<QueryErrorKind> {
     let own = (text, statement);
-    let located = diagnostic(error).and_then(|location| token_at(text, location));
+    let located =
+        location(error).and_then(|span| Some(Span::new(offset(text, span.start)?, offset(text, span.end)?)));
     match root(error) {
         DataFusionError::SchemaError(schema_error, _) => match schema_error.as_ref() {
             SchemaError::FieldNotFound { field, valid_fields } => {
                 let message = format!("unknown column `{}`", field.flat_name());
-                let span = located.or_else(|| find_word(own, &field.name));
                 invalid(
                     message,
-                    span,
-                    column_hint(field, valid_fields, span.map_or("", |span| span.text(text))),
+                    located,
+                    column_hint(field, valid_fields, located.map_or("", |span| span.text(text))),
                 )
             }
             SchemaError::AmbiguousReference { field } => {
                 let hint = Some("qualify it with its table, as in `reads.pos`".to_owned());
-                let span = located.or_else(|| find_word(own, &field.name));
-                invalid(format!("column `{}` is ambiguous", field.name), span, hint)
+                invalid(format!("column `{}` is ambiguous", field.name), located, hint)
             }
             _ => None,
         },
@@ -75,8 +74,8 @@ pub(super) fn explain(error: &DataFusionError, text: &str, statement: Span) -> O
         DataFusionError::Plan(requested) | DataFusionError::Execution(requested)
             if let Some(name) = missing_field(requested) =>
         {
-            let hint = "DESCRIBE table lists the available fields, such as `tags.NM`; after an alias, write g['GT'] to keep capitals";
-            invalid(format!("there is no field `{name}`"), find_word(own, name), Some(hint.to_owned()))
+            let hint = "DESCRIBE table lists the available fields";
+            invalid(format!("there is no field `{name}`"), located, Some(hint.to_owned()))
         }
         DataFusionError::Plan(_) if located.is_some() => invalid(message(error), located, None),
         _ => None,
@@ -111,17 +110,15 @@ fn explain_plan_error(error: &PlanError, own: (&str, Span), located: Option<Span
         PlanError::WrongArguments { function, given, usage } => {
             let message = format!("`{function}` does not take {given}");
             let mut hint = format!("it is called as {usage}");
-            if given == "(TEXT)" && find_word(own, "qual").is_some() {
+            if given == "(TEXT)" && located.and_then(|call| find_word((own.0, call), "qual")).is_some() {
                 hint +=
                     "; for the text `qual` of reads, write avg_qual(qual), min_qual(qual) or max_qual(qual)";
             }
-            invalid(message, located.or_else(|| find_word(own, function)), Some(hint))
+            invalid(message, located, Some(hint))
         }
-        PlanError::UnknownFunction { name, hint } => invalid(
-            format!("unknown function `{name}`"),
-            located.or_else(|| find_word(own, name)),
-            Some(hint.clone()),
-        ),
+        PlanError::UnknownFunction { name, hint } => {
+            invalid(format!("unknown function `{name}`"), located, Some(hint.clone()))
+        }
         PlanError::Mistake { message, at, hint } => invalid(message.clone(), Some(*at), hint.clone()),
         PlanError::Region { region, source } => invalid(source.to_string(), find(own, region), None),
         _ => None,
@@ -155,37 +152,15 @@ fn root(error: &DataFusionError) -> &DataFusionError {
     }
 }
 
-/// Returns the span that the planner noted.
-fn diagnostic(error: &DataFusionError) -> Option<Location> {
-    match error {
-        DataFusionError::Diagnostic(diagnostic, inner) => {
-            diagnostic.span.map(|span| span.start).or_else(|| self::diagnostic(inner))
-        }
-        DataFusionError::Context(_, inner) => diagnostic(inner),
-        DataFusionError::Shared(inner) => diagnostic(inner),
-        DataFusionError::Collection(errors) => errors.first().and_then(diagnostic),
-        _ => None,
-    }
-}
-
-/// Returns the name, with its dots and quotes, that begins at a line and a column.
-fn token_at(text: &str, location: Location) -> Option<Span> {
-    let offsets = text.char_indices().map(|(offset, _)| offset);
-    let start = offsets.into_iter().find(|&offset| {
-        let here = line_column(text, offset);
-        u64::from(here.line) == location.line && u64::from(here.column) == location.column
-    })?;
-    let mut quote = None;
-    let length = text.get(start..)?.find(|c: char| {
-        match quote {
-            Some(open) if c == open => quote = None,
-            Some(_) => {}
-            None if c == '"' || c == '`' => quote = Some(c),
-            None => return !c.is_alphanumeric() && c != '_' && c != '.',
-        }
-        false
+/// Returns the offset of a line and a column, which are counted from 1.
+fn offset(text: &str, Location { line, column }: Location) -> Option<usize> {
+    let lines = LineIndex::new(text);
+    let offsets = Vec::from_iter(text.char_indices().map(|(offset, _)| offset).chain([text.len()]));
+    let index = offsets.partition_point(|&offset| {
+        let here = lines.line_column(text, offset);
+        (u64::from(here.line), u64::from(here.column)) < (line, column)
     });
-    Some(Span::new(start, length.map_or(text.len(), |length| start + length.max(1))))
+    offsets.get(index).copied()
 }
 
 /// Finds a name in the text that is not a part of a longer one.

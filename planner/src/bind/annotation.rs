@@ -7,7 +7,7 @@ use std::{any::Any, borrow::Cow, collections::BTreeSet, sync::Arc};
 use arrow::datatypes::{DataType, Field, FieldRef, Metadata, Schema, SchemaRef};
 use datafusion::{
     common::{
-        Constraints, DFSchema, DFSchemaRef, DataFusionError, Result, SchemaError,
+        Constraints, DFSchema, DFSchemaRef, Result,
         tree_node::{Transformed, TreeNode, TreeNodeRecursion},
     },
     logical_expr::{Expr, ExprSchemable, LogicalPlan, MaterializedCtePlan, TableSource, expr::Placeholder},
@@ -15,7 +15,7 @@ use datafusion::{
 
 use super::{Binder, Findings, union::Conform};
 use crate::{
-    ColumnMetadata, FileCall, Purpose, TableMetadata, Tables,
+    ColumnMetadata, Purpose, TableMetadata, Tables,
     column_metadata::field_keys::{ATTRIBUTE_KEY, FORMAT, KEY, MERGED, SAMPLE, is_annotated},
     expressions::input_schema,
     functions::attribute_access,
@@ -145,19 +145,6 @@ impl Binder {
             findings.mixed.extend(mixed_annotations(plan)?);
             self.add_quotient_columns(plan, &mut findings.quotients)?;
             findings.shared_ctes.extend(self.shared_ctes(plan)?);
-        }
-        findings.spellings.extend(self.candidate_spellings(outcome.as_ref().err()));
-        if let Err(DataFusionError::SchemaError(error, _)) =
-            outcome.as_ref().map_err(DataFusionError::find_root)
-        {
-            match &**error {
-                SchemaError::FieldNotFound { field, .. } => {
-                    findings.lacks_source |= field.name == FileCall::SOURCE;
-                    findings.lacks_column = true;
-                }
-                SchemaError::DuplicateUnqualifiedField { .. } => findings.has_twin_keys = true,
-                _ => {}
-            }
         }
         Ok((findings != self.known).then_some(findings))
     }

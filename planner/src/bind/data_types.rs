@@ -53,7 +53,7 @@ const fn has_zone(zone: TimezoneInfo) -> bool {
 }
 
 /// Gives a time with more digits than its type holds a type that holds them, so that no digit is lost.
-pub(crate) fn keep_digits(statement: &mut sql::Statement) {
+pub(crate) fn keep_digits(statement: &mut impl sql::VisitMut) {
     let Ok(()) = each_expression(statement, |expr| {
         let (value, data_type) = match expr {
             sql::Expr::TypedString(literal) => (&literal.value.value, &mut literal.data_type),

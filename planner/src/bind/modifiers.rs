@@ -12,7 +12,7 @@ use datafusion::{
 use crate::expressions::each_expression;
 
 /// Refuses calls with clauses that their function ignores.
-pub(crate) fn check(statement: &mut sql::Statement, context: &dyn ContextProvider) -> Result<()> {
+pub(crate) fn check(statement: &mut impl sql::VisitMut, context: &dyn ContextProvider) -> Result<()> {
     each_expression(statement, |expr| {
         let sql::Expr::Function(call) = expr else { return Ok(()) };
         let Some(message) = deep_type(call).or_else(|| unread(call, context)) else { return Ok(()) };

@@ -292,6 +292,7 @@ fn integer_division(span: Option<Span>) -> Warning {
 /// Whether the value of an expression may be a number that is not whole.
 pub(crate) fn may_have_fraction(value: &Expr, schema: &DFSchema) -> bool {
     match (value, value_type(value, schema)) {
+        (Expr::Alias(alias), _) => may_have_fraction(&alias.expr, schema),
         (Expr::ScalarFunction(call), _) if ["round", "floor", "ceil", "trunc"].contains(&call.name()) => {
             false
         }

@@ -1,4 +1,5 @@
-//! Values that the lowering hands to the plan by a number: functions of sets of samples, and rows of subqueries.
+//! Values that the lowering hands to the plan by a number: planned tables, functions of sets of samples, and rows
+//! of subqueries.
 
 use std::sync::Arc;
 
@@ -9,7 +10,11 @@ use arrow::{
 };
 use datafusion::{
     common::{Result, ScalarValue, plan_err},
-    logical_expr::{Expr, ScalarUDF},
+    logical_expr::{
+        Expr, LogicalPlan, ScalarUDF,
+        planner::{PlannedRelation, RelationPlanner, RelationPlannerContext, RelationPlanning},
+    },
+    sql::sqlparser::ast as sql,
 };
 
 use super::Binder;
@@ -17,7 +22,60 @@ use crate::{PickSamples, column_metadata::sample_set::SampleSet};
 
 const PREFIX: &str = "__function";
 
+/// Returns a table without arguments or options.
+pub(crate) const fn table_named(name: sql::ObjectName) -> sql::TableFactor {
+    sql::TableFactor::Table {
+        name,
+        alias: None,
+        args: None,
+        with_hints: Vec::new(),
+        version: None,
+        with_ordinality: false,
+        partitions: Vec::new(),
+        json_path: None,
+        sample: None,
+        index_hints: Vec::new(),
+    }
+}
+
+impl RelationPlanner for Binder {
+    fn plan_relation(
+        &self,
+        relation: sql::TableFactor,
+        _: &mut dyn RelationPlannerContext,
+    ) -> Result<RelationPlanning> {
+        Ok(match (self.numbered_table(&relation), relation) {
+            (Some(plan), sql::TableFactor::Table { alias, .. }) => {
+                RelationPlanning::Planned(Box::new(PlannedRelation::new(plan, alias)))
+            }
+            (_, relation) => RelationPlanning::Original(Box::new(relation)),
+        })
+    }
+}
+
 impl Binder {
+    /// Returns the table by which a lowered query reads a plan. Its number stands where GQL can write nothing.
+    pub(crate) fn table_of(&self, plan: LogicalPlan) -> sql::TableFactor {
+        let tables = &mut self.state.lock().tables;
+        let mut table = table_named(sql::ObjectName(Vec::new()));
+        if let sql::TableFactor::Table { partitions, .. } = &mut table {
+            partitions.push(sql::Ident::new(tables.len().to_string()));
+        }
+        tables.push(plan);
+        table
+    }
+
+    /// Returns the plan of such a table, unless it has got an alias or a sample since.
+    pub(crate) fn plan_of(&self, table: &sql::TableFactor) -> Option<LogicalPlan> {
+        matches!(table, sql::TableFactor::Table { alias: None, sample: None, .. })
+            .then(|| self.numbered_table(table))?
+    }
+
+    fn numbered_table(&self, table: &sql::TableFactor) -> Option<LogicalPlan> {
+        let sql::TableFactor::Table { partitions, .. } = table else { return None };
+        self.state.lock().tables.get(partitions.first()?.value.parse::<usize>().ok()?).cloned()
+    }
+
     /// Returns the name by which a lowered query calls a function.
     pub(crate) fn name_of(&self, function: ScalarUDF) -> String {
         let functions = &mut self.state.lock().functions;

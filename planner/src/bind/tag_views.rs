@@ -88,10 +88,15 @@ pub(crate) fn resolve(plan: LogicalPlan) -> Result<LogicalPlan> {
             return Ok(Transformed::no(node));
         }
         let schema = merge_schema(&node.inputs());
-        let node = rewrite_named(node, |expr| expr.rewrite_up(|expr| on_matching_view(expr, &schema)))?;
+        let node = rewrite_named(node, |expr| on_matching_views(expr, &schema))?;
         if node.transformed { node.map_data(LogicalPlan::recompute_schema) } else { Ok(node) }
     })?;
     Ok(resolved.data)
+}
+
+/// As [`resolve`], for one expression.
+pub(super) fn on_matching_views(expr: Expr, schema: &DFSchema) -> Result<Transformed<Expr>> {
+    expr.rewrite_up(|expr| on_matching_view(expr, schema))
 }
 
 /// Whether a column is a struct with several views of one tag.

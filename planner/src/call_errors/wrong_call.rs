@@ -3,7 +3,11 @@
 use datafusion::{common::DataFusionError, execution::SessionState};
 
 use super::{accepted_types::usage_of, unknown_function};
-use crate::{PlanError, in_plain_words};
+use crate::{
+    PlanError,
+    diagnostics::location::{located, location},
+    in_plain_words,
+};
 
 /// DataFusion's words around a call that it refuses: `argument types 'left(Boolean)'. You might …`.
 const CALL: (&str, &str) = ("argument types '", ")'.");
@@ -12,6 +16,11 @@ const NO_START: &str = "Substring without for/from";
 
 /// Replaces DataFusion's error for a call with wrong arguments.
 pub fn explain_call(error: DataFusionError, state: &SessionState) -> DataFusionError {
+    let span = location(&error);
+    located(explained(error, state), span)
+}
+
+fn explained(error: DataFusionError, state: &SessionState) -> DataFusionError {
     let text = match error.find_root() {
         DataFusionError::Plan(text) | DataFusionError::Execution(text) | DataFusionError::Internal(text) => {
             text

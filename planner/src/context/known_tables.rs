@@ -1,40 +1,62 @@
-//! The columns and rows of subqueries, which the lowering of a query requests.
+//! The plans and rows of the parts of a query, which its lowering requests.
 
 use std::sync::Arc;
 
-use arrow::datatypes::DataType;
+use arrow::datatypes::{DataType, Schema};
 use datafusion::{
-    common::{Result, plan_err},
-    sql::sqlparser::ast as sql,
+    common::{DFSchema, DFSchemaRef, Result, not_impl_err, plan_err},
+    datasource::{cte_worktable::CteWorkTable, provider_as_source},
+    logical_expr::{Expr, LogicalPlan, LogicalPlanBuilder},
+    sql::{planner::PlannerContext, sqlparser::ast as sql},
 };
 
 use super::Context;
 use crate::{
     PlanSize, Purpose,
-    bind::{Binder, data_types::keep_digits, modifiers, scope_column::ScopeColumn, tag_views},
+    bind::{Binder, data_types::keep_digits, modifiers, tag_views},
     lower::KnownTables,
 };
 
-impl KnownTables for Context<'_> {
-    fn columns(&self, query: sql::Query) -> Result<Vec<ScopeColumn>> {
-        let statement = sql::Statement::Query(Box::new(query));
-        Ok(ScopeColumn::from_schema(
-            self.sql_to_rel().sql_statement_to_plan(statement)?.schema(),
-            &self.binder,
-        ))
-    }
+fn within(outer: Vec<DFSchemaRef>) -> PlannerContext {
+    let mut context = PlannerContext::new();
+    outer.into_iter().for_each(|schema| context.append_outer_query_schema(schema));
+    context
+}
 
-    fn rows(&self, query: sql::Query) -> Result<arrow::array::RecordBatch> {
+impl KnownTables for Context<'_> {
+    fn plan(&self, query: sql::Query, outer: Vec<DFSchemaRef>) -> Result<LogicalPlan> {
         let mut statement = sql::Statement::Query(Box::new(query));
         keep_digits(&mut statement);
         modifiers::check(&mut statement, self)?;
-        let plan = tag_views::resolve(self.sql_to_rel().sql_statement_to_plan(statement)?)?;
+        self.binder
+            .locating(|| self.sql_to_rel().sql_statement_to_plan_with_context(statement, &mut within(outer)))
+    }
+
+    fn expr(&self, mut expr: sql::Expr, schema: &DFSchema, outer: Vec<DFSchemaRef>) -> Result<Expr> {
+        keep_digits(&mut expr);
+        modifiers::check(&mut expr, self)?;
+        self.binder.locating(|| self.sql_to_rel().sql_to_expr(expr, schema, &mut within(outer)))
+    }
+
+    fn last_round(&self, name: &str, schema: &Schema) -> Result<LogicalPlan> {
+        if !self.state.config_options().execution.enable_recursive_ctes {
+            return not_impl_err!("Recursive CTEs are not enabled");
+        }
+        let fields = schema.fields().iter().map(|field| field.as_ref().clone().with_nullable(true));
+        let schema = Schema::new_with_metadata(Vec::from_iter(fields), schema.metadata().clone());
+        let table = CteWorkTable::new(name, Binder::plain(&schema));
+        let table_name = datafusion::common::TableReference::bare(name);
+        LogicalPlanBuilder::scan(table_name, provider_as_source(Arc::new(table)), None)?.build()
+    }
+
+    fn rows(&self, plan: LogicalPlan) -> Result<arrow::array::RecordBatch> {
+        PlanSize::of(&plan).check()?;
+        let plan = tag_views::resolve(plan)?;
         if !plan.get_parameter_names()?.is_empty() {
             return plan_err!(
                 "a query of samples, a pedigree, a chain or the table of a PIVOT is read while its statement is planned, and takes no parameters"
             );
         }
-        PlanSize::of(&plan).check()?;
         if *self.tables.purpose() == Purpose::Meanings {
             if !self.is_view() {
                 self.binder.meanings_with(&plan)?;
@@ -43,6 +65,10 @@ impl KnownTables for Context<'_> {
         }
         self.binder.add_early_plan(&plan);
         self.tables.rows(self.binder.finish(plan)?)
+    }
+
+    fn require_table_function(&self, name: &str) -> Result<()> {
+        self.table_function(name).map(drop)
     }
 
     fn parameter_type(&self, name: &str) -> Option<DataType> {

@@ -8,11 +8,11 @@ use genomdb_grammar::{
 
 use super::{
     Lower, LowerError, Result, expression::trim_side, marker::aggregated_number, query::plain_query,
-    scope::unplanned, select::all_of, table::table_named,
+    scope::unplanned, select::all_of,
 };
 use crate::{
     PlanError,
-    bind::Site,
+    bind::{Site, table_named},
     functions::{self, Parameter},
     names::file_call::text_of,
 };
@@ -118,7 +118,7 @@ impl Lower<'_> {
                 PlanError::Mistake { message: format!("unknown variable `{name}`"), at: span, hint }.into(),
             )
         };
-        let rows = scope.binder().number_of(self.rows_of(scope, query, span).map_err(unknown)?);
+        let rows = scope.binder().number_of(self.rows_of(scope, || Ok(query), span).map_err(unknown)?);
         Ok(self.mark(Site::Constant { rows }, null, span))
     }
 
@@ -151,6 +151,7 @@ impl Lower<'_> {
                 (takes_intervals, &argument.name, &argument.value)
                 && let Some(table) = self.interval_of(expr)
             {
+                self.require_interval(table, expr.at.0)?;
                 let columns = self.interval_columns(table, expr.at.0).into_iter();
                 arguments
                     .extend(columns.map(|expr| sql::FunctionArg::Unnamed(sql::FunctionArgExpr::Expr(expr))));
@@ -264,7 +265,12 @@ impl Lower<'_> {
                 fractional_seconds_precision: None,
             })
         };
-        let count = self.expr(value)?;
+        // The planner reads the operators of a constant itself.
+        let count = if matches!(value.kind, ExprKind::Chain { .. }) {
+            self.expr_kind(value)?
+        } else {
+            self.expr(value)?
+        };
         let is_constant =
             matches!(value.kind, ExprKind::Literal(_) | ExprKind::Unary(..) | ExprKind::Chain { .. });
         Ok(match unit {

@@ -1,45 +1,84 @@
 //! The names of columns that the query leaves unnamed. In a result, a field keeps its own name: `tags.NM` is
 //! `NM`. Everything else keeps DataFusion's name, such as `sum(reads.mapq)`, by which programs know it.
 //!
-//! Within a query, such a column goes either by DataFusion's name or by its own text, `sum(mapq)`. The
-//! planner tries one [`Naming`] after the other.
+//! Such a column goes by its *plain name* instead, which is its text, `sum(mapq)`, if the query uses that name or if
+//! two columns would be called alike.
 
 use std::collections::{HashMap, HashSet};
 
-use datafusion::sql::sqlparser::ast as sql;
+use arrow::datatypes::FieldRef;
+use datafusion::{
+    common::{Result as EngineResult, TableReference},
+    logical_expr::LogicalPlan,
+    sql::sqlparser::ast as sql,
+};
 use genomdb_grammar::{
-    TokenKind,
+    Span, TokenKind,
     ast::{
-        Access, Argument, ArgumentValue, Expr, ExprKind, FunctionCall, Literal, LiteralKind, Query,
-        QueryBody, Select, SelectItem,
+        Access, Argument, ArgumentValue, Expr, ExprKind, FunctionCall, Literal, LiteralKind, OrderBy,
+        OrderItem, Query, QueryBody, Select, SelectItem,
     },
     tokens,
 };
 
-use super::{Lower, Result, call::read_of, select::empty_select, value::keeps_case};
-use crate::{bind::result_names::ColumnName, functions::takes_condition};
+use super::{
+    Lower, Result,
+    call::read_of,
+    mentions_in,
+    query::plain_query,
+    resolve::folded,
+    scope::Scope,
+    select::{empty_select, expr_of},
+    value::keeps_case,
+};
+use crate::{
+    bind::result_names::{ColumnName, rename},
+    expressions::columns_of,
+    functions::takes_condition,
+};
 
-/// The names by which a query refers to columns that have no name of their own.
-#[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub(crate) enum Naming {
-    /// Fields by their names, everything else by DataFusion's names.
+/// The columns of a SELECT that have their plain names. Each includes those before it.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
+enum Naming {
+    /// The fields of an inner query.
     Fields,
-    /// Columns of inner queries by their plain names.
+    /// All columns of an inner query, and the repetitions of a column of the result.
     Inner,
-    /// Columns of the query itself by their plain names as well: in ORDER BY, and next to a star that has the
-    /// column.
+    /// All columns, also the repetitions of those that a star has.
     All,
-    /// All columns by DataFusion's names.
-    Engine,
 }
 
-impl Naming {
-    /// All namings, in the order in which the planner tries them.
-    pub(crate) const ALL: [Self; 4] = [Self::Fields, Self::Inner, Self::All, Self::Engine];
+/// A column by DataFusion's names: its table, its name, and its whole text.
+#[derive(Clone)]
+struct EngineName(Option<TableReference>, String, String);
+
+impl EngineName {
+    fn of_alias(alias: &str) -> Self {
+        Self(None, alias.to_owned(), alias.to_owned())
+    }
+
+    fn of_expr(expr: &datafusion::logical_expr::Expr) -> Self {
+        let (table, name) = expr.qualified_name();
+        Self(table, name, expr.schema_name().to_string())
+    }
+}
+
+/// The items of one SELECT, before they get their names.
+pub(super) struct SelectList<'q> {
+    select: &'q Select,
+    /// Whether its columns are those of the result.
+    is_result: bool,
+    /// The plain name of each item of the query.
+    plain_names: Vec<Option<String>>,
+    /// For each lowered item, the index of the item that it is, and its columns if it gets no other name.
+    lowered: Vec<(Option<usize>, Vec<EngineName>)>,
+    /// The items that the query reads by DataFusion's names.
+    kept: HashSet<usize>,
+    naming: Naming,
 }
 
 /// The SELECT whose columns are those of the result.
-pub(super) fn first_select(query: &Query) -> Option<&Select> {
+fn first_select(query: &Query) -> Option<&Select> {
     let mut body = &query.body;
     loop {
         body = match body {
@@ -52,22 +91,125 @@ pub(super) fn first_select(query: &Query) -> Option<&Select> {
 }
 
 impl Lower<'_> {
-    /// Returns the names of the result's columns; none if they stay.
-    pub(super) fn result_names(&self, query: &Query) -> Vec<ColumnName> {
-        let select = first_select(query).filter(|_| query.pipes.is_empty());
-        let items = select.map(|select| select.items.as_slice()).unwrap_or_default();
-        items
-            .iter()
-            .map(|item| match item {
-                SelectItem::Expr(expr, _) if self.repeated_items.borrow().contains(&expr.at.0) => {
-                    ColumnName::OfTables
-                }
-                SelectItem::Expr(_, Some(alias)) => ColumnName::Named(alias.folded()),
-                SelectItem::Expr(expr, None) if is_field(expr) => ColumnName::Named(self.column_name(expr)),
-                SelectItem::Expr(..) => ColumnName::Unchanged,
-                SelectItem::Star(..) | SelectItem::QualifiedStar(..) => ColumnName::OfTables,
-            })
-            .collect()
+    /// Chooses the names of a SELECT's columns, and makes them visible to its later clauses. `sources` has the index of
+    /// each lowered item.
+    pub(super) fn select_list<'q>(
+        &self,
+        scope: &Scope<'_>,
+        select: &'q Select,
+        lowered: &sql::Select,
+        sources: Vec<Option<usize>>,
+    ) -> Result<SelectList<'q>> {
+        let columns =
+            lowered.projection.iter().map(|item| self.engine_names(scope, item, lowered, select.at.0));
+        let mut list = SelectList {
+            select,
+            is_result: first_select(scope.query).is_some_and(|first| std::ptr::eq(first, select)),
+            plain_names: select.items.iter().map(|item| self.item_name(item)).collect(),
+            lowered: sources.into_iter().zip(columns.collect::<Result<Vec<_>>>()?).collect(),
+            kept: HashSet::new(),
+            naming: Naming::Fields,
+        };
+        let is_kept = |(_, _, own): &(usize, &str, &str)| {
+            own.contains(['(', '[']) && scope.mentions.count(own) + scope.mentions_of_readers.count(own) > 0
+        };
+        list.kept = list.unnamed().filter(is_kept).map(|(index, ..)| index).collect();
+        list.naming = list.without_clash(scope, self.is_read_by_plain_name(scope, &list));
+        if let Some(frame) = scope.frames.borrow_mut().last_mut() {
+            frame.outputs =
+                list.columns(list.naming).into_iter().map(|EngineName(_, name, _)| name).collect();
+            frame.plain_names = list.unnamed().map(|(_, plain, _)| plain.to_owned()).collect();
+        }
+        Ok(list)
+    }
+
+    /// Gives the lowered items their aliases, once all clauses of their SELECT are lowered.
+    pub(super) fn name_items(
+        &self,
+        scope: &Scope<'_>,
+        (list, order): (&SelectList<'_>, &[OrderItem]),
+        items: &mut [sql::SelectItem],
+    ) {
+        // A sort adds its column to the select list, where DataFusion calls a cast of that column alike.
+        let is_sorted_by = |(_, plain, own): (usize, &str, &str)| {
+            own.to_lowercase().ends_with(&format!(".{plain}").to_lowercase())
+                && mentions_in(self.text, |lower| lower.order_keys(order)).count(plain) > 0
+        };
+        let uses_plain_name = scope.frames.borrow().last().is_some_and(|frame| frame.uses_plain_name)
+            || list.unnamed().any(is_sorted_by);
+        let aliases = list.aliases(list.without_clash(scope, uses_plain_name));
+        for (item, (source, _)) in items.iter_mut().zip(&list.lowered) {
+            if let Some((alias, expr)) =
+                source.and_then(|index| aliases.get(index)?.as_ref()).zip(expr_of(item))
+            {
+                *item = self.item(expr.clone(), alias, list.select.at.0);
+            }
+        }
+        let unaliased = list
+            .unnamed()
+            .filter(|(index, ..)| matches!(aliases.get(*index), Some(None)) && !list.kept.contains(index));
+        scope
+            .plain_names
+            .borrow_mut()
+            .extend(unaliased.map(|(_, plain, own)| (own.to_owned(), plain.to_owned())));
+        if list.is_result && scope.query.pipes.is_empty() {
+            scope.result_names.replace(list.result_names(scope));
+        }
+    }
+
+    fn engine_names(
+        &self,
+        scope: &Scope<'_>,
+        item: &sql::SelectItem,
+        select: &sql::Select,
+        span: Span,
+    ) -> Result<Vec<EngineName>> {
+        Ok(match item {
+            sql::SelectItem::ExprWithAlias { alias, .. } => vec![EngineName::of_alias(&folded(alias))],
+            sql::SelectItem::UnnamedExpr(expr) => vec![EngineName::of_expr(&scope.plan_expr(expr, span)?)],
+            // The frame has these columns already.
+            sql::SelectItem::Wildcard(_) if select.projection.len() == 1 => Vec::new(),
+            star => {
+                let alone = sql::Select {
+                    projection: vec![star.clone()],
+                    from: select.from.clone(),
+                    ..empty_select()
+                };
+                let plan = scope.plan(plain_query(sql::SetExpr::Select(Box::new(alone))), span)?;
+                columns_of(&plan).iter().map(EngineName::of_expr).collect()
+            }
+        })
+    }
+
+    /// Whether a part of the statement outside of a SELECT may read one of its columns by a name that it lacks so far.
+    fn is_read_by_plain_name(&self, scope: &Scope<'_>, list: &SelectList<'_>) -> bool {
+        // An inner query and a view have named their fields.
+        let is_computed = |index| matches!(list.select.items.get(index), Some(SelectItem::Expr(expr, _)) if !is_field(expr));
+        let computed = || list.unnamed().filter(|(index, ..)| is_computed(*index)).map(|(_, plain, _)| plain);
+        if !list.is_result {
+            let mut mentioned = computed().filter(|name| scope.mentions.count(name) > 0).peekable();
+            let within = mentioned.peek().map(|_| mentions_in(self.text, |lower| lower.select(list.select)));
+            return mentioned.any(|name| {
+                within.as_ref().is_some_and(|within| scope.mentions.count(name) > within.count(name))
+            });
+        }
+        let after = mentions_in(self.text, |lower| lower.after_select(scope.query));
+        list.unnamed().any(|(_, plain, _)| after.count(plain) > 0)
+            || computed().any(|name| scope.mentions_of_readers.count(name) > 0)
+    }
+
+    /// Lowers the steps and sorts that follow the first SELECT of a query, except for its own ORDER BY.
+    fn after_select(&self, mut query: &Query) -> Result<()> {
+        loop {
+            self.pipes(plain_query(all_columns(&[])), &query.pipes, query.at.0)?;
+            if let (Some(OrderBy::Items(keys)), false) =
+                (&query.order_by, matches!(query.body, QueryBody::Select(_)))
+            {
+                self.order_keys(keys)?;
+            }
+            let QueryBody::Nested(inner) = &query.body else { return Ok(()) };
+            query = inner;
+        }
     }
 
     pub(super) fn item_name(&self, item: &SelectItem) -> Option<String> {
@@ -81,6 +223,7 @@ impl Lower<'_> {
     fn column_name(&self, expr: &Expr) -> String {
         match &expr.kind {
             ExprKind::Column(parts) if self.pseudo_interval(parts).is_some() => "interval".to_owned(),
+            ExprKind::Column(parts) if let Some(name) = self.resolved_name(parts) => name,
             ExprKind::Column(parts) => match self.column_idents(parts).pop() {
                 Some(last) if last.quote_style.is_none() => last.value.to_lowercase(),
                 Some(last) => last.value,
@@ -111,45 +254,124 @@ impl Lower<'_> {
             _ => text(expr),
         }
     }
+}
 
-    /// The aliases that the items of a SELECT get where the query gives none, or gives one twice.
-    pub(super) fn aliases(
-        &self,
-        select: &Select,
-        from: &[sql::TableWithJoins],
-    ) -> Result<Vec<Option<String>>> {
-        let Some(scope) = self.scope.as_ref().filter(|scope| scope.naming != Naming::Engine) else {
-            return Ok(Vec::new());
+impl Scope<'_> {
+    /// Returns the query's plan, and the names of its columns. If these are plain, so are those that a star has taken from
+    /// an inner query, which was planned before that was known.
+    pub(super) fn with_names(&self, plan: LogicalPlan) -> EngineResult<(LogicalPlan, Vec<ColumnName>)> {
+        let plain_names = self.plain_names.borrow();
+        let plain = |field: &FieldRef| {
+            plain_names.get(field.name()).cloned().map_or(ColumnName::Unchanged, ColumnName::Named)
         };
-        let is_result = scope.first.is_some_and(|first| std::ptr::eq(first, select));
-        let is_star = |item: &SelectItem| !matches!(item, SelectItem::Expr(..));
-        let first_star = select.items.iter().position(is_star);
-        let last_star = select.items.iter().rposition(is_star);
-        let mut taken = Taken::default();
-        if scope.naming == Naming::All && first_star.is_some() {
-            let columns = self.columns_of(scope, all_columns(from), select.at.0)?;
-            taken.aliases.extend(columns.into_iter().map(|column| column.name));
-        }
-        let items = select.items.iter().enumerate().map(|(position, item)| {
-            let SelectItem::Expr(expr, alias) = item else { return None };
-            if scope.naming == Naming::Fields && alias.is_none() && !is_field(expr) {
-                return None;
-            }
-            let name = self.item_name(item)?;
-            // The index in the result of an item between two stars is not known.
-            let is_between = first_star < Some(position) && Some(position) < last_star;
-            let keeps_name = is_result && !is_between && scope.naming != Naming::All;
-            match (alias, &expr.kind) {
-                (Some(_), _) => taken.alias(&name, false),
-                (None, ExprKind::Column(parts)) if keeps_name || parts.len() == 1 => {
-                    taken.column(&name, &expr.to_string())
-                }
-                _ if keeps_name => taken.expression(&expr.to_string()),
-                _ => taken.alias(&name, true),
-            }
-        });
-        Ok(items.collect())
+        let plan = if self.binder().uses_plain_names(false) {
+            let names = Vec::from_iter(plan.schema().fields().iter().map(plain));
+            rename(plan, &names, false)?
+        } else {
+            plan
+        };
+        Ok((plan, self.result_names.take()))
     }
+}
+
+impl SelectList<'_> {
+    /// Returns the items that the query leaves unnamed: the index, the plain name, and DataFusion's other name.
+    fn unnamed(&self) -> impl Iterator<Item = (usize, &str, &str)> {
+        self.lowered.iter().filter_map(|(source, columns)| {
+            let (index, EngineName(_, own, _)) = ((*source)?, columns.first()?);
+            let plain = self.plain_names.get(index)?.as_deref()?;
+            let is_column = matches!(self.select.items.get(index)?, SelectItem::Expr(Expr { kind: ExprKind::Column(parts), .. }, _) if parts.len() == 1);
+            (own.to_lowercase() != plain.to_lowercase() && !is_column).then_some((index, plain, own.as_str()))
+        })
+    }
+
+    /// Returns the first naming by which no two columns are called alike.
+    fn without_clash(&self, scope: &Scope<'_>, is_read_by_plain_name: bool) -> Naming {
+        let least = match (is_read_by_plain_name, self.is_result) {
+            _ if scope.binder().uses_plain_names(false) => Naming::All,
+            (true, true) => Naming::All,
+            (true, false) => Naming::Inner,
+            (false, _) => self.naming,
+        };
+        let mut namings =
+            [Naming::Fields, Naming::Inner].into_iter().filter(|naming| *naming >= least.max(self.naming));
+        let naming = namings.find(|naming| !has_clash(&self.columns(*naming))).unwrap_or(Naming::All);
+        scope.binder().uses_plain_names(naming == Naming::All);
+        naming
+    }
+
+    fn columns(&self, naming: Naming) -> Vec<EngineName> {
+        let aliases = self.aliases(naming);
+        let columns = self.lowered.iter().flat_map(|(source, own)| {
+            let alias = source.and_then(|index| aliases.get(index)?.as_deref());
+            alias.map_or_else(|| own.clone(), |alias| vec![EngineName::of_alias(alias)])
+        });
+        columns.collect()
+    }
+
+    /// Returns the aliases that the items get where the query gives none, or gives one twice.
+    fn aliases(&self, naming: Naming) -> Vec<Option<String>> {
+        let is_star = |item: &SelectItem| !matches!(item, SelectItem::Expr(..));
+        let first_star = self.select.items.iter().position(is_star);
+        let last_star = self.select.items.iter().rposition(is_star);
+        let mut taken = Taken::default();
+        if naming == Naming::All {
+            let of_stars =
+                self.lowered.iter().filter(|(source, _)| source.is_none()).flat_map(|(_, own)| own);
+            taken.aliases.extend(of_stars.map(|EngineName(_, name, _)| name.clone()));
+        }
+        let items =
+            self.select.items.iter().zip(&self.plain_names).enumerate().map(|(index, (item, name))| {
+                let (SelectItem::Expr(expr, alias), Some(name)) = (item, name) else { return None };
+                if self.kept.contains(&index)
+                    || naming == Naming::Fields && alias.is_none() && !is_field(expr)
+                {
+                    return None;
+                }
+                // The index in the result of an item between two stars is not known.
+                let is_between = first_star < Some(index) && Some(index) < last_star;
+                let keeps_name = self.is_result && !is_between && naming != Naming::All;
+                match (alias, &expr.kind) {
+                    (Some(_), _) => taken.alias(name, false),
+                    (None, ExprKind::Column(parts)) if keeps_name || parts.len() == 1 => {
+                        taken.column(name, &expr.to_string())
+                    }
+                    _ if keeps_name => taken.expression(&expr.to_string()),
+                    _ => taken.alias(name, true),
+                }
+            });
+        items.collect()
+    }
+
+    fn result_names(&self, scope: &Scope<'_>) -> Vec<ColumnName> {
+        let read = self
+            .unnamed()
+            .filter(|(index, _, own)| self.kept.contains(index) && scope.mentions_of_readers.count(own) > 0);
+        let read: HashSet<usize> = read.map(|(index, ..)| index).collect();
+        let single: HashSet<usize> = self.lowered.iter().filter_map(|(source, _)| *source).collect();
+        let names = self.select.items.iter().zip(&self.plain_names).enumerate();
+        let names = names.map(|(index, (item, name))| match (item, name) {
+            (SelectItem::Expr(expr, alias), Some(name)) if single.contains(&index) => {
+                if alias.is_some() || is_field(expr) && !read.contains(&index) {
+                    ColumnName::Named(name.clone())
+                } else {
+                    ColumnName::Unchanged
+                }
+            }
+            _ => ColumnName::OfTables,
+        });
+        names.collect()
+    }
+}
+
+/// Whether DataFusion refuses columns: two print alike, or one without a table has the name of another.
+fn has_clash(columns: &[EngineName]) -> bool {
+    let mut printed = HashSet::new();
+    let qualified: HashSet<&String> =
+        columns.iter().filter(|own| own.0.is_some()).map(|own| &own.1).collect();
+    columns.iter().any(|EngineName(table, name, text)| {
+        !printed.insert(text) || table.is_none() && qualified.contains(name)
+    })
 }
 
 /// `SELECT * FROM …`

@@ -32,18 +32,18 @@ impl Lower<'_> {
         Ok(each.column.clone().unwrap_or_else(|| sql::Expr::Value(sql::Value::Null.into())))
     }
 
-    /// Lowers an item by `lower`; one with COLUMNS for each column, under the column's name.
+    /// Lowers an item; one with COLUMNS for each column, under the column's name. Also returns whether it has COLUMNS.
     pub(super) fn for_each_column(
         &self,
         (expr, alias): (&Expr, Option<&Ident>),
         from: &[sql::TableWithJoins],
         lower: impl FnOnce() -> Result<sql::SelectItem>,
-    ) -> Result<Vec<sql::SelectItem>> {
+    ) -> Result<(Vec<sql::SelectItem>, bool)> {
         let with = |each| std::mem::replace(&mut self.items.borrow_mut().each, each);
         with(Some(EachColumn::default()));
         let (item, span) = (lower()?, expr.at.0);
         let (Some(call), Some(scope)) = (with(None).and_then(|each| each.call), &self.scope) else {
-            return Ok(vec![item]);
+            return Ok((vec![item], false));
         };
         let (options, pattern) = match (call.arguments.as_slice(), only_text(&call)) {
             (_, Some(pattern)) => (&StarOptions::default(), pattern),
@@ -59,7 +59,8 @@ impl Lower<'_> {
         let mistake = |message| unplanned(span)(PlanError::mistake(span, message).into());
         let pattern = Regex::new(pattern).map_err(|error| mistake(error.to_string()))?;
         let mut items = Vec::new();
-        for column in self.aliased_star(scope, None, (options, &[]), (from, span))? {
+        let with_source = self.from.borrow().with_source.clone();
+        for column in self.aliased_star(scope, None, (options, &with_source), (from, span))? {
             let sql::SelectItem::ExprWithAlias { expr: column, alias: name } = column else { continue };
             if pattern.is_match(&name.value) {
                 with(Some(EachColumn { call: Some(call.clone()), column: Some(column) }));
@@ -75,7 +76,6 @@ impl Lower<'_> {
             }
         }
         with(None);
-        self.repeated_items.borrow_mut().push(span);
-        if items.is_empty() { Err(mistake("no column matches".to_owned())) } else { Ok(items) }
+        if items.is_empty() { Err(mistake("no column matches".to_owned())) } else { Ok((items, true)) }
     }
 }

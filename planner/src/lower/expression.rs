@@ -8,7 +8,7 @@ use genomdb_grammar::ast::{
 };
 
 use super::{Lower, LowerError, Result};
-use super::{operator::unary_operator, value::keeps_case};
+use super::{operator::unary_operator, resolve::Frame, value::keeps_case};
 use crate::bind::Site;
 
 impl Lower<'_> {
@@ -154,9 +154,8 @@ impl Lower<'_> {
             ExprKind::Column(parts) if let Some(field) = self.field_of_call(parts, base.at.0) => {
                 (field, Vec::new())
             }
-            ExprKind::Column(parts) if self.scope.is_some() => {
-                let (column, fields) = self.column_and_fields(parts, base.at.0);
-                (self.in_any_meaning(column, base.at.0), fields)
+            ExprKind::Column(parts) if let Some(scope) = &self.scope => {
+                self.resolved(scope, parts, base.at.0)?
             }
             ExprKind::Column(parts) => {
                 let mut idents = self.column_idents(parts).into_iter();
@@ -171,11 +170,7 @@ impl Lower<'_> {
         for access in path {
             chain.push(match access {
                 // The planner reads `.name` only after a name.
-                Access::Field(name) => {
-                    let name_text = if keeps_case(base) { name.value.clone() } else { name.folded() };
-                    let index = sql::Expr::Value(self.text_value(&name_text, name.at.0));
-                    sql::AccessExpr::Subscript(sql::Subscript::Index { index })
-                }
+                Access::Field(name) => self.field(name, keeps_case(base)),
                 Access::Index(index) => {
                     sql::AccessExpr::Subscript(sql::Subscript::Index { index: self.expr(index)? })
                 }
@@ -210,11 +205,12 @@ impl Lower<'_> {
                 sql::OneOrManyWithParens::Many(names)
             }
         };
-        Ok(sql::Expr::Lambda(sql::LambdaFunction {
-            params,
-            body: self.apart(|| self.boxed(body))?,
-            syntax: sql::LambdaSyntax::Arrow,
-        }))
+        // A parameter could hide a column in the expression of an alias.
+        let items = self.items.take();
+        let frame = Frame::of_lambda(parameters.iter().map(Ident::folded).collect());
+        let body = self.within(|_| Ok(frame), || self.boxed(body));
+        self.items.replace(items);
+        Ok(sql::Expr::Lambda(sql::LambdaFunction { params, body: body?, syntax: sql::LambdaSyntax::Arrow }))
     }
 
     fn cast(
@@ -263,6 +259,13 @@ impl Lower<'_> {
 
     fn collection(&self, expr: &Expr) -> Result<sql::Expr> {
         match &expr.kind {
+            // In brackets, the planner finds neither outer columns nor the parameters of lambdas.
+            ExprKind::Array { elements, .. }
+                if self.scope.is_some()
+                    && !elements.iter().all(|own| matches!(own.kind, ExprKind::Literal(_))) =>
+            {
+                Ok(self.call("make_array", self.exprs(elements)?, expr.at.0))
+            }
             ExprKind::Array { elements, word } => {
                 Ok(sql::Expr::Array(sql::Array { elem: self.exprs(elements)?, named: *word }))
             }

@@ -1,17 +1,12 @@
 //! Files in FROM: `'x.bam'` and `read_csv('x.txt', …)`.
 //!
-//! Tabular files have no column `source`. A query that fails for lack of one is lowered again, and they then get one
-//! that no star stands for.
+//! Tabular files have no column `source`. If a query mentions that name, they get one that no star stands for.
 
 use datafusion::sql::sqlparser::ast as sql;
 use genomdb_grammar::Span;
 
-use super::{
-    Lower, Result,
-    column_name::all_columns,
-    table::{table_named, with_alias},
-};
-use crate::{FILES, FileCall, names::table_name::name_of_file};
+use super::{Lower, Result, resolve::folded, scope::alone, table::with_alias};
+use crate::{FILES, FileCall, bind::table_named, names::table_name::name_of_file};
 
 impl Lower<'_> {
     pub(super) fn file(
@@ -30,36 +25,24 @@ impl Lower<'_> {
         with_alias(table_named(name), Some(alias))
     }
 
-    /// Gives `source` to the files in a FROM that lack it, if the query needs that; returns their aliases.
-    pub(super) fn add_sources(&self, from: &mut [sql::TableWithJoins], span: Span) -> Result<Vec<String>> {
-        let Some(scope) = self.scope.as_ref().filter(|scope| scope.binder().lacks_source()) else {
-            return Ok(Vec::new());
+    /// Gives `source` to a table, if it is a file that lacks it and the query may need it.
+    pub(super) fn add_source(&self, table: &mut sql::TableFactor, span: Span) -> Result<()> {
+        let Some(scope) = self.scope.as_ref().filter(|scope| scope.mentions.count(FileCall::SOURCE) > 0)
+        else {
+            return Ok(());
         };
-        // The new column would be one of the keys.
-        let is_natural = |join: &sql::Join| join.to_string().trim_start().starts_with("NATURAL");
-        let mut aliases = Vec::new();
-        for table in from.iter_mut().filter(|table| !table.joins.iter().any(is_natural)) {
-            let joined = table.joins.iter_mut().map(|join| &mut join.relation);
-            for relation in std::iter::once(&mut table.relation).chain(joined) {
-                let alone = [sql::TableWithJoins { relation: relation.clone(), joins: Vec::new() }];
-                if let sql::TableFactor::Table { name, alias: Some(alias), .. } = relation
-                    && let [sql::ObjectNamePart::Identifier(dataset), sql::ObjectNamePart::Identifier(file)] =
-                        name.0.as_mut_slice()
-                    && dataset.value == FILES
-                    && alias.columns.is_empty()
-                    && !(self.columns_of(scope, all_columns(&alone), span)?.iter())
-                        .any(|column| column.name.eq_ignore_ascii_case(FileCall::SOURCE))
-                {
-                    file.value = FileCall::of_table(&file.value).with(FileCall::SOURCE, "true").to_string();
-                    let is_quoted = alias.name.quote_style.is_some();
-                    aliases.push(if is_quoted {
-                        alias.name.value.clone()
-                    } else {
-                        alias.name.value.to_lowercase()
-                    });
-                }
-            }
+        let unchanged = [alone(table.clone())];
+        if let sql::TableFactor::Table { name, alias: Some(alias), .. } = table
+            && let [sql::ObjectNamePart::Identifier(dataset), sql::ObjectNamePart::Identifier(file)] =
+                name.0.as_mut_slice()
+            && dataset.value == FILES
+            && alias.columns.is_empty()
+            && !(scope.plan_from(&unchanged, span)?.schema().fields().iter())
+                .any(|column| column.name().eq_ignore_ascii_case(FileCall::SOURCE))
+        {
+            file.value = FileCall::of_table(&file.value).with(FileCall::SOURCE, "true").to_string();
+            self.from.borrow_mut().with_source.push(folded(&alias.name));
         }
-        Ok(aliases)
+        Ok(())
     }
 }

@@ -3,7 +3,7 @@
 use datafusion::sql::sqlparser::ast as sql;
 use genomdb_grammar::{
     Span,
-    ast::{Expr, ExprKind, FunctionCall, Ident, Query, QueryBody, UnaryOperator},
+    ast::{BinaryOperator, Expr, ExprKind, FunctionCall, Ident, Query, QueryBody, UnaryOperator},
 };
 
 use super::{Lower, Scope};
@@ -39,9 +39,10 @@ impl Lower<'_> {
         span: Span,
     ) -> sql::Expr {
         let Some(scope) = &self.scope else { return expr };
-        let site = scope.binder().site(site, scope.in_statement(span));
+        let site = scope.binder().site(site, (scope.in_statement(span), self.location(span)));
+        let name = format!("{MARKER}{site}");
         let site = sql::Expr::Value(sql::Value::Number(site.to_string(), false).into());
-        self.call(MARKER, [site, expr].into_iter().chain(others).collect(), span)
+        self.call(&name, [site, expr].into_iter().chain(others).collect(), span)
     }
 
     /// Lowers a count or a distance.
@@ -98,7 +99,7 @@ impl Lower<'_> {
         let span = expr.at.0;
         let site = match (&expr.kind, &lowered) {
             (ExprKind::Column(_), sql::Expr::Identifier(_) | sql::Expr::CompoundIdentifier(_)) => {
-                return self.in_any_meaning(lowered, span);
+                return lowered;
             }
             (ExprKind::Column(_) | ExprKind::Access(..), _) => Site::Access,
             (
@@ -126,11 +127,14 @@ impl Lower<'_> {
             {
                 site
             }
-            (_, sql::Expr::Cast { data_type, .. })
-                if data_type.to_string().contains("INT")
-                    || self.scope.as_ref().is_some_and(|scope| scope.binder().has_twin_keys()) =>
+            (_, sql::Expr::Cast { data_type, .. }) if data_type.to_string().contains("INT") => Site::Cast,
+            (ExprKind::Chain { rest, .. }, _)
+                if !matches!(rest.first(), Some((BinaryOperator::And | BinaryOperator::Or, _))) =>
             {
-                Site::Cast
+                Site::Operation
+            }
+            (ExprKind::Position { .. } | ExprKind::Trim { .. } | ExprKind::Rounding { .. }, _) => {
+                Site::Operation
             }
             (ExprKind::Unary(UnaryOperator::Not, _), _) => {
                 self.watch(WarningCode::NegatedField, span);
@@ -143,27 +147,6 @@ impl Lower<'_> {
             _ => return lowered,
         };
         self.mark(site, lowered, span)
-    }
-
-    /// Lets an unquoted column name stand for its spellings with capital letters, too.
-    pub(super) fn in_any_case(&self, column: sql::Expr, span: Span) -> sql::Expr {
-        let parts = match &column {
-            sql::Expr::Identifier(name) => std::slice::from_ref(name),
-            sql::Expr::CompoundIdentifier(parts) => parts,
-            _ => &[],
-        };
-        let (Some(scope), Some((name, table))) = (&self.scope, parts.split_last()) else { return column };
-        if name.quote_style.is_some() {
-            return column;
-        }
-        let spellings = scope.binder().spellings(&name.value);
-        let site = Site::Column { written: spellings.iter().position(|spelling| *spelling == name.value) };
-        let spellings = spellings.into_iter().map(|spelling| match table {
-            [] => sql::Expr::Identifier(self.made(spelling, span)),
-            _ => sql::Expr::CompoundIdentifier([table, &[self.made(spelling, span)]].concat()),
-        });
-        let spellings: Vec<_> = spellings.collect();
-        if spellings.is_empty() { column } else { self.mark_with(site, column, spellings, span) }
     }
 
     /// Gives the span to the warnings of a code that are found later, and have none of their own.

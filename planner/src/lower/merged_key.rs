@@ -3,7 +3,10 @@
 //! DataFusion takes the left table's column for its name, and for `*` that of the table whose name sorts first. In a row
 //! without a match, either may be NULL. It also finds no type for the name, and so refuses `key = 1` as ambiguous.
 
-use std::slice;
+use std::{
+    cell::{Ref, RefMut},
+    slice,
+};
 
 use datafusion::sql::sqlparser::ast as sql;
 use genomdb_grammar::{
@@ -11,7 +14,7 @@ use genomdb_grammar::{
     ast::{Join, JoinKind},
 };
 
-use super::{Lower, LowerError, Result, column_name::all_columns, earlier_alias::folded};
+use super::{Lower, Result, column_name::all_columns, resolve::folded};
 use crate::bind::scope_column::ScopeColumn;
 
 #[derive(Clone)]
@@ -44,17 +47,13 @@ impl Lower<'_> {
         let (span, keeps_right) = (join.table.at.0, matches!(join.kind, Right | RightOuter | Full));
         let is_outer = keeps_right || matches!(join.kind, Left | LeftOuter);
         if !matches!(constraint, sql::JoinConstraint::Using(_) | sql::JoinConstraint::Natural)
-            || (!is_outer && !matches!(join.kind, Plain | Inner) && self.merged_keys.borrow().is_empty())
+            || (!is_outer && !matches!(join.kind, Plain | Inner) && self.from.borrow().merged_keys.is_empty())
         {
             return Ok(constraint);
         }
-        let pairs = match self.key_pairs((left, right), &constraint, span) {
-            Ok(pairs) => pairs,
-            Err(error) if keeps_right => return Err(error),
-            // A lateral or recursive side cannot be planned alone.
-            Err(_) => Vec::new(),
-        };
-        let (mut keys, mut terms, mut needs_on) = (self.merged_keys.borrow_mut(), Vec::new(), keeps_right);
+        let pairs = self.key_pairs((left, right), &constraint, span)?;
+        let (mut keys, mut terms, mut needs_on) =
+            (RefMut::map(self.from.borrow_mut(), |from| &mut from.merged_keys), Vec::new(), keeps_right);
         let binary =
             |left, op, right| sql::Expr::BinaryOp { left: Box::new(left), op, right: Box::new(right) };
         for pair in pairs {
@@ -91,9 +90,7 @@ impl Lower<'_> {
         constraint: &sql::JoinConstraint,
         span: Span,
     ) -> Result<Vec<[ScopeColumn; 2]>> {
-        let Some(scope) = &self.scope else { return Ok(Vec::new()) };
-        let left =
-            left.ok_or_else(|| LowerError::unsupported("a RIGHT or FULL JOIN without ON after `|>`", span))?;
+        let Some((scope, left)) = self.scope.as_ref().zip(left) else { return Ok(Vec::new()) };
         let right = sql::TableWithJoins { relation: right.clone(), joins: Vec::new() };
         let [left, right] =
             [left, &right].map(|side| self.columns_of(scope, all_columns(slice::from_ref(side)), span));
@@ -114,12 +111,12 @@ impl Lower<'_> {
 
     /// Whether `*` must be written out.
     pub(super) fn has_outer_keys(&self) -> bool {
-        self.merged_keys.borrow().iter().any(|key| key.is_outer)
+        self.from.borrow().merged_keys.iter().any(|key| key.is_outer)
     }
 
     /// Returns the value of a name without a table, if it is that of such a key.
     pub(super) fn merged_value(&self, name: &sql::Ident) -> Option<sql::Expr> {
-        let keys = self.merged_keys.borrow();
+        let keys = Ref::map(self.from.borrow(), |from| &from.merged_keys);
         let is_named = |key: &&MergedKey| {
             key.name == folded(name)
                 || (name.quote_style.is_none() && key.name.to_lowercase() == folded(name))
@@ -133,7 +130,8 @@ impl Lower<'_> {
         columns: Vec<ScopeColumn>,
         span: Span,
     ) -> Vec<(ScopeColumn, sql::Expr)> {
-        let (keys, mut shown) = (self.merged_keys.borrow(), std::collections::HashSet::new());
+        let (keys, mut shown) =
+            (Ref::map(self.from.borrow(), |from| &from.merged_keys), std::collections::HashSet::new());
         let with_value = |column: ScopeColumn| {
             let value = match keys.iter().enumerate().find(|(_, key)| key.has(&column)) {
                 Some((index, key)) => shown.insert(index).then(|| key.value.clone())?,
@@ -146,7 +144,7 @@ impl Lower<'_> {
 
     /// Returns an item of a SELECT, with the name of the key if it is the value of a FULL JOIN's.
     pub(super) fn named_if_merged(&self, expr: sql::Expr, span: Span) -> sql::SelectItem {
-        let keys = self.merged_keys.borrow();
+        let keys = Ref::map(self.from.borrow(), |from| &from.merged_keys);
         match keys.iter().find(|key| matches!(expr, sql::Expr::Function(_)) && key.value == expr) {
             Some(key) => sql::SelectItem::ExprWithAlias { expr, alias: self.made(&key.name, span) },
             None => sql::SelectItem::UnnamedExpr(expr),
@@ -154,8 +152,8 @@ impl Lower<'_> {
     }
 
     /// Keeps the keys that ORDER BY can name: there, an item of the SELECT hides a column of its tables.
-    pub(super) fn keep_keys_for_order(&self, body: &sql::SetExpr) {
-        self.merged_keys.borrow_mut().retain(|key| {
+    pub(super) fn keep_keys_for_order(&self, items: &[sql::SelectItem]) {
+        self.from.borrow_mut().merged_keys.retain(|key| {
             let hides = |item: &sql::SelectItem| match item {
                 sql::SelectItem::ExprWithAlias { alias, .. } => folded(alias) == key.name,
                 sql::SelectItem::UnnamedExpr(sql::Expr::CompoundIdentifier(parts)) => {
@@ -163,7 +161,7 @@ impl Lower<'_> {
                 }
                 _ => false,
             };
-            body.as_select().is_some_and(|select| !select.projection.iter().any(hides))
+            !items.iter().any(hides)
         });
     }
 }

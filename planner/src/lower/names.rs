@@ -1,4 +1,4 @@
-//! The names that a query defines; they hide GQL's own.
+//! The names that a query defines. Without its tables, only these can hide GQL's own.
 
 use std::collections::HashSet;
 
@@ -30,12 +30,6 @@ impl Names {
         let mut names = Names::default();
         names.query(query);
         names
-    }
-
-    /// Adds columns of the query's tables.
-    pub(super) fn with_columns(mut self, names: &[&str]) -> Names {
-        self.columns.extend(names.iter().map(|&name| name.to_owned()));
-        self
     }
 
     /// Whether the query gives a column this name.

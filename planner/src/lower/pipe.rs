@@ -1,6 +1,8 @@
 //! `|> …`, the steps after a query.
 
-use datafusion::sql::sqlparser::ast as sql;
+use std::sync::Arc;
+
+use datafusion::{common::DFSchemaRef, logical_expr::LogicalPlan, sql::sqlparser::ast as sql};
 use genomdb_grammar::{
     Span,
     ast::{OrderBy, Pipe, SelectItem},
@@ -8,17 +10,79 @@ use genomdb_grammar::{
 
 use super::{
     Lower, LowerError, Result,
+    query::plain_query,
+    scope::{Scope, alone},
+    select::all_of,
     set_operation::{set_operator, set_quantifier},
 };
 
 impl Lower<'_> {
-    pub(super) fn pipe(&self, pipe: &Pipe, span: Span) -> Result<sql::PipeOperator> {
+    /// Adds steps to a query.
+    pub(super) fn pipes(&self, mut query: sql::Query, pipes: &[Pipe], span: Span) -> Result<sql::Query> {
+        let Some(scope) = &self.scope else {
+            query.pipe_operators = pipes.iter().map(|pipe| self.pipe(pipe, span)).collect::<Result<_>>()?;
+            return Ok(query);
+        };
+        // The columns of the query, which are planned again only after a step that changes them.
+        let mut known: Option<DFSchemaRef> = None;
+        for pipe in pipes {
+            if !matches!(pipe, Pipe::Where(_) | Pipe::OrderBy(_) | Pipe::Limit(_)) {
+                (query, known) =
+                    (self.with_other_columns(scope, scope.plan(query, span)?, pipe, span)?, None);
+                continue;
+            }
+            let schema =
+                known.map_or_else(|| Ok(Arc::clone(scope.plan(query.clone(), span)?.schema())), Ok)?;
+            let frame = if matches!(pipe, Pipe::OrderBy(_)) {
+                self.frame(&schema).open()
+            } else {
+                self.frame(&schema)
+            };
+            query.pipe_operators.push(self.within(|_| Ok(frame), || self.pipe(pipe, span))?);
+            known = Some(schema);
+        }
+        Ok(query)
+    }
+
+    /// Returns the query of a step that changes the columns of its input.
+    fn with_other_columns(
+        &self,
+        scope: &Scope<'_>,
+        input: LogicalPlan,
+        pipe: &Pipe,
+        span: Span,
+    ) -> Result<sql::Query> {
+        let from = [alone(scope.binder().table_of(input.clone()))];
+        if let Pipe::Join(join) = pipe {
+            let [left] = from;
+            return Ok(self.query_of(
+                scope,
+                scope.plan_from(&[self.join_to(left, join, false)?], span)?,
+                span,
+            ));
+        }
+        let step = match pipe {
+            Pipe::Set(..) => self.pipe(pipe, span)?,
+            _ => self.within_from((&from, span), || self.pipe(pipe, span))?,
+        };
+        self.from.take();
+        let [rows] = from;
+        let mut select = all_of(rows.relation);
+        match step {
+            sql::PipeOperator::Select { exprs } => select.projection = exprs,
+            sql::PipeOperator::Extend { exprs } => select.projection.extend(exprs),
+            step => {
+                return Ok(sql::Query { pipe_operators: vec![step], ..self.query_of(scope, input, span) });
+            }
+        }
+        Ok(plain_query(sql::SetExpr::Select(Box::new(select))))
+    }
+
+    fn pipe(&self, pipe: &Pipe, span: Span) -> Result<sql::PipeOperator> {
         use sql::PipeOperator as To;
         Ok(match pipe {
             Pipe::Where(expr) => To::Where { expr: self.expr(expr)? },
-            Pipe::OrderBy(OrderBy::Items(items)) => {
-                To::OrderBy { exprs: items.iter().map(|item| self.order_item(item)).collect::<Result<_>>()? }
-            }
+            Pipe::OrderBy(OrderBy::Items(items)) => To::OrderBy { exprs: self.order_keys(items)? },
             Pipe::OrderBy(OrderBy::All(_)) => return Err(LowerError::unsupported("|> ORDER BY ALL", span)),
             Pipe::Limit(limit) => match self.limit(limit, span)? {
                 Some(sql::LimitClause::LimitOffset { limit: Some(expr), offset, .. }) => {
@@ -44,7 +108,7 @@ impl Lower<'_> {
                 full_table_exprs: self.aggregated(items, span)?,
                 group_by_expr: self.aggregated(groups, span)?,
             },
-            Pipe::Join(join) => To::Join(self.join(join, None)?),
+            Pipe::Join(join) => To::Join(self.join(join, None, false)?),
         })
     }
 

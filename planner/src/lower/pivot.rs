@@ -178,8 +178,9 @@ impl Lower<'_> {
     ) -> Result<Vec<String>> {
         let span = table.at.0;
         let keys = Select::of(vec![SelectItem::Expr(key, None)], Some(table.clone()), table.at);
-        let keys = self.select(&Select { distinct: Some(Distinct::Distinct), ..keys })?;
-        let rows = self.rows_of(scope, plain_query(sql::SetExpr::Select(Box::new(keys))), span)?;
+        let keys = Select { distinct: Some(Distinct::Distinct), ..keys };
+        let keys = || Ok(plain_query(sql::SetExpr::Select(Box::new(self.select(&keys)?))));
+        let rows = self.rows_of(scope, keys, span)?;
         let keys =
             cast(rows.column(0), &DataType::Utf8).map_err(DataFusionError::from).map_err(unplanned(span))?;
         if keys.null_count() > 0 && !omits {

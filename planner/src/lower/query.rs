@@ -1,12 +1,11 @@
 //! Queries around their SELECT.
 
 use datafusion::sql::sqlparser::ast as sql;
-use datafusion::sql::sqlparser::ast::helpers::attached_token::AttachedToken;
 use datafusion::sql::{parser, resolve::resolve_table_references};
 use genomdb_grammar::Span;
-use genomdb_grammar::ast::{Cte, Limit, OrderBy, OrderItem, OrderOptions, Query, QueryBody, Values};
+use genomdb_grammar::ast::{Limit, OrderBy, OrderItem, OrderOptions, Query, QueryBody, Values};
 
-use super::{Lower, LowerError, Result, scope::Scope};
+use super::{Lower, LowerError, Result, scope::Scope, select::all_of};
 use crate::WarningCode;
 
 /// A query that is nothing but its body.
@@ -34,109 +33,39 @@ pub(super) fn tables_of(query: sql::Query) -> Vec<datafusion::common::TableRefer
 impl Lower<'_> {
     pub(super) fn query(&self, query: &Query) -> Result<sql::Query> {
         super::with_stack(|| {
-            self.size.chain(query.pipes.len(), query.at.0, || self.apart(|| self.query_parts(query)))
+            self.size.chain(query.pipes.len(), query.at.0, || self.apart(|| self.with(query)))
         })
     }
 
-    fn query_parts(&self, query: &Query) -> Result<sql::Query> {
-        let with = self.with(query)?;
-        let lowered = self.within_with(query);
-        if with.is_some() {
-            self.leave_with();
-        }
-        Ok(sql::Query { with, ..lowered? })
-    }
-
-    /// The WITH clause; what is lowered after it may name its queries.
-    fn with(&self, query: &Query) -> Result<Option<sql::With>> {
-        if query.ctes.is_empty() {
-            return Ok(None);
-        }
-        let mut with = sql::With {
-            with_token: AttachedToken::empty(),
-            recursive: query.recursive,
-            cte_tables: Vec::with_capacity(query.ctes.len()),
+    /// Lowers a query without its WITH clause.
+    pub(super) fn within_with(&self, query: &Query) -> Result<sql::Query> {
+        let span = query.at.0;
+        let mut lowered = match (&query.body, &query.order_by) {
+            (QueryBody::Select(select), Some(OrderBy::Items(items))) => {
+                let (select, order) = self.sorted_select(select, items)?;
+                let order_by = sql::OrderBy { kind: sql::OrderByKind::Expressions(order), interpolate: None };
+                sql::Query { order_by: Some(order_by), ..plain_query(sql::SetExpr::Select(Box::new(select))) }
+            }
+            (body, order_by) => {
+                let body = self.body(body, span)?;
+                self.from.take();
+                let order_by =
+                    order_by.as_ref().map(|order_by| self.order_by(order_by, &body, span)).transpose()?;
+                sql::Query { order_by, ..plain_query(body) }
+            }
         };
-        self.enter_with(with.clone());
-        for cte in &query.ctes {
-            let cte = self.cte(cte, query.recursive)?;
-            self.add_to_with(&cte);
-            with.cte_tables.push(cte);
-        }
-        Ok(Some(with))
+        self.from.take();
+        lowered.limit_clause = self.limit(&query.limit, span)?;
+        self.pipes(lowered, &query.pipes, span)
     }
 
-    /// A query without its WITH clause.
-    fn within_with(&self, query: &Query) -> Result<sql::Query> {
-        let mut lowered = plain_query(self.body(&query.body, query.at.0)?);
-        self.keep_keys_for_order(&lowered.body);
-        if let Some(order_by) = &query.order_by {
-            lowered.order_by = Some(self.order_by(order_by, &lowered.body, query.at.0)?);
-        }
-        self.merged_keys.take();
-        lowered.limit_clause = self.limit(&query.limit, query.at.0)?;
-        let pipes = query.pipes.iter().map(|pipe| self.pipe(pipe, query.at.0));
-        lowered.pipe_operators = pipes.collect::<Result<_>>()?;
-        Ok(lowered)
-    }
-
-    fn cte(&self, cte: &Cte, recursive: bool) -> Result<sql::Cte> {
-        let columns = cte.columns.iter();
-        let columns =
-            columns.map(|name| sql::TableAliasColumnDef { name: self.ident(name), data_type: None });
-        let is_shared =
-            |scope: &&Scope<'_>| scope.binder().add_cte(cte.name.folded(), scope.in_statement(cte.name.at.0));
-        let materialized = self.scope.as_ref().filter(is_shared).map_or(cte.materialized, |_| Some(true));
-        let query = || if recursive { self.recursive(cte) } else { self.query(&cte.query) };
-        Ok(sql::Cte {
-            alias: sql::TableAlias {
-                explicit: false,
-                name: self.ident(&cte.name),
-                columns: columns.collect(),
-                at: None,
-            },
-            query: Box::new(self.size.cte(&cte.name, materialized == Some(true), query)?),
-            from: None,
-            materialized: materialized.map(|materialized| {
-                if materialized {
-                    sql::CteAsMaterialized::Materialized
-                } else {
-                    sql::CteAsMaterialized::NotMaterialized
-                }
-            }),
-            closing_paren_token: AttachedToken::empty(),
-        })
-    }
-
-    /// Lowers a query of WITH RECURSIVE. Of a UNION there, the planner reads only the two sides.
-    fn recursive(&self, cte: &Cte) -> Result<sql::Query> {
-        let query = self.query(&cte.query)?;
-        let has_more = query.with.is_some()
-            || query.order_by.is_some()
-            || query.limit_clause.is_some()
-            || !query.pipe_operators.is_empty();
-        if self.scope.is_none() || !has_more || !matches!(*query.body, sql::SetExpr::SetOperation { .. }) {
-            return Ok(query);
-        }
-        let tables = tables_of(query.clone());
-        let name = cte.name.folded();
-        if tables.iter().any(|table| table.schema().is_none() && table.table() == name) {
-            let what = "WITH, ORDER BY, LIMIT or OFFSET in a recursive query";
-            return Err(LowerError::unsupported(what, cte.query.at.0));
-        }
-        Ok(plain_query(sql::SetExpr::Query(Box::new(query))))
-    }
-
-    fn body(&self, body: &QueryBody, span: Span) -> Result<sql::SetExpr> {
+    pub(super) fn body(&self, body: &QueryBody, span: Span) -> Result<sql::SetExpr> {
         Ok(match body {
             QueryBody::Select(select) => sql::SetExpr::Select(Box::new(self.select(select)?)),
             QueryBody::Values(values) => sql::SetExpr::Values(self.values(values)?),
             QueryBody::Nested(query) => sql::SetExpr::Query(Box::new(self.query(query)?)),
             QueryBody::Reshape(reshape) => sql::SetExpr::Select(Box::new(self.reshape(reshape)?)),
-            QueryBody::Table(name) => {
-                self.size.count_table(name)?;
-                sql::SetExpr::Select(Box::new(self.whole_table(name)))
-            }
+            QueryBody::Table(name) => sql::SetExpr::Select(Box::new(all_of(self.named_table(name)?))),
             QueryBody::Set { first, rest } => self.size.chain(rest.len(), span, || {
                 let mut left = self.body(first, span)?;
                 let others = rest.iter().map(|(operator, body)| Ok((*operator, self.body(body, span)?)));
@@ -173,18 +102,17 @@ impl Lower<'_> {
             }
             (OrderBy::All(options), None) => sql::OrderByKind::All(order_options(*options)),
             (OrderBy::Items(items), _) => {
-                let names_windows = self.names_windows.replace(false);
-                let items = items.iter().map(|item| self.order_item(item));
-                let mut items = items.collect::<Result<Vec<_>>>()?;
-                if let (true, sql::SetExpr::Select(select)) =
-                    (self.names_windows.replace(names_windows), body)
-                {
-                    self.write_windows_out(&mut items, &select.named_window, span)?;
-                }
-                sql::OrderByKind::Expressions(items)
+                let frame = |scope: &Scope<'_>| {
+                    Ok(self.frame(scope.plan(plain_query(body.clone()), span)?.schema()).open())
+                };
+                sql::OrderByKind::Expressions(self.within(frame, || self.order_keys(items))?)
             }
         };
         Ok(sql::OrderBy { kind, interpolate: None })
+    }
+
+    pub(super) fn order_keys(&self, items: &[OrderItem]) -> Result<Vec<sql::OrderByExpr>> {
+        items.iter().map(|item| self.order_item(item)).collect()
     }
 
     pub(super) fn order_item(&self, item: &OrderItem) -> Result<sql::OrderByExpr> {

@@ -55,6 +55,12 @@ impl Lower<'_> {
         if row_interval.is_blocks && operator != RegionOperator::Intersects {
             return Err(LowerError::unsupported(format!("{name} after aligned blocks"), operand.at.0));
         }
+        self.require_interval(row_interval.table, operand.at.0)?;
+        if let RegionTarget::One(expr) = target
+            && let Some(other) = self.row_interval_of(expr)
+        {
+            self.require_interval(other.table, expr.at.0)?;
+        }
         let predicate = Predicate { operator, distance, row_interval, span };
         match target {
             RegionTarget::One(expr) => self.one(&predicate, expr),
@@ -70,7 +76,11 @@ impl Lower<'_> {
             expr = inner;
         }
         match &expr.kind {
-            ExprKind::Column(parts) => self.pseudo_interval(parts),
+            // A table with coordinates may also have their text as a column.
+            ExprKind::Column(parts) => {
+                let (last, table) = parts.split_last()?;
+                (last.is("interval") && !self.is_column(parts, Some("start"))).then_some(table)
+            }
             _ => None,
         }
     }
@@ -83,7 +93,7 @@ impl Lower<'_> {
         let table = match &expr.kind {
             ExprKind::Column(parts) => {
                 let (last, table) = parts.split_last()?;
-                (last.is(BLOCKS) && !self.names.has_column(BLOCKS)).then_some(table)?
+                (last.is(BLOCKS) && !self.is_column(parts, None)).then_some(table)?
             }
             ExprKind::Function(call) if call.name.parts.iter().all(|part| part.is(BLOCKS)) => {
                 read_of(call)?.0
@@ -224,11 +234,14 @@ impl Lower<'_> {
     ) -> Result<sql::Expr> {
         let span = predicate.span;
         let mut subquery = self.query(query)?;
+        let from = subquery.body.as_select().map(|select| select.from.clone()).unwrap_or_default();
         let negated = quantifier == Quantifier::All;
         let of_regions = |column: &str| {
             sql::Expr::CompoundIdentifier(vec![self.made(REGIONS.0, span), self.made(column, span)])
         };
-        let (columns, condition) = match self.selected_interval(query) {
+        let (columns, condition) = match self
+            .within_from((&from, span), || Ok(self.selected_interval(query)))?
+        {
             // Intervals are compared, not read from text: a contig that only the other table has matches nothing.
             Some(table) => {
                 show_interval(&mut subquery, self.interval_columns(table, span));

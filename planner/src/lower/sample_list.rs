@@ -47,13 +47,15 @@ impl Lower<'_> {
         (table, factor): (&TableFactor, &TableFactor),
         query: &Query,
     ) -> Result<sql::TableFactor> {
-        let (query, span) = (self.query(query)?, factor.at.0);
+        let span = factor.at.0;
         let Some(scope) = &self.scope else {
             // Without the columns, the names of the tables are all that is requested.
-            let selection = Some(sql::Expr::Exists { subquery: Box::new(query), negated: false });
+            let selection =
+                Some(sql::Expr::Exists { subquery: Box::new(self.query(query)?), negated: false });
             return Ok(derived(sql::Select { selection, ..all_of(self.factor(table)?) }));
         };
-        let (set, _) = samples_in(&self.rows_of(scope, query, span)?).map_err(unplanned(span))?;
+        let (set, _) =
+            samples_in(&self.rows_of(scope, || self.query(query), span)?).map_err(unplanned(span))?;
         self.of_samples((table, factor), &Named { set, written: &[], span }, scope)
     }
 

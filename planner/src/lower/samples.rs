@@ -7,7 +7,7 @@ use datafusion::sql::sqlparser::ast as sql;
 use genomdb_grammar::Span;
 use genomdb_grammar::ast::{Argument, ArgumentValue, Expr, ExprKind, FunctionCall, Ident, Query};
 
-use super::{Lower, Result, scope::unplanned};
+use super::{Lower, Result, resolve::Frame, scope::unplanned};
 use crate::{bind::samples_in, functions::takes_condition};
 
 /// The parameters of the lambda.
@@ -49,7 +49,7 @@ impl Lower<'_> {
     fn condition(&self, condition: &Expr) -> Result<sql::Expr> {
         let span = condition.at.0;
         let outside = self.is_in_condition.replace(true);
-        let body = self.boxed(condition);
+        let body = self.within(|_| Ok(Frame::of_lambda(vec![SAMPLE.to_owned()])), || self.boxed(condition));
         self.is_in_condition.set(outside);
         Ok(self.lambda_of_calls(body?, span))
     }
@@ -80,9 +80,10 @@ impl Lower<'_> {
             return Ok(None);
         };
         self.is_in_condition.set(false);
-        let (query, span) = (self.query(query), operand.at.0);
+        let span = operand.at.0;
+        let rows = self.rows_of(scope, || self.query(query), span);
         self.is_in_condition.set(true);
-        let (samples, has_null) = samples_in(&self.rows_of(scope, query?, span)?).map_err(unplanned(span))?;
+        let (samples, has_null) = samples_in(&rows?).map_err(unplanned(span))?;
         Ok(Some(self.call(&scope.binder().name_of(samples.test(has_null)), vec![self.expr(operand)?], span)))
     }
 }

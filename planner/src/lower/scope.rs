@@ -1,26 +1,51 @@
-//! The tables around the construct that is lowered, for rewrites that need their columns.
+//! What the lowering knows about the tables of a query.
+//!
+//! Each table is planned as soon as it is lowered, and only once. Its columns then give the names around it their
+//! meaning, and the lowered query refers to its plan by a number.
 
-use std::cell::RefCell;
+use std::{cell::RefCell, collections::HashMap, sync::Arc};
 
-use arrow::{array::RecordBatch, datatypes::DataType};
-use datafusion::{common::DataFusionError, sql::sqlparser::ast as sql};
-use genomdb_grammar::{Span, ast::Select};
+use arrow::{
+    array::RecordBatch,
+    datatypes::{DataType, Schema},
+};
+use datafusion::{
+    common::{DFSchema, DFSchemaRef, DataFusionError},
+    logical_expr::{Expr, LogicalPlan},
+    sql::sqlparser::ast as sql,
+};
+use genomdb_grammar::{Span, ast::Query};
 
-use super::{Lower, LowerError, Naming, Result, query::plain_query};
+use super::{
+    Lower, LowerError, Result,
+    query::plain_query,
+    resolve::Frame,
+    select::{all_of, empty_select},
+    with::NamedQuery,
+};
 use crate::{
     Purpose,
-    bind::{Binder, Site, scope_column::ScopeColumn},
+    bind::{Binder, Mentions, Site, result_names::ColumnName, scope_column::ScopeColumn},
 };
 
 type EngineResult<T> = std::result::Result<T, DataFusionError>;
 
-/// The tables that a query may name, for rewrites that need to know them.
+/// The planner, as the lowering uses it. `outer` has the columns of the enclosing queries, the outermost first.
 pub(crate) trait KnownTables {
-    /// Returns the columns of a query.
-    fn columns(&self, query: sql::Query) -> EngineResult<Vec<ScopeColumn>>;
+    /// Plans a query.
+    fn plan(&self, query: sql::Query, outer: Vec<DFSchemaRef>) -> EngineResult<LogicalPlan>;
 
-    /// Returns the rows of a query.
-    fn rows(&self, query: sql::Query) -> EngineResult<RecordBatch>;
+    /// Plans an expression over some columns.
+    fn expr(&self, expr: sql::Expr, schema: &DFSchema, outer: Vec<DFSchemaRef>) -> EngineResult<Expr>;
+
+    /// Plans the rows that the last round of a recursive query has returned.
+    fn last_round(&self, name: &str, schema: &Schema) -> EngineResult<LogicalPlan>;
+
+    /// Returns the rows of a plan.
+    fn rows(&self, plan: LogicalPlan) -> EngineResult<RecordBatch>;
+
+    /// Refuses the name of a table function that the session lacks.
+    fn require_table_function(&self, name: &str) -> EngineResult<()>;
 
     /// Returns the type of the value of a parameter, if it is known.
     fn parameter_type(&self, name: &str) -> Option<DataType>;
@@ -35,19 +60,40 @@ pub(crate) trait KnownTables {
     fn purpose(&self) -> &Purpose;
 }
 
-/// The tables of a query, as far as their columns are known.
+/// The tables of a query, and the names that are visible in the part that is lowered.
 pub(crate) struct Scope<'t> {
-    tables: &'t dyn KnownTables,
-    pub(super) naming: Naming,
-    /// The SELECT whose columns are those of the result.
-    pub(super) first: Option<&'t Select>,
-    /// The WITH clauses around the part that is lowered, the outermost first.
-    withs: RefCell<Vec<sql::With>>,
+    pub(super) tables: &'t dyn KnownTables,
+    pub(super) query: &'t Query,
+    /// The column names in the query, and in those that read it as a view.
+    pub(super) mentions: Mentions,
+    pub(super) mentions_of_readers: Mentions,
+    /// The names of the result's columns; none if they stay.
+    pub(super) result_names: RefCell<Vec<ColumnName>>,
+    /// The plain names of the columns that have kept DataFusion's, by those.
+    pub(super) plain_names: RefCell<HashMap<String, String>>,
+    /// The enclosing queries and lambdas, the outermost first.
+    pub(super) frames: RefCell<Vec<Frame>>,
+    /// The queries of the enclosing WITH clauses.
+    pub(super) named_queries: RefCell<Vec<NamedQuery>>,
 }
 
 impl<'t> Scope<'t> {
-    pub(super) fn new(tables: &'t dyn KnownTables, naming: Naming, first: Option<&'t Select>) -> Self {
-        Self { tables, naming, first, withs: RefCell::default() }
+    pub(super) fn new(
+        tables: &'t dyn KnownTables,
+        query: &'t Query,
+        (mentions, mentions_of_readers): (Mentions, Mentions),
+    ) -> Self {
+        let (result_names, plain_names, frames, named_queries) = Default::default();
+        Self {
+            tables,
+            query,
+            mentions,
+            mentions_of_readers,
+            result_names,
+            plain_names,
+            frames,
+            named_queries,
+        }
     }
 
     pub(super) fn binder(&self) -> &Binder {
@@ -68,58 +114,85 @@ impl<'t> Scope<'t> {
     pub(super) fn in_statement(&self, span: Span) -> Option<Span> {
         (!self.tables.is_view()).then_some(span)
     }
+
+    fn outer(&self) -> Vec<DFSchemaRef> {
+        self.frames.borrow().iter().filter_map(Frame::schema).cloned().collect()
+    }
+
+    pub(super) fn plan(&self, query: sql::Query, span: Span) -> Result<LogicalPlan> {
+        self.tables.plan(query, self.outer()).map_err(unplanned(span))
+    }
+
+    /// Plans an expression over the columns of the innermost query.
+    pub(super) fn plan_expr(&self, expr: &sql::Expr, span: Span) -> Result<Expr> {
+        let mut outer = self.outer();
+        let schema = outer.pop().unwrap_or_else(|| Arc::new(DFSchema::empty()));
+        self.tables.expr(expr.clone(), &schema, outer).map_err(unplanned(span))
+    }
+
+    /// Plans the rows of a FROM clause.
+    pub(super) fn plan_from(&self, from: &[sql::TableWithJoins], span: Span) -> Result<LogicalPlan> {
+        if let [only] = from
+            && only.joins.is_empty()
+            && let Some(plan) = self.binder().plan_of(&only.relation)
+        {
+            return Ok(plan);
+        }
+        let projection = vec![sql::SelectItem::UnnamedExpr(sql::Expr::value(sql::Value::Null))];
+        let select = sql::Select { projection, from: from.to_vec(), ..empty_select() };
+        Ok(match self.plan(plain_query(sql::SetExpr::Select(Box::new(select))), span)? {
+            LogicalPlan::Projection(nothing) => Arc::unwrap_or_clone(nothing.input),
+            other => other,
+        })
+    }
 }
 
 impl Lower<'_> {
-    /// Makes the queries of a WITH clause known until [`Lower::leave_with`].
-    pub(super) fn enter_with(&self, with: sql::With) {
-        if let Some(scope) = &self.scope {
-            scope.withs.borrow_mut().push(with);
-        }
+    /// Replaces a table or a join by its plan, if the tables are known.
+    pub(super) fn planned(&self, table: sql::TableWithJoins, span: Span) -> Result<sql::TableWithJoins> {
+        let Some(scope) = &self.scope else { return Ok(table) };
+        Ok(alone(scope.binder().table_of(scope.plan_from(&[table], span)?)))
     }
 
-    /// Adds a query to the WITH clause that was entered last.
-    pub(super) fn add_to_with(&self, cte: &sql::Cte) {
-        if let Some(scope) = &self.scope
-            && let Some(with) = scope.withs.borrow_mut().last_mut()
-        {
-            with.cte_tables.push(cte.clone());
-        }
+    /// Returns a query with the rows and columns of a plan. A star would leave out the second key of a USING.
+    pub(super) fn query_of(&self, scope: &Scope<'_>, plan: LogicalPlan, span: Span) -> sql::Query {
+        let columns = plan.schema().iter().map(|(table, field)| self.full_name(table, field.name(), span));
+        let projection = columns.map(sql::SelectItem::UnnamedExpr).collect();
+        let select = sql::Select { projection, ..all_of(scope.binder().table_of(plan)) };
+        plain_query(sql::SetExpr::Select(Box::new(select)))
     }
 
-    pub(super) fn leave_with(&self) {
-        if let Some(scope) = &self.scope {
-            scope.withs.borrow_mut().pop();
-        }
-    }
-
-    /// Returns the columns of a query, which may name the WITH clauses around the construct that is lowered.
+    /// Returns the columns of a query.
     pub(super) fn columns_of(
         &self,
         scope: &Scope<'_>,
         body: sql::SetExpr,
         span: Span,
     ) -> Result<Vec<ScopeColumn>> {
-        scope.tables.columns(scope.within_withs(plain_query(body))).map_err(unplanned(span))
+        Ok(ScopeColumn::from_schema(scope.plan(plain_query(body), span)?.schema(), scope.binder()))
     }
 
-    /// Runs a subquery, which may name those WITH clauses, too.
-    pub(super) fn rows_of(&self, scope: &Scope<'_>, query: sql::Query, span: Span) -> Result<RecordBatch> {
-        scope.tables.rows(scope.within_withs(query)).map_err(unplanned(span))
+    /// Lowers a subquery and runs it. It may name the queries of WITH, but no column around it.
+    pub(super) fn rows_of(
+        &self,
+        scope: &Scope<'_>,
+        lower: impl FnOnce() -> Result<sql::Query>,
+        span: Span,
+    ) -> Result<RecordBatch> {
+        let frames = scope.frames.take();
+        let plan = lower().and_then(|query| scope.plan(query, span));
+        scope.frames.replace(frames);
+        let plan = NamedQuery::materialize(&scope.named_queries.borrow(), plan?).map_err(unplanned(span))?;
+        scope.tables.rows(plan).map_err(unplanned(span))
     }
+}
+
+/// Returns a table without joins.
+pub(super) const fn alone(relation: sql::TableFactor) -> sql::TableWithJoins {
+    sql::TableWithJoins { relation, joins: Vec::new() }
 }
 
 /// Returns the function that gives an error of planning its span.
 pub(super) fn unplanned(span: Span) -> impl Fn(DataFusionError) -> LowerError {
     move |error| LowerError::Unplanned { error: error.into(), span }
-}
-
-impl Scope<'_> {
-    fn within_withs(&self, mut query: sql::Query) -> sql::Query {
-        for with in self.withs.borrow().iter().rev().filter(|with| !with.cte_tables.is_empty()) {
-            query = plain_query(sql::SetExpr::Query(Box::new(query)));
-            query.with = Some(with.clone());
-        }
-        query
-    }
 }

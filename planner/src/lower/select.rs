@@ -9,11 +9,11 @@ use datafusion::sql::sqlparser::ast as sql;
 use datafusion::sql::sqlparser::ast::helpers::attached_token::AttachedToken;
 use genomdb_grammar::Span;
 use genomdb_grammar::ast::{
-    Distinct, Expr, ExprKind, GroupBy, Grouping, Name, Select, SelectItem, StarOptions,
+    Distinct, Expr, ExprKind, GroupBy, Grouping, OrderItem, Select, SelectItem, StarOptions,
 };
 
-use super::{Lower, LowerError, Result};
-use crate::expressions::each_expression;
+use super::{Lower, LowerError, Result, resolve::folded};
+use crate::{bind::Site, expressions::each_expression};
 
 /// Whether two keys may be the same: they have the same names, in any case and of any table.
 fn may_repeat(keys: &[Vec<sql::Expr>]) -> bool {
@@ -32,6 +32,14 @@ fn may_repeat(keys: &[Vec<sql::Expr>]) -> bool {
         });
         !seen.insert(names)
     })
+}
+
+/// Returns the expression of an item that is no star.
+pub(super) const fn expr_of(item: &sql::SelectItem) -> Option<&sql::Expr> {
+    match item {
+        sql::SelectItem::UnnamedExpr(expr) | sql::SelectItem::ExprWithAlias { expr, .. } => Some(expr),
+        _ => None,
+    }
 }
 
 /// A SELECT of nothing.
@@ -73,104 +81,156 @@ pub(super) fn all_of(relation: sql::TableFactor) -> sql::Select {
 }
 
 impl Lower<'_> {
-    /// `SELECT * FROM table`
-    pub(super) fn whole_table(&self, table: &Name) -> sql::Select {
-        all_of(self.plain_table(table))
+    pub(super) fn select(&self, select: &Select) -> Result<sql::Select> {
+        Ok(self.sorted_select(select, &[])?.0)
     }
 
-    pub(super) fn select(&self, select: &Select) -> Result<sql::Select> {
+    /// Lowers a SELECT and its ORDER BY, which may name the columns of its tables.
+    pub(super) fn sorted_select(
+        &self,
+        select: &Select,
+        order: &[OrderItem],
+    ) -> Result<(sql::Select, Vec<sql::OrderByExpr>)> {
         let outside = self.names_windows.replace(false);
-        let mut lowered = empty_select();
-        lowered.flavor = match (select.from_first, select.select_word) {
+        let from = self.from(&select.from)?;
+        let lowered = self.within_from((&from, select.at.0), || self.clauses(select, from.clone(), order));
+        self.names_windows.set(outside);
+        lowered
+    }
+
+    fn clauses(
+        &self,
+        select: &Select,
+        from: Vec<sql::TableWithJoins>,
+        order: &[OrderItem],
+    ) -> Result<(sql::Select, Vec<sql::OrderByExpr>)> {
+        let (mut lowered, span) = (sql::Select { from, ..empty_select() }, select.at.0);
+        lowered.flavor = match (select.from_first && self.scope.is_none(), select.select_word) {
             (false, _) => sql::SelectFlavor::Standard,
             (true, true) => sql::SelectFlavor::FromFirst,
             (true, false) => sql::SelectFlavor::FromFirstNoSelect,
         };
-        self.merged_keys.take();
-        lowered.from = select.from.iter().map(|table| self.joined(table)).collect::<Result<_>>()?;
-        let with_source = self.add_sources(&mut lowered.from, select.at.0)?;
+        let sources;
+        (lowered.projection, sources) = self.projection(select, &lowered.from)?.into_iter().unzip();
+        lowered.selection = select.predicate.as_ref().map(|expr| self.expr(expr)).transpose()?;
+        let windows = self.named_windows(&select.windows, span)?;
+        if self.names_windows.get() {
+            self.write_windows_out(&mut lowered.projection, &windows, span)?;
+        }
+        let list = self
+            .scope
+            .as_ref()
+            .map(|scope| self.select_list(scope, select, &lowered, sources))
+            .transpose()?;
+        // DataFusion itself replaces aliases in the other clauses.
+        self.items.take();
         lowered.distinct = match &select.distinct {
             None => None,
             Some(Distinct::All) => Some(sql::Distinct::All),
             Some(Distinct::Distinct) => Some(sql::Distinct::Distinct),
             Some(Distinct::On(keys)) => Some(sql::Distinct::On(self.exprs(keys)?)),
         };
-        lowered.projection = self.projection(select, &lowered.from, &with_source)?;
-        if !with_source.is_empty() || self.has_outer_keys() {
-            lowered.flavor = sql::SelectFlavor::Standard;
-        }
-        lowered.selection = select.predicate.as_ref().map(|expr| self.expr(expr)).transpose()?;
-        // DataFusion itself finds aliases in the other clauses.
-        self.items.take();
         if let Some(group_by) = &select.group_by {
-            lowered.group_by = self.group_by(group_by, select.at.0)?;
+            lowered.group_by = self.group_by(group_by, span)?;
         }
         lowered.having = select.having.as_ref().map(|expr| self.expr(expr)).transpose()?;
         lowered.qualify = select.qualify.as_ref().map(|expr| self.expr(expr)).transpose()?;
-        lowered.window_before_qualify = select.windows_first;
-        lowered.named_window = self.named_windows(&select.windows, select.at.0)?;
-        if self.names_windows.replace(outside) {
-            let (known, span) = (std::mem::take(&mut lowered.named_window), select.at.0);
-            self.write_windows_out(&mut lowered.projection, &known, span)?;
-            self.write_windows_out(&mut lowered.qualify, &known, span)?;
-            self.write_windows_out(&mut lowered.distinct, &known, span)?;
-            lowered.named_window = known;
+        self.keep_keys_for_order(&lowered.projection);
+        let mut keys = self.order_keys(order)?;
+        if self.names_windows.get() {
+            self.write_windows_out(&mut lowered.qualify, &windows, span)?;
+            self.write_windows_out(&mut lowered.distinct, &windows, span)?;
+            self.write_windows_out(&mut keys, &windows, span)?;
         }
-        Ok(lowered)
+        if let Some((scope, list)) = self.scope.as_ref().zip(list) {
+            self.name_items(scope, (&list, order), &mut lowered.projection);
+            self.mark_twins(&mut lowered, &mut keys, span);
+        }
+        Ok((
+            sql::Select { named_window: windows, window_before_qualify: select.windows_first, ..lowered },
+            keys,
+        ))
     }
 
-    /// The items of a SELECT. No star stands for the `source` that the tables `with_source` were given.
+    /// Lowers the items of a SELECT. With each comes the index of the item that it is, unless that became several.
     fn projection(
         &self,
         select: &Select,
         from: &[sql::TableWithJoins],
-        with_source: &[String],
-    ) -> Result<Vec<sql::SelectItem>> {
+    ) -> Result<Vec<(sql::SelectItem, Option<usize>)>> {
+        // No star stands for the `source` that a tabular file was given.
+        let with_source = &self.from.borrow().with_source.clone();
         let is_written_out =
             |options: &StarOptions| *options != StarOptions::default() || !with_source.is_empty();
         let has_keys = self.has_outer_keys();
         // The planner would make `FROM t` a table without columns.
-        if select.from_first
-            && !select.select_word
-            && let Some(scope) = &self.scope
-        {
-            return match with_source {
-                [] if !has_keys => {
-                    Ok(vec![sql::SelectItem::Wildcard(sql::WildcardAdditionalOptions::default())])
-                }
-                _ => self.star(scope, None, (&StarOptions::default(), with_source), (from, select.at.0)),
-            };
-        }
+        let star = [SelectItem::Star(Default::default(), select.at)];
+        let is_implied = select.from_first && !select.select_word && self.scope.is_some();
         let mut items = Vec::with_capacity(select.items.len());
-        let mut aliases = self.aliases(select, from)?.into_iter();
-        for item in &select.items {
-            let alias = aliases.next().flatten();
-            match (item, &self.scope) {
+        for (index, item) in if is_implied { &star[..] } else { &select.items }.iter().enumerate() {
+            let (lowered, is_several) = match (item, &self.scope) {
                 (SelectItem::Star(options, at), Some(scope)) if has_keys || is_written_out(options) => {
-                    items.extend(self.star(scope, None, (options, with_source), (from, at.0))?);
+                    (self.star(scope, None, (options, with_source), (from, at.0))?, true)
                 }
                 (SelectItem::QualifiedStar(name, options), Some(scope)) if is_written_out(options) => {
-                    items.extend(self.star(scope, Some(name), (options, with_source), (from, name.at.0))?);
+                    (self.star(scope, Some(name), (options, with_source), (from, name.at.0))?, true)
                 }
                 (SelectItem::Expr(expr, own), _) => {
-                    let lowered = self.for_each_column((expr, own.as_ref()), from, || match alias {
-                        Some(alias) => {
-                            let alias = self.made(&alias, expr.at.0);
-                            Ok(sql::SelectItem::ExprWithAlias { expr: self.expr(expr)?, alias })
-                        }
-                        None => self.select_item(item),
-                    })?;
-                    lowered.iter().filter(|_| own.is_some()).for_each(|item| self.note_alias(item));
-                    items.extend(lowered);
+                    let lowered =
+                        self.for_each_column((expr, own.as_ref()), from, || self.select_item(item))?;
+                    lowered.0.iter().filter(|_| own.is_some()).for_each(|item| self.note_alias(item));
+                    lowered
                 }
-                _ => items.push(self.select_item(item)?),
-            }
+                _ => (vec![self.select_item(item)?], true),
+            };
+            items.extend(lowered.into_iter().map(|item| (item, (!is_several).then_some(index))));
         }
         // A star may stand for no column next to other items.
         if items.is_empty() && !select.items.is_empty() {
             return Err(LowerError::EmptyStar { span: select.at.0 });
         }
         Ok(items)
+    }
+
+    /// Marks the casts of a SELECT whose keys may print alike, as `f(x)` and `f(x)::TEXT` do.
+    fn mark_twins(&self, select: &mut sql::Select, order: &mut Vec<sql::OrderByExpr>, span: Span) {
+        let items = &select.projection;
+        let item_of = |key: &sql::Expr| {
+            match key {
+            sql::Expr::Value(number) => items.get(number.to_string().parse::<usize>().ok()?.checked_sub(1)?),
+            sql::Expr::Identifier(name) => items
+                .iter()
+                .find(|item| matches!(item, sql::SelectItem::ExprWithAlias { alias, .. } if folded(alias) == name.value)),
+            _ => None,
+        }
+        };
+        let value_of = |key: &sql::Expr| item_of(key).and_then(expr_of).unwrap_or(key).clone();
+        let mut keys: Vec<sql::Expr> = match &select.group_by {
+            sql::GroupByExpr::All(_) => items.iter().filter_map(expr_of).cloned().collect(),
+            sql::GroupByExpr::Expressions(keys, _) => {
+                let sets = keys.iter().flat_map(|key| match key {
+                    sql::Expr::Rollup(sets) | sql::Expr::Cube(sets) | sql::Expr::GroupingSets(sets) => {
+                        sets.concat()
+                    }
+                    key => vec![key.clone()],
+                });
+                sets.map(|key| value_of(&key)).collect()
+            }
+        };
+        keys.dedup();
+        if !may_repeat(&Vec::from_iter(keys.into_iter().map(|key| vec![key]))) {
+            return;
+        }
+        let mark = |expr: &mut sql::Expr| {
+            if matches!(expr, sql::Expr::Cast { .. }) {
+                *expr =
+                    self.mark(Site::Twin, std::mem::replace(expr, sql::Expr::value(sql::Value::Null)), span);
+            }
+            Ok::<(), Infallible>(())
+        };
+        let condition = select.selection.take();
+        let (Ok(()), Ok(())) = (each_expression(select, mark), each_expression(order, mark));
+        select.selection = condition;
     }
 
     pub(super) fn select_item(&self, item: &SelectItem) -> Result<sql::SelectItem> {
@@ -202,6 +262,11 @@ impl Lower<'_> {
     }
 
     fn star_options(&self, options: &StarOptions) -> Result<sql::WildcardAdditionalOptions> {
+        let left_out =
+            options.exclude.iter().flat_map(|(names, _)| names).chain(options.except.iter().flatten());
+        let replaced = options.replace.iter().flatten().map(|(_, name, _)| name);
+        let renamed = options.rename.iter().flat_map(|(names, _)| names).map(|(name, _)| name);
+        left_out.chain(replaced).chain(renamed).for_each(|name| self.mention(&name.value));
         let one = |ident| sql::ObjectName::from(vec![self.ident(ident)]);
         let opt_exclude = match &options.exclude {
             Some((names, false)) => names.first().map(|name| sql::ExcludeSelectItem::Single(one(name))),

@@ -57,9 +57,8 @@ impl Lower<'_> {
         };
         let by_name = others.iter().any(|(operator, _)| operator.by_name);
         let sides: Vec<_> = std::iter::once(first).chain(others.iter_mut().map(|(_, side)| side)).collect();
-        // A lateral or recursive operand cannot be planned alone.
         let columns = sides.iter().map(|side| self.columns_of(scope, sql::SetExpr::clone(side), span));
-        let Ok(columns) = columns.collect::<Result<Vec<_>>>() else { return Ok(()) };
+        let columns = columns.collect::<Result<Vec<_>>>()?;
         if columns
             .iter()
             .any(|own| HashSet::<_>::from_iter(own.iter().map(|column| &column.name)).len() < own.len())

@@ -1,13 +1,13 @@
 //! `*` and `t.*` with EXCLUDE, REPLACE, RENAME and ILIKE: written out, column by column.
 
 use arrow::{array::StringArray, compute::kernels::comparison::ilike};
-use datafusion::sql::sqlparser::ast as sql;
+use datafusion::{common::TableReference, sql::sqlparser::ast as sql};
 use genomdb_grammar::{
     Span,
     ast::{Ident, Name, StarOptions},
 };
 
-use super::{Lower, LowerError, Result, scope::Scope, select::empty_select};
+use super::{Lower, LowerError, Result, resolve::dotted, scope::Scope, select::empty_select};
 use crate::bind::scope_column::ScopeColumn;
 
 impl Lower<'_> {
@@ -21,7 +21,7 @@ impl Lower<'_> {
     ) -> Result<Vec<sql::SelectItem>> {
         let items = self.aliased_star(scope, table, (options, with_source), (from, span))?;
         // Without aliases, two tables may have columns of one name.
-        let is_plain = *options == StarOptions::default() && with_source.is_empty();
+        let is_plain = *options == StarOptions::default();
         let plain = |item| match item {
             sql::SelectItem::ExprWithAlias { expr, .. } if is_plain => self.named_if_merged(expr, span),
             item => item,
@@ -92,11 +92,12 @@ impl Lower<'_> {
 
     /// A column by its full name.
     pub(super) fn scope_column(&self, column: &ScopeColumn, span: Span) -> sql::Expr {
-        let name = self.made(&column.name, span);
-        let Some(table) = &column.table else { return sql::Expr::Identifier(name) };
-        let parts = [table.catalog(), table.schema(), Some(table.table())];
-        let parts = parts.into_iter().flatten().map(|part| self.made(part, span));
-        sql::Expr::CompoundIdentifier(parts.chain([name]).collect())
+        self.full_name(column.table.as_ref(), &column.name, span)
+    }
+
+    pub(super) fn full_name(&self, table: Option<&TableReference>, name: &str, span: Span) -> sql::Expr {
+        let parts = table.iter().flat_map(|table| [table.catalog(), table.schema(), Some(table.table())]);
+        dotted(parts.flatten().chain([name]).map(|part| self.made(part, span)).collect())
     }
 }
 

@@ -1,42 +1,116 @@
 //! The tables and joins of FROM.
 
-use std::slice;
+use std::{slice, sync::Arc};
 
-use datafusion::sql::sqlparser::ast as sql;
-use genomdb_grammar::ast::{
-    Argument, Join, JoinConstraint, JoinKind, Moment, Name, TableAlias, TableFactor, TableKind,
-    TableWithJoins,
+use datafusion::{
+    common::DFSchema,
+    sql::sqlparser::{self, ast as sql},
+};
+use genomdb_grammar::{
+    Span,
+    ast::{
+        Argument, Join, JoinConstraint, JoinKind, Moment, Name, TableAlias, TableFactor, TableKind,
+        TableWithJoins,
+    },
 };
 
-use super::{Lower, LowerError, Result, column_name::all_columns};
+use super::{
+    Lower, LowerError, Result,
+    column_name::all_columns,
+    scope::{alone, unplanned},
+};
 use crate::{
     FileCall, TableName,
+    bind::table_named,
     names::header_table::{HeaderTable, table_of},
     table_functions::NEAREST,
 };
 
 impl Lower<'_> {
-    pub(super) fn joined(&self, table: &TableWithJoins) -> Result<sql::TableWithJoins> {
-        let mut lowered =
-            sql::TableWithJoins { relation: self.sampled_factor(&table.table)?, joins: Vec::new() };
-        for join in &table.joins {
-            lowered.joins.push(self.join(join, Some(&lowered))?);
-            if is_nearest(&join.table) {
-                // The function is planned together with the tables before it.
-                let table_with_joins = Box::new(lowered);
-                let relation = sql::TableFactor::NestedJoin { table_with_joins, alias: None };
-                lowered = sql::TableWithJoins { relation, joins: Vec::new() };
-            }
+    /// Lowers a FROM clause.
+    pub(super) fn from(&self, tables: &[TableWithJoins]) -> Result<Vec<sql::TableWithJoins>> {
+        self.from.take();
+        let mut lowered: Vec<sql::TableWithJoins> = Vec::with_capacity(tables.len());
+        for table in tables {
+            self.enter_right_of(lowered.last(), table.table.at.0)?;
+            // A NATURAL JOIN would take the column `source` for one of its keys.
+            let takes_source =
+                !table.joins.iter().any(|join| matches!(join.constraint, JoinConstraint::Natural));
+            lowered.push(self.joined(table, takes_source)?);
         }
         Ok(lowered)
     }
 
-    pub(super) fn join(&self, join: &Join, left: Option<&sql::TableWithJoins>) -> Result<sql::Join> {
+    fn joined(&self, table: &TableWithJoins, takes_source: bool) -> Result<sql::TableWithJoins> {
+        let first = alone(self.table(&table.table, takes_source)?);
+        table.joins.iter().try_fold(first, |left, join| self.join_to(left, join, takes_source))
+    }
+
+    /// Joins one more table to those on its left.
+    pub(super) fn join_to(
+        &self,
+        mut left: sql::TableWithJoins,
+        join: &Join,
+        takes_source: bool,
+    ) -> Result<sql::TableWithJoins> {
+        left.joins.push(self.join(join, Some(&left), takes_source)?);
+        if is_nearest(&join.table) {
+            // The function is planned together with the tables before it.
+            left = alone(sql::TableFactor::NestedJoin { table_with_joins: Box::new(left), alias: None });
+        }
+        self.planned(left, join.table.at.0)
+    }
+
+    /// Makes the columns of a table visible to the lateral tables that follow.
+    fn enter_right_of(&self, left: Option<&sql::TableWithJoins>, span: Span) -> Result<()> {
+        if let Some((scope, left)) = self.scope.as_ref().zip(left) {
+            let plan = scope.plan_from(slice::from_ref(left), span)?;
+            self.from.borrow_mut().left.push(Arc::clone(plan.schema()));
+        }
+        Ok(())
+    }
+
+    /// Lowers and plans one table of a FROM clause.
+    fn table(&self, factor: &TableFactor, takes_source: bool) -> Result<sql::TableFactor> {
+        let span = factor.at.0;
+        let lower = || {
+            let mut table = self.sampled_factor(factor)?;
+            if takes_source {
+                self.add_source(&mut table, span)?;
+            }
+            if is_nearest(factor) { Ok(table) } else { Ok(self.planned(alone(table), span)?.relation) }
+        };
+        if !factor.lateral && !matches!(factor.kind, TableKind::Unnest(..)) {
+            return lower();
+        }
+        let mut left = DFSchema::empty();
+        self.from.borrow().left.iter().for_each(|schema| left.merge(schema));
+        self.within(|_| Ok(self.frame(&Arc::new(left))), lower)
+    }
+
+    pub(super) fn join(
+        &self,
+        join: &Join,
+        left: Option<&sql::TableWithJoins>,
+        takes_source: bool,
+    ) -> Result<sql::Join> {
+        use JoinKind::{Full, Right, RightAnti, RightOuter, RightSemi};
         use sql::JoinOperator as Op;
-        let mut relation = self.sampled_factor(&join.table)?;
+        let (span, visible) = (join.table.at.0, self.from.borrow().left.len());
+        // A row that has no partner on the left cannot depend on one.
+        self.enter_right_of(
+            left.filter(|_| !matches!(join.kind, Full | Right | RightAnti | RightOuter | RightSemi)),
+            span,
+        )?;
+        let mut relation = self.table(&join.table, takes_source)?;
+        self.from.borrow_mut().left.truncate(visible);
         let constraint = match &join.constraint {
             JoinConstraint::None => sql::JoinConstraint::None,
-            JoinConstraint::On(expr) => sql::JoinConstraint::On(self.expr(expr)?),
+            JoinConstraint::On(expr) => {
+                let right = (!is_nearest(&join.table)).then(|| alone(relation.clone()));
+                let both: Vec<_> = left.cloned().into_iter().chain(right).collect();
+                sql::JoinConstraint::On(self.within_from((&both, span), || self.expr(expr))?)
+            }
             JoinConstraint::Using(names) => {
                 sql::JoinConstraint::Using(self.using(names, left, &mut relation)?)
             }
@@ -75,13 +149,6 @@ impl Lower<'_> {
 
     /// A table with its alias, and whatever is between them, but without its sample.
     pub(super) fn factor(&self, factor: &TableFactor) -> Result<sql::TableFactor> {
-        let own = if let TableKind::Table(name, _) | TableKind::AsOf(name, _) = &factor.kind {
-            name.last()
-        } else {
-            None
-        };
-        let name = factor.alias.as_ref().map(|alias| &alias.name).or(own);
-        self.tables.borrow_mut().extend(name.map(|name| name.folded()));
         if let (false, Some(scope)) = (factor.samples.is_empty(), &self.scope) {
             return self.of_listed_samples(factor, scope);
         }
@@ -100,10 +167,7 @@ impl Lower<'_> {
                 let what = "WITH ORDINALITY after anything but UNNEST";
                 return Err(LowerError::unsupported(what, factor.at.0));
             }
-            TableKind::Table(name, false) if !lateral => {
-                self.size.count_table(name)?;
-                with_alias(self.plain_table(name), alias)
-            }
+            TableKind::Table(name, false) if !lateral => with_alias(self.named_table(name)?, alias),
             TableKind::AsOf(name, moment) if !lateral => self.earlier_table(name, moment, alias)?,
             TableKind::Function(name, arguments, false) if let Some(function) = self.table_function(name) => {
                 self.call_of_tables(function, (name, arguments), lateral, alias)?
@@ -114,7 +178,8 @@ impl Lower<'_> {
                     return Err(LowerError::unsupported(what, factor.at.0));
                 };
                 let parts = [header.catalog(), table.dataset, table.name];
-                let name = parts.iter().map(|part| self.made(part, factor.at.0)).collect::<Vec<_>>();
+                let span = arguments.first().map_or(factor.at.0, |argument| argument.at.0);
+                let name = parts.iter().map(|part| self.made(part, span)).collect::<Vec<_>>();
                 let alias = alias.unwrap_or_else(|| self.alias_of(header.name(), factor.at.0));
                 with_alias(table_named(sql::ObjectName::from(name)), Some(alias))
             }
@@ -137,13 +202,7 @@ impl Lower<'_> {
                 sample: None,
             },
             TableKind::Unnest(arrays, true) => self.numbered(arrays, alias, factor.at.0)?,
-            TableKind::Unnest(arrays, false) if !lateral => sql::TableFactor::UNNEST {
-                alias: if arrays.len() == 1 { self.named_for_its_table(alias, factor.at.0) } else { alias },
-                array_exprs: self.exprs(arrays)?,
-                with_offset: false,
-                with_offset_alias: None,
-                with_ordinality: false,
-            },
+            TableKind::Unnest(arrays, false) if !lateral => self.unnest(arrays, alias, factor.at.0)?,
             TableKind::Unnest(arrays, false) => sql::TableFactor::Function {
                 lateral,
                 name: sql::ObjectName::from(vec![sql::Ident::new("UNNEST")]),
@@ -169,6 +228,9 @@ impl Lower<'_> {
         lateral: bool,
         alias: Option<sql::TableAlias>,
     ) -> Result<sql::TableFactor> {
+        if let Some((scope, first)) = self.scope.as_ref().zip(name.parts.first()) {
+            scope.tables.require_table_function(&first.value).map_err(unplanned(name.at.0))?;
+        }
         if let Some(named) = arguments.iter().find(|argument| argument.name.is_some()) {
             return Err(LowerError::unsupported("a named argument of a table function", named.at.0));
         }
@@ -213,7 +275,11 @@ impl Lower<'_> {
         factor: &TableFactor,
     ) -> Result<sql::TableFactor> {
         if !table.joins.is_empty() || matches!(table.table.kind, TableKind::Nested(_)) {
-            let table_with_joins = Box::new(self.joined(table)?);
+            let keys = self.from.borrow().merged_keys.len();
+            let table_with_joins = Box::new(self.joined(table, false)?);
+            if outer.is_some() {
+                self.from.borrow_mut().merged_keys.truncate(keys);
+            }
             return Ok(sql::TableFactor::NestedJoin { table_with_joins, alias: outer });
         }
         let mut inner = self.sampled_factor(&table.table)?;
@@ -241,7 +307,8 @@ impl Lower<'_> {
         });
         Ok(sql::TableAlias {
             explicit: alias.explicit,
-            name: self.ident(&alias.name),
+            // The span of an unknown table is that of its name alone.
+            name: sql::Ident { span: sqlparser::tokenizer::Span::empty(), ..self.ident(&alias.name) },
             columns: columns.collect::<Result<_>>()?,
             at: None,
         })
@@ -253,21 +320,6 @@ fn is_nearest(factor: &TableFactor) -> bool {
     match &factor.kind {
         TableKind::Function(name, ..) => factor.lateral && name.parts.iter().all(|part| part.is(NEAREST)),
         _ => false,
-    }
-}
-
-pub(super) const fn table_named(name: sql::ObjectName) -> sql::TableFactor {
-    sql::TableFactor::Table {
-        name,
-        alias: None,
-        args: None,
-        with_hints: Vec::new(),
-        version: None,
-        with_ordinality: false,
-        partitions: Vec::new(),
-        json_path: None,
-        sample: None,
-        index_hints: Vec::new(),
     }
 }
 

@@ -2,7 +2,12 @@
 //!
 //! A table becomes the subquery `SELECT * FROM table`, so that everything that walks over a statement finds it.
 
-use datafusion::sql::sqlparser::ast as sql;
+use std::{collections::BTreeMap, sync::Arc};
+
+use datafusion::{
+    common::{DFSchema, DFSchemaRef},
+    sql::sqlparser::ast as sql,
+};
 use genomdb_grammar::ast::{Argument, ArgumentValue, Expr, Name, TableFactor, TableKind};
 
 use super::{Lower, LowerError, Result, query::plain_query, select::all_of};
@@ -31,58 +36,78 @@ impl Lower<'_> {
         for code in [WarningCode::ContigAlias, WarningCode::ContigLengths] {
             self.watch(code, name.at.0);
         }
-        let args = arguments.iter().enumerate().map(|(position, argument)| {
-            let parameter = match &argument.name {
-                Some((name, _)) => function.parameters.iter().find(|parameter| name.is(parameter.name)),
-                None => function.parameters.get(position),
-            };
-            if self.scope.is_none() && parameter.is_some_and(|parameter| parameter.name == "reference") {
-                self.note_reference(Some(argument));
-            }
-            match (&argument.value, parameter) {
-                (ArgumentValue::Expr(table), Some(parameter))
-                    if matches!(parameter.kind, ParameterType::Table | ParameterType::Rows) =>
-                {
-                    let arg = sql::FunctionArgExpr::Expr(self.table_argument(table, parameter)?);
-                    Ok(match &argument.name {
-                        Some((name, _)) => sql::FunctionArg::Named {
-                            name: self.ident(name),
-                            arg,
-                            operator: sql::FunctionArgOperator::RightArrow,
-                        },
-                        None => sql::FunctionArg::Unnamed(arg),
-                    })
-                }
-                (ArgumentValue::Expr(interval), Some(parameter))
-                    if parameter.kind == ParameterType::Interval =>
-                {
-                    let Some(table) = self.interval_of(interval) else {
-                        let what = "anything but the interval of a table before the call";
-                        return Err(LowerError::unsupported(what, interval.at.0));
-                    };
-                    let columns = self.interval_columns(table, interval.at.0);
-                    let arg = sql::FunctionArgExpr::Expr(sql::Expr::Tuple(columns));
-                    Ok(sql::FunctionArg::Named {
-                        name: self.made(parameter.name, interval.at.0),
-                        arg,
-                        operator: sql::FunctionArgOperator::RightArrow,
-                    })
-                }
-                _ => self.argument(argument),
-            }
+        let parameters = arguments.iter().enumerate().map(|(position, argument)| match &argument.name {
+            Some((name, _)) => function.parameters.iter().find(|parameter| name.is(parameter.name)),
+            None => function.parameters.get(position),
         });
-        let own_name = || sql::TableAlias {
-            explicit: true,
-            name: self.made(function.name, name.at.0),
-            columns: Vec::new(),
-            at: None,
-        };
+        // An argument such as `by => sample` names a column of the table, which is therefore lowered first.
+        let (keys, others): (Vec<_>, Vec<_>) = (arguments.iter().zip(parameters).enumerate())
+            .partition(|(_, (_, parameter))| parameter.is_some_and(|own| own.kind == ParameterType::Key));
+        let (mut args, mut columns) = (BTreeMap::new(), DFSchemaRef::new(DFSchema::empty()));
+        for (position, (argument, parameter)) in others {
+            let mut lowered = self.argument_of_table_function(argument, parameter)?;
+            if let Some(scope) = self.scope.as_ref().filter(|_| !keys.is_empty())
+                && parameter.is_some_and(|own| own.name == "table")
+                && let sql::FunctionArg::Unnamed(value) | sql::FunctionArg::Named { arg: value, .. } =
+                    &mut lowered
+                && let sql::FunctionArgExpr::Expr(sql::Expr::Subquery(query)) = value
+            {
+                let plan = scope.plan(sql::Query::clone(query), argument.at.0)?;
+                columns = Arc::clone(plan.schema());
+                **query = self.query_of(scope, plan, argument.at.0);
+            }
+            args.insert(position, lowered);
+        }
+        for (position, (key, _)) in keys {
+            args.insert(
+                position,
+                self.apart(|| self.within(|_| Ok(self.frame(&columns)), || self.argument(key)))?,
+            );
+        }
         Ok(sql::TableFactor::Function {
             lateral,
             name: sql::ObjectName::from(vec![self.made(function.name, name.at.0)]),
-            args: args.collect::<Result<_>>()?,
+            args: args.into_values().collect(),
             with_ordinality: false,
-            alias: alias.or_else(|| Some(own_name())),
+            alias: alias.or_else(|| Some(self.alias_of(function.name, name.at.0))),
+        })
+    }
+
+    fn argument_of_table_function(
+        &self,
+        argument: &Argument,
+        parameter: Option<&ParameterDef>,
+    ) -> Result<sql::FunctionArg> {
+        let (ArgumentValue::Expr(expr), Some(parameter)) = (&argument.value, parameter) else {
+            return self.argument(argument);
+        };
+        if self.scope.is_none() && parameter.name == "reference" {
+            self.note_reference(Some(argument));
+        }
+        let (name, value) = match parameter.kind {
+            ParameterType::Table | ParameterType::Rows => (
+                argument.name.as_ref().map(|(name, _)| self.ident(name)),
+                self.table_argument(expr, parameter)?,
+            ),
+            ParameterType::Interval => {
+                let Some(table) = self.interval_of(expr) else {
+                    let what = "anything but the interval of a table before the call";
+                    return Err(LowerError::unsupported(what, expr.at.0));
+                };
+                self.require_interval(table, expr.at.0)?;
+                (
+                    Some(self.made(parameter.name, expr.at.0)),
+                    sql::Expr::Tuple(self.interval_columns(table, expr.at.0)),
+                )
+            }
+            _ => return self.argument(argument),
+        };
+        let arg = sql::FunctionArgExpr::Expr(value);
+        Ok(match name {
+            Some(name) => {
+                sql::FunctionArg::Named { name, arg, operator: sql::FunctionArgOperator::RightArrow }
+            }
+            None => sql::FunctionArg::Unnamed(arg),
         })
     }
 
@@ -90,17 +115,19 @@ impl Lower<'_> {
         let Some(table) = TableFactor::of_argument(expr) else {
             return Err(LowerError::unsupported("anything but a table, a file or a query here", expr.at.0));
         };
-        let query = match &table.kind {
-            TableKind::Query(query) => self.query(query)?,
-            // Two columns are the names and lengths of contigs.
-            TableKind::File(file) if parameter.name == "genome" => {
-                let call = FileCall::of_table(&file.value).with("format", "chrom_sizes");
-                plain_query(sql::SetExpr::Select(Box::new(all_of(self.file(&call, None, file.at.0)))))
-            }
-            _ => plain_query(sql::SetExpr::Select(Box::new(all_of(self.factor(&table)?)))),
+        let query = || {
+            Ok(match &table.kind {
+                TableKind::Query(query) => self.query(query)?,
+                // Two columns are the names and lengths of contigs.
+                TableKind::File(file) if parameter.name == "genome" => {
+                    let call = FileCall::of_table(&file.value).with("format", "chrom_sizes");
+                    plain_query(sql::SetExpr::Select(Box::new(all_of(self.file(&call, None, file.at.0)))))
+                }
+                _ => plain_query(sql::SetExpr::Select(Box::new(all_of(self.factor(&table)?)))),
+            })
         };
         let Some(scope) = self.scope.as_ref().filter(|_| parameter.kind == ParameterType::Rows) else {
-            return Ok(sql::Expr::Subquery(Box::new(query)));
+            return Ok(sql::Expr::Subquery(Box::new(query()?)));
         };
         let number = scope.binder().number_of(self.rows_of(scope, query, expr.at.0)?);
         Ok(sql::Expr::Value(sql::Value::Number(number.to_string(), false).into()))

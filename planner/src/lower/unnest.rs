@@ -4,7 +4,7 @@ use datafusion::sql::sqlparser::ast as sql;
 use genomdb_grammar::Span;
 use genomdb_grammar::ast::Expr;
 
-use super::{Lower, Naming, Result, query::plain_query, select::empty_select};
+use super::{Lower, Result, query::plain_query, scope::alone, select::empty_select};
 
 /// The name of the table and of its column, where the query gives none.
 const UNNEST: &str = "unnest";
@@ -12,19 +12,31 @@ const UNNEST: &str = "unnest";
 const ORDINALITY: &str = "ordinality";
 
 impl Lower<'_> {
-    /// The alias of a table of one column, which is called like its table: `SELECT x FROM UNNEST([1, 2]) AS x`.
-    pub(super) fn named_for_its_table(
+    /// Lowers UNNEST. If it has one column, that is called like its table: `SELECT x FROM UNNEST([1, 2]) AS x`.
+    pub(super) fn unnest(
         &self,
-        alias: Option<sql::TableAlias>,
+        arrays: &[Expr],
+        mut alias: Option<sql::TableAlias>,
         span: Span,
-    ) -> Option<sql::TableAlias> {
-        let names_columns = alias.as_ref().is_some_and(|alias| !alias.columns.is_empty());
-        if names_columns || self.scope.as_ref().is_none_or(|scope| scope.naming == Naming::Engine) {
-            return alias;
+    ) -> Result<sql::TableFactor> {
+        let array_exprs = self.exprs(arrays)?;
+        let table = |alias| sql::TableFactor::UNNEST {
+            alias,
+            array_exprs: array_exprs.clone(),
+            with_offset: false,
+            with_offset_alias: None,
+            with_ordinality: false,
+        };
+        if let (Some(scope), [_]) = (&self.scope, arrays)
+            && alias.as_ref().is_none_or(|alias| alias.columns.is_empty())
+            // A struct becomes a column for each field. A query may also use DataFusion's name of the column.
+            && scope.plan_from(&[alone(table(None))], span)?.schema().fields().len() == 1
+            && !scope.mentions.has_prefix("unnest(")
+        {
+            let alias = alias.get_or_insert_with(|| self.alias_of(UNNEST, span));
+            alias.columns = vec![sql::TableAliasColumnDef { name: alias.name.clone(), data_type: None }];
         }
-        let mut alias = alias.unwrap_or_else(|| self.alias_of(UNNEST, span));
-        alias.columns = vec![sql::TableAliasColumnDef { name: alias.name.clone(), data_type: None }];
-        Some(alias)
+        Ok(table(alias))
     }
 
     /// `UNNEST(a, b) WITH ORDINALITY`, which the planner lacks: the arrays next to one that counts to the length of

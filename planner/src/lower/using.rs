@@ -17,6 +17,7 @@ impl Lower<'_> {
         let mut lowered = Vec::with_capacity(names.len());
         for name in names {
             let span = name.at.0;
+            name.parts.iter().for_each(|part| self.mention(&part.value));
             if name.last().is_some_and(|name| is_contig_column(&name.value)) {
                 self.watch(WarningCode::ContigNames, span);
                 self.watch(WarningCode::ContigLengths, span);
@@ -34,10 +35,7 @@ impl Lower<'_> {
     /// Warns of columns that NATURAL JOIN or UNION BY NAME does not match, because their names differ in case.
     pub(super) fn check_names_match(&self, [left, right]: [sql::SetExpr; 2], span: Span) -> Result<()> {
         let Some(scope) = &self.scope else { return Ok(()) };
-        // A side that cannot be planned alone is lateral, or fails later.
-        let [Ok(left), Ok(right)] = [left, right].map(|side| self.columns_of(scope, side, span)) else {
-            return Ok(());
-        };
+        let (left, right) = (self.columns_of(scope, left, span)?, self.columns_of(scope, right, span)?);
         let mut unmatched = left.iter().filter(|own| right.iter().all(|other| other.name != own.name));
         let Some((own, other)) = unmatched.find_map(|own| {
             Some((own, right.iter().find(|other| other.name.eq_ignore_ascii_case(&own.name))?))
@@ -61,7 +59,7 @@ impl Lower<'_> {
         let (Some(scope), [key], span) = (&self.scope, name.parts.as_slice(), name.at.0) else {
             return Ok(None);
         };
-        if key.quote.is_some() || scope.binder().spellings(&key.value).is_empty() {
+        if key.quote.is_some() {
             return Ok(None);
         }
         let mut select = empty_select();

@@ -4,7 +4,7 @@ use datafusion::sql::sqlparser::ast as sql;
 use genomdb_grammar::Span;
 use genomdb_grammar::ast::{Expr, ExprKind, Ident, Literal, LiteralKind};
 
-use super::{Lower, Result};
+use super::{Lower, Result, resolve::dotted};
 
 /// Columns whose fields keep their case: `tags.NM` is not `tags.nm`.
 pub(super) const FIELD_COLUMNS: &[&str] = &["tags", "info", "format", "genotypes", "attributes"];
@@ -54,20 +54,14 @@ impl Lower<'_> {
             return Ok(field);
         }
         if let Some(table) = self.pseudo_interval(parts) {
+            self.require_interval(table, span)?;
             return Ok(self.call("region", self.interval_columns(table, span), span));
         }
-        let ident = match self.column_and_fields(parts, span) {
-            (root, access_chain) if !access_chain.is_empty() => {
-                return Ok(sql::Expr::CompoundFieldAccess { root: Box::new(root), access_chain });
-            }
-            (sql::Expr::Identifier(ident), _) => ident,
-            (column, _) => return Ok(column),
-        };
-        let called = ident.quote_style.is_none()
-            && CALLS_WITHOUT_PARENTHESES.iter().any(|name| name.eq_ignore_ascii_case(&ident.value));
-        if called {
+        if let [name] = parts
+            && CALLS_WITHOUT_PARENTHESES.iter().any(|known| name.is(known))
+        {
             return Ok(sql::Expr::Function(sql::Function {
-                name: sql::ObjectName::from(vec![ident]),
+                name: sql::ObjectName::from(vec![self.ident(name)]),
                 uses_odbc_syntax: false,
                 parameters: sql::FunctionArguments::None,
                 args: sql::FunctionArguments::None,
@@ -77,23 +71,11 @@ impl Lower<'_> {
                 within_group: Vec::new(),
             }));
         }
-        Ok(self.merged_value(&ident).unwrap_or(sql::Expr::Identifier(ident)))
-    }
-
-    /// Divides `v.info.DP` into a column and subscripts: the planner has no dotted fields of outer columns.
-    pub(super) fn column_and_fields(&self, parts: &[Ident], span: Span) -> (sql::Expr, Vec<sql::AccessExpr>) {
-        let mut idents = self.column_idents(parts);
-        let is_table = |part: &Ident| self.tables.borrow().contains(&part.folded());
-        let column = self.column_with_fields(parts).filter(|_| self.scope.is_some());
-        let column = column.filter(|&column| !parts.iter().skip(column).rev().skip(1).any(is_table));
-        let fields = idents.split_off(column.map_or(idents.len(), |column| column + 1));
-        let subscripts = fields.iter().map(|field| {
-            let index = sql::Expr::Value(self.text_value(&field.value, span));
-            sql::AccessExpr::Subscript(sql::Subscript::Index { index })
-        });
-        let column = <[_; 1]>::try_from(idents)
-            .map_or_else(sql::Expr::CompoundIdentifier, |[only]| sql::Expr::Identifier(only));
-        (column, subscripts.collect())
+        let Some(scope) = &self.scope else { return Ok(dotted(self.column_idents(parts))) };
+        Ok(match self.resolved(scope, parts, span)? {
+            (value, fields) if fields.is_empty() => value,
+            (root, access_chain) => sql::Expr::CompoundFieldAccess { root: Box::new(root), access_chain },
+        })
     }
 
     /// Returns the index of the part of a name that is `tags`, `info` or the like.
@@ -106,8 +88,10 @@ impl Lower<'_> {
         })
     }
 
-    /// The parts of a column's name: `stop` is `end`, and fields of tags keep their case.
+    /// The parts of a name whose table is not known: `stop` is `end`, and fields of tags keep their case.
     pub(super) fn column_idents(&self, parts: &[Ident]) -> Vec<sql::Ident> {
+        let named = self.column_with_fields(parts).map_or(parts.len(), |column| column + 1);
+        parts.iter().take(named).for_each(|part| self.mention(&part.value));
         let mut idents: Vec<sql::Ident> = parts.iter().map(|part| self.ident(part)).collect();
         if let Some(at) = self.column_with_fields(parts) {
             idents.iter_mut().skip(at + 1).filter(|ident| ident.quote_style.is_none()).for_each(|ident| {
@@ -118,6 +102,7 @@ impl Lower<'_> {
             && !self.names.has_column("stop")
         {
             ident.value = "end".to_owned();
+            self.mention("end");
         }
         idents
     }
@@ -125,10 +110,14 @@ impl Lower<'_> {
     /// Returns the table before the pseudo-column `interval`: `t` for `t.interval`; `None` for any other
     /// column.
     pub(super) fn pseudo_interval<'p>(&self, parts: &'p [Ident]) -> Option<&'p [Ident]> {
-        match parts.split_last() {
-            Some((last, table)) if last.is("interval") && !self.names.has_column("interval") => Some(table),
-            _ => None,
-        }
+        let (last, table) = parts.split_last()?;
+        (last.is("interval") && !self.is_column(parts, None)).then_some(table)
+    }
+
+    /// Refuses the interval of a table that is unknown, or has no contig.
+    pub(super) fn require_interval(&self, table: &[Ident], span: Span) -> Result<()> {
+        let Some(scope) = &self.scope else { return Ok(()) };
+        self.resolved(scope, &[table, &[Ident::quoted("chrom", span)]].concat(), span).map(drop)
     }
 
     /// The three columns that an interval is made of.
@@ -140,6 +129,7 @@ impl Lower<'_> {
     }
 
     pub(super) fn interval_column(&self, table: &[Ident], column: &str, span: Span) -> sql::Expr {
+        self.mention(column);
         let column = self.made(column, span);
         if table.is_empty() {
             return sql::Expr::Identifier(column);

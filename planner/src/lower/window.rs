@@ -4,7 +4,7 @@ use datafusion::sql::sqlparser::ast as sql;
 use genomdb_grammar::Span;
 use genomdb_grammar::ast::{FrameBound, FrameUnit, NamedWindow, Window, WindowFrame, WindowSpec};
 
-use super::{Lower, LowerError, Result, earlier_alias::folded};
+use super::{Lower, LowerError, Result, resolve::folded};
 use crate::expressions::each_expression;
 
 impl Lower<'_> {
@@ -27,11 +27,11 @@ impl Lower<'_> {
             window_name: spec.base.as_ref().map(|name| self.ident(name)),
             partition_by: self.exprs(&spec.partition_by)?,
             order_by: order_by.transpose()?.unwrap_or_default(),
-            window_frame: spec.frame.as_ref().map(|frame| self.frame(frame)).transpose()?,
+            window_frame: spec.frame.as_ref().map(|frame| self.window_frame(frame)).transpose()?,
         })
     }
 
-    fn frame(&self, frame: &WindowFrame) -> Result<sql::WindowFrame> {
+    fn window_frame(&self, frame: &WindowFrame) -> Result<sql::WindowFrame> {
         Ok(sql::WindowFrame {
             units: match frame.unit {
                 FrameUnit::Rows => sql::WindowFrameUnits::Rows,

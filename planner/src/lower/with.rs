@@ -1,0 +1,163 @@
+//! WITH. Each of its queries is planned once, and its uses share that plan.
+
+use std::sync::Arc;
+
+use datafusion::{
+    common::plan_datafusion_err,
+    logical_expr::{
+        LogicalPlan, LogicalPlanBuilder, MaterializedCte, MaterializedCteId, MaterializedCtePlan,
+        MaterializedCteScan,
+    },
+    sql::sqlparser::ast::{self as sql, helpers::attached_token::AttachedToken},
+};
+use genomdb_grammar::ast::{Cte, Limit, Name, Query, QueryBody, SetOperatorKind};
+
+use super::{
+    Lower, LowerError, Names, Result,
+    query::{plain_query, tables_of},
+    scope::{Scope, alone, unplanned},
+    table::with_alias,
+};
+
+/// A query of WITH.
+pub(super) struct NamedQuery {
+    name: String,
+    /// The plan of a use.
+    rows: LogicalPlan,
+    /// The plan that computes the rows once, if the uses only read them.
+    materialized: Option<(MaterializedCteId, LogicalPlan)>,
+}
+
+impl NamedQuery {
+    /// Returns a plan that first computes those of some queries that are materialized.
+    pub(super) fn materialize(
+        queries: &[Self],
+        plan: LogicalPlan,
+    ) -> datafusion::common::Result<LogicalPlan> {
+        queries.iter().rev().try_fold(plan, |plan, Self { name, materialized, .. }| {
+            let Some((id, rows)) = materialized else { return Ok(plan) };
+            let with = MaterializedCte::try_new(*id, name.clone(), Arc::new(rows.clone()), Arc::new(plan))?;
+            Ok(LogicalPlan::MaterializedCte(MaterializedCtePlan::Cte(with)))
+        })
+    }
+}
+
+impl Lower<'_> {
+    /// Lowers a query with its WITH clause.
+    pub(super) fn with(&self, query: &Query) -> Result<sql::Query> {
+        let Some(scope) = &self.scope else {
+            let cte_tables = query.ctes.iter().map(|cte| self.cte(cte)).collect::<Result<Vec<_>>>()?;
+            let with =
+                sql::With { with_token: AttachedToken::empty(), recursive: query.recursive, cte_tables };
+            return Ok(sql::Query {
+                with: (!query.ctes.is_empty()).then_some(with),
+                ..self.within_with(query)?
+            });
+        };
+        let (outside, span) = (scope.named_queries.borrow().len(), query.at.0);
+        for cte in &query.ctes {
+            let named = self.named_query(scope, cte, query.recursive)?;
+            let mut known = scope.named_queries.borrow_mut();
+            if known.iter().skip(outside).any(|other| other.name == named.name) {
+                let error = plan_datafusion_err!("WITH query name {:?} specified more than once", named.name);
+                return Err(unplanned(cte.name.at.0)(error));
+            }
+            known.push(named);
+        }
+        let lowered = self.within_with(query)?;
+        let own = scope.named_queries.borrow_mut().split_off(outside);
+        if own.iter().all(|named| named.materialized.is_none()) {
+            return Ok(lowered);
+        }
+        let plan = NamedQuery::materialize(&own, scope.plan(lowered, span)?).map_err(unplanned(span))?;
+        Ok(self.query_of(scope, plan, span))
+    }
+
+    /// Lowers the name of a table, or of a query of WITH, which comes first.
+    pub(super) fn named_table(&self, name: &Name) -> Result<sql::TableFactor> {
+        self.size.count_table(name)?;
+        if let (Some(scope), [only]) = (&self.scope, name.parts.as_slice())
+            && let Some(named) =
+                scope.named_queries.borrow().iter().rfind(|named| named.name == only.folded())
+        {
+            return Ok(scope.binder().table_of(named.rows.clone()));
+        }
+        Ok(self.plain_table(name))
+    }
+
+    fn cte(&self, cte: &Cte) -> Result<sql::Cte> {
+        use sql::CteAsMaterialized::{Materialized, NotMaterialized};
+        Ok(sql::Cte {
+            alias: self.cte_alias(cte),
+            query: Box::new(
+                self.size.cte(&cte.name, cte.materialized == Some(true), || self.query(&cte.query))?,
+            ),
+            from: None,
+            materialized: cte.materialized.map(|is_so| if is_so { Materialized } else { NotMaterialized }),
+            closing_paren_token: AttachedToken::empty(),
+        })
+    }
+
+    fn cte_alias(&self, cte: &Cte) -> sql::TableAlias {
+        let column = |name| sql::TableAliasColumnDef { name: self.ident(name), data_type: None };
+        let columns = cte.columns.iter().map(column).collect();
+        sql::TableAlias { explicit: false, name: self.ident(&cte.name), columns, at: None }
+    }
+
+    fn named_query(&self, scope: &Scope<'_>, cte: &Cte, may_recurse: bool) -> Result<NamedQuery> {
+        let (name, span) = (cte.name.folded(), cte.name.at.0);
+        let is_shared = scope.binder().add_cte(name.clone(), scope.in_statement(span));
+        let is_materialized = is_shared || cte.materialized == Some(true);
+        let plan = self.size.cte(&cte.name, is_materialized, || {
+            let recursive = if may_recurse { self.apart(|| self.recursive(scope, cte))? } else { None };
+            recursive.map_or_else(|| scope.plan(self.query(&cte.query)?, cte.query.at.0), Ok)
+        })?;
+        let rows = self.with_cte_alias(scope, plan, cte)?;
+        // A query that reads columns of an outer query has other rows for each of its rows.
+        if !is_materialized || !rows.all_out_ref_exprs().is_empty() {
+            return Ok(NamedQuery { name, rows, materialized: None });
+        }
+        let id = MaterializedCteId::next();
+        let scan = MaterializedCteScan::new(id, &name, Arc::clone(rows.schema()));
+        let scan = LogicalPlan::MaterializedCte(MaterializedCtePlan::Scan(scan));
+        Ok(NamedQuery { name, rows: scan, materialized: Some((id, rows)) })
+    }
+
+    fn with_cte_alias(&self, scope: &Scope<'_>, plan: LogicalPlan, cte: &Cte) -> Result<LogicalPlan> {
+        let table = with_alias(scope.binder().table_of(plan), Some(self.cte_alias(cte)));
+        scope.plan_from(&[alone(table)], cte.name.at.0)
+    }
+
+    /// Plans a UNION whose last operand reads the query itself; `None` for any other query.
+    fn recursive(&self, scope: &Scope<'_>, cte: &Cte) -> Result<Option<LogicalPlan>> {
+        let (query, name, span) = (&cte.query, cte.name.folded(), cte.query.at.0);
+        let QueryBody::Set { first, rest } = &query.body else { return Ok(None) };
+        let Some(((operator, step), before)) = rest.split_last() else { return Ok(None) };
+        let tables = tables_of(plain_query(Lower::new(self.text, Names::default(), None).body(step, span)?));
+        if operator.kind != SetOperatorKind::Union
+            || !tables.iter().any(|table| table.schema().is_none() && table.table() == name)
+        {
+            return Ok(None);
+        }
+        let has_limit = query.limit != Limit::default();
+        if !query.ctes.is_empty() || query.order_by.is_some() || has_limit || !query.pipes.is_empty() {
+            return Err(LowerError::unsupported(
+                "WITH, ORDER BY, LIMIT or OFFSET in a recursive query",
+                span,
+            ));
+        }
+        let plan = |body: &QueryBody| scope.plan(plain_query(self.body(body, span)?), span);
+        let start = match before {
+            [] => plan(first)?,
+            _ => plan(&QueryBody::Set { first: first.clone(), rest: before.to_vec() })?,
+        };
+        let start = self.with_cte_alias(scope, start, cte)?;
+        let rows = scope.tables.last_round(&name, start.schema().as_arrow()).map_err(unplanned(span))?;
+        scope.named_queries.borrow_mut().push(NamedQuery { name: name.clone(), rows, materialized: None });
+        let step = plan(step)?;
+        scope.named_queries.borrow_mut().pop();
+        let recursive =
+            LogicalPlanBuilder::from(start).to_recursive_query(name, step, operator.all != Some(true));
+        recursive.and_then(LogicalPlanBuilder::build).map(Some).map_err(unplanned(span))
+    }
+}
