@@ -156,6 +156,11 @@ fn generated_queries_on_five_nodes() {
 }
 
 #[test]
+fn errors_underline_the_mistakes_in_generated_queries() {
+    generate("tests/generated/mistakes.py", &["--queries", sized("100", "500")]);
+}
+
+#[test]
 fn generated_exports() {
     generate("tests/generated/exports.py", &["--queries", sized("24", "80")]);
 }

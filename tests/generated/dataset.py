@@ -1,5 +1,6 @@
 """Fills GenomDB and the oracle with the same random rows, and names the equivalent forms of a table."""
 
+import shutil
 from pathlib import Path
 from random import Random
 
@@ -18,6 +19,16 @@ KINDS: dict[FileFormat | None, str] = {BAM: "ALIGNMENTS", VCF: "VARIANTS", BED: 
 LINKABLE = (BAM, VCF)
 
 INDEXES = ["reads (qname)", "variants (id)", "variants (filter)", "peaks (name)", "genes (attributes.ID)"]
+
+ANNOTATED = Path(__file__).parents[2] / "examples/data/family/annotated.vcf"
+# One contig has a gap, another is reversed, and the others have no chain.
+CHAINS = """chain 100 chr1 160 + 0 160 chr1 160 + 5 155 1
+40 10 0
+110
+
+chain 100 chrI 160 + 0 160 chrI 160 - 0 160 2
+160
+"""
 
 
 def populate(rng: Random, directory: Path, server: Server, oracle: Oracle) -> None:
@@ -58,6 +69,10 @@ def populate(rng: Random, directory: Path, server: Server, oracle: Oracle) -> No
     server.run_command("publish", f"{directory}/published", "--table", *TABLES)
     server.execute(f"ATTACH '{directory}/published' AS attached")
     server.execute("GRANT SELECT ON DATASET attached TO reader")
+    chains = directory / "old_to_new.chain"
+    chains.write_text(CHAINS)
+    server.load(chains, table="chains")
+    server.load(Path(shutil.copy(ANNOTATED, directory)), table="annotated")
     fasta = directory / "genome.fa"
     fasta.write_text("".join(f">{name}\n{SEQUENCE}\n" for name in UCSC))
     server.load(fasta, table="genome", as_reference="true")

@@ -30,7 +30,11 @@ def _from_scope(scope: Callable[[Choices], Scope]) -> Generator:
 
 
 def _from_relation(relation: Callable[[Choices], Relation]) -> Generator:
-    return lambda rng: selects.select(rng, relation(rng).scope(rng))
+    def generator(rng: Choices) -> Query:
+        scope = relation(rng).scope(rng)
+        return selects.select(rng, joins.unnest_structs(rng, scope) if rng.percent(15) else scope)
+
+    return generator
 
 
 def _arithmetic(rng: Choices) -> Query:
@@ -145,6 +149,9 @@ GENERATORS: dict[str, tuple[int, Generator]] = {
     "coverage": (3, _from_relation(table_functions.coverage)),
     "merge": (1, _from_relation(table_functions.merge)),
     "slop": (1, _from_relation(table_functions.slop)),
+    "flank": (1, _from_relation(table_functions.flank)),
+    "liftover": (1, _from_relation(table_functions.liftover)),
+    "series": (1, _from_relation(table_functions.series)),
     "cluster": (1, _from_relation(table_functions.cluster)),
     "cover": (1, _from_relation(table_functions.cover)),
     "disjoin": (1, _from_relation(table_functions.disjoin)),
@@ -164,6 +171,8 @@ GENERATORS: dict[str, tuple[int, Generator]] = {
     "masked": (1, _from_relation(variants.masked)),
     "cohort": (2, _from_relation(variants.cohort)),
     "analysis": (2, _from_relation(variants.analysis)),
+    "comparison": (2, _from_relation(variants.comparison)),
+    "consequences": (1, _from_relation(variants.consequences)),
     "calls": (3, _from_relation(variants.calls)),
     "sample_condition": (5, variants.sample_condition),
 }

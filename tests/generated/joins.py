@@ -3,7 +3,7 @@
 from dataclasses import replace
 
 from dialect import either, gql_only
-from expressions import LIST_TYPES, predicate, term
+from expressions import LIST_TYPES, expand, predicate, term
 from interval_predicates import overlap_predicate
 from relations import FEATURE_TABLES, table
 from scope import Choices, Relation, Scope
@@ -88,6 +88,19 @@ def unnest(rng: Choices) -> Scope:
         call = f"UNNEST({term(rng, left, type_)}) AS {alias} (element)"
         elements = {type_.removesuffix("s"): [f"{alias}.element"] * 8}
     return left.joined(Scope("", elements), left.sql + rng.choice([", ", " CROSS JOIN "]) + call)
+
+
+def unnest_structs(rng: Choices, left: Scope) -> Scope:
+    """Joins each row with structs of its own values, and sometimes with the items of their lists."""
+    outer, inner = rng.alias(), rng.alias()
+    struct = "{{'N': {int}, 'word': {text}, 'Items': [{{'DP': {int_term}}}, {{'DP': {int_literal}}}]}}"
+    structs = ", ".join(expand(rng, left, struct) for _ in range(2))
+    sql = f"{left.sql}, UNNEST([{structs}]) AS {outer} (s)"
+    terms = {"int": [f"{outer}.s.N", f"{outer}.s.items[1].dp"] * 2, "text": [f"{outer}.s.word"] * 2}
+    if rng.percent(50):
+        sql += f", UNNEST({outer}.s.Items) AS {inner} (item)"
+        terms["int"] += [f"{inner}.item.DP"] * 4
+    return left.joined(Scope("", terms), sql)
 
 
 def nearest(rng: Choices) -> Scope:

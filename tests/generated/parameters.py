@@ -19,7 +19,8 @@ def with_parameters(rng: random.Random, sql: str) -> tuple[str, list[Value]]:
 
     def replace(token: re.Match[str]) -> str:
         value = _value(token[0])
-        if value is None or rng.random() > share or _SYNTAX.search(sql[: token.start()][-200:]):
+        is_key = sql.startswith(": ", token.end())
+        if value is None or is_key or rng.random() > share or _SYNTAX.search(sql[: token.start()][-200:]):
             return token[0]
         values.append(value)
         return f"${len(values)}"

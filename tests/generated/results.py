@@ -11,6 +11,11 @@ Rows = list[tuple[Any, ...]]
 class QueryError(Exception):
     """A statement failed in GenomDB or in the oracle."""
 
+    def __init__(self, message: object, span: range | None = None) -> None:
+        super().__init__(message)
+        # The offsets of the bytes that the error underlines.
+        self.span = span
+
     def arithmetic_cause(self) -> str | None:
         """Returns the cause if a valid query may fail for it. Neither engine has a code for these."""
         return next((cause for cause in ("overflow", "by zero") if cause in str(self).lower()), None)

@@ -114,7 +114,9 @@ class Server:
             status = json.load(self._connection.getresponse())
             raise QueryError(status.get("error") or status) from None
         if response.status >= 400:
-            raise QueryError(f"{response.status} {json.loads(body)['detail']}")
+            problem = json.loads(body)
+            span = range(problem["offset"], problem["end"]) if "offset" in problem else None
+            raise QueryError(f"{response.status} {problem['detail']}", span)
         return body
 
 

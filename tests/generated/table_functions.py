@@ -55,6 +55,25 @@ def slop(rng: Choices) -> Relation:
     return Relation(either(f"slop({source.sql}, left => {bases})", definition), INTERVAL, source.contigs)
 
 
+def flank(rng: Choices) -> Relation:
+    source, bases = table(rng, FEATURE_TABLES), rng.choice([1, 7, 500])
+    definition = f"""(SELECT chrom, start - least(start, {bases}) AS start, start AS "end" FROM {source.sql}
+        WHERE start > 0)"""
+    return Relation(either(f"flank({source.sql}, left => {bases})", definition), INTERVAL, source.contigs)
+
+
+def liftover(rng: Choices) -> Relation:
+    source, chosen = table(rng, FEATURE_TABLES), options(rng, min_match=[0.1, 1.0])
+    terms = merged(source.terms, {"text": ["$.original", "$.unmapped"]})
+    return Relation(gql_only(f"liftover({source.sql}, chains{arguments(chosen)})"), terms, source.contigs)
+
+
+def series(rng: Choices) -> Relation:
+    name, step = rng.choice(["range", "generate_series"]), rng.choice([1, 7])
+    call = f"{name}({rng.randrange(3)}, {rng.choice([0, 50, 20_000])}, {step})"
+    return Relation(f"(SELECT * FROM {call} s (i))", {"int": ["$.i"]})
+
+
 def depth_by_sample(rng: Choices) -> Relation:
     source = table(rng, [READS])
     bases = f"""(SELECT sample, chrom, base, count(*) AS depth FROM (

@@ -7,7 +7,7 @@ from expressions import item, predicate
 from relations import sometimes_filtered, table
 from scope import Choices, Item, Query, Relation, Scope
 from selects import select
-from tables import COHORT, SITE, VARIANTS, call_terms, merged
+from tables import COHORT, SITE, VARIANTS, Terms, call_terms, merged
 
 
 def variant_records(rng: Choices) -> Relation:
@@ -88,6 +88,36 @@ def analysis(rng: Choices) -> Relation:
     if name == "polygenic_score":
         source = cohort(rng)
     return Relation(gql_only(f"{name}({source.sql}{more.get(name, '')})"), terms)
+
+
+def comparison(rng: Choices) -> Relation:
+    """Compares the calls of several samples, or of several variants."""
+    source = table(rng, [VARIANTS]).sql
+    trio = "(SELECT 'B' AS sample, 'A' AS father, 'C' AS mother)"
+    child: Terms = {"int": ["$.pos", "$.info.DP"], "text": ["$.child_gt", "$.father_gt"], "texts": ["$.alt"]}
+    choices: list[tuple[str, Terms]] = [
+        (f"mendel_errors({source}, {trio})", child),
+        (f"de_novo({source}, {trio}, min_gq => 0, min_depth => 0)", child),
+        (
+            f"compound_hets((SELECT *, concat('g', pos // 40) AS gene FROM {source}), {trio})",
+            {"text": ["$.gene", "$.child"], "ints": ["$.paternal", "$.maternal"]},
+        ),
+        (
+            f"case_control({source}, cases => (SELECT 'B'), controls => (SELECT unnest(['A', 'C'])))",
+            {"int": ["$.pos", "$.case_ac", "$.control_an"], "texts": ["$.alt"], "inexact": ["$.p"]},
+        ),
+        (
+            f"ld({source}, distance => 5, min_r2 => 0)",
+            {"int": ["$.pos1", "$.pos2", "$.samples"], "text": ["$.chrom"]},
+        ),
+    ]
+    call, terms = rng.choice(choices)
+    return Relation(gql_only(call), terms)
+
+
+def consequences(rng: Choices) -> Relation:
+    sql = gql_only("(SELECT v.pos, c FROM annotated v, UNNEST(consequences(v)) AS c)")
+    return Relation(sql, {"int": ["$.pos"], "text": ["$.c.SYMBOL", "$.c.Consequence", "$.c.alt"]})
 
 
 def calls(rng: Choices) -> Relation:
