@@ -180,7 +180,7 @@ impl Lower<'_> {
                 let parts = [header.catalog(), table.dataset, table.name];
                 let span = arguments.first().map_or(factor.at.0, |argument| argument.at.0);
                 let name = parts.iter().map(|part| self.made(part, span)).collect::<Vec<_>>();
-                let alias = alias.unwrap_or_else(|| self.alias_of(header.name(), factor.at.0));
+                let alias = alias.unwrap_or_else(|| self.alias_of(header.name(), span));
                 with_alias(table_named(sql::ObjectName::from(name)), Some(alias))
             }
             TableKind::Function(name, arguments, false) if FileCall::is_named(name) => {

@@ -49,7 +49,11 @@ impl Lower<'_> {
         if !name.is("matches") {
             return Ok(None);
         }
-        let (left, right) = (variant_of(left)?, variant_of(right)?);
+        let table = |argument| {
+            let table = variant_of(argument)?;
+            self.require_interval(table, argument.at.0).map(|()| table)
+        };
+        let (left, right) = (table(left)?, table(right)?);
         let column = |table, name| self.interval_column(table, name, span);
         let touches =
             |first, second| binary(column(first, "start"), sql::BinaryOperator::LtEq, column(second, "end"));
