@@ -91,7 +91,9 @@ def _table_order(rng: Choices) -> Query:
         sides = rng.sample([scope.sql, other.sql], 2)
         scope = replace(scope, sql=f"{sides[0]} JOIN {sides[1]} ON {condition}")
     keys = [item(rng, scope) for _ in range(rng.randrange(2))]
-    call, type_ = rng.choice([("string_agg({}, ','{})", "text"), ("first({}{})", "int"), ("last({}{})", "int")])
+    call, type_ = rng.choice(
+        [("string_agg({}, ','{})", "text"), ("first({}{})", "int"), ("last({}{})", "int")]
+    )
     value = Item(call.format(term(rng, scope, type_), order), type_)
     return Query([*keys, value], scope, suffix=" GROUP BY 1" if keys else "")
 
