@@ -71,6 +71,9 @@ async fn a_value_whose_type_does_not_fit_is_converted_but_never_cut() {
     test.query_with(insert, vec![0.5.into(), "x".into(), 3_i64.into()]).await.unwrap();
     assert_eq!(test.rows("FROM u ORDER BY 1").await, ["0.5|x", "1.0|3"]);
     let insert = "INSERT INTO u FROM (VALUES ($1, repeat('a', $2)), (1, 'b'))";
+    test.query_with(insert, vec![0.5.into(), 2.0.into()]).await.unwrap();
+    assert_eq!(test.rows("FROM u WHERE label = 'aa'").await, ["0.5|aa"]);
+    let insert = "INSERT INTO u FROM (VALUES ($1, starts_with('a', $2)), (1, true))";
     let error = test.query_with(insert, vec![0.5.into(), 2.0.into()]).await.unwrap_err();
     assert!(error.to_string().contains("0.5 is used as an integer"), "{error}");
 }
