@@ -1,4 +1,4 @@
-//! What the lowering knows about the tables of a query.
+//! The tables and the visible names of a query, as the lowering knows them.
 //!
 //! Each table is planned as soon as it is lowered, and only once. Its columns then give the names around it their
 //! meaning, and the lowered query refers to its plan by a number.
