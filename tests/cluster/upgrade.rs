@@ -21,8 +21,19 @@ const READS: usize = 3278;
 
 #[test]
 #[ignore = "soak"]
-#[expect(clippy::too_many_lines, reason = "one scenario, whose steps share their state")]
 fn a_rolling_upgrade_loses_nothing() {
+    upgrade(&[]);
+}
+
+#[test]
+#[ignore = "soak"]
+fn a_rolling_upgrade_of_encrypted_nodes_loses_nothing() {
+    upgrade(&["--encryption-key-command", &format!("echo {}", "5a".repeat(32))]);
+}
+
+/// Upgrades a cluster whose nodes start with these options.
+#[expect(clippy::too_many_lines, reason = "one scenario, whose steps share their state")]
+fn upgrade(options: &[&str]) {
     let Ok(released) = std::env::var("GENOMDB_RELEASED") else {
         return skip(Missing::Resource, "GENOMDB_RELEASED does not name the `genomdb` of a release");
     };
@@ -30,8 +41,11 @@ fn a_rolling_upgrade_loses_nothing() {
     let mut cluster = Cluster { nodes: Vec::new(), folder: tempfile::tempdir().unwrap() };
     for id in ["1", "2", "3"] {
         let join = cluster.nodes.first().map(|first| ["--join".to_owned(), first.address.clone()]);
-        let more: Vec<&str> =
-            ["--node-id", id].into_iter().chain(join.iter().flatten().map(String::as_str)).collect();
+        let more: Vec<&str> = ["--node-id", id]
+            .into_iter()
+            .chain(join.iter().flatten().map(String::as_str))
+            .chain(options.iter().copied())
+            .collect();
         let node = Node::start_with(&cluster.folder.path().join(id), &more, |command| {
             let arguments: Vec<_> = command.get_args().map(ToOwned::to_owned).collect();
             *command = Command::new(&released);
@@ -89,7 +103,7 @@ fn a_rolling_upgrade_loses_nothing() {
                     assert_eq!(nodes_with_blob_files(&cluster), 0, "an upgraded node could not go back");
                     *old_clients.lock().unwrap() = false;
                 }
-                let node = cluster.nodes.remove(index).restart(&[]);
+                let node = cluster.nodes.remove(index).restart(options);
                 cluster.nodes.insert(index, node);
                 cluster.wait_until_settled();
             }
