@@ -58,7 +58,7 @@ def run(trial: Trial, without: list[str], preferred: str | None) -> bool:
     order.sort(key=lambda name: name != preferred)
     if trial.query.may_fail:
         return "duckdb" not in without and _fails_alike(trial)
-    trial.rows = trial.execute(trial.query.sql)
+    trial.rows = trial.execute(trial.query.sql, _partitioning(trial) if trial.rng.percent(30) else None)
     for name in order:
         if name in without:
             continue
@@ -163,11 +163,13 @@ def _settings(settings: Settings, trial: Trial) -> None:
     _expect(trial.execute(trial.query.sql, settings), trial.rows, trial.query.ordered)
 
 
-def _partitions(trial: Trial) -> None:
+def _partitioning(trial: Trial) -> Settings:
     partitions, rows = trial.rng.choice([(1, 8192), (1, 1), (1, 3), (7, 8192), (7, 2), (7, 5)])
-    _settings(
-        {"datafusion.execution.target_partitions": partitions, "datafusion.execution.batch_size": rows}, trial
-    )
+    return {"datafusion.execution.target_partitions": partitions, "datafusion.execution.batch_size": rows}
+
+
+def _partitions(trial: Trial) -> None:
+    _settings(_partitioning(trial), trial)
 
 
 def _options(trial: Trial) -> None:

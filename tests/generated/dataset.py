@@ -14,7 +14,9 @@ from tables import TABLES, Table
 
 FILE_FORMS = ("file", "indexed")
 STORED_FORMS = ("copy", "plain", "inserted", "earlier", "archived", "attached", "linked")
-FORMS = ("view", "cte", "subquery", "macro", *STORED_FORMS, *FILE_FORMS)
+FORMS = ("view", "cte", "subquery", "macro", "spread", "reader", *STORED_FORMS, *FILE_FORMS)
+# In the form `spread`, so many copies of each row follow it. The rows then lie in different blocks and batches.
+COPIES = 3000
 KINDS: dict[FileFormat | None, str] = {BAM: "ALIGNMENTS", VCF: "VARIANTS", BED: "FEATURES", GFF3: "FEATURES"}
 LINKABLE = (BAM, VCF)
 
@@ -55,6 +57,9 @@ def populate(rng: Random, directory: Path, server: Server, oracle: Oracle) -> No
         server.execute(f"CREATE TABLE {name}_copy AS SELECT * FROM {name}")
         # A union of whole records makes a plain table.
         server.execute(f"CREATE TABLE {name}_plain AS FROM {name} UNION ALL FROM {name} WHERE FALSE")
+        server.execute(
+            f"CREATE TABLE {name}_spread AS SELECT *, unnest(range({COPIES})) AS copy FROM {name}_plain"
+        )
         if kind := name in TABLES and KINDS.get(TABLES[name].file_format):
             server.execute(f"CREATE TABLE {name}_inserted TYPE {kind}")
         else:
@@ -84,6 +89,11 @@ def table_as(form: str, name: str, directory: Path) -> str:
         return f"(SELECT * FROM {name})"
     if form == "macro":
         return f"rows_of({name})"
+    if form == "spread":
+        return f"(SELECT * EXCLUDE (copy) FROM {name}_spread WHERE copy = 0)"
+    if form == "reader":
+        file = table_as("file", name, directory)
+        return f"read_file({file})" if file != name else name
     if form == "earlier":
         return f"(FROM {name}_earlier AS OF SNAPSHOT earlier)"
     if form == "attached":
