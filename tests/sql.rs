@@ -9,6 +9,7 @@
 
 mod distributed;
 mod dropped;
+mod lints;
 
 use std::{
     path::{Path, PathBuf},

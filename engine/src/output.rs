@@ -47,7 +47,7 @@ pub(crate) use dialect::Dialect;
 pub(crate) use file_name::extension;
 pub use file_name::{FileNameError, ResultFileFormat};
 pub use format::ResultFormat;
-pub(crate) use format::TABLE_ORDER;
+pub(crate) use format::TABLE_ORDER_SETTING;
 pub use heading::heading;
 use portable::Limits;
 pub use portable::with_distinct_dictionaries;

@@ -24,7 +24,7 @@ use datafusion::{
 };
 use genomdb_layout::catalog::{Catalog, TableKind};
 use genomdb_planner::{
-    Bound, ColumnDefinition, Parameters, Purpose, Query, RecordPlan, TableMetadata, WarningCode, Warnings,
+    Bound, ColumnDefinition, Parameters, Purpose, Query, RecordPlan, TableMetadata, Warnings,
     aggregate_in_table_order, bind_contigs, explain_call, needs_parameter_types, result_in_table_order,
 };
 use genomdb_storage::{Storage, ValueStore};
@@ -348,7 +348,7 @@ impl Executor {
     pub(crate) fn bind(&self, catalog: &Arc<Catalog>, query: &Query, text: &str) -> Result<Bound> {
         let files = Arc::clone(&self.files);
         let files = if catalog.unrestricted.is_some() { Arc::new(ForbiddenFiles(files)) } else { files };
-        let files = &QueryFiles::new(files, text);
+        let files = &QueryFiles::new(files);
         let tables = self.tables(catalog, files);
         off_the_reactor(|| {
             let plan = || {
@@ -357,13 +357,7 @@ impl Executor {
                 Ok::<_, DataFusionError>(bound)
             };
             let first = plan();
-            let is_of_tags = |error: &DataFusionError| {
-                let message = error.to_string();
-                [text, &message]
-                    .iter()
-                    .any(|text| text.to_lowercase().contains("tags") || text.contains("struct"))
-            };
-            if !files.has_guesses() || first.as_ref().is_err_and(|error| !is_of_tags(error)) {
+            if !files.has_guesses() || first.is_err() && !files.expects_tags() {
                 return first;
             }
             // Which tags the alignments of a file have is known when those that the query reads were looked at.
@@ -388,11 +382,11 @@ impl Executor {
         columns: &[ColumnDefinition],
         text: &str,
     ) -> Result<Schema> {
-        let files = &QueryFiles::new(Arc::new(NoFiles), text);
+        let files = &QueryFiles::new(Arc::new(NoFiles));
         genomdb_planner::columns(columns, text, &self.state, &self.tables(catalog, files))
     }
 
-    fn tables<'a>(&'a self, catalog: &'a Arc<Catalog>, files: &'a QueryFiles<'a>) -> SnapshotTables<'a> {
+    fn tables<'a>(&'a self, catalog: &'a Arc<Catalog>, files: &'a QueryFiles) -> SnapshotTables<'a> {
         let options = self.state.config_options();
         SnapshotTables {
             executor: self,
@@ -415,9 +409,7 @@ impl Executor {
     /// As [`Executor::plan`].
     pub fn prepare(&self, catalog: &Arc<Catalog>, query: &Query, text: &str) -> Result<Prepared> {
         self.clone().with_origin(self.origin()).with_or_without_values(|executor| {
-            let Bound { plan, metadata, warnings, .. } = executor.bind(catalog, query, text)?;
-            let needs_values =
-                warnings.to_vec().iter().any(|warning| warning.code == WarningCode::UnfilteredSamples);
+            let Bound { plan, metadata, warnings, needs_values, .. } = executor.bind(catalog, query, text)?;
             let unbound = (!self.parameters.are_bound() && (needs_values || needs_parameter_types(&plan)?))
                 .then(|| Arc::new(Unbound::new(executor, query, text)));
             Ok(Prepared { metadata, warnings, unbound, ..executor.optimize(catalog, plan)? })

@@ -25,8 +25,8 @@ use datafusion::{
 };
 use genomdb_planner::{
     ArithmeticRule, ContigNumberRule, DecorrelateRule, DistinctTuplesRule, ExistenceRule, FilterPushdownRule,
-    GuardRule, LateralUnnestRule, LeafPushdownRule, OverlapCountRule, RangeFrameRule, SameTextRule,
-    SampleRule, SingleDistinctRule, TagViewPlanner, WholeNumberRule, functions,
+    GuardRule, LateralUnnestRule, LeafPushdownRule, NestedSubqueryRule, OverlapCountRule, RangeFrameRule,
+    SameTextRule, SampleRule, SingleDistinctRule, TagViewPlanner, WholeNumberRule, functions,
     genotypes::{CallCountsRule, PackRule},
 };
 
@@ -177,12 +177,13 @@ fn analyzer_rules() -> Vec<Arc<dyn AnalyzerRule + Send + Sync>> {
         Arc::new(RangeFrameRule),
     ];
     // These rules run last: only then is `||` known to join text.
-    let last: [Arc<dyn AnalyzerRule + Send + Sync>; 5] = [
+    let last: [Arc<dyn AnalyzerRule + Send + Sync>; 6] = [
         Arc::new(ArithmeticRule),
         Arc::new(DistinctTuplesRule),
         Arc::new(BoundedFunctionsRule),
         Arc::new(SampleRule),
         Arc::new(Optional(PackRule)),
+        Arc::new(NestedSubqueryRule),
     ];
     first.into_iter().chain(Analyzer::new().rules).chain(last).collect()
 }

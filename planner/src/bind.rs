@@ -1,50 +1,45 @@
-//! Binding: the decisions and warnings that need the types and the metadata of columns.
+//! Binding: the decisions that need the types and the metadata of columns.
 //!
 //! The lowering knows spans but no types, and DataFusion's planner knows types but few spans. So the lowering wraps
 //! an expression in a *marker*, a call that names a [`Site`]. DataFusion plans the expression and hands it to the
-//! [`Binder`], which returns it checked or rewritten. No marker remains in the plan.
+//! [`Binder`], which records it for the lints, and returns it checked or rewritten. No marker remains in the plan.
 
 mod annotation;
-mod calls;
+pub(crate) mod calls;
 mod circular;
 mod collecting;
 pub(crate) mod comparison;
 pub(crate) mod data_types;
-mod depth_rows;
 pub(crate) mod field_rules;
 pub(crate) mod fields;
-mod file_value;
 pub(crate) mod integers;
 pub(crate) mod joined_alleles;
 mod meanings;
 mod mentions;
 pub(crate) mod modifiers;
-mod negated_fields;
 pub(crate) mod numbers;
 pub(crate) mod operators;
 pub(crate) mod order;
-mod outer_column;
 mod planned;
+pub(crate) mod record;
 pub(crate) mod result_names;
 pub(crate) mod scope_column;
-mod single_alts;
 mod sources;
-mod spellings;
+mod survey;
 pub(crate) mod tag_views;
 mod time_format;
 mod times;
 mod twins;
 mod union;
-mod volatile;
 
 use std::{
-    collections::{BTreeMap, BTreeSet, HashMap},
+    collections::HashMap,
     sync::{Arc, LazyLock},
 };
 
 use arrow::datatypes::{DataType, Field, FieldRef};
 use datafusion::{
-    common::{Column, DFSchema, DataFusionError, Result, ScalarValue, plan_err, tree_node::TreeNode as _},
+    common::{DFSchema, DataFusionError, Result, ScalarValue, plan_err, tree_node::TreeNode as _},
     logical_expr::{
         BinaryExpr, Expr, ExprSchemable as _, LogicalPlan, MaterializedCteId, ScalarUDF, Volatility,
         create_udf,
@@ -58,7 +53,7 @@ use genomdb_grammar::Span;
 use parking_lot::Mutex;
 
 use crate::{
-    ColumnMetadata, WarningCode, Warnings,
+    ColumnMetadata, Warnings,
     alleles::describe::described,
     contigs::matching::{ContigColumn, match_contigs},
     diagnostics::location::located,
@@ -66,8 +61,9 @@ use crate::{
 
 pub(crate) use annotation::plain_schema;
 pub use meanings::Meanings;
-pub(crate) use mentions::Mentions;
+pub(crate) use mentions::{Mentions, TAGS};
 pub(crate) use planned::{samples_in, table_named};
+pub(crate) use sources::Rosters;
 pub(crate) use times::may_be_finer;
 pub(crate) use twins::without_marks;
 
@@ -81,14 +77,16 @@ pub(crate) enum Site {
     Division,
     /// `a ^ b`.
     Caret,
+    /// `a || b`.
+    Concatenation,
+    /// `NOT a`.
+    Negation,
     /// The operand of a minus sign.
     Negated,
     /// A count or a distance, such as that after LIMIT.
     Integer,
-    /// The argument of `sum`, `median` or FLOOR.
+    /// The argument of an aggregate of numbers, of FLOOR or of CEIL.
     Number,
-    /// The argument of `avg`, a variance or CEIL, whose fraction matters.
-    Fraction,
     /// `=`, `<>`, IN, BETWEEN, IS DISTINCT FROM, ANY, ALL, or a CASE with an operand.
     Comparison,
     /// A field, a sample or an attribute, whose value is used.
@@ -130,26 +128,11 @@ pub(crate) enum Site {
 /// The span of a site in the statement, for warnings, and in the text that it was lowered from, for errors.
 pub(crate) type Spans = (Option<Span>, Option<datafusion::common::Span>);
 
-/// Facts that one attempt to plan a query learns too late to use, and passes to the next.
-#[derive(Clone, Debug, Default, PartialEq, Eq)]
-pub(crate) struct Findings {
-    /// Annotations of columns that a UNION mixes with other values.
-    mixed: BTreeSet<String>,
-    /// The columns that hold an integer divided by a constant, and the spans of these divisions.
-    quotients: BTreeMap<String, Option<Span>>,
-    /// The volatile queries in WITH that have several uses.
-    shared_ctes: BTreeSet<String>,
-    /// Whether the query has a UNION, and variants of several tables.
-    unites_variants: bool,
-    /// The samples of each roster query, by its plan; `None` if a parameter lacks its value.
-    rosters: BTreeMap<String, Option<crate::column_metadata::sample_set::SampleSet>>,
-}
-
 /// Binds the expressions of one attempt to plan a query.
 #[derive(Debug, Default)]
 pub(crate) struct Binder {
     pub(crate) warnings: Warnings,
-    known: Findings,
+    rosters: Rosters,
     state: Mutex<State>,
 }
 
@@ -166,12 +149,10 @@ struct State {
     uses_plain_names: bool,
     /// The metadata of the tables' columns by annotation, in the order of the tables.
     columns: Vec<(String, ColumnMetadata)>,
-    /// Integer divisions by a constant, which are sound unless the quotient is used as a fraction.
-    quotients: Vec<(Expr, Option<Span>)>,
-    /// The span of the last use of each attribute.
-    attributes: HashMap<String, Option<Span>>,
-    /// The first sample that the query reads of each column of genotypes.
-    samples: HashMap<Column, String>,
+    /// The metadata that functions have derived from those, by annotation.
+    derived_columns: HashMap<String, ColumnMetadata>,
+    survey: survey::Survey,
+    record: record::Record,
     /// Aggregates and window functions by their printed names.
     calls: HashMap<String, Vec<Expr>>,
     /// The functions and the rows that the lowered query names by their numbers.
@@ -179,8 +160,6 @@ struct State {
     rows: Vec<arrow::array::RecordBatch>,
     /// The samples of each function that keeps some, by its name.
     picks: HashMap<String, crate::column_metadata::sample_set::SampleSet>,
-    ctes: volatile::Ctes,
-    has_union: bool,
     /// The operators of the plans of all views.
     operators: usize,
     /// The roster queries whose samples are not known yet.
@@ -191,8 +170,8 @@ struct State {
 }
 
 impl Binder {
-    pub(crate) fn new(known: Findings) -> Self {
-        Self { known, ..Self::default() }
+    pub(crate) fn new(rosters: Rosters) -> Self {
+        Self { rosters, ..Self::default() }
     }
 
     /// Adds the operators of a plan; returns those of all plans so far.
@@ -245,6 +224,7 @@ impl Binder {
             return plan_err!("unknown function `{MARKER}`");
         };
         let is_checked = matches!(site, Site::Access | Site::Call { .. } | Site::Operation);
+        self.record((&site, span), &expr, schema);
         let bound = self.bind_site((site, span), expr, arguments, schema)?;
         let checked = if is_checked { with_valid_types(bound, schema)? } else { bound };
         self.state.lock().open_sites.pop();
@@ -260,38 +240,34 @@ impl Binder {
         schema: &DFSchema,
     ) -> Result<Expr> {
         match site {
-            Site::Division => self.check_division(&expr, schema, span)?,
-            Site::Caret => self.check_caret(&expr, schema, span)?,
+            Site::Division
+            | Site::Concatenation
+            | Site::Negation
+            | Site::Access
+            | Site::Cast
+            | Site::Operation => {}
+            Site::Caret => numbers::check_caret(&expr, schema, span)?,
             Site::Negated => expr = numbers::negatable(expr, schema),
             Site::Integer => expr = integers::as_integer(&expr, schema).unwrap_or(expr),
             Site::Number => numbers::make_summable(&mut expr, schema),
-            Site::Fraction => {
-                numbers::make_summable(&mut expr, schema);
-                self.truncated_quotient(&expr).map_or(Ok(()), |warning| self.warnings.report(warning))?;
-            }
             Site::Comparison => {
                 // Only the sites of views have no span.
                 if span.is_none() {
                     meanings::check_list(&expr)?;
                 }
                 numbers::compare_attribute(&mut expr, schema);
-                self.check_compared_samples(&expr, schema, span)?;
-                self.watch_spellings(&expr, span);
                 comparison::bind(&mut expr, schema)?;
             }
-            Site::Access => self.check_access(&expr, schema, span)?,
-            Site::Call { is_aggregated } => self.bind_call(&mut expr, schema, span, is_aggregated)?,
+            Site::Call { .. } => self.bind_call(&mut expr, schema, span)?,
             Site::WithoutRows => expr = crate::functions::pivot_cells::without_rows(expr, schema)?,
-            Site::Cell(column) => expr = self.bind_cell(expr, schema, &column, span)?,
+            Site::Cell(column) => expr = numbers::bind_cell(expr, schema, &column),
             Site::Name(name) => self.note_meaning(name, span.unwrap_or_default(), &expr),
             Site::SameContig => {
                 if let Expr::BinaryExpr(BinaryExpr { left, right, .. }) = &mut expr {
                     self.same_contig([left, right], schema, span)?;
                 }
             }
-            Site::Cast => self.check_cast(&expr, schema, span)?,
             Site::Twin => self.distinguish_cast(&mut expr),
-            Site::Operation => {}
             Site::Alias(name) if expr.is_volatile() => {
                 return plan_err!("`{name}` has another value at each use; compute it in a subquery");
             }
@@ -307,7 +283,6 @@ impl Binder {
             Site::Region => expr = self.across_origin(expr, &Vec::from_iter(arguments), schema)?,
             Site::Alleles => expr = described(expr, arguments.next(), schema),
             Site::Consequences => {
-                self.warnings.watch(WarningCode::OtherAllele, "", span);
                 let metadata = self.metadata(&expr, schema);
                 expr =
                     crate::functions::consequences::call(expr, &Vec::from_iter(arguments), metadata, schema)?;
@@ -334,6 +309,9 @@ fn with_valid_types(expr: Expr, schema: &DFSchema) -> Result<Expr> {
     if expr.get_type(schema).is_ok() {
         return Ok(expr);
     }
+    if let Some(converted) = integers::with_integers(&expr, schema) {
+        return Ok(converted);
+    }
     let expr = tag_views::on_matching_views(expr, schema)?.data;
     let Err(error) = expr.get_type(schema) else { return Ok(expr) };
     // DataFusion has yet to infer the types of parameters, and to find the keys of USING.
@@ -346,12 +324,16 @@ impl ExprPlanner for Binder {
     fn plan_scalar(&self, call: RawScalarExpr, schema: &DFSchema) -> Result<PlannerResult<RawScalarExpr>> {
         Ok(match call.func.name() {
             MARKER => PlannerResult::Planned(self.bind(call.args, schema)?),
+            name if survey::CHOICES.contains(&name) => {
+                self.note_choice(&call.func.call(call.args.clone()), schema);
+                PlannerResult::Original(calls::overload(call, schema))
+            }
             _ => PlannerResult::Original(calls::overload(call, schema)),
         })
     }
 
     fn plan_binary_op(&self, expr: RawBinaryExpr, schema: &DFSchema) -> Result<PlannerResult<RawBinaryExpr>> {
-        self.bind_operands(expr, schema).map(PlannerResult::Original)
+        Ok(PlannerResult::Original(numbers::bind_operands(expr, schema)))
     }
 
     fn plan_field_access(

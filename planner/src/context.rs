@@ -29,7 +29,7 @@ use crate::{
     CATALOG, DEFAULT_DATASET, FILES, HeaderTable, Meanings, PlanError, PlanSize, Purpose, References,
     TableMetadata, TableName, Tables, Warnings,
     bind::{
-        self, Binder, Findings,
+        self, Binder, Rosters,
         data_types::DataTypes,
         operators::Operators,
         result_names::{self, ColumnName},
@@ -38,6 +38,7 @@ use crate::{
     call_errors::unknown_function::hint_of_table,
     explain_call,
     functions::{self, pattern},
+    lints,
     lower::{lower_columns, lower_to_plan},
     macros,
     parameters::literals::Uses,
@@ -70,6 +71,9 @@ pub struct Bound {
     pub warnings: Warnings,
     /// The meanings of its names, for [`Purpose::Meanings`].
     pub meanings: Meanings,
+    /// Whether the samples of a table depend on a parameter, so that the query is planned again with its value.
+    #[doc(hidden)]
+    pub needs_values: bool,
     /// Whether the query has an ORDER BY of its own.
     pub(crate) is_ordered: bool,
 }
@@ -105,27 +109,41 @@ fn bind_named(
     tables: &dyn Tables,
     names: &[ColumnName],
 ) -> Result<Bound> {
-    let mut findings = Findings::default();
-    // Findings only grow, and are limited by the names in the query.
+    let mut rosters = Rosters::default();
+    // Only a scan can tell which samples a condition on `source` leaves, so the query is planned again with them.
     let (binder, plan) = loop {
-        let context = Context::new(state, tables, findings);
+        let context = Context::new(state, tables, rosters);
         let planned = context.plan(query, text, false).and_then(|plan| match tables.purpose() {
             Purpose::Table => context.binder.with_chosen_samples(plan),
             _ => Ok(plan),
         });
-        match context.binder.new_findings(&planned, tables)? {
-            Some(more) => findings = more,
-            None => break (context.binder, planned?),
+        match tables.purpose() {
+            purpose
+                if *purpose != Purpose::Meanings
+                    && let Some(more) = context.binder.run_rosters(tables)? =>
+            {
+                rosters = more
+            }
+            _ => break (context.binder, planned?),
         }
     };
+    binder.check_materialized_rosters(&plan)?;
+    lints::check(&plan, &binder, tables.purpose())?;
     let plan = if names.is_empty() { plan } else { result_names::rename(plan, names, false)? };
     let metadata = binder.metadata_of_result(plan.schema());
     let meanings = match tables.purpose() {
         Purpose::Meanings => binder.meanings_with(&plan)?,
         _ => Meanings::default(),
     };
-    let (plan, warnings) = (binder.finish(plan)?, binder.warnings.clone());
-    Ok(Bound { plan, metadata, warnings, meanings, is_ordered: query.is_ordered() })
+    let (plan, warnings) = (binder.finish(plan)?, binder.warnings.clone().sorted());
+    Ok(Bound {
+        plan,
+        metadata,
+        warnings,
+        meanings,
+        needs_values: binder.needs_values(),
+        is_ordered: query.is_ordered(),
+    })
 }
 
 /// Returns the schema of the columns that `CREATE TABLE` lists; `text` is what they were parsed from.
@@ -140,7 +158,7 @@ pub fn columns(
     tables: &dyn Tables,
 ) -> Result<Schema> {
     let columns = lower_columns(columns, text).map_err(external)?;
-    Context::new(state, tables, Findings::default()).sql_to_rel().build_schema(columns)
+    Context::new(state, tables, Rosters::default()).sql_to_rel().build_schema(columns)
 }
 
 #[derive(Clone)]
@@ -159,8 +177,8 @@ struct Context<'a> {
 }
 
 impl<'a> Context<'a> {
-    fn new(state: &'a SessionState, tables: &'a dyn Tables, findings: Findings) -> Self {
-        let binder = Arc::new(Binder::new(findings));
+    fn new(state: &'a SessionState, tables: &'a dyn Tables, rosters: Rosters) -> Self {
+        let binder = Arc::new(Binder::new(rosters));
         let own: [Arc<dyn ExprPlanner>; 2] = [binder.clone(), Arc::new(Operators)];
         let operators = own.into_iter().chain(state.expr_planners().iter().cloned()).collect();
         let relations = Arc::default();

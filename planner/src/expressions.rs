@@ -55,6 +55,10 @@ pub(crate) fn value_type(expr: &Expr, schema: &DFSchema) -> DataType {
     }
 }
 
+pub(crate) fn unaliased(expr: &Expr) -> &Expr {
+    if let Expr::Alias(alias) = expr { unaliased(&alias.expr) } else { expr }
+}
+
 /// Returns all columns of a plan.
 pub(crate) fn columns_of(plan: &LogicalPlan) -> Vec<Expr> {
     plan.schema().columns().into_iter().map(Expr::Column).collect()

@@ -68,7 +68,7 @@ pub use interval::parse_region;
 pub use samples::sample_functions;
 pub(crate) use samples::{MASK_CALLS, SampleFunction, takes_condition};
 pub use sequence::reverse_complement;
-pub(crate) use variant::SINGLE_ALTS;
+pub(crate) use variant::{SINGLE_ALTS, VARIANT_KIND};
 
 /// One query function: its names, parameters and purpose, with an example.
 #[derive(Debug)]

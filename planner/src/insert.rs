@@ -17,7 +17,10 @@ use genomdb_grammar::{
 };
 use genomdb_layout::catalog::{TableEntry, TableKind};
 
-use crate::{PlanError, Purpose, Warnings, bind::numbers::cut_fraction, did_you_mean, quote_identifier};
+use crate::{
+    PlanError, Purpose, Warnings, did_you_mean, expressions::unaliased, lints::cast_truncates,
+    quote_identifier,
+};
 
 /// Refuses an `INSERT` into a table that rows cannot be added to.
 ///
@@ -99,25 +102,15 @@ pub fn insert_warnings(plan: &LogicalPlan, table: &TableEntry, insert: &Insert) 
             }
             _ => (vec![&column], plan),
         };
-        let is_column = matches!(values[..], [only] if only.clone().unalias().try_as_col().is_some());
-        if is_column && field.data_type().is_string() && plan.schema().field(index).data_type().is_floating()
-        {
-            let message = format!(
-                "`{}` is text, but gets numbers: 1.10 of a file becomes '1.1', and 2 becomes '2.0'",
-                field.name()
-            );
-            let warning = crate::Warning::new(crate::WarningCode::CastTruncates, message);
-            warnings.report(
-                warning
-                    .with_hint("COPY … FROM keeps the text of a file; otherwise write x::TEXT")
-                    .at(Some(insert.query.at.0)),
-            )?;
-        }
-        if let Some(warning) =
-            values.into_iter().find_map(|value| cut_fraction(&value.clone().unalias(), input.schema(), field))
-        {
-            warnings.report(warning.at(Some(insert.query.at.0)))?;
-        }
+        let is_column = matches!(values[..], [only] if unaliased(only).try_as_col().is_some());
+        let is_float = plan.schema().field(index).data_type().is_floating();
+        let warning = match is_column && is_float && field.data_type().is_string() {
+            true => Some(cast_truncates::of_spelling(field.name())),
+            false => values
+                .iter()
+                .find_map(|own| cast_truncates::of_inserted(unaliased(own), input.schema(), field)),
+        };
+        warnings.report_some(warning.map(|warning| warning.at(Some(insert.query.at.0))))?;
     }
     Ok(warnings)
 }

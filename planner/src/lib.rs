@@ -21,6 +21,7 @@ mod insert;
 #[deny(dead_code, reason = "a table function that is not in the list")]
 mod interval_node;
 mod lineage;
+mod lints;
 pub mod lower;
 pub mod macros;
 mod names;
@@ -91,6 +92,8 @@ pub use rules::existence::ExistenceRule;
 pub use rules::filter_pushdown::FilterPushdownRule;
 pub use rules::lateral_unnest::LateralUnnestRule;
 pub use rules::leaf_pushdown::LeafPushdownRule;
+#[doc(hidden)]
+pub use rules::nested_subqueries::NestedSubqueryRule;
 pub use rules::overlap_count::{OVERLAP_COUNT, OVERLAP_COUNT_REFUSED, OverlapCountRule};
 pub use rules::seq_length::SeqLengthRule;
 pub use rules::single_distinct::SingleDistinctRule;

@@ -109,7 +109,7 @@ use genomdb_grammar::{
 use self::{data_type::cast_to_text, names::Names, scope::Scope};
 use crate::{
     TableName,
-    bind::{Mentions, result_names::ColumnName},
+    bind::{Mentions, TAGS, result_names::ColumnName},
     diagnostics::location::located,
     stack::with_stack,
 };
@@ -141,6 +141,9 @@ pub(crate) fn lower_to_plan(
     tables: &dyn KnownTables,
 ) -> datafusion::common::Result<(LogicalPlan, Vec<ColumnName>)> {
     let mentions = mentions_in(text, |lower| lower.query(query));
+    if mentions.count(TAGS) > 0 {
+        tables.expect_tags(&mentions.tags);
+    }
     let scope = Scope::new(tables, query, (mentions.clone(), tables.binder().mentions()));
     let lower = Lower::new(text, Names::from_query(query), Some(scope));
     tables.binder().with_mentions(&mentions, || {
@@ -268,6 +271,13 @@ impl Lower<'_> {
     fn mention(&self, name: &str) {
         if self.scope.is_none() {
             self.mentions.borrow_mut().add(name);
+        }
+    }
+
+    /// Notes the name of a field, if its column is that of tags.
+    fn mention_field(&self, column: Option<&Ident>, field: &str) {
+        if self.scope.is_none() && column.is_some_and(|column| column.folded() == TAGS) {
+            self.mentions.borrow_mut().tags.insert(field.to_owned());
         }
     }
 

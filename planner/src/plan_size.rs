@@ -28,7 +28,8 @@ pub struct PlanSize {
     pub levels: usize,
     /// The number of AND and OR, which also count as operators. DataFusion may turn their balanced trees into chains.
     pub connectives: usize,
-    subqueries: usize,
+    /// The most subqueries in the expressions of each other.
+    pub(crate) subqueries: usize,
 }
 
 impl PlanSize {

@@ -9,6 +9,7 @@ pub(crate) mod existence;
 pub(crate) mod filter_pushdown;
 pub(crate) mod lateral_unnest;
 pub(crate) mod leaf_pushdown;
+pub(crate) mod nested_subqueries;
 pub(crate) mod overlap_count;
 pub(crate) mod seq_length;
 pub(crate) mod single_distinct;

@@ -1,6 +1,7 @@
 //! The tables, views and files of a query, as the planner requests them.
 
 use std::{
+    collections::BTreeSet,
     hash::{BuildHasher as _, RandomState},
     sync::Arc,
 };
@@ -47,6 +48,10 @@ pub trait Tables {
     fn file(&self, address: &str) -> Result<Arc<dyn TableSource>> {
         plan_err!("`{address}`: files cannot be queried here")
     }
+
+    /// Announces that the query may read the tags of alignments, at least those of these names.
+    #[doc(hidden)]
+    fn expect_tags(&self, _: &BTreeSet<String>) {}
 
     /// Returns a part of the headers of a table, or of files, as a table; `None` if there is no table of that name.
     ///

@@ -107,7 +107,11 @@ pub(super) async fn run_once(
             defaults::text_of((&executor, pin.catalog()), (value, text), field.data_type())?,
         );
     }
-    let prepared = executor.prepare_in_row_order(pin.catalog(), &query(change, &entry)?, text)?;
+    let prepared = executor.with_purpose(edit.purpose()).prepare_in_row_order(
+        pin.catalog(),
+        &query(change, &entry)?,
+        text,
+    )?;
     edit.take_types(prepared.schema());
     let (name, schema) = (full_name(&change.table)?, edit.schema());
     if context.session.temporary().has(&name) {

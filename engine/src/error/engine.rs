@@ -5,7 +5,7 @@ use datafusion::{
     common::{Location, SchemaError},
     error::DataFusionError,
 };
-use genomdb_grammar::{LineIndex, Span};
+use genomdb_grammar::{Span, TokenKind, tokens};
 use genomdb_planner::{PlanError, did_you_mean, in_plain_words, location, lower::LowerError};
 
 use super::{ErrorClass, Existence, QueryErrorKind, remote::RemoteError, unknown_column::column_hint};
@@ -154,13 +154,10 @@ fn root(error: &DataFusionError) -> &DataFusionError {
 
 /// Returns the offset of a line and a column, which are counted from 1.
 fn offset(text: &str, Location { line, column }: Location) -> Option<usize> {
-    let lines = LineIndex::new(text);
-    let offsets = Vec::from_iter(text.char_indices().map(|(offset, _)| offset).chain([text.len()]));
-    let index = offsets.partition_point(|&offset| {
-        let here = lines.line_column(text, offset);
-        (u64::from(here.line), u64::from(here.column)) < (line, column)
-    });
-    offsets.get(index).copied()
+    let [line, column] = [line, column].map(|number| usize::try_from(number).ok()?.checked_sub(1));
+    let start: usize = text.split_inclusive('\n').take(line?).map(str::len).sum();
+    let offsets = text.get(start..)?.char_indices().map(|(offset, _)| start + offset);
+    offsets.chain([text.len()]).nth(column?)
 }
 
 /// Finds a name in the text that is not a part of a longer one.
@@ -178,7 +175,16 @@ fn find_word((text, statement): (&str, Span), name: &str) -> Option<Span> {
     found.map(|(start, end)| Span::new(base + start, base + end))
 }
 
-fn find((text, statement): (&str, Span), part: &str) -> Option<Span> {
-    let start = statement.range().start + statement.text(text).find(part)?;
-    Some(Span::new(start, start + part.len()))
+/// Finds a region, or its contig, in a string of the statement. Its error arises in a scan, which knows no spans. An
+/// equal string may be a value too, so the first one after an operator or a function of regions is taken.
+fn find((text, statement): (&str, Span), region: &str) -> Option<Span> {
+    const BEFORE_REGIONS: [&str; 3] = ["intersects", "contains", "within"];
+    let (own, base) = (statement.text(text), statement.range().start);
+    let tokens = tokens(own);
+    let is_operator = |word: &str| BEFORE_REGIONS.iter().any(|known| word.to_lowercase().starts_with(known));
+    let after_operator = tokens.iter().skip_while(|token| !is_operator(token.span.text(own)));
+    let mut strings = after_operator.chain(&tokens).filter(|token| token.kind == TokenKind::String);
+    let start = strings
+        .find_map(|token| Some(base + token.span.range().start + token.span.text(own).find(region)?))?;
+    Some(Span::new(start, start + region.len()))
 }

@@ -20,7 +20,7 @@ use super::{
 };
 
 /// The setting with which rows are written in the order of their table.
-pub(crate) const TABLE_ORDER: (&str, &str) = ("genomdb.table_order", "true");
+pub(crate) const TABLE_ORDER_SETTING: (&str, &str) = ("genomdb.table_order", "true");
 
 /// The formats in which a result can be written, in the order of their rows.
 #[doc(hidden)]
@@ -258,7 +258,7 @@ impl ResultFormat {
         match self {
             Self::Sam => Some(sam::SETTING),
             // The mates of paired reads are matched by their positions in two files.
-            Self::Fasta | Self::Fastq => Some(TABLE_ORDER),
+            Self::Fasta | Self::Fastq => Some(TABLE_ORDER_SETTING),
             _ => None,
         }
     }

@@ -34,7 +34,7 @@ pub(crate) struct SnapshotTables<'a> {
     pub(crate) pushdown: bool,
     /// Whether tables have the columns from which files are written again.
     pub(crate) has_raw_tags: bool,
-    pub(crate) files: &'a QueryFiles<'a>,
+    pub(crate) files: &'a QueryFiles,
     pub(crate) seed: u32,
     pub(crate) early: EarlyRows<'a>,
 }
@@ -42,6 +42,10 @@ pub(crate) struct SnapshotTables<'a> {
 impl Tables for SnapshotTables<'_> {
     fn purpose(&self) -> &Purpose {
         &self.executor.purpose
+    }
+
+    fn expect_tags(&self, names: &std::collections::BTreeSet<String>) {
+        self.files.expect_tags(names);
     }
 
     fn sample_seed(&self) -> u32 {

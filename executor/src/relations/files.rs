@@ -94,10 +94,10 @@ impl Files for ForbiddenFiles {
 
 /// The files that one query names.
 #[derive(Debug)]
-pub(crate) struct QueryFiles<'a> {
+pub(crate) struct QueryFiles {
     pub(crate) files: Arc<dyn Files>,
-    /// The text of the query, which may name tags.
-    text: &'a str,
+    /// The tags that the query and its views name; `None` if they cannot read any.
+    named_tags: Mutex<Option<BTreeSet<TagKey>>>,
     opened: Mutex<BTreeMap<String, OpenedFile>>,
 }
 
@@ -117,9 +117,20 @@ impl OpenedFile {
     }
 }
 
-impl<'a> QueryFiles<'a> {
-    pub(crate) fn new(files: Arc<dyn Files>, text: &'a str) -> Self {
-        Self { files, text, opened: Mutex::default() }
+impl QueryFiles {
+    pub(crate) fn new(files: Arc<dyn Files>) -> Self {
+        Self { files, named_tags: Mutex::default(), opened: Mutex::default() }
+    }
+
+    pub(crate) fn expect_tags(&self, names: &BTreeSet<String>) {
+        let keys = names.iter().filter_map(|name| name.as_bytes().first_chunk::<2>());
+        let keys = keys.filter(|key| key.iter().all(u8::is_ascii_alphanumeric)).map(|key| TagKey(*key));
+        self.named_tags.lock().get_or_insert_default().extend(keys);
+    }
+
+    /// Whether the query may read tags, so that a wrong guess can make it invalid.
+    pub(crate) fn expects_tags(&self) -> bool {
+        self.named_tags.lock().is_some()
     }
 
     /// Opens files, unless the query has named them before.
@@ -130,7 +141,9 @@ impl<'a> QueryFiles<'a> {
         let table = self.files.open(address)?;
         let (mut entry, is_known) = table.entry();
         if !is_known {
-            Arc::make_mut(&mut entry).merge_tags(named_tags(self.text));
+            let named = self.named_tags.lock().clone().unwrap_or_default();
+            Arc::make_mut(&mut entry)
+                .merge_tags(named.into_iter().map(|key| (key, TagType::Single(usual_type(key)))));
         }
         let opened = OpenedFile { table, entry, is_guess: !is_known };
         self.opened.lock().insert(address.to_owned(), opened.clone());
@@ -267,22 +280,6 @@ fn implied_tags(plan: &LogicalPlan) -> Result<Vec<(String, TagKey)>> {
     Ok(found)
 }
 
-/// Returns the tags that a text names, as `tags.NM` or `tags['NM']`, with their usual types.
-fn named_tags(text: &str) -> BTreeSet<(TagKey, TagType)> {
-    let rests = text.match_indices(['t', 'T']).filter_map(|(start, _)| {
-        let (word, rest) = text.get(start..)?.split_at_checked(4)?;
-        word.eq_ignore_ascii_case("tags").then_some(rest)
-    });
-    let keys = rests.filter_map(|rest| {
-        let rest = rest.trim_start();
-        let name = rest.strip_prefix('.').or_else(|| rest.strip_prefix('['))?;
-        let name = name.trim_start().trim_start_matches(['\'', '"']);
-        let key = *name.as_bytes().first_chunk::<2>()?;
-        key.iter().all(u8::is_ascii_alphanumeric).then_some(TagKey(key))
-    });
-    keys.map(|key| (key, TagType::Single(usual_type(key)))).collect()
-}
-
 /// Returns the type that the specification of tags gives one, as far as a query can tell it from a number.
 const fn usual_type(key: TagKey) -> u8 {
     match &key.0 {
@@ -291,27 +288,5 @@ const fn usual_type(key: TagKey) -> u8 {
         | b"PU" | b"Q2" | b"QT" | b"QX" | b"R2" | b"RG" | b"RX" | b"SA" | b"U2" | b"UB" | b"UR" | b"UY"
         | b"XA" => b'Z',
         _ => b'i',
-    }
-}
-
-#[cfg(test)]
-mod tests {
-    use super::*;
-
-    #[test]
-    fn tags_are_found_in_a_text() {
-        let found = |text: &str| {
-            let tags = named_tags(text).into_iter();
-            let tags = tags.map(|(key, kind)| match kind {
-                TagType::Single(kind) => format!("{key}:{}", char::from(kind)),
-                TagType::Array(_) => panic!("{text}"),
-            });
-            tags.collect::<Vec<_>>().join(" ")
-        };
-        assert_eq!(
-            found("SELECT tags.NM, r.tags['MD'] FROM 'x.bam' r WHERE TAGS [ 'AS'] > 3"),
-            "AS:i MD:Z NM:i"
-        );
-        assert_eq!(found("SELECT tags, stags, tagsNM, 'tags' FROM 'tags.b' -- tags.é"), "");
     }
 }

@@ -2,7 +2,7 @@
 //!
 //! They are removed when the query is bound, so that neither the optimizer nor a client sees them.
 
-use std::{any::Any, borrow::Cow, collections::BTreeSet, sync::Arc};
+use std::{any::Any, borrow::Cow, sync::Arc};
 
 use arrow::datatypes::{DataType, Field, FieldRef, Metadata, Schema, SchemaRef};
 use datafusion::{
@@ -13,17 +13,14 @@ use datafusion::{
     logical_expr::{Expr, ExprSchemable, LogicalPlan, MaterializedCtePlan, TableSource, expr::Placeholder},
 };
 
-use super::{Binder, Findings, union::Conform};
+use super::{Binder, union::Conform};
 use crate::{
-    ColumnMetadata, Purpose, TableMetadata, Tables,
+    ColumnMetadata, TableMetadata,
     column_metadata::field_keys::{ATTRIBUTE_KEY, FORMAT, KEY, MERGED, SAMPLE, is_annotated},
-    expressions::input_schema,
+    expressions::subquery_of,
     functions::attribute_access,
     traversal::Traversal as _,
 };
-
-/// Functions that return one of their arguments, with the field metadata of the first.
-const CHOICES: [&str; 5] = ["coalesce", "nvl", "nvl2", "greatest", "least"];
 
 /// A table whose fields have annotations.
 struct Annotated {
@@ -79,23 +76,28 @@ impl Binder {
 
     /// Returns the metadata of the column that an expression shows.
     pub(crate) fn metadata(&self, expr: &Expr, schema: &DFSchema) -> Option<ColumnMetadata> {
+        // DataFusion plans a subquery together with the query around it.
+        let survey = |part| subquery_of(part).map_or(Ok(()), |own| self.survey(&own.subquery));
+        expr.apply(|part| survey(part).map(|()| TreeNodeRecursion::Continue)).ok()?;
         self.metadata_of_field(&expr.to_field(schema).ok()?.1)
     }
 
     pub(crate) fn metadata_of_field(&self, field: &Field) -> Option<ColumnMetadata> {
         let annotation = field.metadata().get(KEY)?;
         let column = self.metadata_of_annotation(annotation)?;
-        Some(match self.known.mixed.contains(annotation) {
+        Some(match self.state.lock().survey.mixed.contains(annotation) {
             true => ColumnMetadata { samples: None, is_complete: false, ..column },
             false => column,
         })
     }
 
     fn metadata_of_annotation(&self, annotation: &str) -> Option<ColumnMetadata> {
-        if let Some((_, known)) = self.state.lock().columns.iter().find(|(known, _)| known == annotation) {
+        let Some((before, step)) = annotation.rsplit_once('\n') else {
+            return Some(self.state.lock().columns.iter().find(|(known, _)| known == annotation)?.1.clone());
+        };
+        if let Some(known) = self.state.lock().derived_columns.get(annotation) {
             return Some(known.clone());
         }
-        let (before, step) = annotation.rsplit_once('\n')?;
         let column = self.metadata_of_field(
             &Field::new("", DataType::Null, true).with_metadata(Metadata::from_iter([(KEY, before)])),
         )?;
@@ -106,7 +108,7 @@ impl Binder {
             FORMAT => ColumnMetadata { samples: None, ..column },
             pick => column.with_samples(state.picks.get(pick)?),
         };
-        state.columns.push((annotation.to_owned(), column.clone()));
+        state.derived_columns.insert(annotation.to_owned(), column.clone());
         Some(column)
     }
 
@@ -126,39 +128,10 @@ impl Binder {
         schema.fields().iter().map(|field| self.metadata_of_field(field)).collect()
     }
 
-    /// Returns the findings for another attempt, if this one has learnt something that it should have known.
-    pub(crate) fn new_findings(
-        &self,
-        outcome: &Result<LogicalPlan>,
-        tables: &dyn Tables,
-    ) -> Result<Option<Findings>> {
-        let mut findings = self.known.clone();
-        // This changes the annotations that a UNION mixes.
-        if !findings.unites_variants && self.may_unite_variants() {
-            return Ok(Some(Findings { unites_variants: true, ..findings }));
-        }
-        if *tables.purpose() != Purpose::Meanings {
-            self.run_rosters(tables, &mut findings)?;
-        }
-        if let Ok(plan) = outcome {
-            self.check_materialized_rosters(plan)?;
-            findings.mixed.extend(mixed_annotations(plan)?);
-            self.add_quotient_columns(plan, &mut findings.quotients)?;
-            findings.shared_ctes.extend(self.shared_ctes(plan)?);
-        }
-        Ok((findings != self.known).then_some(findings))
-    }
-
     /// Moves the sorts of a plan, reorders joined values for their alleles, and removes the annotations from its
     /// leaves; type coercion derives all other schemas from these.
     pub(crate) fn finish(&self, plan: LogicalPlan) -> Result<LogicalPlan> {
-        self.check_spellings(&plan)?;
-        self.check_negated_fields(&plan)?;
-        self.watch_single_alts(&plan)?;
         let plan = crate::bind::joined_alleles::follow_joins(super::order::move_sorts(plan)?, self)?;
-        self.watch_ordered_attributes(&plan)?;
-        self.check_outer_columns(&plan)?;
-        self.check_depth_rows(&plan)?;
         let plain = plan.rewrite_up(|mut node| {
             match &mut node {
                 LogicalPlan::TableScan(scan) => {
@@ -182,35 +155,6 @@ impl Binder {
         let fields: Vec<_> = schema.fields().iter().map(plain_field).collect();
         Arc::new(Schema::new_with_metadata(fields, schema.metadata().clone()))
     }
-}
-
-/// Returns the annotations that a UNION or a function such as `coalesce` passes on to other values.
-fn mixed_annotations(plan: &LogicalPlan) -> Result<BTreeSet<String>> {
-    let mut mixed = BTreeSet::new();
-    plan.apply_with_subqueries(|node| {
-        if let LogicalPlan::Union(_) | LogicalPlan::RecursiveQuery(_) = node {
-            for input in node.inputs() {
-                for (output, input) in node.schema().fields().iter().zip(input.schema().fields()) {
-                    let annotation = output.metadata().get(KEY);
-                    mixed.extend(annotation.filter(|_| annotation != input.metadata().get(KEY)).cloned());
-                }
-            }
-        }
-        let schema = input_schema(node)?;
-        node.apply_expressions(|expr| {
-            expr.apply(|expr| {
-                if let Expr::ScalarFunction(call) = expr
-                    && CHOICES.contains(&call.name())
-                {
-                    mixed.extend(
-                        expr.to_field(&schema).ok().and_then(|(_, field)| field.metadata().get(KEY).cloned()),
-                    );
-                }
-                Ok(TreeNodeRecursion::Continue)
-            })
-        })
-    })?;
-    Ok(mixed)
 }
 
 fn plain_field(field: &FieldRef) -> FieldRef {

@@ -8,37 +8,29 @@ use arrow::{
     datatypes::DataType,
 };
 use datafusion::{
-    common::{
-        DFSchema, Result,
-        tree_node::{TreeNode, TreeNodeRecursion},
-        utils::take_function_args,
-    },
+    common::{DFSchema, Result, plan_err, utils::take_function_args},
     functions::math,
     functions_nested::array_has::array_has_udf,
     logical_expr::{
         ColumnarValue, Expr, ExprSchemable, ScalarFunctionArgs, ScalarUDF, ScalarUDFImpl, Signature,
-        Volatility,
-        expr::{HigherOrderFunction, ScalarFunction},
-        expr_fn,
-        planner::RawScalarExpr,
-        type_coercion::functions::fields_with_udf,
+        Volatility, expr_fn, planner::RawScalarExpr,
     },
 };
 use genomdb_grammar::Span;
 
 use super::{Binder, comparison};
 use crate::{
-    Warning, WarningCode,
     contigs::karyotype::{IS_AUTOSOME, is_autosome, karyotype_of},
-    expressions::{compared_strings, value_type},
-    functions::{self, FEATURE_CIGAR, attribute_access, counts_alleles, takes_condition},
+    expressions::value_type,
+    functions::{self, FEATURE_CIGAR, attribute_access},
 };
 
 /// Functions whose arguments are real numbers.
-const OF_FRACTIONS: [&str; 9] = ["power", "exp", "sqrt", "ln", "log", "log2", "log10", "round", "ceil"];
+pub(crate) const OF_FRACTIONS: [&str; 9] =
+    ["power", "exp", "sqrt", "ln", "log", "log2", "log10", "round", "ceil"];
 
 /// Functions of two intervals.
-const OF_TWO_INTERVALS: [&str; 3] = ["overlap_bp", "overlap_fraction", "distance"];
+pub(crate) const OF_TWO_INTERVALS: [&str; 3] = ["overlap_bp", "overlap_fraction", "distance"];
 
 /// Chooses the function for the types of a call's arguments.
 pub(super) fn overload(mut call: RawScalarExpr, schema: &DFSchema) -> RawScalarExpr {
@@ -103,109 +95,42 @@ fn decode_numbers(call: &mut RawScalarExpr, schema: &DFSchema) {
 }
 
 impl Binder {
-    pub(super) fn bind_call(
-        &self,
-        expr: &mut Expr,
-        schema: &DFSchema,
-        span: Option<Span>,
-        is_aggregated: bool,
-    ) -> Result<()> {
+    pub(super) fn bind_call(&self, expr: &mut Expr, schema: &DFSchema, span: Option<Span>) -> Result<()> {
         comparison::bind_extreme(expr, schema);
         super::times::bind_field(expr, schema);
         super::time_format::bind(expr, schema)?;
-        super::integers::convert_arguments(expr, schema);
-        if let Expr::ScalarFunction(call) = expr
-            && let Some(whole) = self.sequence_across_origin(call, schema)?
-        {
-            *expr = whole;
-        }
-        let (name, arguments) = match expr {
-            Expr::Alias(alias) => return self.bind_call(&mut alias.expr, schema, span, is_aggregated),
-            Expr::ScalarFunction(call) => {
-                self.check_lists(call, schema, span)?;
-                (call.func.name(), &mut call.args)
+        super::integers::convert_offset(expr, schema);
+        let call = match expr {
+            Expr::Alias(alias) => return self.bind_call(&mut alias.expr, schema, span),
+            Expr::ScalarFunction(call) => call,
+            // DataFusion would panic.
+            Expr::Unnest(call) if value_type(&call.expr, schema) == DataType::Struct(Default::default()) => {
+                return plan_err!("`unnest` gets a struct without fields");
             }
-            Expr::HigherOrderFunction(HigherOrderFunction { func, args }) => (func.name(), args),
             _ => return Ok(()),
         };
-        match arguments.as_mut_slice() {
-            [chrom] if name == IS_AUTOSOME => {
-                if let Some(contigs) = self.metadata(chrom, schema).and_then(|metadata| metadata.contigs) {
-                    *expr = is_autosome(karyotype_of(&contigs, &self.warnings)?, chrom.clone());
-                }
-                Ok(())
-            }
-            [left, _, _, right, _, _] if OF_TWO_INTERVALS.contains(&name) => {
-                [&*left, &*right].into_iter().try_for_each(|chrom| self.check_linear(name, chrom, schema))?;
-                self.same_contig([left, right], schema, span)
-            }
-            arguments if OF_FRACTIONS.contains(&name) => {
-                let mut warnings = arguments.iter().filter_map(|argument| self.truncated_quotient(argument));
-                warnings.try_for_each(|warning| self.warnings.report(warning))
-            }
-            [genotypes, rest @ ..] if takes_condition(name) || counts_alleles(name) => {
-                let Some(metadata) = self.metadata(genotypes, schema) else { return Ok(()) };
-                if let [Expr::Lambda(condition)] = rest {
-                    condition.body.apply(|expr| {
-                        if let Some((Expr::LambdaVariable(variable), names)) = compared_strings(expr)
-                            && condition.params.first() == Some(&variable.name)
-                        {
-                            match names.as_slice() {
-                                [only] if name == "any_sample" => {
-                                    self.check_genotype(genotypes, only, schema, span)?
-                                }
-                                _ => {
-                                    _ =
-                                        self.check_samples(&metadata, &names.iter().copied().collect(), span)?
-                                }
-                            }
-                        }
-                        Ok(TreeNodeRecursion::Continue)
-                    })?;
-                }
-                // A sum over rows, and the search for any sample, cover all sources.
-                if is_aggregated || matches!(name, "any_sample" | functions::MASK_CALLS) {
-                    Ok(())
-                } else {
-                    self.check_cohort(name, &metadata, span)
-                }
-            }
-            _ => Ok(()),
-        }
-    }
-
-    /// Warns of a list that a function reads as its printed form.
-    fn check_lists(&self, call: &ScalarFunction, schema: &DFSchema, span: Option<Span>) -> Result<()> {
-        if !call.args.iter().any(|argument| value_type(argument, schema).is_list()) {
+        if let Some(whole) = self.sequence_across_origin(call, schema)? {
+            *expr = whole;
             return Ok(());
         }
-        let is_of_alt = matches!(&call.args[..], [Expr::Column(column)] if column.name == "alt");
-        if is_of_alt && call.func.inner().is::<ElementCount>() {
-            let warning = Warning::new(
-                WarningCode::AlleleCount,
-                "`length(alt)` counts the ALT alleles, not their bases",
-            );
-            let hint =
-                "write length(alt[1]) for the bases of the first, or cardinality(alt) for their number";
-            return self.warnings.report(warning.with_hint(hint).at(span));
+        match (call.func.name(), call.args.as_mut_slice()) {
+            (IS_AUTOSOME, [chrom])
+                if let Some(contigs) = self.metadata(chrom, schema).and_then(|own| own.contigs) =>
+            {
+                *expr = is_autosome(karyotype_of(&contigs, &self.warnings)?, chrom.clone());
+            }
+            (name, [left, _, _, right, _, _]) if OF_TWO_INTERVALS.contains(&name) => {
+                self.same_contig([left, right], schema, span)?;
+            }
+            _ => {}
         }
-        let given = call.args.iter().map(|argument| Ok(argument.to_field(schema)?.1));
-        // DataFusion reports an invalid call later.
-        let given = given.collect::<Result<Vec<_>>>().unwrap_or_default();
-        let taken = fields_with_udf(&given, call.func.as_ref()).unwrap_or_default();
-        let mut pairs = given.iter().zip(&taken);
-        if !pairs.any(|(given, taken)| given.data_type().is_list() && taken.data_type().is_string()) {
-            return Ok(());
-        }
-        let message = format!("`{}` reads a list as a string with brackets, such as '[A, T]'", call.name());
-        let hint = "write list[1] for the first element, or array_to_string(list, ',') for all";
-        self.warnings.report(Warning::new(WarningCode::ListAsString, message).with_hint(hint).at(span))
+        Ok(())
     }
 }
 
 /// `length` of a list or a map.
 #[derive(Debug, PartialEq, Eq, Hash)]
-struct ElementCount(Signature);
+pub(crate) struct ElementCount(Signature);
 
 impl ScalarUDFImpl for ElementCount {
     fn name(&self) -> &str {

@@ -12,7 +12,7 @@ use datafusion::{
 };
 
 use super::Binder;
-use crate::{Warning, WarningCode, functions::internal::Internal};
+use crate::functions::internal::Internal;
 
 /// Returns an expression with other values for some columns.
 fn with(expr: &Expr, values: &[(&Expr, Expr)]) -> Result<Expr> {
@@ -79,19 +79,5 @@ impl Binder {
         let rest =
             bounds.map(|(start, end)| call.func.call(vec![reference.clone(), chrom.clone(), start, end]));
         Ok(rest.map(|rest| binary_expr(Expr::ScalarFunction(call.clone()), Operator::StringConcat, rest)))
-    }
-
-    /// Warns if a function that takes contigs for linear gets features that cross an origin.
-    pub(crate) fn check_linear(&self, function: &str, chrom: &Expr, schema: &DFSchema) -> Result<()> {
-        let Some(contigs) = self.metadata(chrom, schema).and_then(|metadata| metadata.contigs) else {
-            return Ok(());
-        };
-        let Some((contig, length)) = contigs.circular()?.first_key_value() else { return Ok(()) };
-        let message = format!(
-            "a feature crosses the origin of the circular contig `{contig}`, and `{function}` does not follow it there"
-        );
-        let hint =
-            format!("give such a feature two rows: from its start to {length}, and from 0 to end - {length}");
-        self.warnings.report(Warning::new(WarningCode::CircularContig, message).with_hint(hint))
     }
 }

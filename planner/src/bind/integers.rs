@@ -53,8 +53,8 @@ fn arguments(call: &mut Expr) -> &mut [Expr] {
     }
 }
 
-/// Converts the arguments of a call that its function takes only as integers.
-pub(super) fn convert_arguments(call: &mut Expr, schema: &DFSchema) {
+/// Converts the offset of `lag` and its like.
+pub(super) fn convert_offset(call: &mut Expr, schema: &DFSchema) {
     if let Expr::WindowFunction(window) = call
         && WITH_OFFSET.contains(&window.fun.name())
         && let Some(offset) = window.params.args.get_mut(1)
@@ -62,30 +62,19 @@ pub(super) fn convert_arguments(call: &mut Expr, schema: &DFSchema) {
     {
         *offset = integer;
     }
-    if call.get_type(schema).is_ok() {
-        return;
-    }
-    let mut converted = call.clone();
-    let mut originals = Vec::new();
+}
+
+/// Returns an invalid call with the fewest arguments as integers that make it valid.
+pub(super) fn with_integers(call: &Expr, schema: &DFSchema) -> Option<Expr> {
+    let (mut converted, mut originals) = (call.clone(), Vec::new());
     for (index, argument) in arguments(&mut converted).iter_mut().enumerate() {
-        originals.extend(
-            as_integer(argument, schema).map(|integer| (index, std::mem::replace(argument, integer))),
-        );
+        originals.extend(as_integer(argument, schema).map(|own| (index, std::mem::replace(argument, own))));
     }
-    if converted.get_type(schema).is_err() {
-        return;
-    }
+    converted.get_type(schema).ok()?;
     // In `round(10.0, 2.0)`, the first argument keeps its type.
-    for (index, original) in originals {
+    originals.into_iter().try_fold(converted, |converted, (index, original)| {
         let mut with_original = converted.clone();
-        arguments(&mut with_original)
-            .get_mut(index)
-            .into_iter()
-            .zip([original])
-            .for_each(|(slot, own)| *slot = own);
-        if with_original.get_type(schema).is_ok() {
-            converted = with_original;
-        }
-    }
-    *call = converted;
+        *arguments(&mut with_original).get_mut(index)? = original;
+        Some(if with_original.get_type(schema).is_ok() { with_original } else { converted })
+    })
 }

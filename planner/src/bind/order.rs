@@ -18,7 +18,7 @@ use datafusion::{
 
 use super::collecting;
 use crate::{
-    expressions::{column_named, columns_of, project},
+    expressions::{column_named, columns_of, project, unaliased},
     stack::with_stack,
     traversal::{has_node, with_input},
 };
@@ -105,7 +105,9 @@ impl Sorts {
         match &node {
             LogicalPlan::Sort(_) => self.inputs(node, Self::unsorted),
             LogicalPlan::Limit(_) => self.inputs(node, Self::sorted),
-            LogicalPlan::Projection(projection) if projection.expr.iter().all(is_column) => {
+            LogicalPlan::Projection(projection)
+                if projection.expr.iter().all(|own| unaliased(own).try_as_col().is_some()) =>
+            {
                 self.inputs(node, Self::sorted)
             }
             LogicalPlan::MaterializedCte(MaterializedCtePlan::Cte(_)) => self.inputs(node, Self::sorted),
@@ -229,8 +231,7 @@ fn ordered_window(calls: Vec<Expr>, rows: LogicalPlan, order: &[SortExpr]) -> Re
 
 /// Whether a call depends on the order of its rows, and states none.
 pub(crate) fn takes_order(call: &Expr) -> bool {
-    match call {
-        Expr::Alias(alias) => takes_order(&alias.expr),
+    match unaliased(call) {
         Expr::AggregateFunction(call) => {
             call.params.order_by.is_empty() && !call.params.distinct && depends_on_order(call.func.name())
         }
@@ -246,14 +247,11 @@ pub(crate) fn takes_order(call: &Expr) -> bool {
 }
 
 /// Gives an order to a call that [takes one](takes_order); its column keeps its name.
-pub(crate) fn with_order(mut call: Expr, order: &[SortExpr]) -> Expr {
+pub(crate) fn with_order(call: Expr, order: &[SortExpr]) -> Expr {
     if !takes_order(&call) {
         return call;
     }
-    let (table, name) = call.qualified_name();
-    while let Expr::Alias(alias) = call {
-        call = *alias.expr;
-    }
+    let ((table, name), mut call) = (call.qualified_name(), unaliased(&call).clone());
     match &mut call {
         Expr::AggregateFunction(call) => {
             call.params.order_by = order.to_vec();
@@ -263,11 +261,4 @@ pub(crate) fn with_order(mut call: Expr, order: &[SortExpr]) -> Expr {
         _ => {}
     }
     call.alias_qualified(table, name)
-}
-
-fn is_column(expr: &Expr) -> bool {
-    match expr {
-        Expr::Alias(alias) => is_column(&alias.expr),
-        other => matches!(other, Expr::Column(_)),
-    }
 }

@@ -4,7 +4,10 @@
 //! *roster query*, which has a row for each source and sample instead of the variants, and only the conditions that it
 //! can evaluate. One attempt to plan the statement requests that query, and the next has its result.
 
-use std::{collections::BTreeSet, sync::Arc};
+use std::{
+    collections::{BTreeMap, BTreeSet},
+    sync::Arc,
+};
 
 use arrow::{
     array::{RecordBatch, StringArray},
@@ -24,18 +27,21 @@ use datafusion::{
     },
 };
 
-use super::{Binder, Findings, samples_in};
+use super::{Binder, samples_in};
 use crate::{
-    Tables, Warning, WarningCode,
-    column_metadata::{Samples, field_keys::stepped},
+    FileCall, Tables, Warning, WarningCode,
+    column_metadata::{Samples, field_keys::stepped, sample_set::SampleSet},
     expressions::subquery_of,
     lineage::shown,
     stack::with_stack,
     traversal::has_node,
 };
 
-pub(super) const SOURCE: &str = "source";
+const SOURCE: &str = FileCall::SOURCE;
 const SAMPLE: &str = "__sample";
+
+/// The samples of each roster query, by its plan; `None` if a parameter lacks its value.
+pub(crate) type Rosters = BTreeMap<String, Option<SampleSet>>;
 
 impl Binder {
     /// Returns a plan whose `genotypes` have the metadata of only the sources that it chooses.
@@ -55,7 +61,7 @@ impl Binder {
         let key = query.display_indent().to_string();
         // Materialized rows exist only while the statement runs.
         let is_late = has_node(&query, |node| matches!(node, LogicalPlan::MaterializedCte(_)))?;
-        let chosen = if is_late { Some(&None) } else { self.known.rosters.get(&key) };
+        let chosen = if is_late { Some(&None) } else { self.rosters.get(&key) };
         match chosen {
             Some(Some(samples)) => {
                 let step = self.pick(samples.clone());
@@ -82,7 +88,7 @@ impl Binder {
     }
 
     /// Warns of conditions on `source` within the materialized queries that a roster has read; only the whole plan has these.
-    pub(super) fn check_materialized_rosters(&self, plan: &LogicalPlan) -> Result<()> {
+    pub(crate) fn check_materialized_rosters(&self, plan: &LogicalPlan) -> Result<()> {
         while let Some((id, genotypes)) = { self.state.lock().materialized_rosters.pop() } {
             plan.apply_with_subqueries(|node| {
                 let mut roster = Roster::new(self);
@@ -99,16 +105,21 @@ impl Binder {
         Ok(())
     }
 
-    /// Runs the requested roster queries whose parameters have values.
-    pub(super) fn run_rosters(&self, tables: &dyn Tables, findings: &mut Findings) -> Result<()> {
-        let requested = std::mem::take(&mut self.state.lock().rosters);
+    /// Runs the requested roster queries whose parameters have values; returns all rosters, if any was requested.
+    pub(crate) fn run_rosters(&self, tables: &dyn Tables) -> Result<Option<Rosters>> {
+        let (requested, mut rosters) = (std::mem::take(&mut self.state.lock().rosters), self.rosters.clone());
         for (key, query) in requested {
             let has_values =
                 query.get_parameter_names()?.iter().all(|name| tables.parameter_type(name).is_some());
             let samples = has_values.then(|| samples_in(&tables.rows(self.finish(query)?)?)).transpose()?;
-            findings.rosters.insert(key, samples.map(|(samples, _)| samples));
+            rosters.insert(key, samples.map(|(samples, _)| samples));
         }
-        Ok(())
+        Ok((rosters.len() > self.rosters.len()).then_some(rosters))
+    }
+
+    /// Whether the samples of a relation depend on a parameter that lacks its value.
+    pub(crate) fn needs_values(&self) -> bool {
+        self.rosters.values().any(Option::is_none)
     }
 }
 

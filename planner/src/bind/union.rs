@@ -22,21 +22,13 @@ use crate::{
 };
 
 impl Binder {
-    /// Registers a UNION; returns whether its operands may be variants with different fields or samples.
-    pub(crate) fn add_union(&self) -> bool {
-        self.state.lock().has_union = true;
-        self.known.unites_variants
-    }
-
-    pub(super) fn may_unite_variants(&self) -> bool {
+    /// Whether the operands of a UNION, which are lowered, may be variants with different fields or samples.
+    pub(crate) fn may_unite_variants(&self) -> bool {
         let state = self.state.lock();
         let tables = state.columns.iter().filter(|(_, column)| column.definitions.is_some());
         let mut tables =
             tables.filter_map(|(annotation, _)| annotation.rsplit_once("\".\"")).map(|(table, _)| table);
-        state.has_union
-            && tables
-                .next()
-                .is_some_and(|first| !state.picks.is_empty() || tables.any(|other| other != first))
+        tables.next().is_some_and(|first| !state.picks.is_empty() || tables.any(|other| other != first))
     }
 
     /// Returns for each of some columns the function that gives it the fields of all; none unless they hold VCF fields.

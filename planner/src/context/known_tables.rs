@@ -1,6 +1,6 @@
 //! The plans and rows of the parts of a query, which its lowering requests.
 
-use std::sync::Arc;
+use std::{collections::BTreeSet, sync::Arc};
 
 use arrow::datatypes::{DataType, Schema};
 use datafusion::{
@@ -28,8 +28,9 @@ impl KnownTables for Context<'_> {
         let mut statement = sql::Statement::Query(Box::new(query));
         keep_digits(&mut statement);
         modifiers::check(&mut statement, self)?;
-        self.binder
-            .locating(|| self.sql_to_rel().sql_statement_to_plan_with_context(statement, &mut within(outer)))
+        let plan = || self.sql_to_rel().sql_statement_to_plan_with_context(statement, &mut within(outer));
+        let plan = self.binder.locating(plan)?;
+        self.binder.survey(&plan).map(|()| plan)
     }
 
     fn expr(&self, mut expr: sql::Expr, schema: &DFSchema, outer: Vec<DFSchemaRef>) -> Result<Expr> {
@@ -73,6 +74,10 @@ impl KnownTables for Context<'_> {
 
     fn parameter_type(&self, name: &str) -> Option<DataType> {
         self.tables.parameter_type(name)
+    }
+
+    fn expect_tags(&self, names: &BTreeSet<String>) {
+        self.tables.expect_tags(names);
     }
 
     fn binder(&self) -> &Binder {

@@ -335,6 +335,19 @@ impl Warnings {
         Ok(())
     }
 
+    pub(crate) fn report_some(&self, warning: Option<Warning>) -> Result<()> {
+        warning.map_or(Ok(()), |warning| self.report(warning))
+    }
+
+    /// Puts the warnings so far into the order of their causes in the statement.
+    pub(crate) fn sorted(self) -> Self {
+        self.0
+            .lock()
+            .reported
+            .sort_by_key(|warning| warning.span.map_or(usize::MAX, |span| span.range().start));
+        self
+    }
+
     /// Adds to the count of the input that an analysis could not evaluate for one reason.
     ///
     /// # Errors

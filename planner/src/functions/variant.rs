@@ -18,6 +18,8 @@ use crate::{Warning, WarningCode};
 
 /// The watch of a query that reads the kind of only those records that have one ALT.
 pub(crate) const SINGLE_ALTS: &str = "single ALTs";
+/// The watch of the first call of `is_snv`, `is_indel` or `is_transition`.
+pub(crate) const VARIANT_KIND: &str = "kind of variant";
 
 const FORMS: &[&[Parameter]] = &[&[Parameter::Ref, Parameter::Alt]];
 
@@ -155,7 +157,8 @@ fn all(arguments: &Arguments<'_>, test: fn(&str, &str) -> bool) -> Result<ArrayR
         );
         let hint = "variant_type(ref, alt) LIKE '%snv%' finds these too, as bcftools view -v snps does, and = 'snv' \
                     does not; likewise '%insertion%' and '%deletion%'. split_multiallelic(…) gives each ALT a row";
-        arguments.warnings.report(warning.with_hint(hint))?;
+        let span = arguments.warnings.watched(WarningCode::OtherAllele, VARIANT_KIND).flatten();
+        arguments.warnings.report(warning.with_hint(hint).at(span))?;
     }
     Ok(Arc::new(tested))
 }

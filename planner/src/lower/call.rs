@@ -7,7 +7,7 @@ use genomdb_grammar::{
 };
 
 use super::{
-    Lower, LowerError, Result, expression::trim_side, marker::aggregated_number, query::plain_query,
+    Lower, LowerError, Result, expression::trim_side, marker::aggregates_numbers, query::plain_query,
     scope::unplanned, select::all_of,
 };
 use crate::{
@@ -127,10 +127,10 @@ impl Lower<'_> {
             return Ok(arguments);
         }
         if let [Argument { name: None, value: ArgumentValue::Expr(number), .. }] = call.arguments.as_slice()
-            && let Some(site) = aggregated_number(call)
+            && aggregates_numbers(call)
         {
             let outside = self.is_aggregated.replace(true);
-            let number = self.mark(site, self.expr(number)?, number.at.0);
+            let number = self.mark(Site::Number, self.expr(number)?, number.at.0);
             self.is_aggregated.set(outside);
             return Ok(vec![sql::FunctionArg::Unnamed(sql::FunctionArgExpr::Expr(number))]);
         }
@@ -292,8 +292,7 @@ impl Lower<'_> {
         scale: Option<&str>,
         span: Span,
     ) -> Result<sql::Expr> {
-        let site = if up { Site::Fraction } else { Site::Number };
-        let expr = Box::new(self.mark(site, self.expr(operand)?, operand.at.0));
+        let expr = Box::new(self.mark(Site::Number, self.expr(operand)?, operand.at.0));
         let field = match (field, scale) {
             (Some(field), _) => sql::CeilFloorKind::DateTimeField(date_field(
                 &field.value.to_uppercase(),

@@ -264,7 +264,7 @@ impl Scope<'_> {
         let plain = |field: &FieldRef| {
             plain_names.get(field.name()).cloned().map_or(ColumnName::Unchanged, ColumnName::Named)
         };
-        let plan = if self.binder().uses_plain_names(false) {
+        let plan = if self.binder().uses_plain_names() {
             let names = Vec::from_iter(plan.schema().fields().iter().map(plain));
             rename(plan, &names, false)?
         } else {
@@ -288,7 +288,7 @@ impl SelectList<'_> {
     /// Returns the first naming by which no two columns are called alike.
     fn without_clash(&self, scope: &Scope<'_>, is_read_by_plain_name: bool) -> Naming {
         let least = match (is_read_by_plain_name, self.is_result) {
-            _ if scope.binder().uses_plain_names(false) => Naming::All,
+            _ if scope.binder().uses_plain_names() => Naming::All,
             (true, true) => Naming::All,
             (true, false) => Naming::Inner,
             (false, _) => self.naming,
@@ -296,7 +296,9 @@ impl SelectList<'_> {
         let mut namings =
             [Naming::Fields, Naming::Inner].into_iter().filter(|naming| *naming >= least.max(self.naming));
         let naming = namings.find(|naming| !has_clash(&self.columns(*naming))).unwrap_or(Naming::All);
-        scope.binder().uses_plain_names(naming == Naming::All);
+        if naming == Naming::All {
+            scope.binder().use_plain_names();
+        }
         naming
     }
 

@@ -9,7 +9,7 @@ use genomdb_grammar::ast::{
 
 use super::{Lower, LowerError, Result};
 use super::{operator::unary_operator, resolve::Frame, value::keeps_case};
-use crate::bind::Site;
+use crate::{bind::Site, names::file_call::text_of};
 
 impl Lower<'_> {
     pub(crate) fn expr(&self, expr: &Expr) -> Result<sql::Expr> {
@@ -158,6 +158,9 @@ impl Lower<'_> {
                 self.resolved(scope, parts, base.at.0)?
             }
             ExprKind::Column(parts) => {
+                if let Some(Access::Index(Expr { kind: ExprKind::Literal(key), .. })) = path.first() {
+                    text_of(key).into_iter().for_each(|field| self.mention_field(parts.last(), field));
+                }
                 let mut idents = self.column_idents(parts).into_iter();
                 let Some(first) = idents.next() else {
                     return Err(LowerError::unsupported("an empty name", base.at.0));

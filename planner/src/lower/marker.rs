@@ -13,16 +13,11 @@ use crate::{
     contigs::equality::is_contig_column,
 };
 
-/// Returns the site of the argument of an aggregate that takes only numbers.
-pub(super) fn aggregated_number(call: &FunctionCall) -> Option<Site> {
-    let [name] = call.name.parts.as_slice() else { return None };
-    match name.value.to_lowercase().as_str() {
-        "sum" | "median" => Some(Site::Number),
-        "avg" | "mean" | "stddev" | "stddev_pop" | "stddev_samp" | "var_pop" | "var_samp" => {
-            Some(Site::Fraction)
-        }
-        _ => None,
-    }
+/// Whether a call is that of an aggregate which takes only numbers.
+pub(super) fn aggregates_numbers(call: &FunctionCall) -> bool {
+    const NAMES: [&str; 9] =
+        ["sum", "median", "avg", "mean", "stddev", "stddev_pop", "stddev_samp", "var_pop", "var_samp"];
+    matches!(&call.name.parts[..], [name] if NAMES.contains(&&*name.value.to_lowercase()))
 }
 
 impl Lower<'_> {
@@ -136,10 +131,7 @@ impl Lower<'_> {
             (ExprKind::Position { .. } | ExprKind::Trim { .. } | ExprKind::Rounding { .. }, _) => {
                 Site::Operation
             }
-            (ExprKind::Unary(UnaryOperator::Not, _), _) => {
-                self.watch(WarningCode::NegatedField, span);
-                return lowered;
-            }
+            (ExprKind::Unary(UnaryOperator::Not, _), sql::Expr::UnaryOp { .. }) => Site::Negation,
             (ExprKind::Region { .. }, _) => {
                 self.watch(WarningCode::ContigAlias, span);
                 return lowered;

@@ -2,10 +2,10 @@
 
 use datafusion::sql::sqlparser::ast as sql;
 use genomdb_grammar::Span;
-use genomdb_grammar::ast::{BinaryOperator, Expr, ExprKind, UnaryOperator};
+use genomdb_grammar::ast::{BinaryOperator, Expr, UnaryOperator};
 
-use super::{Lower, LowerError, Result, call::cast, scope::unplanned};
-use crate::{Warning, WarningCode, bind::Site};
+use super::{Lower, LowerError, Result, call::cast};
+use crate::{bind::Site, lints::shift_precedence};
 
 /// Chains of AND and OR up to this long keep the shape that SQL gives them, to the left.
 const LEFT_DEEP_MAX: usize = 64;
@@ -27,7 +27,9 @@ impl Lower<'_> {
             let operands = operands.map(|operand| self.expr(operand)).collect::<Result<Vec<_>>>()?;
             return Ok(balanced(operands, &binary_operator(*operator, span)?));
         }
-        self.check_shift(first, rest, span)?;
+        self.scope
+            .iter()
+            .try_for_each(|scope| scope.report(shift_precedence::of_chain(first, rest), span))?;
         let mut left = self.expr(first)?;
         for (index, (operator, operand)) in rest.iter().enumerate() {
             if *operator == BinaryOperator::Symbol("**") {
@@ -39,6 +41,7 @@ impl Lower<'_> {
             let site = match op {
                 sql::BinaryOperator::Divide => Some(Site::Division),
                 sql::BinaryOperator::BitwiseXor => Some(Site::Caret),
+                sql::BinaryOperator::StringConcat => Some(Site::Concatenation),
                 sql::BinaryOperator::Eq | sql::BinaryOperator::NotEq => {
                     [first, operand].into_iter().for_each(|side| self.watch_contig_equality(side, so_far));
                     Some(Site::Comparison)
@@ -51,24 +54,6 @@ impl Lower<'_> {
             }
         }
         Ok(left)
-    }
-
-    /// Warns of `flag >> 4 & 1`, which C and Python group in another way.
-    fn check_shift(&self, first: &Expr, rest: &[(BinaryOperator, Expr)], span: Span) -> Result<()> {
-        let is_mask = |operand: &Expr| match &operand.kind {
-            ExprKind::Chain { rest, .. } => matches!(rest.first(), Some((BinaryOperator::Symbol("&"), _))),
-            _ => false,
-        };
-        if let Some(scope) = &self.scope
-            && rest.iter().any(|(operator, _)| matches!(operator, BinaryOperator::Symbol("<<" | ">>")))
-            && (is_mask(first) || rest.iter().any(|(_, operand)| is_mask(operand)))
-        {
-            let message = "`&` has a higher precedence than a shift: a >> 4 & 1 is a >> (4 & 1)";
-            let warning = Warning::new(WarningCode::ShiftPrecedence, message).at(scope.in_statement(span));
-            let warning = warning.with_hint("add parentheses, as in (a >> 4) & 1");
-            scope.binder().warnings.report(warning).map_err(unplanned(span))?;
-        }
-        Ok(())
     }
 }
 

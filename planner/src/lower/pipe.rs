@@ -2,19 +2,41 @@
 
 use std::sync::Arc;
 
-use datafusion::{common::DFSchemaRef, logical_expr::LogicalPlan, sql::sqlparser::ast as sql};
+use datafusion::{
+    common::DFSchemaRef,
+    logical_expr::{LogicalPlan, builder::subquery_alias},
+    sql::sqlparser::ast as sql,
+};
 use genomdb_grammar::{
     Span,
     ast::{OrderBy, Pipe, SelectItem},
 };
 
 use super::{
-    Lower, LowerError, Result,
+    Lower, LowerError, Result, mentions_in,
     query::plain_query,
-    scope::{Scope, alone},
+    scope::{Scope, alone, unplanned},
     select::all_of,
     set_operation::{set_operator, set_quantifier},
 };
+use crate::{
+    bind::Mentions,
+    expressions::{columns_of, each_expression, project},
+};
+
+/// The most select lists that DataFusion may merge into one. It needs cubic time for the depth of their expressions.
+const MERGED_MAX: usize = 16;
+
+/// Returns the same rows in a plan whose select list is not merged with the next.
+fn unmergeable(rows: LogicalPlan) -> datafusion::common::Result<LogicalPlan> {
+    let numbered = columns_of(&rows).into_iter().enumerate().map(|(index, own)| own.alias(index.to_string()));
+    let named = subquery_alias(project(numbered.collect(), rows.clone())?, "__steps")?;
+    let columns = columns_of(&named).into_iter().zip(rows.schema().iter());
+    project(
+        columns.map(|(own, (table, field))| own.alias_qualified(table.cloned(), field.name())).collect(),
+        named,
+    )
+}
 
 impl Lower<'_> {
     /// Adds steps to a query.
@@ -25,10 +47,16 @@ impl Lower<'_> {
         };
         // The columns of the query, which are planned again only after a step that changes them.
         let mut known: Option<DFSchemaRef> = None;
-        for pipe in pipes {
+        let mut selections = 0;
+        for pipe in &self.with_joined_extensions(pipes) {
             if !matches!(pipe, Pipe::Where(_) | Pipe::OrderBy(_) | Pipe::Limit(_)) {
-                (query, known) =
-                    (self.with_other_columns(scope, scope.plan(query, span)?, pipe, span)?, None);
+                let mut input = scope.plan(query, span)?;
+                selections =
+                    if matches!(pipe, Pipe::Select(_) | Pipe::Extend(_)) { selections + 1 } else { 0 };
+                if selections > MERGED_MAX {
+                    (input, selections) = (unmergeable(input).map_err(unplanned(span))?, 1);
+                }
+                (query, known) = (self.with_other_columns(scope, input, pipe, span)?, None);
                 continue;
             }
             let schema =
@@ -42,6 +70,46 @@ impl Lower<'_> {
             known = Some(schema);
         }
         Ok(query)
+    }
+
+    /// Makes one step of consecutive EXTENDs that do not read each other: the plan of each step lists all columns.
+    fn with_joined_extensions(&self, pipes: &[Pipe]) -> Vec<Pipe> {
+        let (mut joined, mut added) = (Vec::<Pipe>::new(), None::<Vec<String>>);
+        for pipe in pipes {
+            let own = if let Pipe::Extend(items) = pipe { self.plain_extension(items) } else { None };
+            match (joined.last_mut(), pipe, added.as_mut().zip(own.as_ref())) {
+                (Some(Pipe::Extend(before)), Pipe::Extend(items), Some((added, (names, read))))
+                    if added.iter().all(|name| read.count(name) == 0 && !names.contains(name)) =>
+                {
+                    before.extend(items.iter().cloned());
+                    added.extend(names.iter().cloned());
+                }
+                _ => {
+                    joined.push(pipe.clone());
+                    added = own.map(|(names, _)| names);
+                }
+            }
+        }
+        joined
+    }
+
+    /// Returns the columns that some items add and those that they read, if they have aliases and keep the rows.
+    fn plain_extension(&self, items: &[SelectItem]) -> Option<(Vec<String>, Mentions)> {
+        let mut keeps_rows = false;
+        let read = mentions_in(self.text, |lower| {
+            let unnests = |expr: &mut sql::Expr| matches!(expr, sql::Expr::Function(call) if call.name.to_string().eq_ignore_ascii_case("unnest"));
+            keeps_rows =
+                each_expression(
+                    &mut lower.items(items)?,
+                    |expr| if unnests(expr) { Err(()) } else { Ok(()) },
+                )
+                .is_ok();
+            Ok(())
+        });
+        let names = items.iter().map(|item| {
+            if let SelectItem::Expr(_, Some(alias)) = item { Some(alias.folded()) } else { None }
+        });
+        Some((names.collect::<Option<_>>().filter(|_| keeps_rows)?, read))
     }
 
     /// Returns the query of a step that changes the columns of its input.

@@ -186,9 +186,7 @@ impl Lower<'_> {
         if keys.null_count() > 0 && !omits {
             let warning =
                 Warning::new(WarningCode::PivotNulls, "rows whose value after ON is NULL are in no column");
-            let warning =
-                warning.with_hint("write ON coalesce(column::TEXT, 'none')").at(scope.in_statement(span));
-            scope.binder().warnings.report(warning).map_err(unplanned(span))?;
+            scope.report(Some(warning.with_hint("write ON coalesce(column::TEXT, 'none')")), span)?;
         }
         let mut values: Vec<String> = keys.as_string::<i32>().iter().flatten().map(str::to_owned).collect();
         values.sort_unstable();

@@ -23,8 +23,9 @@ use super::{
     value::FIELD_COLUMNS,
 };
 use crate::{
-    FileCall, Warning, WarningCode,
+    FileCall,
     bind::{Site, fields::field_named},
+    lints::column_case,
 };
 
 /// Other names of columns: those of SAM, and one for the keyword `end`.
@@ -304,7 +305,7 @@ impl Lower<'_> {
         let Some(name) = spelling(names, &wanted) else { return Ok(None) };
         let has = |name: &String| columns.iter().any(|(_, field)| field.name() == name);
         if *name != wanted.value && has(name) && has(&wanted.value) && span != Span::default() {
-            warn_of_case(scope, (&wanted.value, name), span)?;
+            scope.report(Some(column_case::of_name(&wanted.value, name)), span)?;
         }
         let mut matches: Vec<_> = columns.iter().filter(|(_, field)| field.name() == name).collect();
         if matches.iter().any(|(table, _)| table.is_none()) {
@@ -357,16 +358,6 @@ impl Lower<'_> {
             .then(|| self.mark(Site::Alias(name.clone()), expr.clone(), span))?;
         Some(Meaning::untyped(value, name.clone(), fields))
     }
-}
-
-/// Warns that a name means the column in lower case, although another is spelled as the query writes it.
-fn warn_of_case(scope: &Scope<'_>, (written, meant): (&str, &str), span: Span) -> Result<()> {
-    let warning = Warning::new(
-        WarningCode::ColumnCase,
-        format!("`{written}` without quotes means the column `{meant}`"),
-    );
-    let warning = warning.with_hint(format!("write \"{written}\" in quotes, or qualify it with its table"));
-    scope.binder().warnings.report(warning.at(scope.in_statement(span))).map_err(unplanned(span))
 }
 
 fn unknown_column(scope: &Scope<'_>, parts: &[Ident]) -> DataFusionError {

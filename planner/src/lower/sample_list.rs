@@ -177,6 +177,5 @@ fn check_names(
         return Err(LowerError::UnknownSample { name: value.clone(), suggestion, span: at.0 });
     }
     let span = unknown.map_or(*span, |(sample, _)| sample.at.0);
-    let checked = scope.binder().check_samples(metadata, set, scope.in_statement(span));
-    checked.map(drop).map_err(unplanned(span))
+    scope.report(crate::lints::unknown_sample::of_names(metadata, set), span)
 }

@@ -3,7 +3,11 @@
 //! Each table is planned as soon as it is lowered, and only once. Its columns then give the names around it their
 //! meaning, and the lowered query refers to its plan by a number.
 
-use std::{cell::RefCell, collections::HashMap, sync::Arc};
+use std::{
+    cell::RefCell,
+    collections::{BTreeSet, HashMap},
+    sync::Arc,
+};
 
 use arrow::{
     array::RecordBatch,
@@ -24,7 +28,7 @@ use super::{
     with::NamedQuery,
 };
 use crate::{
-    Purpose,
+    Purpose, Warning,
     bind::{Binder, Mentions, Site, result_names::ColumnName, scope_column::ScopeColumn},
 };
 
@@ -49,6 +53,9 @@ pub(crate) trait KnownTables {
 
     /// Returns the type of the value of a parameter, if it is known.
     fn parameter_type(&self, name: &str) -> Option<DataType>;
+
+    /// As [`Tables::expect_tags`](crate::Tables::expect_tags).
+    fn expect_tags(&self, names: &BTreeSet<String>);
 
     /// Returns the binder of the query.
     fn binder(&self) -> &Binder;
@@ -113,6 +120,11 @@ impl<'t> Scope<'t> {
     /// Returns a span if it is one of the statement's text.
     pub(super) fn in_statement(&self, span: Span) -> Option<Span> {
         (!self.tables.is_view()).then_some(span)
+    }
+
+    pub(super) fn report(&self, warning: Option<Warning>, span: Span) -> Result<()> {
+        let warning = warning.map(|warning| warning.at(self.in_statement(span)));
+        self.binder().warnings.report_some(warning).map_err(unplanned(span))
     }
 
     fn outer(&self) -> Vec<DFSchemaRef> {

@@ -52,7 +52,8 @@ impl Lower<'_> {
         span: Span,
     ) -> Result<()> {
         let is_union = others.iter().all(|(operator, _)| operator.kind == SetOperatorKind::Union);
-        let Some(scope) = self.scope.as_ref().filter(|scope| is_union && scope.binder().add_union()) else {
+        let Some(scope) = self.scope.as_ref().filter(|scope| is_union && scope.binder().may_unite_variants())
+        else {
             return Ok(());
         };
         let by_name = others.iter().any(|(operator, _)| operator.by_name);

@@ -21,7 +21,7 @@ use super::{
 };
 use crate::{
     FileCall, TableName,
-    bind::table_named,
+    bind::{TAGS, table_named},
     names::header_table::{HeaderTable, table_of},
     table_functions::NEAREST,
 };
@@ -98,10 +98,11 @@ impl Lower<'_> {
         use sql::JoinOperator as Op;
         let (span, visible) = (join.table.at.0, self.from.borrow().left.len());
         // A row that has no partner on the left cannot depend on one.
-        self.enter_right_of(
-            left.filter(|_| !matches!(join.kind, Full | Right | RightAnti | RightOuter | RightSemi)),
-            span,
-        )?;
+        let may_be_alone = matches!(join.kind, Full | Right | RightAnti | RightOuter | RightSemi);
+        if may_be_alone && join.table.lateral && self.scope.is_some() {
+            return Err(LowerError::unsupported("LATERAL in a RIGHT or FULL JOIN", span));
+        }
+        self.enter_right_of(left.filter(|_| !may_be_alone), span)?;
         let mut relation = self.table(&join.table, takes_source)?;
         self.from.borrow_mut().left.truncate(visible);
         let constraint = match &join.constraint {
@@ -301,6 +302,10 @@ impl Lower<'_> {
     }
 
     pub(super) fn alias(&self, alias: &TableAlias) -> Result<sql::TableAlias> {
+        if !alias.columns.is_empty() {
+            // The query may read this column under another name.
+            self.mention(TAGS);
+        }
         let columns = alias.columns.iter().map(|(name, data_type)| match data_type {
             Some(data_type) => Err(LowerError::unsupported("a type in an alias", data_type.at.0)),
             None => Ok(sql::TableAliasColumnDef { name: self.ident(name), data_type: None }),

@@ -13,6 +13,7 @@ use genomdb_grammar::ast::{Argument, ArgumentValue, Expr, Name, TableFactor, Tab
 use super::{Lower, LowerError, Result, query::plain_query, select::all_of};
 use crate::{
     FileCall, WarningCode,
+    bind::TAGS,
     table_functions::{ParameterDef, ParameterType, TableFunctionDef},
 };
 
@@ -36,6 +37,8 @@ impl Lower<'_> {
         for code in [WarningCode::ContigAlias, WarningCode::ContigLengths] {
             self.watch(code, name.at.0);
         }
+        // The function may read this column of its table.
+        self.mention(TAGS);
         let parameters = arguments.iter().enumerate().map(|(position, argument)| match &argument.name {
             Some((name, _)) => function.parameters.iter().find(|parameter| name.is(parameter.name)),
             None => function.parameters.get(position),

@@ -3,8 +3,10 @@
 use datafusion::sql::sqlparser::ast as sql;
 use genomdb_grammar::{Span, ast::Name};
 
-use super::{Lower, LowerError, Result, column_name::all_columns, query::plain_query, select::empty_select};
-use crate::{Warning, WarningCode, bind::scope_column::ScopeColumn, contigs::equality::is_contig_column};
+use super::{Lower, Result, column_name::all_columns, query::plain_query, select::empty_select};
+use crate::{
+    WarningCode, bind::scope_column::ScopeColumn, contigs::equality::is_contig_column, lints::column_case,
+};
 
 impl Lower<'_> {
     /// Lowers the names of USING. The planner needs one spelling on both sides, so the right table takes the left's.
@@ -36,18 +38,7 @@ impl Lower<'_> {
     pub(super) fn check_names_match(&self, [left, right]: [sql::SetExpr; 2], span: Span) -> Result<()> {
         let Some(scope) = &self.scope else { return Ok(()) };
         let (left, right) = (self.columns_of(scope, left, span)?, self.columns_of(scope, right, span)?);
-        let mut unmatched = left.iter().filter(|own| right.iter().all(|other| other.name != own.name));
-        let Some((own, other)) = unmatched.find_map(|own| {
-            Some((own, right.iter().find(|other| other.name.eq_ignore_ascii_case(&own.name))?))
-        }) else {
-            return Ok(());
-        };
-        let message =
-            format!("the columns `{}` and `{}` differ in case, and are not matched", own.name, other.name);
-        let warning =
-            Warning::new(WarningCode::ColumnCase, message).with_hint("rename one, or join with USING");
-        let reported = scope.binder().warnings.report(warning.at(scope.in_statement(span)));
-        reported.map_err(|error| LowerError::Unplanned { error: error.into(), span })
+        scope.report(column_case::of_matched(&left, &right), span)
     }
 
     fn common_spelling(

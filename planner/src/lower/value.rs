@@ -92,6 +92,10 @@ impl Lower<'_> {
     pub(super) fn column_idents(&self, parts: &[Ident]) -> Vec<sql::Ident> {
         let named = self.column_with_fields(parts).map_or(parts.len(), |column| column + 1);
         parts.iter().take(named).for_each(|part| self.mention(&part.value));
+        parts
+            .iter()
+            .zip(parts.iter().skip(1))
+            .for_each(|(own, field)| self.mention_field(Some(own), &field.value));
         let mut idents: Vec<sql::Ident> = parts.iter().map(|part| self.ident(part)).collect();
         if let Some(at) = self.column_with_fields(parts) {
             idents.iter_mut().skip(at + 1).filter(|ident| ident.quote_style.is_none()).for_each(|ident| {

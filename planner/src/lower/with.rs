@@ -3,7 +3,7 @@
 use std::sync::Arc;
 
 use datafusion::{
-    common::plan_datafusion_err,
+    common::{plan_datafusion_err, tree_node::Transformed},
     logical_expr::{
         LogicalPlan, LogicalPlanBuilder, MaterializedCte, MaterializedCteId, MaterializedCtePlan,
         MaterializedCteScan,
@@ -18,28 +18,56 @@ use super::{
     scope::{Scope, alone, unplanned},
     table::with_alias,
 };
+use crate::traversal::Traversal as _;
 
 /// A query of WITH.
 pub(super) struct NamedQuery {
     name: String,
-    /// The plan of a use.
     rows: LogicalPlan,
-    /// The plan that computes the rows once, if the uses only read them.
-    materialized: Option<(MaterializedCteId, LogicalPlan)>,
+    /// The scan that stands for the rows in each use, if they are computed once.
+    scan: Option<MaterializedCteScan>,
+    /// Whether it has other rows at each run, so that several uses must share one.
+    is_volatile: bool,
 }
 
 impl NamedQuery {
-    /// Returns a plan that first computes those of some queries that are materialized.
+    /// Returns a plan that first computes those of some queries that it reads, and that are materialized.
     pub(super) fn materialize(
         queries: &[Self],
         plan: LogicalPlan,
     ) -> datafusion::common::Result<LogicalPlan> {
-        queries.iter().rev().try_fold(plan, |plan, Self { name, materialized, .. }| {
-            let Some((id, rows)) = materialized else { return Ok(plan) };
-            let with = MaterializedCte::try_new(*id, name.clone(), Arc::new(rows.clone()), Arc::new(plan))?;
+        queries.iter().rev().filter(|named| named.may_be_materialized()).try_fold(plan, |plan, named| {
+            let (scan, mut uses) =
+                (named.scan.clone().unwrap_or_else(|| scan_of(&named.name, &named.rows)), 0);
+            let reader = plan.clone().rewrite_down(|node| {
+                let is_use = match &node {
+                    LogicalPlan::MaterializedCte(MaterializedCtePlan::Scan(own)) => own.id == scan.id,
+                    LogicalPlan::SubqueryAlias(own) => Arc::ptr_eq(&own.schema, named.rows.schema()),
+                    _ => false,
+                };
+                uses += usize::from(is_use);
+                Ok(if is_use { Transformed::yes(plan_of(&scan)) } else { Transformed::no(node) })
+            })?;
+            if uses == 0 || uses == 1 && named.scan.is_none() {
+                return Ok(plan);
+            }
+            let (rows, reader) = (Arc::new(named.rows.clone()), Arc::new(reader.data));
+            let with = MaterializedCte::try_new(scan.id, named.name.clone(), rows, reader)?;
             Ok(LogicalPlan::MaterializedCte(MaterializedCtePlan::Cte(with)))
         })
     }
+
+    const fn may_be_materialized(&self) -> bool {
+        self.scan.is_some() || self.is_volatile
+    }
+}
+
+fn scan_of(name: &str, rows: &LogicalPlan) -> MaterializedCteScan {
+    MaterializedCteScan::new(MaterializedCteId::next(), name, Arc::clone(rows.schema()))
+}
+
+fn plan_of(scan: &MaterializedCteScan) -> LogicalPlan {
+    LogicalPlan::MaterializedCte(MaterializedCtePlan::Scan(scan.clone()))
 }
 
 impl Lower<'_> {
@@ -66,11 +94,16 @@ impl Lower<'_> {
         }
         let lowered = self.within_with(query)?;
         let own = scope.named_queries.borrow_mut().split_off(outside);
-        if own.iter().all(|named| named.materialized.is_none()) {
+        if !own.iter().any(NamedQuery::may_be_materialized) {
             return Ok(lowered);
         }
-        let plan = NamedQuery::materialize(&own, scope.plan(lowered, span)?).map_err(unplanned(span))?;
-        Ok(self.query_of(scope, plan, span))
+        let plan =
+            NamedQuery::materialize(&own, scope.plan(lowered.clone(), span)?).map_err(unplanned(span))?;
+        Ok(if matches!(plan, LogicalPlan::MaterializedCte(_)) {
+            self.query_of(scope, plan, span)
+        } else {
+            lowered
+        })
     }
 
     /// Lowers the name of a table, or of a query of WITH, which comes first.
@@ -80,7 +113,9 @@ impl Lower<'_> {
             && let Some(named) =
                 scope.named_queries.borrow().iter().rfind(|named| named.name == only.folded())
         {
-            return Ok(scope.binder().table_of(named.rows.clone()));
+            return Ok(scope
+                .binder()
+                .table_of(named.scan.as_ref().map_or_else(|| named.rows.clone(), plan_of)));
         }
         Ok(self.plain_table(name))
     }
@@ -106,21 +141,20 @@ impl Lower<'_> {
 
     fn named_query(&self, scope: &Scope<'_>, cte: &Cte, may_recurse: bool) -> Result<NamedQuery> {
         let (name, span) = (cte.name.folded(), cte.name.at.0);
-        let is_shared = scope.binder().add_cte(name.clone(), scope.in_statement(span));
-        let is_materialized = is_shared || cte.materialized == Some(true);
+        let is_materialized = cte.materialized == Some(true);
         let plan = self.size.cte(&cte.name, is_materialized, || {
             let recursive = if may_recurse { self.apart(|| self.recursive(scope, cte))? } else { None };
             recursive.map_or_else(|| scope.plan(self.query(&cte.query)?, cte.query.at.0), Ok)
         })?;
         let rows = self.with_cte_alias(scope, plan, cte)?;
-        // A query that reads columns of an outer query has other rows for each of its rows.
-        if !is_materialized || !rows.all_out_ref_exprs().is_empty() {
-            return Ok(NamedQuery { name, rows, materialized: None });
+        let is_volatile = scope.binder().is_volatile(&rows).map_err(unplanned(span))?;
+        if is_volatile {
+            scope.binder().add_volatile_query(rows.clone(), scope.in_statement(span));
         }
-        let id = MaterializedCteId::next();
-        let scan = MaterializedCteScan::new(id, &name, Arc::clone(rows.schema()));
-        let scan = LogicalPlan::MaterializedCte(MaterializedCtePlan::Scan(scan));
-        Ok(NamedQuery { name, rows: scan, materialized: Some((id, rows)) })
+        // A query that reads columns of an outer query has other rows for each of its rows.
+        let may_run_once = (is_materialized || is_volatile) && rows.all_out_ref_exprs().is_empty();
+        let scan = (is_materialized && may_run_once).then(|| scan_of(&name, &rows));
+        Ok(NamedQuery { name, rows, scan, is_volatile: is_volatile && may_run_once })
     }
 
     fn with_cte_alias(&self, scope: &Scope<'_>, plan: LogicalPlan, cte: &Cte) -> Result<LogicalPlan> {
@@ -153,7 +187,12 @@ impl Lower<'_> {
         };
         let start = self.with_cte_alias(scope, start, cte)?;
         let rows = scope.tables.last_round(&name, start.schema().as_arrow()).map_err(unplanned(span))?;
-        scope.named_queries.borrow_mut().push(NamedQuery { name: name.clone(), rows, materialized: None });
+        scope.named_queries.borrow_mut().push(NamedQuery {
+            name: name.clone(),
+            rows,
+            scan: None,
+            is_volatile: false,
+        });
         let step = plan(step)?;
         scope.named_queries.borrow_mut().pop();
         let recursive =

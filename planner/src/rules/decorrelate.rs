@@ -35,7 +35,8 @@ use datafusion::{
 };
 use domain::{Domain, columns, is_correlated};
 
-use crate::{expressions::subquery_of, traversal::Traversal as _};
+use super::nested_subqueries::SHALLOW_MAX;
+use crate::{PlanSize, expressions::subquery_of, traversal::Traversal as _};
 
 /// Rewrites the correlated subqueries and lateral joins that DataFusion has no plan for.
 #[derive(Debug, Default)]
@@ -83,6 +84,7 @@ fn is_hard(expr: &Expr, node: &LogicalPlan) -> Result<bool> {
     }
     Ok(match expr {
         Expr::ScalarSubquery(_) if subquery.schema().fields().len() != 1 => false,
+        Expr::ScalarSubquery(_) if PlanSize::of(subquery).subqueries >= SHALLOW_MAX => true,
         Expr::ScalarSubquery(_) => !is_one_aggregate(subquery) || !is_simple(subquery)?,
         Expr::Exists(_) => !is_simple(rows_of_exists(subquery))?,
         Expr::InSubquery(InSubquery { expr: value, .. })
@@ -276,13 +278,25 @@ fn scalar(
     domain: &Domain<'_>,
     names: &AliasGenerator,
 ) -> Result<(LogicalPlan, Expr)> {
-    let (name, row_count) = (names.next("__value"), names.next("__rows"));
-    let rows = LogicalPlanBuilder::from(domain.push(subquery)?);
-    let values = columns(subquery).map(|value| value.alias(&name));
-    let rows = rows.project(values.chain(domain.keys()))?;
-    if subquery.max_rows().is_some_and(|rows| rows <= 1) {
-        return Ok((rows.build()?, ident(name)));
+    let (rows, name) = (domain.push(subquery)?, names.next("__value"));
+    if subquery.max_rows().is_none_or(|rows| rows > 1) {
+        return only_value(rows, domain.keys().collect(), names);
     }
+    let values = columns(subquery).map(|value| value.alias(&name)).chain(domain.keys());
+    Ok((LogicalPlanBuilder::from(rows).project(values)?.build()?, ident(name)))
+}
+
+/// Returns at most one row for each value of some keys, and the first column of `rows` as an expression over that row.
+pub(super) fn only_value(
+    rows: LogicalPlan,
+    keys: Vec<Expr>,
+    names: &AliasGenerator,
+) -> Result<(LogicalPlan, Expr)> {
+    // Each rule counts for itself, and only this one has keys.
+    let prefix = if keys.is_empty() { "__constant" } else { "__value" };
+    let (name, row_count) = (names.next(prefix), names.next(&format!("{prefix}_rows")));
+    let value = columns(&rows).take(1).map(|value| value.alias(&name));
+    let rows = LogicalPlanBuilder::from(rows).project(value.chain(keys.clone()))?;
     let aggregates = [any_value(ident(&name)).alias(&name), count(lit(1)).alias(&row_count)];
     let check = create_udf(
         "is_one_row",
@@ -292,7 +306,7 @@ fn scalar(
         Arc::new(is_one_row),
     );
     let value = when(check.call(vec![ident(row_count)]), ident(name)).end()?;
-    Ok((rows.aggregate(domain.keys(), aggregates)?.build()?, value))
+    Ok((rows.aggregate(keys, aggregates)?.build()?, value))
 }
 
 fn is_one_row(counts: &[ColumnarValue]) -> Result<ColumnarValue> {

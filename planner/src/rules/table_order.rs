@@ -17,7 +17,7 @@ use datafusion::{
 
 use crate::{
     bind::order::{takes_order, with_order},
-    expressions::{column_named, columns_of, project},
+    expressions::{column_named, columns_of, project, unaliased},
     stack::with_stack,
     traversal::{Traversal as _, has_node, with_input},
 };
@@ -82,10 +82,6 @@ fn calls(aggregate: &Aggregate) -> impl Iterator<Item = Expr> {
     })
 }
 
-fn unaliased(expr: &Expr) -> &Expr {
-    if let Expr::Alias(alias) = expr { unaliased(&alias.expr) } else { expr }
-}
-
 /// Whether the executor can return the rows of a node in their order without sorting them.
 fn is_stream(mut node: &LogicalPlan) -> bool {
     loop {
@@ -106,13 +102,8 @@ fn is_stream(mut node: &LogicalPlan) -> bool {
 }
 
 fn sorts_rows(call: &Expr) -> bool {
-    match call {
-        Expr::Alias(alias) => sorts_rows(&alias.expr),
-        Expr::WindowFunction(call) => {
-            !call.params.partition_by.is_empty() || !call.params.order_by.is_empty()
-        }
-        _ => true,
-    }
+    let Expr::WindowFunction(call) = unaliased(call) else { return true };
+    !call.params.partition_by.is_empty() || !call.params.order_by.is_empty()
 }
 
 /// The indexes of some columns.

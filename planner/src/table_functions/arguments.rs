@@ -25,7 +25,7 @@ use super::{
     relation::BoundTableFunctions,
 };
 use crate::{
-    ColumnMetadata, ContigNames, References,
+    ColumnMetadata, ContigNames, References, Warning,
     bind::{
         Binder,
         integers::{whole_number, whole_numbers},
@@ -39,6 +39,7 @@ use crate::{
         table::{ContigTable, contigs_of},
     },
     interval_node::intervals::SortedIntervals,
+    lints::{circular_contig, unknown_sample},
 };
 
 /// The error of a call that has no tables before it.
@@ -87,7 +88,9 @@ impl Arguments {
                 (ParameterType::Table, sql::Expr::Subquery(subquery)) => {
                     let table =
                         sql::TableFactor::Derived { lateral: false, subquery, alias: None, sample: None };
-                    read.tables.push((parameter.name, crate::stack::with_stack(|| context.plan(table))?));
+                    let table = crate::stack::with_stack(|| context.plan(table))?;
+                    read.planner.binder.iter().try_for_each(|binder| binder.survey(&table))?;
+                    read.tables.push((parameter.name, table));
                 }
                 (ParameterType::Interval, sql::Expr::Tuple(columns)) => {
                     let Some(before) = &mut read.before else { return plan_err!("{NOT_LATERAL}") };
@@ -118,9 +121,8 @@ impl Arguments {
         for (_, table) in
             read.tables.iter().filter(|_| !function.reads_genotypes && function.name != "contigs")
         {
-            if let Some((binder, chrom)) = read.planner.binder.as_ref().zip(column(table, "chrom")) {
-                binder.check_linear(function.name, &chrom, table.schema())?;
-            }
+            let chrom = column(table, "chrom").and_then(|chrom| read.metadata(&chrom, table));
+            read.report(circular_contig::of_function(function.name, chrom)?)?;
         }
         let is_missing =
             |parameter: &&ParameterDef| parameter.default.is_none() && !read.gives(parameter.name);
@@ -263,6 +265,11 @@ impl Arguments {
         Ok(given.transpose()?.or_else(|| self.default(name).parse().ok()))
     }
 
+    /// Reports a warning, unless the session plans SQL by itself.
+    pub(super) fn report(&self, warning: Option<Warning>) -> Result<()> {
+        self.planner.binder.as_ref().map_or(Ok(()), |binder| binder.warnings.report_some(warning))
+    }
+
     /// Returns the binder, which a session that plans SQL by itself lacks.
     pub(super) fn binder(&self) -> Result<&Arc<Binder>> {
         self.planner
@@ -285,7 +292,7 @@ impl Arguments {
     /// Returns the samples that a small table names, with a warning of those that a column of genotypes lacks.
     pub(super) fn samples(&self, name: &str, genotypes: &ColumnMetadata) -> Result<SampleSet> {
         let (samples, _) = samples_in(&self.rows(name)?)?;
-        self.binder()?.check_samples(genotypes, &samples, None).map(|_| samples)
+        self.report(unknown_sample::of_names(genotypes, &samples)).map(|()| samples)
     }
 
     /// Returns integers in ascending order, each once.

@@ -110,8 +110,7 @@ pub(super) fn check_column(
 }
 
 fn assume(arguments: &Arguments, message: String, hint: String) -> Result<()> {
-    let Ok(binder) = arguments.binder() else { return Ok(()) };
-    binder.warnings.report(Warning::new(WarningCode::AssumedInput, message).with_hint(hint))
+    arguments.report(Some(Warning::new(WarningCode::AssumedInput, message).with_hint(hint)))
 }
 
 /// Returns the name of the column that the argument `by` adds to some others.
@@ -195,16 +194,11 @@ fn check_signal(arguments: &Arguments, table: &LogicalPlan) -> Result<()> {
     };
     let mut formats =
         contigs.table().sources.iter().filter_map(|source| FeatureFormat::of_name(&source.format));
-    let (true, Ok(binder)) = (
-        formats.any(|own| matches!(own, FeatureFormat::BedGraph | FeatureFormat::Wiggle)),
-        arguments.binder(),
-    ) else {
-        return Ok(());
-    };
+    let is_signal = formats.any(|own| matches!(own, FeatureFormat::BedGraph | FeatureFormat::Wiggle));
     let message =
         format!("`{}` counts each row of a signal once, whatever its `score`", arguments.function());
     let hint = "write signal_by(signal, regions) for its values; or leave `score` out";
-    binder.warnings.report(Warning::new(WarningCode::IgnoredScore, message).with_hint(hint))
+    arguments.report(is_signal.then(|| Warning::new(WarningCode::IgnoredScore, message).with_hint(hint)))
 }
 
 /// Returns a name that only mates share: reads of other files or samples may have the same `qname`.

@@ -25,6 +25,7 @@ use crate::{
         analysis::{Trio, TrioTest},
         operator_spec::OperatorSpec,
     },
+    lints::unknown_sample,
 };
 
 const PARAMETERS: &[ParameterDef] = &[
@@ -104,7 +105,7 @@ fn tested(arguments: &mut Arguments, test: TrioTest, needed: &[&str]) -> Result<
         .map(String::as_str)
         .filter(|name| !name.is_empty())
         .collect();
-    arguments.binder()?.check_samples(&variants.metadata, &members.into_iter().collect(), None)?;
+    arguments.report(unknown_sample::of_names(&variants.metadata, &members.into_iter().collect()))?;
     let samples: HashSet<&String> = samples.iter().collect();
     trios.retain(|trio| samples.contains(&trio.members[0]));
     let children = trios.len();
@@ -113,7 +114,7 @@ fn tested(arguments: &mut Arguments, test: TrioTest, needed: &[&str]) -> Result<
     // Each node of a cluster plans the query, so this number must not be added up.
     if children > trios.len() {
         let message = format!("{finding}: {}", children - trios.len());
-        arguments.binder()?.warnings.report(Warning::new(WarningCode::SkippedInput, message))?;
+        arguments.report(Some(Warning::new(WarningCode::SkippedInput, message)))?;
     }
     if trios.is_empty() {
         return plan_err!("the table has no child of the pedigree together with both of its parents");

@@ -22,6 +22,7 @@ use crate::{
     functions::{calls_of, has_genotypes},
     genotype_functions::{mask::MaskCalls, pack::PackCalls},
     interval_node::{IntervalNode, operator_spec::OperatorSpec},
+    lints::separate_sources,
     packed_genotypes::PACKED,
 };
 
@@ -53,7 +54,7 @@ impl Variants {
     /// Takes the table of a call, with a warning if no row has all of its samples.
     pub(super) fn from_arguments(arguments: &mut Arguments) -> Result<Self> {
         let variants = Self::from_files(arguments)?;
-        arguments.binder()?.check_cohort(variants.function, &variants.metadata, None)?;
+        arguments.report(separate_sources::of_function(variants.function, &variants.metadata))?;
         Ok(variants)
     }
 

@@ -16,7 +16,7 @@ use genomdb_layout::catalog::{
     COLUMN_METADATA_PREFIX, TableEntry, column_default, set_column_default, unique_keys,
 };
 use genomdb_loader::EditedRows;
-use genomdb_planner::column_index;
+use genomdb_planner::{Purpose, column_index};
 
 use crate::{Existence, QueryError};
 
@@ -124,6 +124,13 @@ impl Edit {
             Arc::clone(&table.schema)
         };
         Ok(Some(Self { old, columns, deletes: change.kind == ChangeKind::Delete }))
+    }
+
+    /// Returns the columns in which the values of the query are stored.
+    pub(super) fn purpose(&self) -> Purpose {
+        let column = |value| self.columns.iter().find(|own| own.value == Some(value));
+        let assigned = (0..).map_while(column).map(|own| Some(Arc::new(own.field.clone())));
+        Purpose::Insert(std::iter::repeat_n(None, self.old.fields().len() + 1).chain(assigned).collect())
     }
 
     /// Sets the default of a column.

@@ -24,7 +24,7 @@ use super::{
 use crate::{
     Context, QueryError,
     catalog::Pin,
-    output::{ResultFormat, TABLE_ORDER},
+    output::{ResultFormat, TABLE_ORDER_SETTING},
     queries::Started,
 };
 
@@ -136,7 +136,7 @@ impl Planner<'_> {
     fn rows(&self) -> Result<(Prepared, Content), QueryError> {
         let format = self.target.format()?;
         self.options.check(None)?;
-        let (name, value) = TABLE_ORDER;
+        let (name, value) = TABLE_ORDER_SETTING;
         let executor = executor_with(self.context, format.setting())?.with_setting(name, value)?;
         let mut plan = executor.plan(self.pin.catalog(), self.query.0, self.query.1)?;
         if let Some(source) = &self.options.source {

@@ -1,50 +1,48 @@
-//! Warns of statistics that take the rows of `depth` for the bases of a region. A row stands for all adjacent bases of
-//! its depth, and bases without reads have none.
+//! A row of `depth` stands for all adjacent bases of its depth, and bases without reads have none. So statistics of its
+//! rows are not those of the bases of a region.
+//!
+//! ```sql
+//! SELECT avg(depth) FROM depth(reads, '11:5012500-5012700') -- at avg(depth)
+//! SELECT avg(depth) FROM depth(reads, '11:5012500-5012700', per_base => true) -- at avg(depth)
+//! SELECT avg(depth) FROM depth(reads, '11:5012500-5012700', per_base => true, zeros => true)
+//! SELECT max(depth), sum(depth * ("end" - start)) FROM depth(reads)
+//! ```
 
 use datafusion::{
-    common::{Result, tree_node::TreeNodeRecursion},
+    common::Result,
     logical_expr::{Aggregate, Expr, LogicalPlan},
 };
 
-use super::Binder;
+use super::BoundPlan;
 use crate::{
     Warning, WarningCode,
+    expressions::unaliased,
     interval_node::{IntervalNode, computation::Computation},
 };
 
 /// Aggregates whose value does not depend on how often a row occurs.
 const OF_DISTINCT_VALUES: [&str; 6] = ["min", "max", "bool_and", "bool_or", "first_value", "last_value"];
 
-impl Binder {
-    pub(super) fn check_depth_rows(&self, plan: &LogicalPlan) -> Result<()> {
-        let check = |node: &LogicalPlan| {
-            if let LogicalPlan::Aggregate(aggregate) = node
-                && let Some(warning) = warning(aggregate)
-            {
-                self.warnings.report(warning)?;
-            }
-            Ok(TreeNodeRecursion::Continue)
+pub(super) fn check(bound: &BoundPlan<'_>) -> Result<()> {
+    bound.each_node(&mut |node| {
+        let LogicalPlan::Aggregate(Aggregate { aggr_expr: calls, input, .. }) = node else { return Ok(()) };
+        let Gaps { has_runs, lacks_zeros } = gaps(input);
+        let of_runs = calls.iter().find(|call| has_runs && counts_rows(call) && !calls.iter().any(is_weighted));
+        let (call, message, hint) = match (of_runs, calls.iter().find(|call| lacks_zeros && is_average(call))) {
+            (Some(call), _) => (
+                call,
+                "a row of `depth` stands for all adjacent bases of equal depth, but counts once here",
+                "write depth(…, per_base => true, zeros => true); coverage(targets, reads) has the mean depth of intervals",
+            ),
+            (None, Some(call)) => (
+                call,
+                "this average leaves out the bases without reads, as samtools depth does without -a",
+                "add zeros => true to count them, or WHERE depth > 0 if that is meant",
+            ),
+            (None, None) => return Ok(()),
         };
-        plan.apply_with_subqueries(check).map(drop)
-    }
-}
-
-fn warning(Aggregate { aggr_expr: calls, input, .. }: &Aggregate) -> Option<Warning> {
-    let Gaps { has_runs, lacks_zeros } = gaps(input);
-    let (message, hint) = if has_runs && calls.iter().any(counts_rows) && !calls.iter().any(is_weighted) {
-        (
-            "a row of `depth` stands for all adjacent bases of equal depth, but counts once here",
-            "write depth(…, per_base => true, zeros => true); coverage(targets, reads) has the mean depth of intervals",
-        )
-    } else if lacks_zeros && calls.iter().any(is_average) {
-        (
-            "this average leaves out the bases without reads, as samtools depth does without -a",
-            "add zeros => true to count them, or WHERE depth > 0 if that is meant",
-        )
-    } else {
-        return None;
-    };
-    Some(Warning::new(WarningCode::DepthRows, message).with_hint(hint))
+        bound.report(Some(Warning::new(WarningCode::DepthRows, message).with_hint(hint).at(bound.span_of(call))))
+    })
 }
 
 fn is_average(aggregate: &Expr) -> bool {
@@ -54,20 +52,14 @@ fn is_average(aggregate: &Expr) -> bool {
 
 /// Whether an aggregate counts rows, or computes a statistic of `depth`.
 fn counts_rows(aggregate: &Expr) -> bool {
-    match aggregate {
-        Expr::Alias(alias) => counts_rows(&alias.expr),
-        Expr::AggregateFunction(call) => {
-            !call.params.distinct
-                && !OF_DISTINCT_VALUES.contains(&call.func.name())
-                && (!aggregate.any_column_refs() || mentions(aggregate, "depth"))
-        }
-        _ => false,
-    }
+    matches!(unaliased(aggregate), Expr::AggregateFunction(call)
+        if !call.params.distinct && !OF_DISTINCT_VALUES.contains(&call.func.name()))
+        && (!aggregate.any_column_refs() || mentions(aggregate, "depth"))
 }
 
 /// Whether an expression computes with the lengths of rows.
 fn is_weighted(expr: &Expr) -> bool {
-    expr.clone().unalias().try_as_col().is_none() && mentions(expr, "end")
+    unaliased(expr).try_as_col().is_none() && mentions(expr, "end")
 }
 
 fn mentions(expr: &Expr, name: &str) -> bool {

@@ -1,16 +1,19 @@
-//! Warns of tests for a value that a file may have in another spelling, or that a table has in another form.
+//! A test for a value that a file may have in another spelling, or that a table has in another form.
+//!
+//! ```sql
+//! SELECT 1 FROM trio WHERE id = '.' OR filter <> 'PASS' -- at id = '.' -- at filter <> 'PASS'
+//! SELECT 1 FROM (SELECT format.GT AS call FROM trio_calls) WHERE call = '0/1' -- at call = '0/1'
+//! SELECT 1 FROM reads WHERE chrom <> 'chrM' OR rnext = '=' -- at chrom <> 'chrM' -- at rnext = '='
+//! SELECT 1 FROM trio_calls WHERE id <> '.' OR chrom <> 'chrM' OR format.GT IN ('0/1', '0|1', '1|0')
+//! ```
 
 use datafusion::{
-    common::{
-        Result,
-        tree_node::{TreeNode as _, TreeNodeRecursion},
-    },
+    common::Result,
     logical_expr::{Expr, LogicalPlan, Operator},
 };
-use genomdb_grammar::Span;
 
-use super::{Binder, file_value::FileValue, sources::SOURCE};
-use crate::{Warning, WarningCode, expressions::compared_strings};
+use super::{BoundPlan, file_value::FileValue};
+use crate::{FileCall, Warning, WarningCode, bind::Binder, expressions::compared_strings};
 
 /// The sign of a missing value, the columns that are NULL for it, and a nested column that tells the kind of their table.
 const MISSING: [(&str, &[&str], &str); 3] = [
@@ -19,70 +22,32 @@ const MISSING: [(&str, &[&str], &str); 3] = [
     (".", &["name", "strand", "type", "feature_source"], "attributes"),
 ];
 
-impl Binder {
-    /// Notes the position of a comparison. Only the finished plan tells where its values come from.
-    pub(super) fn watch_spellings(&self, test: &Expr, span: Option<Span>) {
-        if let Some(subject) = subject(test) {
-            self.warnings.watch(WarningCode::FileSpelling, &subject, span);
-            self.warnings.watch(WarningCode::FileSpelling, "", None);
-        }
-    }
-
-    /// Checks `=`, `<>` and IN with constant strings, or between genotypes; and IS NULL of flags.
-    pub(super) fn check_spellings(&self, plan: &LogicalPlan) -> Result<()> {
-        if !self.warnings.watches(WarningCode::FileSpelling) {
-            return Ok(());
-        }
-        let check = |test: &Expr, node: &LogicalPlan| {
-            if let Some(subject) = subject(test)
-                && let Some(warning) = of_test(test, node).or_else(|| self.of_source(test, node))
-            {
-                self.warnings.report(
-                    warning.at(self.warnings.watched(WarningCode::FileSpelling, &subject).flatten()),
-                )?;
-            }
-            of_flag(test, node).map_or(Ok(()), |warning| self.warnings.report(warning))?;
-            Ok(TreeNodeRecursion::Continue)
-        };
-        plan.apply_with_subqueries(|node| node.apply_expressions(|expr| expr.apply(|test| check(test, node))))
-            .map(drop)
-    }
-
-    /// GTF and GFF3 call their second column "source".
-    fn of_source(&self, test: &Expr, node: &LogicalPlan) -> Option<Warning> {
-        let (value, names) = compared_strings(test)?;
-        let value = FileValue::from_expr(value, node).filter(|value| value.column == SOURCE)?;
-        let chrom = value.sibling("feature_source").and(value.sibling("chrom"))?;
-        let metadata = self.metadata_of_field(chrom)?;
-        // The rows of a copy or of a UNION may name other sources.
-        let sources = &metadata.contigs().filter(|own| !own.is_copy() && value.is_scanned())?.table().sources;
-        let unknown = names.into_iter().find(|name| sources.iter().all(|source| source.name != *name))?;
-        Some(warning(
-            format!("`source` is the name of the loaded file, and none is called '{unknown}'"),
-            "write feature_source for the second column of a GTF or GFF3",
-        ))
-    }
+pub(super) fn check(bound: &BoundPlan<'_>) -> Result<()> {
+    bound.each_expr(&mut |test, node| {
+        let warning = of_test(test, node).or_else(|| of_source(test, node, bound.binder));
+        bound.report(warning.or_else(|| of_flag(test, node)).map(|warning| warning.at(bound.span_of(test))))
+    })
 }
 
-/// Identifies a comparison that may need a warning, however its columns are qualified.
-fn subject(test: &Expr) -> Option<String> {
-    let mut columns = Vec::from_iter(test.column_refs().into_iter().map(|column| column.name.as_str()));
-    columns.sort_unstable();
-    let is_suspect =
-        |all: &String| all.contains(['*', '.', '=', '/']) || columns == [SOURCE] || is_negated(test);
-    let strings = match (compared_strings(test), test) {
-        (Some((_, strings)), _) => Some(strings.concat()).filter(is_suspect)?,
-        (None, Expr::BinaryExpr(test)) if matches!(test.op, Operator::Eq | Operator::NotEq) => {
-            test.right.as_literal().is_none().then(|| test.op.to_string())?
-        }
-        _ => return None,
-    };
-    Some(strings + &columns.concat())
+/// GTF and GFF3 call their second column "source".
+fn of_source(test: &Expr, node: &LogicalPlan, binder: &Binder) -> Option<Warning> {
+    let (value, names) = compared_strings(test)?;
+    let value = FileValue::from_expr(value, node).filter(|value| value.column == FileCall::SOURCE)?;
+    let metadata = binder.metadata_of_field(value.sibling("feature_source").and(value.sibling("chrom"))?)?;
+    // The rows of a copy or of a UNION may name other sources.
+    let sources = &metadata.contigs().filter(|own| !own.is_copy() && value.is_scanned())?.table().sources;
+    let unknown = names.into_iter().find(|name| sources.iter().all(|source| source.name != *name))?;
+    Some(warning(
+        format!("`source` is the name of the loaded file, and none is called '{unknown}'"),
+        "write feature_source for the second column of a GTF or GFF3",
+    ))
 }
 
 fn of_test(test: &Expr, node: &LogicalPlan) -> Option<Warning> {
     let is_genotype = |side| FileValue::from_expr(side, node).is_some_and(|value| value.name() == "GT");
-    if matches!(test, Expr::BinaryExpr(test) if is_genotype(&test.left) && is_genotype(&test.right)) {
+    if matches!(test, Expr::BinaryExpr(test) if matches!(test.op, Operator::Eq | Operator::NotEq)
+        && is_genotype(&test.right) && is_genotype(&test.left))
+    {
         return Some(warning(
             "genotypes are compared as strings, so '0/1' equals neither '1/0' nor '0|1'",
             "compare array_sort(string_split(replace(gt, '|', '/'), '/')) of both",
