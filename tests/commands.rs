@@ -91,8 +91,8 @@ fn errors_point_and_the_code_says_which_kind() {
     let (_, _, err) = genomdb(directory.path(), &["query", "SELECT 1 AS xx;\nSELECT tags['XX'] FROM reads"]);
     assert!(err.contains("no field `XX`") && err.contains("line 2, column 8"), "{err}");
     let (code, _, err) =
-        genomdb(directory.path(), &["query", "SELECT 1 FROM reads WHERE interval INTERSECTS 'chr99'"]);
-    assert!(code == 1 && err.contains("has no contig `chr99`"), "{err}");
+        genomdb(directory.path(), &["query", "SELECT 'chr99' FROM reads WHERE interval INTERSECTS 'chr99'"]);
+    assert!(code == 1 && err.contains("has no contig `chr99`") && err.contains("column 54"), "{err}");
     assert_eq!(genomdb(directory.path(), &["query"]).0, 2, "clap refuses a missing argument");
     assert_eq!(genomdb(directory.path(), &["query", "-F", "json", "SELECT 1; SELECT 2"]).0, 2);
     let file = directory.path().join("a file");

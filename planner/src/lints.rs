@@ -56,6 +56,6 @@ const LINTS: [fn(&BoundPlan<'_>) -> Result<()>; 18] = [
 
 /// Adds the warnings of a plan to those of its binder.
 pub(crate) fn check(plan: &LogicalPlan, binder: &Binder, purpose: &Purpose) -> Result<()> {
-    let bound = BoundPlan { plan, binder, purpose, record: binder.take_record() };
+    let bound = BoundPlan::new(plan, binder, purpose);
     LINTS.iter().try_for_each(|lint| lint(&bound))
 }

@@ -1,5 +1,7 @@
 //! A planned statement, as lints read it.
 
+use std::{cell::OnceCell, collections::HashMap};
+
 use datafusion::{
     common::{
         Result,
@@ -22,9 +24,15 @@ pub(super) struct BoundPlan<'a> {
     pub(super) binder: &'a Binder,
     pub(super) purpose: &'a Purpose,
     pub(super) record: Record,
+    /// The spans of the marked expressions. Their columns are unqualified, because a plan has qualified them since.
+    spans: OnceCell<HashMap<Expr, Span>>,
 }
 
-impl BoundPlan<'_> {
+impl<'a> BoundPlan<'a> {
+    pub(super) fn new(plan: &'a LogicalPlan, binder: &'a Binder, purpose: &'a Purpose) -> Self {
+        Self { plan, binder, purpose, record: binder.take_record(), spans: OnceCell::new() }
+    }
+
     pub(super) fn report(&self, warning: Option<Warning>) -> Result<()> {
         self.binder.warnings.report_some(warning)
     }
@@ -50,12 +58,8 @@ impl BoundPlan<'_> {
 
     /// Returns the span at which the statement has written an expression of a plan last.
     pub(super) fn span_of(&self, expr: &Expr) -> Option<Span> {
-        self.record.marked.iter().rfind(|marked| marked.span.is_some() && is_same(&marked.expr, expr))?.span
+        let entry = |marked: &Marked| Some((unnormalize_col(marked.expr.clone()), marked.span?));
+        let spans = || self.record.marked.iter().filter_map(entry).collect();
+        self.spans.get_or_init(spans).get(&unnormalize_col(expr.clone())).copied()
     }
-}
-
-/// Whether a marked expression has become one of a plan, in which its columns are qualified.
-pub(super) fn is_same(marked: &Expr, planned: &Expr) -> bool {
-    std::mem::discriminant(marked) == std::mem::discriminant(planned)
-        && unnormalize_col(marked.clone()) == unnormalize_col(planned.clone())
 }

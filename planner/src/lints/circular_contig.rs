@@ -14,7 +14,9 @@ use crate::{ColumnMetadata, Warning, WarningCode, bind::calls::OF_TWO_INTERVALS}
 
 pub(super) fn check(bound: &BoundPlan<'_>) -> Result<()> {
     for marked in &bound.record.marked {
-        let Some(call) = marked.call().filter(|call| OF_TWO_INTERVALS.contains(&call.name())) else {
+        let Some(call) =
+            marked.call().filter(|call| call.args.len() == 6 && OF_TWO_INTERVALS.contains(&call.name()))
+        else {
             continue;
         };
         for chrom in call.args.iter().step_by(3) {

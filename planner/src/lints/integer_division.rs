@@ -15,10 +15,10 @@
 use arrow::datatypes::DataType;
 use datafusion::{
     common::{Result, ScalarValue, tree_node::TreeNode as _},
-    logical_expr::{BinaryExpr, Expr, LogicalPlan, Operator},
+    logical_expr::{BinaryExpr, Expr, LogicalPlan, Operator, expr_rewriter::unnormalize_col},
 };
 
-use super::{BoundPlan, bound_plan::is_same};
+use super::BoundPlan;
 use crate::{
     Purpose, Warning, WarningCode,
     bind::{Site, calls::OF_FRACTIONS, record::Marked},
@@ -50,24 +50,22 @@ pub(super) fn check(bound: &BoundPlan<'_>) -> Result<()> {
     if bins.is_empty() {
         return Ok(());
     }
-    let warning_of = |division: Option<&BinaryExpr>| {
-        bins.iter()
-            .find(|marked| division.is_some_and(|own| has_become(&marked.expr, own)))
-            .map(|own| warning(own))
+    let warning_of = |division: &BinaryExpr| {
+        bins.iter().find(|own| has_become(&own.expr, division)).map(|own| warning(own))
     };
     bound.each_expr(&mut |expr, node| {
         uses(expr).into_iter().try_for_each(|(operand, other)| {
-            let Some(warning) = warning_of(division_of(operand, node)) else { return Ok(()) };
+            let Some(division) = division_of(operand, node) else { return Ok(()) };
             let schema = input_schema(node)?;
-            bound
-                .report(other.is_none_or(|other| value_type(other, &schema).is_floating()).then_some(warning))
+            let is_fraction = other.is_none_or(|other| value_type(other, &schema).is_floating());
+            bound.report(is_fraction.then(|| warning_of(division)).flatten())
         })
     })?;
     let Purpose::Insert(columns) = bound.purpose else { return Ok(()) };
     let is_real =
         |index: &usize| matches!(columns.get(*index), Some(Some(own)) if own.data_type().is_floating());
     let mut values = (0..columns.len()).filter(is_real).flat_map(|index| definitions(bound.plan, index));
-    values.try_for_each(|(value, node)| bound.report(warning_of(division_of(stored(value), node))))
+    values.try_for_each(|(value, node)| bound.report(division_of(stored(value), node).and_then(warning_of)))
 }
 
 fn warning(division: &Marked) -> Warning {
@@ -90,9 +88,10 @@ fn makes_bins(BinaryExpr { left, right, .. }: &BinaryExpr) -> Result<bool> {
 
 /// Whether a marked division is one of a plan, which has columns instead of aggregates and window functions.
 fn has_become(marked: &Expr, planned: &BinaryExpr) -> bool {
+    let plain = |expr: &Expr| unnormalize_col(expr.clone());
     let is_call = |part: &Expr| Ok(matches!(part, Expr::AggregateFunction(_) | Expr::WindowFunction(_)));
     matches!(marked, Expr::BinaryExpr(own) if own.right == planned.right
-        && (is_same(&own.left, &planned.left) || own.left.exists(is_call).unwrap_or_default()))
+        && (plain(&own.left) == plain(&planned.left) || own.left.exists(is_call).unwrap_or_default()))
 }
 
 /// Returns the operands that an expression takes as fractions: always, or if another operand is a DOUBLE.

@@ -28,7 +28,7 @@ pub(super) fn check(bound: &BoundPlan<'_>) -> Result<()> {
                 continue;
             };
             let has = |sample: &str, names: &[String]| names.iter().any(|name| name == sample);
-            if !sources.iter().any(|names| has(sample, names)) {
+            if sources.len() < 2 || !sources.iter().any(|names| has(sample, names)) {
                 continue;
             }
             let first = *first_samples.entry(column).or_insert(sample);

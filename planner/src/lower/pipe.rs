@@ -72,8 +72,11 @@ impl Lower<'_> {
         Ok(query)
     }
 
-    /// Makes one step of consecutive EXTENDs that do not read each other: the plan of each step lists all columns.
+    /// Makes one step of a long pipe's consecutive EXTENDs that do not read each other: each step lists all columns.
     fn with_joined_extensions(&self, pipes: &[Pipe]) -> Vec<Pipe> {
+        if pipes.len() <= MERGED_MAX {
+            return pipes.to_vec();
+        }
         let (mut joined, mut added) = (Vec::<Pipe>::new(), None::<Vec<String>>);
         for pipe in pipes {
             let own = if let Pipe::Extend(items) = pipe { self.plain_extension(items) } else { None };
