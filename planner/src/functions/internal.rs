@@ -81,6 +81,11 @@ impl Internal {
         Self { returns: Some(data_type), ..self }
     }
 
+    /// Keeps the optimizer from moving or repeating a call.
+    pub(crate) fn volatile(self) -> Self {
+        Self { signature: Signature::variadic_any(Volatility::Volatile), ..self }
+    }
+
     pub(crate) fn with_key(self, key: impl fmt::Debug) -> Self {
         Self { key: Some(format!("{key:?}")), ..self }
     }

@@ -22,14 +22,20 @@ use super::{
 use crate::{
     bind::Mentions,
     expressions::{columns_of, each_expression, project},
+    functions::internal::Internal,
+    lineage::descend,
 };
 
 /// The most select lists that DataFusion may merge into one. It needs cubic time for the depth of their expressions.
 const MERGED_MAX: usize = 16;
 
-/// Returns the same rows in a plan whose select list is not merged with the next.
+/// Returns the same rows in a plan whose expressions get into neither the next select list nor a condition above it.
 fn unmergeable(rows: LogicalPlan) -> datafusion::common::Result<LogicalPlan> {
-    let numbered = columns_of(&rows).into_iter().enumerate().map(|(index, own)| own.alias(index.to_string()));
+    let numbered = columns_of(&rows).into_iter().enumerate().map(|(index, own)| {
+        let opaque = Internal::new("opaque", |batch| batch.column(0).cloned()).volatile();
+        let is_computed = matches!(descend(&rows, index).0, LogicalPlan::Projection(_));
+        if is_computed { opaque.call([own]) } else { own }.alias(index.to_string())
+    });
     let named = subquery_alias(project(numbered.collect(), rows.clone())?, "__steps")?;
     let columns = columns_of(&named).into_iter().zip(rows.schema().iter());
     project(

@@ -10,7 +10,7 @@ use std::sync::Arc;
 use datafusion::{
     common::{
         Column, Result, internal_err,
-        tree_node::{Transformed, TreeNode as _, TreeNodeRecursion},
+        tree_node::{Transformed, TreeNode as _},
     },
     logical_expr::{
         Expr, ExpressionPlacement, Filter, Join, LogicalPlan, Projection, lit,
@@ -23,9 +23,6 @@ use crate::{
     can_fail, conditions::guard::guard_condition, expressions::EXTRACTED, functions::Call,
     traversal::Traversal as _,
 };
-
-/// Below each select list, a condition gets its expressions. DataFusion needs cubic time for deeply nested calls.
-const NESTED_CALLS_MAX: usize = 8;
 
 /// DataFusion's filter pushdown, which stops at extension nodes and leaves volatile conditions where they are.
 #[derive(Debug, Default)]
@@ -52,12 +49,8 @@ impl OptimizerRule for FilterPushdownRule {
         if has_total || matches!(below, LogicalPlan::Extension(_)) {
             return Ok(Transformed::no(plan));
         }
-        let stays = |term: &Expr| {
-            term.is_volatile()
-                || fails_on_keys(term, below)
-                || fails_on_fields(term, below)
-                || matches!(below, LogicalPlan::Projection(_)) && nested_calls(term) > NESTED_CALLS_MAX
-        };
+        let stays =
+            |term: &Expr| term.is_volatile() || fails_on_keys(term, below) || fails_on_fields(term, below);
         if !terms.iter().any(|term| stays(term)) {
             if let LogicalPlan::Projection(projection) = below
                 && let Some(pushed) = below_fields(&terms, projection)?
@@ -102,16 +95,6 @@ impl FilterPushdownRule {
         let pushed = self.0.rewrite(with_condition(plan, |_| conjunction(moving))?, config)?;
         pushed.map_data(|plan| with_condition(plan, |on| conjunction(on.into_iter().chain(staying))))
     }
-}
-
-/// Returns the most calls that an expression has within each other.
-fn nested_calls(expr: &Expr) -> usize {
-    let mut inner = 0;
-    let _infallible = expr.apply_children(|operand| {
-        inner = inner.max(crate::stack::with_stack(|| nested_calls(operand)));
-        Ok(TreeNodeRecursion::Continue)
-    });
-    inner + usize::from(matches!(expr, Expr::ScalarFunction(_)))
 }
 
 /// Changes the condition of the join below some filters.
