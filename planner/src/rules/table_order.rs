@@ -3,15 +3,18 @@
 //! The rows are numbered while they are still one stream, and the numbers travel up as further columns. This happens
 //! after the optimizer, because no filter can move below the numbering.
 
-use std::{collections::BTreeSet, sync::Arc};
+use std::{
+    collections::{BTreeSet, HashMap},
+    sync::Arc,
+};
 
-use arrow::datatypes::{DataType, Field, Schema};
+use arrow::datatypes::{DataType, Field, FieldRef, Schema};
 use datafusion::{
     common::{DFSchema, Result, ScalarValue, tree_node::Transformed},
     functions_window::expr_fn::row_number,
     logical_expr::{
-        Aggregate, Expr, Join, JoinType, LogicalPlan, MaterializedCtePlan, Sort, SortExpr, Union, Window,
-        ident, lit,
+        Aggregate, Expr, Join, JoinType, LogicalPlan, MaterializedCteId, MaterializedCtePlan,
+        MaterializedCteScan, Sort, SortExpr, Union, Window, ident, lit,
     },
 };
 
@@ -35,7 +38,7 @@ pub fn aggregate_in_table_order(plan: LogicalPlan) -> Result<LogicalPlan> {
         return Ok(plan);
     }
     let mut numbering = Numbering::default();
-    let ordered = plan.rewrite_up(|node| match &node {
+    let ordered = numbering.materialized(plan)?.rewrite_up(|node| match &node {
         LogicalPlan::Aggregate(aggregate) if needs_numbers(&node) => {
             Ok(numbering.aggregate(aggregate)?.map_or(Transformed::no(node), Transformed::yes))
         }
@@ -54,7 +57,9 @@ pub fn result_in_table_order(plan: LogicalPlan) -> Result<LogicalPlan> {
         return Ok(plan);
     }
     let all = (0..plan.schema().fields().len()).collect();
-    match Numbering::default().rows(&plan, &all)? {
+    let mut numbering = Numbering::default();
+    let plan = numbering.materialized(plan)?;
+    match numbering.rows(&plan, &all)? {
         Some(numbered) => project(columns_of(&plan), numbered.sorted()?),
         None => Ok(plan),
     }
@@ -106,6 +111,10 @@ fn sorts_rows(call: &Expr) -> bool {
     !call.params.partition_by.is_empty() || !call.params.order_by.is_empty()
 }
 
+fn keys_of(schema: &DFSchema) -> Vec<FieldRef> {
+    schema.fields().iter().filter(|field| field.name().starts_with(TABLE_ORDER)).cloned().collect()
+}
+
 /// The indexes of some columns.
 type Indexes = BTreeSet<usize>;
 
@@ -140,12 +149,64 @@ impl Numbered {
 struct Numbering {
     /// The number of key columns so far.
     keys: usize,
+    /// The key columns of each materialized query that has an order.
+    stored_keys: HashMap<MaterializedCteId, DFSchema>,
 }
 
 impl Numbering {
     fn new_key(&mut self) -> String {
         self.keys += 1;
         format!("{TABLE_ORDER}{}", self.keys)
+    }
+
+    /// Stores the rows of each materialized query with their keys: its scans return them in any order.
+    fn materialized(&mut self, plan: LogicalPlan) -> Result<LogicalPlan> {
+        let numbered = plan.rewrite_down(|node| match node {
+            LogicalPlan::MaterializedCte(MaterializedCtePlan::Cte(mut with)) => {
+                let all = (0..with.cte.schema().fields().len()).collect();
+                if keys_of(with.cte.schema()).is_empty()
+                    && let Some(numbered) = self.rows(&with.cte, &all)?
+                {
+                    with.cte = Arc::new(project(
+                        [columns_of(&with.cte), numbered.columns()?].concat(),
+                        numbered.rows,
+                    )?);
+                }
+                let keys = keys_of(with.cte.schema());
+                if !keys.is_empty() {
+                    self.stored_keys.insert(with.id, DFSchema::try_from(Schema::new(keys))?);
+                }
+                Ok(Transformed::yes(LogicalPlan::MaterializedCte(MaterializedCtePlan::Cte(with))))
+            }
+            LogicalPlan::MaterializedCte(MaterializedCtePlan::Scan(ref scan))
+                if keys_of(&scan.schema).is_empty()
+                    && let Some(rows) = self.with_keys(scan)? =>
+            {
+                project(columns_of(&node), rows).map(Transformed::yes)
+            }
+            _ => Ok(Transformed::no(node)),
+        });
+        Ok(numbered?.data)
+    }
+
+    /// Returns a scan that also has the keys of its query, if there are any.
+    fn with_keys(&self, scan: &MaterializedCteScan) -> Result<Option<LogicalPlan>> {
+        let Some(keys) = self.stored_keys.get(&scan.id) else { return Ok(None) };
+        let mut scan = scan.clone();
+        if keys_of(&scan.schema).is_empty() {
+            scan.schema = Arc::new(scan.schema.join(keys)?);
+        }
+        Ok(Some(LogicalPlan::MaterializedCte(MaterializedCtePlan::Scan(scan))))
+    }
+
+    /// Gives the keys of a scan new names, because one query may be joined with itself.
+    fn scan(&mut self, scan: &MaterializedCteScan) -> Result<Option<Numbered>> {
+        let Some(rows) = self.with_keys(scan)? else { return Ok(None) };
+        let mut columns = columns_of(&rows);
+        let stored = columns.split_off(columns.len() - keys_of(rows.schema()).len());
+        let keys = Vec::from_iter(stored.iter().map(|_| self.new_key()));
+        columns.extend(stored.into_iter().zip(&keys).map(|(key, name)| key.alias(name)));
+        Ok(Some(Numbered { rows: project(columns, rows)?, keys }))
     }
 
     fn aggregate(&mut self, aggregate: &Aggregate) -> Result<Option<LogicalPlan>> {
@@ -166,6 +227,7 @@ impl Numbering {
         let (input, wanted) = match node {
             LogicalPlan::Join(join) => return self.join(join, wanted),
             LogicalPlan::Union(union) => return self.union(union, wanted),
+            LogicalPlan::MaterializedCte(MaterializedCtePlan::Scan(scan)) => return self.scan(scan),
             LogicalPlan::Projection(own) => {
                 (&own.input, &read_by(wanted.iter().filter_map(|index| own.expr.get(*index)), &own.input))
             }
