@@ -28,7 +28,7 @@ use datafusion::{
         expr::{Exists, InSubquery, SetComparison},
         expr_rewriter::NamePreserver,
         ident, lit,
-        utils::split_conjunction,
+        utils::{find_out_reference_exprs, split_conjunction},
         when,
     },
     optimizer::AnalyzerRule,
@@ -122,9 +122,26 @@ fn is_hard_lateral(join: &Join) -> Result<bool> {
 
 /// Whether a subquery is correlated, and with `outer` alone.
 fn refers_to(subquery: &LogicalPlan, outer: &LogicalPlan) -> bool {
-    let is_known = |expr: &Expr| matches!(expr, Expr::OuterReferenceColumn(_, column) if outer.schema().has_column(column));
-    let references = subquery.all_out_ref_exprs();
-    !references.is_empty() && references.iter().all(is_known)
+    let references = outer_columns(subquery);
+    !references.is_empty() && references.iter().all(|column| outer.schema().has_column(column))
+}
+
+/// Returns the outer columns that a plan reads, without those that a lateral join within it provides.
+fn outer_columns(plan: &LogicalPlan) -> Vec<Column> {
+    let own = plan.expressions().iter().flat_map(find_out_reference_exprs).collect::<Vec<_>>();
+    let mut columns = Vec::from_iter(own.into_iter().filter_map(|expr| match expr {
+        Expr::OuterReferenceColumn(_, column) => Some(column),
+        _ => None,
+    }));
+    for (side, input) in plan.inputs().into_iter().enumerate() {
+        let is_provided = |column: &Column| matches!(plan, LogicalPlan::Join(join) if side == 1 && join.left.schema().has_column(column));
+        columns.extend(
+            crate::stack::with_stack(|| outer_columns(input))
+                .into_iter()
+                .filter(|column| !is_provided(column)),
+        );
+    }
+    columns
 }
 
 fn is_one_aggregate(plan: &LogicalPlan) -> bool {
