@@ -50,7 +50,7 @@ pub(super) fn explain(error: &DataFusionError, text: &str, statement: Span) -> O
                 )
             }
             SchemaError::AmbiguousReference { field } => {
-                let hint = Some("qualify it with its table, as in `reads.pos`".to_owned());
+                let hint = Some(format!("qualify it with its table or alias, as in `t.{}`", field.name));
                 invalid(format!("column `{}` is ambiguous", field.name), located, hint)
             }
             _ => None,

@@ -13,7 +13,12 @@ const NO_OPERATION: [(&str, &str); 3] = [
 const OPERATION: &str = "there is no operation ";
 
 /// Phrases of DataFusion about types and planning stages, each with the words of a user.
-const PHRASES: [(&str, &str); 8] = [
+const PHRASES: [(&str, &str); 10] = [
+    (
+        "Physical plan does not support logical expression ScalarSubquery(<subquery>)",
+        "this subquery cannot read a column of an outer query; join the tables instead",
+    ),
+    ("While expanding wildcard, ", ""),
     (
         "unnest() can only be applied to array, struct and null",
         "`unnest` takes a list or a struct; split a string first, as in unnest(string_split(filter, ';'))",
