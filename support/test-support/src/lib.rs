@@ -155,7 +155,8 @@ pub fn corpus_root() -> Option<PathBuf> {
 pub fn blob_files(directory: &Path) -> io::Result<Vec<PathBuf>> {
     let paths = std::fs::read_dir(directory.join("state"))?.map(|entry| Ok(entry?.path()));
     let mut paths = paths.collect::<io::Result<Vec<PathBuf>>>()?;
-    paths.retain(|path| path.extension().is_some_and(|extension| extension == "blob"));
+    paths
+        .retain(|path| path.extension().is_some_and(|extension| extension == "blob" || extension == "eblob"));
     Ok(paths)
 }
 
