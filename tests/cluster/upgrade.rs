@@ -33,6 +33,7 @@ fn a_rolling_upgrade_of_encrypted_nodes_loses_nothing() {
 
 /// Upgrades a cluster whose nodes start with these options.
 #[expect(clippy::too_many_lines, reason = "one scenario, whose steps share their state")]
+#[expect(clippy::indexing_slicing, clippy::print_stdout, reason = "a test may panic, and reports its rounds")]
 fn upgrade(options: &[&str]) {
     let Ok(released) = std::env::var("GENOMDB_RELEASED") else {
         return skip(Missing::Resource, "GENOMDB_RELEASED does not name the `genomdb` of a release");
