@@ -95,7 +95,7 @@ _PRODUCTIONS = {
         "({ints_term})[{index}]",
         "if({bool}, {int}, {int})",
         "list_transform([{int}, {int_literal}], lambda x: x + {int_term})[{index}]",
-        "[g.DP + {int_term} FOR g IN [{{'DP': {int}}}, {{'DP': {int_literal}}}] IF g.dp IS NOT NULL][1]",
+        "[own.DP + {int_term} FOR own IN [{{'DP': {int}}}, {{'DP': {int_literal}}}] IF own.dp IS NOT NULL][1]",
         "length(list_filter({texts_term}, lambda x: x <> {text_term}))",
         *macros.CALLS["int"],
         *_conditionals("int"),

@@ -95,10 +95,13 @@ def unnest_structs(rng: Choices, left: Scope) -> Scope:
     outer, inner = rng.alias(), rng.alias()
     struct = "{{'N': {int}, 'word': {text}, 'Items': [{{'DP': {int_term}}}, {{'DP': {int_literal}}}]}}"
     structs = ", ".join(expand(rng, left, struct) for _ in range(2))
-    sql = f"{left.sql}, UNNEST([{structs}]) AS {outer} (s)"
-    terms = {"int": [f"{outer}.s.N", f"{outer}.s.items[1].dp"] * 2, "text": [f"{outer}.s.word"] * 2}
+    sql = f"{left.sql}, UNNEST([{structs}]) AS {outer} (entry)"
+    terms = {
+        "int": [f"{outer}.entry.N", f"{outer}.entry.items[1].dp"] * 2,
+        "text": [f"{outer}.entry.word"] * 2,
+    }
     if rng.percent(50):
-        sql += f", UNNEST({outer}.s.Items) AS {inner} (item)"
+        sql += f", UNNEST({outer}.entry.Items) AS {inner} (item)"
         terms["int"] += [f"{inner}.item.DP"] * 4
     return left.joined(Scope("", terms), sql)
 
