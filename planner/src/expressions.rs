@@ -6,7 +6,7 @@ use arrow::datatypes::DataType;
 use datafusion::{
     common::{
         Column, DFSchema, DFSchemaRef, Result, plan_datafusion_err,
-        tree_node::{Transformed, TreeNode as _},
+        tree_node::{Transformed, TreeNode as _, TreeNodeRecursion},
     },
     logical_expr::{
         Expr, ExprSchemable as _, Join, LogicalPlan, Operator, Projection, Subquery,
@@ -45,6 +45,13 @@ pub(crate) fn input_schema(node: &LogicalPlan) -> Result<DFSchemaRef> {
         (_, [input]) => Arc::clone(input.schema()),
         (_, inputs) => Arc::new(merge_schema(inputs)),
     })
+}
+
+/// Whether a part of the expressions of a node passes a test.
+pub(crate) fn has_expr(node: &LogicalPlan, test: &dyn Fn(&Expr) -> bool) -> Result<bool> {
+    let visit =
+        |expr: &Expr| Ok(if test(expr) { TreeNodeRecursion::Stop } else { TreeNodeRecursion::Continue });
+    Ok(node.apply_expressions(|root| root.apply(visit))? == TreeNodeRecursion::Stop)
 }
 
 /// Returns the type of an expression's values; NULL for an invalid expression, which DataFusion reports later.

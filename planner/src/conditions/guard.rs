@@ -3,6 +3,8 @@
 //! DataFusion computes every term of AND and OR for a whole batch, and merges the filters of nested queries. So the
 //! terms that can fail are put last, each within a CASE.
 
+use std::collections::HashSet;
+
 use arrow::datatypes::DataType;
 use datafusion::{
     common::{
@@ -16,7 +18,7 @@ use datafusion::{
 };
 
 use crate::{
-    expressions::{input_schema, is_ordering, rewrite_named, subquery_of},
+    expressions::{has_expr, input_schema, is_ordering, rewrite_named, subquery_of},
     functions::{attribute_access::AsNumber, checked::Checked},
     traversal::Traversal as _,
 };
@@ -54,12 +56,7 @@ impl OptimizerRule for GuardRule {
     }
 
     fn rewrite(&self, plan: LogicalPlan, _: &dyn OptimizerConfig) -> Result<Transformed<LogicalPlan>> {
-        let mut has_chain = false;
-        plan.apply_expressions(|expr| {
-            has_chain |= expr.exists(|expr| Ok(connective(expr).is_some()))?;
-            Ok(TreeNodeRecursion::Continue)
-        })?;
-        if !has_chain {
+        if !has_expr(&plan, &|expr| connective(expr).is_some())? {
             return Ok(Transformed::no(plan));
         }
         let schema = input_schema(&plan)?;
@@ -78,8 +75,21 @@ pub(crate) fn guard_condition(condition: Expr, schema: &DFSchema) -> Result<Expr
 
 /// Whether an expression fails for some rows and not for others.
 pub fn can_fail(expr: &Expr, schema: &DFSchema) -> bool {
+    expr.exists(|part| Ok(fails_itself(part, schema))).unwrap_or(true)
+}
+
+fn failing_parts<'e>(expr: &'e Expr, schema: &DFSchema) -> HashSet<&'e Expr> {
+    let mut parts = HashSet::new();
+    let _infallible = expr.apply(|part| {
+        parts.extend(fails_itself(part, schema).then_some(part));
+        Ok(TreeNodeRecursion::Continue)
+    });
+    parts
+}
+
+fn fails_itself(expr: &Expr, schema: &DFSchema) -> bool {
     let is = |expr: &Expr, test: fn(&DataType) -> bool| expr.get_type(schema).as_ref().is_ok_and(test);
-    let fails = |expr: &Expr| match expr {
+    match expr {
         Expr::BinaryExpr(binary) if matches!(binary.op, Operator::Divide | Operator::Modulo) => {
             binary.right.any_column_refs() && !is(&binary.right, DataType::is_floating)
         }
@@ -100,8 +110,7 @@ pub fn can_fail(expr: &Expr, schema: &DFSchema) -> bool {
                     .is_some_and(|count| count.0.can_fail())
         }
         _ => false,
-    };
-    expr.exists(|expr| Ok(fails(expr))).unwrap_or(true)
+    }
 }
 
 fn cast_can_fail(from: &DataType, to: &DataType) -> bool {
@@ -145,11 +154,13 @@ impl Guards<'_> {
             // A guard is computed twice.
             let is_single = term.is_volatile() || term.exists(|expr| Ok(subquery_of(expr).is_some()))?;
             match (self.needs_guard(term), is_single) {
-                (true, _) if !term.is_volatile() => failing.push(self.rewrite(term.clone(), is_filter)?.data),
+                (true, _) if !term.is_volatile() => failing.insert(self.position(term, &failing), term),
                 (_, true) => single.push(term.clone()),
                 (_, false) => safe.push(term.clone()),
             }
         }
+        let failing = failing.into_iter().map(|term| Ok(self.rewrite(term.clone(), is_filter)?.data));
+        let mut failing = failing.collect::<Result<Vec<_>>>()?;
         let last = join_terms(failing.split_off(failing.len().min(NESTED_MAX)), op);
         let steps = join_terms(safe, op).into_iter().chain(failing).chain(last);
         let guarded = steps.rev().reduce(|rest, guard| {
@@ -163,6 +174,17 @@ impl Guards<'_> {
         });
         single.extend(guarded);
         Ok(join_terms(single, op).map_or_else(|| Transformed::no(expr), Transformed::yes))
+    }
+
+    /// Returns the position of a term among earlier ones. DataFusion reorders terms, and then replaces their columns: if
+    /// `x` is a cast, `x <> 0` can fail too, but must still come before `1 / x > 0`.
+    fn position(&self, term: &Expr, earlier: &[&Expr]) -> usize {
+        let own = failing_parts(term, self.schema);
+        let fails_sooner = |other: &&Expr| {
+            let others = failing_parts(other, self.schema);
+            own.len() < others.len() && own.is_subset(&others)
+        };
+        earlier.iter().take(NESTED_MAX).position(fails_sooner).unwrap_or(earlier.len())
     }
 
     fn needs_guard(&self, term: &Expr) -> bool {
