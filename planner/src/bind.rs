@@ -322,14 +322,13 @@ fn with_valid_types(expr: Expr, schema: &DFSchema) -> Result<Expr> {
 
 impl ExprPlanner for Binder {
     fn plan_scalar(&self, call: RawScalarExpr, schema: &DFSchema) -> Result<PlannerResult<RawScalarExpr>> {
-        Ok(match call.func.name() {
-            MARKER => PlannerResult::Planned(self.bind(call.args, schema)?),
-            name if survey::CHOICES.contains(&name) => {
-                self.note_choice(&call.func.call(call.args.clone()), schema);
-                PlannerResult::Original(calls::overload(call, schema))
-            }
-            _ => PlannerResult::Original(calls::overload(call, schema)),
-        })
+        if call.func.name() == MARKER {
+            return self.bind(call.args, schema).map(PlannerResult::Planned);
+        }
+        if survey::CHOICES.contains(&call.func.name()) {
+            self.note_choice(&call.func.call(call.args.clone()), schema);
+        }
+        Ok(PlannerResult::Original(calls::overload(call, schema)))
     }
 
     fn plan_binary_op(&self, expr: RawBinaryExpr, schema: &DFSchema) -> Result<PlannerResult<RawBinaryExpr>> {

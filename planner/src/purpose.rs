@@ -9,8 +9,8 @@ pub enum Purpose {
     /// Its rows are returned.
     #[default]
     Rows,
-    /// Its rows are inserted. The cells of its VALUES get the types of these columns, not a common type, in which
-    /// `'007'` with `8` would be 7.
+    /// Its values are stored in these columns, by an INSERT or an UPDATE. The cells of its VALUES get their types, not a
+    /// common type, in which `'007'` with `8` would be 7.
     Insert(Vec<Option<FieldRef>>),
     /// Its rows become a table, with the metadata of their columns.
     Table,

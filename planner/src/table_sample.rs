@@ -22,14 +22,15 @@ use datafusion::{
     functions_aggregate::expr_fn::max,
     functions_window::expr_fn::row_number,
     logical_expr::{
-        ColumnarValue, Expr, ExprFunctionExt, LogicalPlan, LogicalPlanBuilder, ScalarFunctionArgs, ScalarUDF,
-        ScalarUDFImpl, Signature, Volatility, lit,
+        Expr, ExprFunctionExt, LogicalPlan, LogicalPlanBuilder, lit,
         planner::{PlannedRelation, RelationPlanner, RelationPlannerContext, RelationPlanning},
         scalar_subquery,
     },
     prelude::col,
     sql::sqlparser::ast as sql,
 };
+
+use crate::functions::internal::Internal;
 
 /// The column whose rows stay together.
 const FRAGMENT: &str = "qname";
@@ -140,46 +141,18 @@ enum Number {
 
 impl Number {
     fn call(self, arguments: Vec<Expr>) -> Expr {
-        let signature = Signature::variadic_any(Volatility::Immutable);
-        ScalarUDF::new_from_impl(Draw { number: self, signature }).call(arguments)
-    }
-}
-
-#[derive(Debug, PartialEq, Eq, Hash)]
-struct Draw {
-    number: Number,
-    signature: Signature,
-}
-
-impl ScalarUDFImpl for Draw {
-    fn name(&self) -> &str {
-        match self.number {
-            Number::Fragment(_) => "sample_of_fragments",
-            Number::Row(_) => "sample_of_rows",
-        }
-    }
-
-    fn signature(&self) -> &Signature {
-        &self.signature
-    }
-
-    fn return_type(&self, _: &[DataType]) -> Result<DataType> {
-        Ok(DataType::UInt64)
-    }
-
-    fn invoke_with_args(&self, arguments: ScalarFunctionArgs) -> Result<ColumnarValue> {
-        let arrays = ColumnarValue::values_to_arrays(&arguments.args)?;
-        let numbers: UInt64Array = match (self.number, arrays.as_slice()) {
-            (Number::Fragment(seed), [names]) => numbers_of(names, scrambled(seed))?,
-            (Number::Fragment(_), _) => return plan_err!("a fragment has one name"),
-            (Number::Row(seed), arrays) => {
-                let state = hash_utils::RandomState::with_seed(u64::from(seed));
-                let mut hashes = vec![0; arguments.number_rows];
-                hash_utils::create_hashes(arrays, &state, &mut hashes)?;
-                hashes.into()
-            }
+        let function = match self {
+            Self::Fragment(seed) => Internal::new("sample_of_fragments", move |batch| {
+                Ok(Arc::new(numbers_of(batch.column(0)?, scrambled(seed))?))
+            }),
+            Self::Row(seed) => Internal::new("sample_of_rows", move |batch| {
+                let (state, mut hashes) =
+                    (hash_utils::RandomState::with_seed(u64::from(seed)), vec![0; batch.rows]);
+                hash_utils::create_hashes(&batch.columns, &state, &mut hashes)?;
+                Ok(Arc::new(UInt64Array::from(hashes)))
+            }),
         };
-        Ok(ColumnarValue::Array(Arc::new(numbers)))
+        function.returning(DataType::UInt64).with_key(self).call(arguments)
     }
 }
 

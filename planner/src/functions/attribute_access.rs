@@ -4,7 +4,6 @@ use std::sync::Arc;
 
 use arrow::{
     array::{Array, ArrayRef, AsArray, ListBuilder, MapArray, PrimitiveArray, StringArray, StringBuilder},
-    compute::cast,
     datatypes::{ArrowPrimitiveType, DataType, Field, FieldRef, Float64Type, Int64Type, Metadata},
 };
 use datafusion::{
@@ -17,6 +16,7 @@ use datafusion::{
     },
 };
 
+use super::internal::Internal;
 use crate::{
     Warning, WarningCode, Warnings,
     column_metadata::field_keys::{ATTRIBUTE_KEY, is_annotated},
@@ -99,7 +99,8 @@ fn convert(expr: &mut Expr, schema: &DFSchema, integers: &[&str]) {
 
 /// Returns `map_extract` for maps of strings, whose list has every value of a repeated name.
 pub(crate) fn map_extract() -> Arc<ScalarUDF> {
-    Arc::new(ScalarUDF::from(AllValues(Signature::any(2, Volatility::Immutable))))
+    let function = Internal::new("map_extract", |batch| all_values(batch.column(0)?, &batch.strings(1)?));
+    Arc::new(function.returning(DataType::new_list(DataType::Utf8, true)).with_key(()).into())
 }
 
 /// The maps of a batch.
@@ -211,29 +212,6 @@ impl ScalarUDFImpl for FirstValue {
             warnings.report(Warning::new(WarningCode::StringOrder, message).with_hint(hint).at(span))?;
         }
         Ok(ColumnarValue::Array(Arc::new(firsts)))
-    }
-}
-
-#[derive(Debug, PartialEq, Eq, Hash)]
-struct AllValues(Signature);
-
-impl ScalarUDFImpl for AllValues {
-    fn name(&self) -> &str {
-        "map_extract"
-    }
-
-    fn signature(&self) -> &Signature {
-        &self.0
-    }
-
-    fn return_type(&self, _: &[DataType]) -> Result<DataType> {
-        Ok(DataType::new_list(DataType::Utf8, true))
-    }
-
-    fn invoke_with_args(&self, args: ScalarFunctionArgs) -> Result<ColumnarValue> {
-        let [maps, names] = take_function_args(self.name(), args.args)?;
-        let names = cast(&names.into_array(args.number_rows)?, &DataType::Utf8)?;
-        all_values(&maps.into_array(args.number_rows)?, names.as_string()).map(ColumnarValue::Array)
     }
 }
 

@@ -5,15 +5,10 @@
 
 use std::{iter::Peekable, str::Chars, sync::Arc};
 
-use arrow::{
-    array::{Array, ArrayRef, AsArray, StringArray},
-    compute::cast,
-    datatypes::DataType,
-};
-use datafusion::{
-    common::{DataFusionError, Result as EngineResult},
-    logical_expr::{ColumnarValue, ScalarFunctionArgs, ScalarUDF, ScalarUDFImpl, Signature, Volatility},
-};
+use arrow::{array::StringArray, datatypes::DataType};
+use datafusion::{common::DataFusionError, logical_expr::ScalarUDF};
+
+use super::internal::Internal;
 
 /// Characters with a meaning in regular expressions and none in SIMILAR TO or after an escape.
 const REGEX_MARKS: &str = r"\.+*?()|[]{}^$#&-~";
@@ -71,10 +66,14 @@ impl Pattern {
 /// Returns the function of that name which a lowered query may call; no user sees it.
 pub(crate) fn function(name: &str) -> Option<Arc<ScalarUDF>> {
     let pattern = Pattern::ALL.into_iter().find(|pattern| pattern.function() == name)?;
-    Some(Arc::new(ScalarUDF::new_from_impl(Rewrite {
-        pattern,
-        signature: Signature::exact(vec![DataType::Utf8, DataType::Utf8], Volatility::Immutable),
-    })))
+    let function = Internal::new(pattern.function(), move |batch| {
+        let (patterns, escapes) = (batch.strings(0)?, batch.strings(1)?);
+        let pairs = patterns.iter().zip(&escapes).map(|(text, escape)| text.zip(escape));
+        let written = pairs.map(|pair| pair.map(|(text, escape)| pattern.rewrite(text, escape)).transpose());
+        let written = written.collect::<Result<StringArray, _>>();
+        Ok(Arc::new(written.map_err(|error| DataFusionError::Execution(error.to_string()))?))
+    });
+    Some(Arc::new(function.returning(DataType::Utf8).with_key(()).into()))
 }
 
 fn like(pattern: &str, escape: Option<char>) -> Result<String, PatternError> {
@@ -171,45 +170,6 @@ fn bracket(
             literal(written, character);
         }
         (is_first, is_range) = (false, false);
-    }
-}
-
-/// Rewrites the patterns of a column.
-#[derive(Debug, PartialEq, Eq, Hash)]
-struct Rewrite {
-    pattern: Pattern,
-    signature: Signature,
-}
-
-impl ScalarUDFImpl for Rewrite {
-    fn name(&self) -> &str {
-        self.pattern.function()
-    }
-
-    fn signature(&self) -> &Signature {
-        &self.signature
-    }
-
-    fn return_type(&self, _: &[DataType]) -> EngineResult<DataType> {
-        Ok(DataType::Utf8)
-    }
-
-    fn invoke_with_args(&self, args: ScalarFunctionArgs) -> EngineResult<ColumnarValue> {
-        let texts = |array: &ArrayRef| cast(array, &DataType::Utf8);
-        let arrays = ColumnarValue::values_to_arrays(&args.args)?;
-        let arrays = arrays.iter().map(texts).collect::<Result<Vec<_>, _>>()?;
-        let [patterns, escapes] = arrays.as_slice() else {
-            return datafusion::common::internal_err!("{} takes a pattern and an escape", self.name());
-        };
-        let pairs = patterns.as_string::<i32>().iter().zip(escapes.as_string::<i32>());
-        let written = pairs.map(|pair| match pair {
-            (Some(pattern), Some(escape)) => self.pattern.rewrite(pattern, escape).map(Some),
-            _ => Ok(None),
-        });
-        let written = written.collect::<Result<StringArray, _>>();
-        let written = written.map_err(|error| DataFusionError::Execution(error.to_string()))?;
-        debug_assert_eq!(written.len(), patterns.len());
-        Ok(ColumnarValue::Array(Arc::new(written)))
     }
 }
 

@@ -7,20 +7,18 @@
 use std::sync::Arc;
 
 use arrow::{
-    array::{Array, ArrayRef, AsArray, BooleanArray, DictionaryArray},
+    array::{Array, AsArray, Datum, DictionaryArray},
     compute::kernels::cmp,
     datatypes::{DataType, Int32Type},
 };
-
-use crate::{expressions::rewrite_named, traversal::Traversal as _};
 use datafusion::{
     common::{Column, ExprSchema, Result, tree_node::Transformed},
-    logical_expr::{
-        BinaryExpr, ColumnarValue, Expr, LogicalPlan, Operator, ScalarFunctionArgs, ScalarUDF, ScalarUDFImpl,
-        Signature, Volatility, expr::ScalarFunction,
-    },
+    logical_expr::{BinaryExpr, Expr, LogicalPlan, Operator},
     optimizer::{ApplyOrder, OptimizerConfig, OptimizerRule},
 };
+use genomdb_genome::schema::dictionary;
+
+use crate::{expressions::rewrite_named, functions::internal::Internal, traversal::Traversal as _};
 
 /// Rewrites `=` and `<>` between two dictionary columns of one table.
 ///
@@ -47,84 +45,30 @@ impl OptimizerRule for SameTextRule {
     }
 }
 
-fn dictionary() -> DataType {
-    genomdb_genome::schema::alignment::dictionary()
-}
-
 fn compare_numbers(expr: Expr, is_dictionary: &impl Fn(&Column) -> bool) -> Transformed<Expr> {
     let Expr::BinaryExpr(BinaryExpr { left, op, right }) = &expr else { return Transformed::no(expr) };
     let (Expr::Column(a), Expr::Column(b)) = (left.as_ref(), right.as_ref()) else {
         return Transformed::no(expr);
     };
-    let equal = match op {
-        Operator::Eq => true,
-        Operator::NotEq => false,
+    let (name, compare): (_, fn(&dyn Datum, &dyn Datum) -> _) = match op {
+        Operator::Eq => ("same_text", cmp::eq),
+        Operator::NotEq => ("other_text", cmp::neq),
         _ => return Transformed::no(expr),
     };
     if a.relation != b.relation || !is_dictionary(a) || !is_dictionary(b) {
         return Transformed::no(expr);
     }
-    let function = Arc::new(ScalarUDF::new_from_impl(SameText::new(equal)));
-    let arguments = vec![left.as_ref().clone(), right.as_ref().clone()];
-    Transformed::yes(Expr::ScalarFunction(ScalarFunction::new_udf(function, arguments)))
-}
-
-/// The function that compares; NULL where either side is NULL.
-#[derive(Debug, PartialEq, Eq, Hash)]
-struct SameText {
-    equal: bool,
-    signature: Signature,
-}
-
-impl SameText {
-    fn new(equal: bool) -> Self {
-        Self { equal, signature: Signature::exact(vec![dictionary(), dictionary()], Volatility::Immutable) }
-    }
-
-    fn compare(&self, left: &ArrayRef, right: &ArrayRef) -> Result<BooleanArray> {
-        let dictionaries = (left.as_dictionary_opt::<Int32Type>(), right.as_dictionary_opt::<Int32Type>());
-        Ok(match dictionaries {
-            (Some(a), Some(b)) if share_values(a, b) => {
-                if self.equal {
-                    cmp::eq(a.keys(), b.keys())
-                } else {
-                    cmp::neq(a.keys(), b.keys())
-                }
-            }
-            _ => {
-                if self.equal {
-                    cmp::eq(left, right)
-                } else {
-                    cmp::neq(left, right)
-                }
-            }
-        }?)
-    }
+    let function = Internal::new(name, move |batch| {
+        let (left, right) = (batch.column(0)?, batch.column(1)?);
+        Ok(Arc::new(match (left.as_dictionary_opt(), right.as_dictionary_opt()) {
+            (Some(a), Some(b)) if share_values(a, b) => compare(a.keys(), b.keys())?,
+            _ => compare(left, right)?,
+        }))
+    });
+    Transformed::yes(function.returning(DataType::Boolean).with_key(()).call([*left.clone(), *right.clone()]))
 }
 
 /// Tells whether both have the very same list of values; no scan lists a value twice or lists NULL.
 fn share_values(a: &DictionaryArray<Int32Type>, b: &DictionaryArray<Int32Type>) -> bool {
     Arc::ptr_eq(a.values(), b.values()) || a.values().to_data().ptr_eq(&b.values().to_data())
-}
-
-impl ScalarUDFImpl for SameText {
-    fn name(&self) -> &str {
-        if self.equal { "same_text" } else { "other_text" }
-    }
-
-    fn signature(&self) -> &Signature {
-        &self.signature
-    }
-
-    fn return_type(&self, _: &[DataType]) -> Result<DataType> {
-        Ok(DataType::Boolean)
-    }
-
-    fn invoke_with_args(&self, args: ScalarFunctionArgs) -> Result<ColumnarValue> {
-        let arrays = ColumnarValue::values_to_arrays(&args.args)?;
-        let [left, right] = arrays.as_slice() else {
-            return datafusion::common::internal_err!("{} takes two columns", self.name());
-        };
-        Ok(ColumnarValue::Array(Arc::new(self.compare(left, right)?)))
-    }
 }

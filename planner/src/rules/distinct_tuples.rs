@@ -1,24 +1,22 @@
 //! `count(DISTINCT (a, b))` counts encoded rows. DataFusion keeps each tuple as a slice of its batch and charges the
 //! whole batch for it, which exhausts the memory of a query within thousands of rows.
 
-use std::{slice, sync::Arc};
+use std::sync::Arc;
 
 use arrow::{
-    array::BinaryArray,
+    array::{ArrayRef, BinaryArray},
     datatypes::DataType,
     row::{RowConverter, SortField},
 };
 use datafusion::{
-    common::{DFSchema, Result, config::ConfigOptions, tree_node::Transformed, utils::take_function_args},
-    logical_expr::{
-        ColumnarValue, Expr, ExprSchemable, LogicalPlan, ScalarFunctionArgs, ScalarUDF, ScalarUDFImpl,
-        Signature, Volatility,
-    },
+    common::{DFSchema, Result, config::ConfigOptions, tree_node::Transformed},
+    logical_expr::{Expr, ExprSchemable, LogicalPlan},
     optimizer::AnalyzerRule,
 };
 
 use crate::{
     expressions::{input_schema, rewrite_expressions},
+    functions::internal::{Batch, Internal},
     traversal::Traversal as _,
 };
 
@@ -51,36 +49,17 @@ fn rewrite(mut expr: Expr, schema: &DFSchema) -> Transformed<Expr> {
         && let Ok(fields @ DataType::Struct(_)) = tuple.get_type(schema)
         && RowConverter::supports_fields(&[SortField::new(fields)])
     {
-        *tuple = ScalarUDF::from(EncodeRow(Signature::any(1, Volatility::Immutable)))
-            .call(vec![std::mem::take(tuple)]);
+        let function = Internal::new("encode_row", encode).returning(DataType::Binary).with_key(());
+        *tuple = function.call([std::mem::take(tuple)]);
         return Transformed::yes(expr);
     }
     Transformed::no(expr)
 }
 
 /// Returns bytes that are equal where the tuples are.
-#[derive(Debug, PartialEq, Eq, Hash)]
-struct EncodeRow(Signature);
-
-impl ScalarUDFImpl for EncodeRow {
-    fn name(&self) -> &str {
-        "encode_row"
-    }
-
-    fn signature(&self) -> &Signature {
-        &self.0
-    }
-
-    fn return_type(&self, _: &[DataType]) -> Result<DataType> {
-        Ok(DataType::Binary)
-    }
-
-    fn invoke_with_args(&self, args: ScalarFunctionArgs) -> Result<ColumnarValue> {
-        let [tuples] = take_function_args(self.name(), args.args)?;
-        let tuples = tuples.into_array(args.number_rows)?;
-        let converter = RowConverter::new(vec![SortField::new(tuples.data_type().clone())])?;
-        let (offsets, bytes, _) =
-            converter.convert_columns(slice::from_ref(&tuples))?.try_into_binary()?.into_parts();
-        Ok(ColumnarValue::Array(Arc::new(BinaryArray::try_new(offsets, bytes, tuples.logical_nulls())?)))
-    }
+fn encode(batch: &Batch) -> Result<ArrayRef> {
+    let tuples = batch.column(0)?;
+    let converter = RowConverter::new(vec![SortField::new(tuples.data_type().clone())])?;
+    let (offsets, bytes, _) = converter.convert_columns(&batch.columns)?.try_into_binary()?.into_parts();
+    Ok(Arc::new(BinaryArray::try_new(offsets, bytes, tuples.logical_nulls())?))
 }

@@ -6,7 +6,10 @@
 
 use std::sync::Arc;
 
-use arrow::{array::AsArray, datatypes::DataType};
+use arrow::{
+    array::{AsArray, Int64Array},
+    datatypes::DataType,
+};
 use datafusion::{
     common::{
         Result,
@@ -15,10 +18,7 @@ use datafusion::{
         tree_node::{Transformed, TreeNode as _, TreeNodeRecursion},
     },
     logical_expr::{
-        ColumnarValue, Expr, ExprSchemable, LogicalPlan, Operator, ScalarFunctionArgs, ScalarUDF,
-        ScalarUDFImpl, Signature, Subquery, Volatility,
-        expr::{Exists, ScalarFunction},
-        utils::split_conjunction,
+        Expr, ExprSchemable, LogicalPlan, Operator, Subquery, expr::Exists, utils::split_conjunction,
     },
     optimizer::AnalyzerRule,
 };
@@ -26,7 +26,8 @@ use datafusion::{
 use genomdb_genome::schema::dictionary;
 
 use crate::{
-    expressions::{rewrite_named, subquery_of},
+    expressions::{has_expr, rewrite_named, subquery_of, unaliased},
+    functions::internal::Internal,
     traversal::Traversal as _,
 };
 
@@ -56,17 +57,14 @@ impl AnalyzerRule for OverlapCountRule {
 }
 
 fn count(plan: LogicalPlan) -> Result<Transformed<LogicalPlan>> {
-    let counts = |expr: &Expr| expr.exists(|expr| Ok(counted(expr).is_some())).unwrap_or(false);
-    if !matches!(plan, LogicalPlan::Projection(_)) || !plan.expressions().iter().any(counts) {
+    if !matches!(plan, LogicalPlan::Projection(_)) || !has_expr(&plan, &|expr| counted(expr).is_some())? {
         return Ok(Transformed::no(plan));
     }
     let counting = rewrite_named(plan, |expr| {
         expr.rewrite_down(|expr| {
             let Some(subquery) = counted(&expr) else { return Ok(Transformed::no(expr)) };
             let exists = Expr::Exists(Exists { subquery, negated: false });
-            let function = Arc::new(ScalarUDF::from(OverlapCount::default()));
-            let number = Expr::ScalarFunction(ScalarFunction::new_udf(function, vec![exists]));
-            Ok(Transformed::new(number, true, TreeNodeRecursion::Jump))
+            Ok(Transformed::new(marker().call([exists]), true, TreeNodeRecursion::Jump))
         })
     })?;
     counting.map_data(LogicalPlan::recompute_schema)
@@ -78,24 +76,19 @@ fn counted(expr: &Expr) -> Option<Subquery> {
     let mut plan = subquery.subquery.as_ref();
     if let LogicalPlan::Projection(projection) = plan {
         let [column] = projection.expr.as_slice() else { return None };
-        let Expr::Column(_) = named(column) else { return None };
+        let Expr::Column(_) = unaliased(column) else { return None };
         plan = projection.input.as_ref();
     }
     let LogicalPlan::Aggregate(aggregate) = plan else { return None };
     let ([], [count]) = (aggregate.group_expr.as_slice(), aggregate.aggr_expr.as_slice()) else {
         return None;
     };
-    let Expr::AggregateFunction(count) = named(count) else { return None };
+    let Expr::AggregateFunction(count) = unaliased(count) else { return None };
     let is_of_rows = matches!(count.params.args.as_slice(), [Expr::Literal(value, _)] if !value.is_null());
     let is_plain = count.func.name() == "count" && !count.params.distinct && count.params.filter.is_none();
 
     (is_of_rows && is_plain && is_plain_overlap(&aggregate.input))
         .then(|| Subquery { subquery: Arc::clone(&aggregate.input), ..subquery.clone() })
-}
-
-/// An expression without the names that it is given.
-fn named(expr: &Expr) -> &Expr {
-    if let Expr::Alias(alias) = expr { named(&alias.expr) } else { expr }
 }
 
 /// Whether rows are those of one table that overlap the outer row, so that the plan is sure to be an interval join.
@@ -144,38 +137,13 @@ fn is_plain_overlap(rows: &LogicalPlan) -> bool {
     has_key && has_below && has_above && !filter.input.exists(is_other).unwrap_or(true)
 }
 
-/// The function around a result of which the number is wanted; the interval join puts the number there instead.
-#[derive(Debug, PartialEq, Eq, Hash)]
-struct OverlapCount {
-    signature: Signature,
-}
-
-impl Default for OverlapCount {
-    fn default() -> Self {
-        // A function that may differ from call to call stays in the SELECT, next to the join.
-        Self { signature: Signature::exact(vec![DataType::Boolean], Volatility::Volatile) }
-    }
-}
-
-impl ScalarUDFImpl for OverlapCount {
-    fn name(&self) -> &str {
-        OVERLAP_COUNT
-    }
-
-    fn signature(&self) -> &Signature {
-        &self.signature
-    }
-
-    fn return_type(&self, _: &[DataType]) -> Result<DataType> {
-        Ok(DataType::Int64)
-    }
-
-    /// Runs only where no interval join is left, as when the optimizer finds the counted table empty.
-    fn invoke_with_args(&self, args: ScalarFunctionArgs) -> Result<ColumnarValue> {
-        let marks = ColumnarValue::values_to_arrays(&args.args)?;
-        if marks.iter().any(|marks| marks.as_boolean().true_count() > 0) {
-            return plan_err!("{}", OVERLAP_COUNT_REFUSED);
-        }
-        Ok(ColumnarValue::Scalar(0_i64.into()))
-    }
+/// Returns the function around a result of which the number is wanted. The interval join puts the number there instead,
+/// so it runs only where no such join is left, as when the optimizer finds the counted table empty.
+fn marker() -> Internal {
+    let function = Internal::new(OVERLAP_COUNT, |batch| match batch.column(0)?.as_boolean().true_count() {
+        0 => Ok(Arc::new(Int64Array::from_value(0, batch.rows))),
+        _ => plan_err!("{}", OVERLAP_COUNT_REFUSED),
+    });
+    // A function that may differ from call to call stays in the SELECT, next to the join.
+    function.returning(DataType::Int64).volatile().with_key(())
 }
