@@ -77,6 +77,9 @@ async fn alignments() {
     let question = "SELECT * EXCLUDE (source, tags), tags.MD, tags.BQ FROM t WHERE interval INTERSECTS '20:6,028,000-6,029,000'";
     let expected = lab.ask(&question.replace("FROM t", "FROM reads")).await;
     assert_eq!(lab.ask(&question.replace("FROM t", &format!("FROM '{part}'"))).await, expected);
+    // A region without reads has the tags of the file.
+    let empty = format!("SELECT count(tags.NM) FROM '{indexed}' WHERE interval INTERSECTS '20:1-2'");
+    assert_eq!(lab.ask(&empty).await, ["0"]);
     // All tags, and the reads without a position.
     let whole = lab.ask("SELECT * EXCLUDE (source) FROM reads").await;
     assert_eq!(lab.ask(&format!("SELECT * EXCLUDE (source) FROM '{indexed}'")).await, whole);

@@ -91,13 +91,7 @@ impl Lab {
             rows += expected.len();
             for (file, is_sorted) in files {
                 let asked = question.replace("FROM t", &format!("FROM '{file}' t"));
-                let mut found = match self.try_ask(&asked).await {
-                    Ok(found) => found,
-                    Err(error) => {
-                        self.expect_absent_tag(table, &asked, &error.render()).await;
-                        continue;
-                    }
-                };
+                let mut found = self.ask(&asked).await;
                 let mut expected = expected.clone();
                 if !is_sorted {
                     found.sort();
@@ -107,16 +101,6 @@ impl Lab {
             }
         }
         assert!(rows > questions, "the questions have few answers");
-    }
-
-    /// A file has only the tags of the queried regions. Checks that a query failed for a tag that its rows lack.
-    async fn expect_absent_tag(&self, table: &str, query: &str, error: &str) {
-        let tag = error.split_once("there is no field `").and_then(|(_, rest)| rest.split('`').next());
-        let (Some(tag), Some((_, filter))) = (tag, query.split_once(" WHERE ")) else {
-            panic!("{query}\n{error}")
-        };
-        let count = format!("SELECT count(tags['{tag}']) FROM {table} t WHERE {filter}");
-        assert_eq!(self.ask(&count).await, ["0"], "{query}\n{error}");
     }
 }
 

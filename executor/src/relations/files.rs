@@ -115,6 +115,33 @@ impl OpenedFile {
     pub(super) fn names_only_tags_of(&self, table: &TableEntry) -> bool {
         self.entry.tags.iter().all(|(key, _)| table.tags.iter().any(|(own, _)| own == key))
     }
+
+    /// Adds tags to those that a search has `found`, until the query's tags are among them. A tag that only other files or
+    /// regions have is NULL, not unknown.
+    fn with_tags_elsewhere(
+        &self,
+        mut found: Arc<TableEntry>,
+        searched: &Searched,
+    ) -> Result<Arc<TableEntry>> {
+        let (count, regions) = (found.sources.len(), searched.regions.as_ref());
+        let mut search = |further: &dyn Fn() -> Result<Arc<TableEntry>>| -> Result<()> {
+            if !self.names_only_tags_of(&found) {
+                let more = further()?;
+                let tags = more.tags.iter().flat_map(|(key, kinds)| kinds.iter().map(|kind| (*key, *kind)));
+                Arc::make_mut(&mut found).merge_tags(tags);
+            }
+            Ok(())
+        };
+        if let Some(sources) = &searched.sources {
+            let others = Vec::from_iter((0..count).filter(|own| sources.binary_search(own).is_err()));
+            self.table.searching(&others).map_or(Ok(()), |others| search(&|| others.surveyed(regions)))?;
+        }
+        // Beyond the regions, only the first alignments are read: a misspelled tag must not cost the whole file.
+        if regions.is_some() {
+            search(&|| self.table.with_first_tags())?;
+        }
+        Ok(found)
+    }
 }
 
 impl QueryFiles {
@@ -189,7 +216,8 @@ impl QueryFiles {
         for (address, opened) in opened.iter_mut().filter(|(_, opened)| opened.is_guess) {
             opened.is_guess = false;
             let is_enough = plan.is_some() && has_raw_tags && opened.entry.tags.is_empty();
-            let Some(Searched { regions, sources }) = wanted.get(address).filter(|_| !is_enough) else {
+            let Some(searched @ Searched { regions, sources }) = wanted.get(address).filter(|_| !is_enough)
+            else {
                 continue;
             };
             let narrow = sources.as_ref().and_then(|sources| opened.table.searching(sources));
@@ -199,18 +227,8 @@ impl QueryFiles {
                 Some((plan, assumed)) => assumed.assume(plan, &chosen)?,
                 None => None,
             };
-            let mut found = first.map_or_else(|| chosen.table.surveyed(regions.as_ref()), Ok)?;
-            // A tag that only the other files have is NULL, not unknown.
-            if let Some(sources) = sources.as_ref().filter(|_| !opened.names_only_tags_of(&found)) {
-                let others = (0..found.sources.len()).filter(|own| sources.binary_search(own).is_err());
-                if let Some(others) = opened.table.searching(&Vec::from_iter(others)) {
-                    let others = others.surveyed(regions.as_ref())?;
-                    let tags =
-                        others.tags.iter().flat_map(|(key, kinds)| kinds.iter().map(|kind| (*key, *kind)));
-                    Arc::make_mut(&mut found).merge_tags(tags);
-                }
-            }
-            opened.entry = found;
+            let found = first.map_or_else(|| chosen.table.surveyed(regions.as_ref()), Ok)?;
+            opened.entry = opened.with_tags_elsewhere(found, searched)?;
             is_new = true;
         }
         for (address, key) in implied {
