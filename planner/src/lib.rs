@@ -95,6 +95,8 @@ pub use rules::leaf_pushdown::LeafPushdownRule;
 #[doc(hidden)]
 pub use rules::nested_subqueries::NestedSubqueryRule;
 pub use rules::overlap_count::{OVERLAP_COUNT, OVERLAP_COUNT_REFUSED, OverlapCountRule};
+#[doc(hidden)]
+pub use rules::plannable::plannable;
 pub use rules::seq_length::SeqLengthRule;
 pub use rules::single_distinct::SingleDistinctRule;
 pub use rules::stored_calls::StoredCallsRule;

@@ -11,6 +11,7 @@ pub(crate) mod lateral_unnest;
 pub(crate) mod leaf_pushdown;
 pub(crate) mod nested_subqueries;
 pub(crate) mod overlap_count;
+pub(crate) mod plannable;
 pub(crate) mod seq_length;
 pub(crate) mod single_distinct;
 pub(crate) mod stored_calls;

@@ -11,7 +11,10 @@ use datafusion::{
     physical_planner::{DefaultPhysicalPlanner, ExtensionPlanner, PhysicalPlanner},
 };
 use futures::future::BoxFuture;
-use genomdb_planner::table_functions::{Computation, IntervalNode, with_cohort_filters};
+use genomdb_planner::{
+    plannable,
+    table_functions::{Computation, IntervalNode, with_cohort_filters},
+};
 
 use super::{IntervalExec, analysis::SampleClasses};
 
@@ -50,7 +53,7 @@ fn plan_query<'a>(
 ) -> BoxFuture<'a, Result<Arc<dyn ExecutionPlan>>> {
     Box::pin(async move {
         let planner = DefaultPhysicalPlanner::with_extension_planners(vec![Arc::new(IntervalPlanner)]);
-        planner.create_physical_plan(&with_cohort_filters(plan.clone())?, session).await
+        planner.create_physical_plan(&plannable(with_cohort_filters(plan.clone())?)?, session).await
     })
 }
 

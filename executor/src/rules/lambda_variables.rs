@@ -15,6 +15,7 @@ use datafusion::{
     physical_optimizer::PhysicalOptimizerRule,
     physical_plan::{
         ExecutionPlan,
+        aggregates::{AggregateExec, PhysicalGroupBy},
         filter::{FilterExec, FilterExecBuilder},
         projection::{ProjectionExec, ProjectionExpr},
     },
@@ -23,7 +24,7 @@ use datafusion::{
 /// More than the columns of any operator.
 const OFFSET: usize = 1_000_000;
 
-/// Renumbers the parameters in projections and filters, the operators whose expressions other rules move.
+/// Renumbers the parameters in projections, filters and groups, whose expressions other rules move.
 #[derive(Debug)]
 pub(crate) struct LambdaVariablesRule;
 
@@ -47,6 +48,9 @@ fn operator(plan: &Arc<dyn ExecutionPlan>) -> Result<Option<Arc<dyn ExecutionPla
     {
         return Ok(Some(Arc::new(FilterExecBuilder::from(filter).with_predicate(predicate).build()?)));
     }
+    if let Some(aggregate) = plan.downcast_ref::<AggregateExec>() {
+        return groups(aggregate);
+    }
     let Some(projection) = plan.downcast_ref::<ProjectionExec>() else { return Ok(None) };
     let (mut exprs, mut has_lambda) = (Vec::new(), false);
     for ProjectionExpr { expr, alias } in projection.expr() {
@@ -59,6 +63,28 @@ fn operator(plan: &Arc<dyn ExecutionPlan>) -> Result<Option<Arc<dyn ExecutionPla
     }
     let input = Arc::clone(projection.input());
     Ok(Some(Arc::new(ProjectionExec::try_new_with_schema_metadata(exprs, input, &plan.schema())?)))
+}
+
+fn groups(aggregate: &AggregateExec) -> Result<Option<Arc<dyn ExecutionPlan>>> {
+    let (mut keys, mut has_lambda) = (Vec::new(), false);
+    for (key, name) in aggregate.group_expr().expr() {
+        let key = renumbered(key)?;
+        has_lambda |= key.transformed;
+        keys.push((key.data, name.clone()));
+    }
+    if !has_lambda || !aggregate.group_expr().is_single() {
+        return Ok(None);
+    }
+    let (calls, filters) = (aggregate.aggr_expr().to_vec(), aggregate.filter_expr().to_vec());
+    let (keys, input) = (PhysicalGroupBy::new_single(keys), Arc::clone(aggregate.input()));
+    Ok(Some(Arc::new(AggregateExec::try_new(
+        *aggregate.mode(),
+        keys,
+        calls,
+        filters,
+        input,
+        aggregate.input_schema(),
+    )?)))
 }
 
 fn renumbered(expr: &Arc<dyn PhysicalExpr>) -> Result<Transformed<Arc<dyn PhysicalExpr>>> {
