@@ -93,6 +93,8 @@ def analysis(rng: Choices) -> Relation:
 def comparison(rng: Choices) -> Relation:
     """Compares the calls of several samples, or of several variants."""
     source = table(rng, [VARIANTS]).sql
+    # A condition on `source` could leave out the samples that these functions need.
+    source = f"@{VARIANTS.name}" if ".source" in source else source
     trio = "(SELECT 'B' AS sample, 'A' AS father, 'C' AS mother)"
     child: Terms = {"int": ["$.pos", "$.info.DP"], "text": ["$.child_gt", "$.father_gt"], "texts": ["$.alt"]}
     choices: list[tuple[str, Terms]] = [
