@@ -24,6 +24,7 @@ mod lineage;
 mod lints;
 pub mod lower;
 pub mod macros;
+mod materialized;
 mod names;
 mod packed_genotypes;
 mod parameters;

@@ -81,6 +81,7 @@ mod set_operation;
 mod size;
 mod star;
 mod summarize;
+mod syntax;
 mod table;
 mod table_function;
 mod table_sample;

@@ -4,11 +4,13 @@
 
 use datafusion::{
     common::{
-        Result,
+        Column, Result,
         tree_node::{Transformed, TreeNode, TreeNodeRecursion},
     },
-    logical_expr::{Expr, LogicalPlan},
+    logical_expr::{Expr, LogicalPlan, utils::find_out_reference_exprs},
 };
+
+use crate::stack::with_stack;
 
 type Rewritten<Node> = Result<Transformed<Node>>;
 type Rule<'a, Node> = &'a mut dyn FnMut(Node) -> Rewritten<Node>;
@@ -47,6 +49,21 @@ pub(crate) fn has_node(plan: &LogicalPlan, test: fn(&LogicalPlan) -> bool) -> Re
         Ok(if test(node) { TreeNodeRecursion::Stop } else { TreeNodeRecursion::Continue })
     };
     Ok(plan.apply_with_subqueries(visit)? == TreeNodeRecursion::Stop)
+}
+
+/// Returns the outer columns that a plan reads, without those that a lateral join within it provides.
+pub(crate) fn outer_columns(plan: &LogicalPlan) -> Vec<Column> {
+    let own = plan.expressions().into_iter().flat_map(|expr| find_out_reference_exprs(&expr));
+    let mut columns = Vec::from_iter(own.filter_map(|expr| match expr {
+        Expr::OuterReferenceColumn(_, column) => Some(column),
+        _ => None,
+    }));
+    let left = if let LogicalPlan::Join(join) = plan { Some(join.left.schema()) } else { None };
+    for (side, input) in plan.inputs().into_iter().enumerate() {
+        let is_provided = |column: &Column| side == 1 && left.is_some_and(|left| left.has_column(column));
+        columns.extend(with_stack(|| outer_columns(input)).into_iter().filter(|own| !is_provided(own)));
+    }
+    columns
 }
 
 /// Replaces one input of a node by a plan with other columns.

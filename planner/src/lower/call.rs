@@ -7,8 +7,11 @@ use genomdb_grammar::{
 };
 
 use super::{
-    Lower, LowerError, Result, expression::trim_side, marker::aggregates_numbers, query::plain_query,
-    scope::unplanned, select::all_of,
+    Lower, LowerError, Result,
+    expression::trim_side,
+    marker::aggregates_numbers,
+    scope::unplanned,
+    syntax::{all_of, binary, cast, nested, null, unnamed},
 };
 use crate::{
     PlanError,
@@ -34,27 +37,6 @@ const FUNCTIONS_OF_SUBSCRIPTS: &[&str] =
     &["array_element", "array_extract", "array_slice", "list_element", "list_extract", "list_slice"];
 
 impl Lower<'_> {
-    /// Returns a call of a function with plain arguments.
-    pub(super) fn call(&self, function: &str, arguments: Vec<sql::Expr>, span: Span) -> sql::Expr {
-        let name = sql::Ident { value: function.to_owned(), quote_style: None, span: self.span(span) };
-        let args =
-            arguments.into_iter().map(|expr| sql::FunctionArg::Unnamed(sql::FunctionArgExpr::Expr(expr)));
-        sql::Expr::Function(sql::Function {
-            name: sql::ObjectName::from(vec![name]),
-            uses_odbc_syntax: false,
-            parameters: sql::FunctionArguments::None,
-            args: sql::FunctionArguments::List(sql::FunctionArgumentList {
-                duplicate_treatment: None,
-                args: args.collect(),
-                clauses: Vec::new(),
-            }),
-            filter: None,
-            null_treatment: None,
-            over: None,
-            within_group: Vec::new(),
-        })
-    }
-
     /// Notes the reference that an argument names, if it is a constant.
     pub(super) fn note_reference(&self, argument: Option<&Argument>) {
         if let Some(ArgumentValue::Expr(name)) = argument.map(|argument| &argument.value)
@@ -105,13 +87,12 @@ impl Lower<'_> {
 
     /// Lowers `getvariable('name')` to the value, so that it selects regions and blocks as a literal does.
     pub(super) fn variable(&self, call: &FunctionCall, span: Span) -> Result<sql::Expr> {
-        let (null, name) = (sql::Expr::Value(sql::Value::Null.into()), only_text(call));
-        let name = name
+        let name = only_text(call)
             .ok_or_else(|| LowerError::unsupported("getvariable of anything but a name in quotes", span))?;
-        let Some(scope) = &self.scope else { return Ok(null) };
+        let Some(scope) = &self.scope else { return Ok(null()) };
         let table = self
             .made(&format!("{}{}", genomdb_grammar::statement::VARIABLE_PREFIX, name.to_lowercase()), span);
-        let query = plain_query(sql::SetExpr::Select(Box::new(all_of(table_named(vec![table].into())))));
+        let query = all_of(table_named(vec![table].into()));
         let unknown = |_| {
             let hint = Some(format!("SET VARIABLE {name} = … gives it a value"));
             unplanned(span)(
@@ -119,7 +100,7 @@ impl Lower<'_> {
             )
         };
         let rows = scope.binder().number_of(self.rows_of(scope, || Ok(query), span).map_err(unknown)?);
-        Ok(self.mark(Site::Constant { rows }, null, span))
+        Ok(self.mark(Site::Constant { rows }, null(), span))
     }
 
     fn call_arguments(&self, call: &FunctionCall) -> Result<Vec<sql::FunctionArg>> {
@@ -132,29 +113,25 @@ impl Lower<'_> {
             let outside = self.is_aggregated.replace(true);
             let number = self.mark(Site::Number, self.expr(number)?, number.at.0);
             self.is_aggregated.set(outside);
-            return Ok(vec![sql::FunctionArg::Unnamed(sql::FunctionArgExpr::Expr(number))]);
+            return Ok(vec![unnamed(number)]);
         }
         let read = read_of(call).into_iter().flat_map(|(table, columns)| {
             let columns = columns.iter().map(|column| column.name());
             columns.map(|column| self.read_column(table, column, call.name.at.0))
         });
-        let read: Vec<_> =
-            read.map(|column| sql::FunctionArg::Unnamed(sql::FunctionArgExpr::Expr(column))).collect();
+        let mut arguments = Vec::from_iter(read.map(unnamed));
         let takes_intervals = match call.name.parts.as_slice() {
             [only] => INTERVAL_FUNCTIONS.iter().any(|name| only.is(name)),
             _ => false,
         };
-        let others = call.arguments.iter().skip(usize::from(!read.is_empty()));
-        let mut arguments = read;
+        let others = call.arguments.iter().skip(usize::from(!arguments.is_empty()));
         for argument in others {
             if let (true, None, ArgumentValue::Expr(expr)) =
                 (takes_intervals, &argument.name, &argument.value)
                 && let Some(table) = self.interval_of(expr)
             {
                 self.require_interval(table, expr.at.0)?;
-                let columns = self.interval_columns(table, expr.at.0).into_iter();
-                arguments
-                    .extend(columns.map(|expr| sql::FunctionArg::Unnamed(sql::FunctionArgExpr::Expr(expr))));
+                arguments.extend(self.interval_columns(table, expr.at.0).into_iter().map(unnamed));
             } else {
                 arguments.push(self.argument(argument)?);
             }
@@ -200,7 +177,7 @@ impl Lower<'_> {
         let item = |item| {
             let mut item = self.order_item(item)?;
             if self.scope.is_some() && matches!(item.expr, sql::Expr::Value(_)) {
-                item.expr = sql::Expr::Nested(Box::new(item.expr));
+                item.expr = nested(item.expr);
             }
             Ok(item)
         };
@@ -276,11 +253,7 @@ impl Lower<'_> {
         Ok(match unit {
             _ if is_constant || self.scope.is_none() => constant(count),
             None => cast(count, sql::DataType::Interval { fields: None, precision: None }),
-            Some(_) => sql::Expr::BinaryOp {
-                left: Box::new(count),
-                op: sql::BinaryOperator::Multiply,
-                right: Box::new(constant(sql::Expr::Value(self.text_value("1", value.at.0)))),
-            },
+            Some(_) => binary(count, sql::BinaryOperator::Multiply, constant(self.string("1", value.at.0))),
         })
     }
 
@@ -314,13 +287,8 @@ fn as_subscript(argument: &mut sql::FunctionArg) {
     if let sql::FunctionArg::Unnamed(sql::FunctionArgExpr::Expr(expr)) = argument
         && !matches!(expr, sql::Expr::Value(_))
     {
-        let subscript = std::mem::replace(expr, sql::Expr::Value(sql::Value::Null.into()));
-        *expr = cast(subscript, sql::DataType::BigInt(None));
+        *expr = cast(std::mem::replace(expr, null()), sql::DataType::BigInt(None));
     }
-}
-
-pub(super) fn cast(expr: sql::Expr, data_type: sql::DataType) -> sql::Expr {
-    sql::Expr::Cast { kind: sql::CastKind::Cast, expr: Box::new(expr), data_type, format: None }
 }
 
 /// Returns the table whose row a call takes, as `r` in `base_at(r, 5000)`, and the columns that the function needs.

@@ -25,10 +25,10 @@ use super::{
     Lower, Result,
     call::read_of,
     mentions_in,
-    query::plain_query,
     resolve::folded,
     scope::Scope,
-    select::{empty_select, expr_of},
+    select::expr_of,
+    syntax::{IntoQuery as _, all_columns},
     value::keeps_case,
 };
 use crate::{
@@ -170,12 +170,10 @@ impl Lower<'_> {
             // The frame has these columns already.
             sql::SelectItem::Wildcard(_) if select.projection.len() == 1 => Vec::new(),
             star => {
-                let alone = sql::Select {
-                    projection: vec![star.clone()],
-                    from: select.from.clone(),
-                    ..empty_select()
-                };
-                let plan = scope.plan(plain_query(sql::SetExpr::Select(Box::new(alone))), span)?;
+                let plan = scope.plan(
+                    sql::Select { projection: vec![star.clone()], ..all_columns(&select.from) },
+                    span,
+                )?;
                 columns_of(&plan).iter().map(EngineName::of_expr).collect()
             }
         })
@@ -201,7 +199,7 @@ impl Lower<'_> {
     /// Lowers the steps and sorts that follow the first SELECT of a query, except for its own ORDER BY.
     fn after_select(&self, mut query: &Query) -> Result<()> {
         loop {
-            self.pipes(plain_query(all_columns(&[])), &query.pipes, query.at.0)?;
+            self.pipes(all_columns(&[]).into_query(), &query.pipes, query.at.0)?;
             if let (Some(OrderBy::Items(keys)), false) =
                 (&query.order_by, matches!(query.body, QueryBody::Select(_)))
             {
@@ -374,14 +372,6 @@ fn has_clash(columns: &[EngineName]) -> bool {
     columns.iter().any(|EngineName(table, name, text)| {
         !printed.insert(text) || table.is_none() && qualified.contains(name)
     })
-}
-
-/// `SELECT * FROM …`
-pub(super) fn all_columns(from: &[sql::TableWithJoins]) -> sql::SetExpr {
-    let mut select = empty_select();
-    select.projection = vec![sql::SelectItem::Wildcard(sql::WildcardAdditionalOptions::default())];
-    select.from = from.to_vec();
-    sql::SetExpr::Select(Box::new(select))
 }
 
 /// The names that the items of a SELECT have so far. DataFusion refuses two that are alike.

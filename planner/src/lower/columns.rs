@@ -7,7 +7,7 @@ use genomdb_grammar::{
 };
 use regex::Regex;
 
-use super::{Lower, LowerError, Result, call::only_text, scope::unplanned};
+use super::{Lower, LowerError, Result, call::only_text, scope::unplanned, syntax::null};
 use crate::PlanError;
 
 /// The state of lowering one item.
@@ -29,7 +29,7 @@ impl Lower<'_> {
         if each.call.get_or_insert_with(|| call.clone()) != call {
             return Err(LowerError::unsupported("an item with two different COLUMNS(…)", span));
         }
-        Ok(each.column.clone().unwrap_or_else(|| sql::Expr::Value(sql::Value::Null.into())))
+        Ok(each.column.clone().unwrap_or_else(null))
     }
 
     /// Lowers an item; one with COLUMNS for each column, under the column's name. Also returns whether it has COLUMNS.
@@ -69,10 +69,7 @@ impl Lower<'_> {
                     Some(alias) => format!("{alias}_{}", name.value),
                     None => name.value,
                 };
-                items.push(sql::SelectItem::ExprWithAlias {
-                    expr: self.expr(expr)?,
-                    alias: self.made(&name, span),
-                });
+                items.push(self.item(self.expr(expr)?, &name, span));
             }
         }
         with(None);

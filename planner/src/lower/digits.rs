@@ -3,7 +3,7 @@
 use datafusion::sql::sqlparser::ast as sql;
 use genomdb_grammar::ast::{Expr, ExprKind, Literal, LiteralKind, UnaryOperator};
 
-use super::call::cast;
+use super::syntax::cast;
 
 const DECIMAL_DIGITS_MAX: usize = 38;
 

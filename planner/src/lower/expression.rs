@@ -7,7 +7,10 @@ use genomdb_grammar::ast::{
     UnaryOperator,
 };
 
-use super::{Lower, LowerError, Result};
+use super::{
+    Lower, LowerError, Result,
+    syntax::{binary, minus_one, number},
+};
 use super::{operator::unary_operator, resolve::Frame, value::keeps_case};
 use crate::{bind::Site, names::file_call::text_of};
 
@@ -107,12 +110,10 @@ impl Lower<'_> {
             LiteralKind::Number(text) if self.scope.is_some() => {
                 match text.strip_prefix("0x").or_else(|| text.strip_prefix("0X")) {
                     Some(digits) => {
-                        let number = u64::from_str_radix(digits, 16);
-                        let number = number
-                            .map_err(|_| LowerError::NotANumber { text: text.clone(), span })?
-                            .to_string();
-                        let value = sql::Value::Number(number, false);
-                        sql::ValueWithSpan { value, span: self.span(span) }
+                        let value = u64::from_str_radix(digits, 16);
+                        return Ok(number(
+                            value.map_err(|_| LowerError::NotANumber { text: text.clone(), span })?,
+                        ));
                     }
                     None if let Some(decimal) = super::digits::long_integer(text) => return Ok(decimal),
                     None => self.literal(literal),
@@ -135,15 +136,7 @@ impl Lower<'_> {
         }
         if operator == UnaryOperator::BitwiseNot {
             // The planner has no `~x`; `x # -1` flips every bit as well.
-            let one = sql::Value::Number("1".to_owned(), false);
-            let one =
-                Box::new(sql::Expr::Value(sql::ValueWithSpan { value: one, span: self.span(operand.at.0) }));
-            let ones = Box::new(sql::Expr::UnaryOp { op: sql::UnaryOperator::Minus, expr: one });
-            return Ok(sql::Expr::BinaryOp {
-                left: expr,
-                op: sql::BinaryOperator::PGBitwiseXor,
-                right: ones,
-            });
+            return Ok(binary(*expr, sql::BinaryOperator::PGBitwiseXor, minus_one()));
         }
         Ok(sql::Expr::UnaryOp { op: unary_operator(operator), expr })
     }
@@ -180,14 +173,10 @@ impl Lower<'_> {
                 Access::Slice(first, second, third) => {
                     let part =
                         |part: &Option<Box<Expr>>| part.as_ref().map(|expr| self.expr(expr)).transpose();
-                    let end =
-                        |number: &str| sql::Expr::Value(sql::Value::Number(number.to_owned(), false).into());
                     // A slice without bounds goes from the first element to the last.
-                    let last =
-                        || sql::Expr::UnaryOp { op: sql::UnaryOperator::Minus, expr: Box::new(end("1")) };
                     sql::AccessExpr::Subscript(sql::Subscript::Slice {
-                        lower_bound: Some(part(first)?.unwrap_or_else(|| end("1"))),
-                        upper_bound: Some(part(second)?.unwrap_or_else(last)),
+                        lower_bound: Some(part(first)?.unwrap_or_else(|| number(1))),
+                        upper_bound: Some(part(second)?.unwrap_or_else(minus_one)),
                         stride: part(third)?,
                     })
                 }

@@ -5,7 +5,11 @@
 use datafusion::sql::sqlparser::ast as sql;
 use genomdb_grammar::Span;
 
-use super::{Lower, Result, resolve::folded, scope::alone, table::with_alias};
+use super::{
+    Lower, Result,
+    resolve::folded,
+    syntax::{alone, with_alias},
+};
 use crate::{FILES, FileCall, bind::table_named, names::table_name::name_of_file};
 
 impl Lower<'_> {
@@ -16,12 +20,7 @@ impl Lower<'_> {
         span: Span,
     ) -> sql::TableFactor {
         let name = sql::ObjectName::from(vec![self.made(FILES, span), self.made(&call.to_string(), span)]);
-        let alias = alias.unwrap_or_else(|| sql::TableAlias {
-            explicit: true,
-            name: self.made(&name_of_file(&call.address), span),
-            columns: Vec::new(),
-            at: None,
-        });
+        let alias = alias.unwrap_or_else(|| self.alias_of(&name_of_file(&call.address), span));
         with_alias(table_named(name), Some(alias))
     }
 

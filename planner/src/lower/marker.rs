@@ -6,7 +6,10 @@ use genomdb_grammar::{
     ast::{BinaryOperator, Expr, ExprKind, FunctionCall, Ident, Query, QueryBody, UnaryOperator},
 };
 
-use super::{Lower, Scope};
+use super::{
+    Lower, Scope,
+    syntax::{null, number},
+};
 use crate::{
     Purpose, WarningCode,
     bind::{MARKER, Site},
@@ -35,9 +38,7 @@ impl Lower<'_> {
     ) -> sql::Expr {
         let Some(scope) = &self.scope else { return expr };
         let site = scope.binder().site(site, (scope.in_statement(span), self.location(span)));
-        let name = format!("{MARKER}{site}");
-        let site = sql::Expr::Value(sql::Value::Number(site.to_string(), false).into());
-        self.call(&name, [site, expr].into_iter().chain(others).collect(), span)
+        self.call(&format!("{MARKER}{site}"), [number(site), expr].into_iter().chain(others).collect(), span)
     }
 
     /// Lowers a count or a distance.
@@ -72,7 +73,7 @@ impl Lower<'_> {
                 let Some(column) = column.clone() else { continue };
                 let exact = super::digits::for_decimal(value).filter(|_| column.data_type().is_decimal());
                 if exact.is_some() || listed.rows.len() > 1 {
-                    let lowered = std::mem::replace(cell, sql::Expr::value(sql::Value::Null));
+                    let lowered = std::mem::replace(cell, null());
                     *cell = self.mark(Site::Cell(column), exact.unwrap_or(lowered), written.at.0);
                 }
             }

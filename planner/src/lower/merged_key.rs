@@ -14,7 +14,11 @@ use genomdb_grammar::{
     ast::{Join, JoinKind},
 };
 
-use super::{Lower, Result, column_name::all_columns, resolve::folded};
+use super::{
+    Lower, Result,
+    resolve::folded,
+    syntax::{all_columns, alone, binary},
+};
 use crate::bind::scope_column::ScopeColumn;
 
 #[derive(Clone)]
@@ -54,8 +58,6 @@ impl Lower<'_> {
         let pairs = self.key_pairs((left, right), &constraint, span)?;
         let (mut keys, mut terms, mut needs_on) =
             (RefMut::map(self.from.borrow_mut(), |from| &mut from.merged_keys), Vec::new(), keeps_right);
-        let binary =
-            |left, op, right| sql::Expr::BinaryOp { left: Box::new(left), op, right: Box::new(right) };
         for pair in pairs {
             let [left, right] = pair.map(|column| {
                 let earlier = keys.extract_if(.., |key| key.has(&column)).next();
@@ -91,7 +93,7 @@ impl Lower<'_> {
         span: Span,
     ) -> Result<Vec<[ScopeColumn; 2]>> {
         let Some((scope, left)) = self.scope.as_ref().zip(left) else { return Ok(Vec::new()) };
-        let right = sql::TableWithJoins { relation: right.clone(), joins: Vec::new() };
+        let right = alone(right.clone());
         let [left, right] =
             [left, &right].map(|side| self.columns_of(scope, all_columns(slice::from_ref(side)), span));
         let (left, right) = (left?, right?);

@@ -4,7 +4,10 @@ use datafusion::sql::sqlparser::ast as sql;
 use genomdb_grammar::Span;
 use genomdb_grammar::ast::{BinaryOperator, Expr, UnaryOperator};
 
-use super::{Lower, LowerError, Result, call::cast};
+use super::{
+    Lower, LowerError, Result,
+    syntax::{binary, cast, null},
+};
 use crate::{bind::Site, lints::shift_precedence};
 
 /// Chains of AND and OR up to this long keep the shape that SQL gives them, to the left.
@@ -48,7 +51,7 @@ impl Lower<'_> {
                 }
                 _ => None,
             };
-            left = sql::Expr::BinaryOp { left: Box::new(left), op, right: self.boxed(operand)? };
+            left = binary(left, op, self.expr(operand)?);
             if let Some(site) = site.filter(|_| index < MARKED_MAX) {
                 left = self.mark(site, left, so_far);
             }
@@ -64,15 +67,13 @@ pub(super) fn balanced(mut operands: Vec<sql::Expr>, operator: &sql::BinaryOpera
         let mut rest = operands.into_iter();
         while let Some(left) = rest.next() {
             paired.push(match rest.next() {
-                Some(right) => {
-                    sql::Expr::BinaryOp { left: Box::new(left), op: operator.clone(), right: Box::new(right) }
-                }
+                Some(right) => binary(left, operator.clone(), right),
                 None => left,
             });
         }
         operands = paired;
     }
-    operands.pop().unwrap_or(sql::Expr::Value(sql::Value::Null.into()))
+    operands.pop().unwrap_or_else(null)
 }
 
 pub(super) fn unary_operator(operator: UnaryOperator) -> sql::UnaryOperator {

@@ -14,10 +14,9 @@ use genomdb_grammar::{
 
 use super::{
     Lower, LowerError, Result, mentions_in,
-    query::plain_query,
-    scope::{Scope, alone, unplanned},
-    select::all_of,
+    scope::{Scope, unplanned},
     set_operation::{set_operator, set_quantifier},
+    syntax::{IntoQuery as _, all_of, alone},
 };
 use crate::{
     bind::Mentions,
@@ -152,7 +151,7 @@ impl Lower<'_> {
                 return Ok(sql::Query { pipe_operators: vec![step], ..self.query_of(scope, input, span) });
             }
         }
-        Ok(plain_query(sql::SetExpr::Select(Box::new(select))))
+        Ok(select.into_query())
     }
 
     fn pipe(&self, pipe: &Pipe, span: Span) -> Result<sql::PipeOperator> {

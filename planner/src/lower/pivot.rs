@@ -21,11 +21,9 @@ use genomdb_grammar::{
 
 use super::{
     Lower, LowerError, Result, cast_to_text,
-    column_name::all_columns,
-    query::plain_query,
-    records::derived,
     scope::{Scope, unplanned},
-    select::all_of,
+    select::expr_of,
+    syntax::{all_columns, all_of, array, derived, number},
 };
 use crate::{
     PlanError, Warning, WarningCode,
@@ -88,7 +86,7 @@ impl Lower<'_> {
             group_by,
             ..Select::of([&groups[..], &items].concat(), Some(table.clone()), at)
         })?;
-        let known = self.columns_of(scope, sql::SetExpr::Select(Box::new(cells.clone())), span)?;
+        let known = self.columns_of(scope, cells.clone(), span)?;
         if known.len() != groups.len() + items.len() {
             return Err(LowerError::unsupported("a star or COLUMNS(…) in a PIVOT", span));
         }
@@ -136,13 +134,8 @@ impl Lower<'_> {
         let mut exprs = keys;
         for (position, value) in values.iter().enumerate() {
             for (index, item) in using.iter().enumerate() {
-                let field = sql::Expr::Value(sql::Value::Number((position + 1).to_string(), false).into());
-                let cell = self.call(
-                    "array_element",
-                    vec![self.column_named(&format!("__row{index}"), span), field],
-                    span,
-                );
-                exprs.push(cell);
+                let row = self.column_named(&format!("__row{index}"), span);
+                exprs.push(self.call("array_element", vec![row, number(position + 1)], span));
                 let suffix = self.item_name(item).filter(|_| using.len() > 1 || is_named(item));
                 names.push(value.split(SEPARATOR).chain(suffix.as_deref()).collect::<Vec<_>>().join("_"));
             }
@@ -179,8 +172,7 @@ impl Lower<'_> {
         let span = table.at.0;
         let keys = Select::of(vec![SelectItem::Expr(key, None)], Some(table.clone()), table.at);
         let keys = Select { distinct: Some(Distinct::Distinct), ..keys };
-        let keys = || Ok(plain_query(sql::SetExpr::Select(Box::new(self.select(&keys)?))));
-        let rows = self.rows_of(scope, keys, span)?;
+        let rows = self.rows_of(scope, || self.select(&keys), span)?;
         let keys =
             cast(rows.column(0), &DataType::Utf8).map_err(DataFusionError::from).map_err(unplanned(span))?;
         if keys.null_count() > 0 && !omits {
@@ -202,16 +194,11 @@ impl Lower<'_> {
     ) -> Result<sql::Select> {
         let span = table.at.0;
         let mut rows = self.select(&Select::of(on.to_vec(), Some(table.clone()), table.at))?;
-        let known = self.columns_of(scope, sql::SetExpr::Select(Box::new(rows.clone())), span)?;
-        let names =
-            known.iter().map(|column| sql::Expr::Value(self.text_value(&column.name, span))).collect();
-        let values = rows.projection.iter().map(|item| match item {
-            sql::SelectItem::UnnamedExpr(expr) | sql::SelectItem::ExprWithAlias { expr, .. } => {
-                Ok(expr.clone())
-            }
-            _ => Err(LowerError::unsupported("a star outside of COLUMNS(*) here", span)),
-        });
-        let values = values.collect::<Result<_>>()?;
+        let known = self.columns_of(scope, rows.clone(), span)?;
+        let names = known.iter().map(|column| self.string(&column.name, span)).collect();
+        let values = rows.projection.iter().map(|item| expr_of(item).cloned()).collect::<Option<_>>();
+        let values =
+            values.ok_or_else(|| LowerError::unsupported("a star outside of COLUMNS(*) here", span))?;
         let [name, value] = into
             .map_or_else(|| ["name", "value"].map(str::to_owned), |into| into.each_ref().map(Ident::folded));
         let kept = unused(columns, rows.projection)
@@ -222,15 +209,6 @@ impl Lower<'_> {
         let selection = Some(sql::Expr::IsNotNull(Box::new(self.column_named(&value, span))));
         Ok(sql::Select { selection, ..all_of(derived(rows, None)) })
     }
-
-    /// Returns `expr AS "name"`.
-    pub(super) fn item(&self, expr: sql::Expr, name: &str, span: Span) -> sql::SelectItem {
-        sql::SelectItem::ExprWithAlias { expr, alias: self.made(name, span) }
-    }
-}
-
-pub(super) const fn array(elem: Vec<sql::Expr>) -> sql::Expr {
-    sql::Expr::Array(sql::Array { elem, named: false })
 }
 
 /// Returns the columns that no item names.

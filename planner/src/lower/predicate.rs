@@ -6,7 +6,11 @@ use genomdb_grammar::{
     ast::{Expr, ExprKind, LikeKind, Literal, Quantifier, TruthTest},
 };
 
-use super::{Lower, LowerError, Result, operator::binary_operator, region::nested};
+use super::{
+    Lower, LowerError, Result,
+    operator::binary_operator,
+    syntax::{binary, nested, not_if},
+};
 use crate::{functions::pattern::Pattern, names::file_call::text_of};
 
 /// The most values of an IN list: DataFusion plans some 50,000 a second, and a plan must take less than one.
@@ -110,10 +114,9 @@ impl Lower<'_> {
         let between = |low: &sql::Expr, high: &sql::Expr| {
             let (low, high) = (Box::new(low.clone()), Box::new(high.clone()));
             let between = sql::Expr::Between { expr: operand.clone(), negated: false, low, high };
-            Box::new(self.mark(crate::bind::Site::Comparison, between, span))
+            self.mark(crate::bind::Site::Comparison, between, span)
         };
-        let (left, right) = (between(&low, &high), between(&high, &low));
-        Ok(nested(sql::Expr::BinaryOp { left, op: sql::BinaryOperator::Or, right }))
+        Ok(nested(binary(between(&low, &high), sql::BinaryOperator::Or, between(&high, &low))))
     }
 
     fn like(
@@ -167,20 +170,9 @@ impl Lower<'_> {
         Ok(Box::new(match &pattern.kind {
             ExprKind::Literal(literal) if let Some(text) = text_of(literal) => {
                 let text = kind.rewrite(text, escape).map_err(|error| LowerError::Pattern { error, span })?;
-                sql::Expr::Value(self.text_value(&text, span))
+                self.string(&text, span)
             }
-            _ => {
-                let escape = sql::Expr::Value(self.text_value(escape, span));
-                self.call(kind.function(), vec![self.expr(pattern)?, escape], span)
-            }
+            _ => self.call(kind.function(), vec![self.expr(pattern)?, self.string(escape, span)], span),
         }))
-    }
-}
-
-fn not_if(negated: bool, expr: sql::Expr) -> sql::Expr {
-    if negated {
-        sql::Expr::UnaryOp { op: sql::UnaryOperator::Not, expr: Box::new(nested(expr)) }
-    } else {
-        expr
     }
 }

@@ -5,24 +5,12 @@ use datafusion::sql::{parser, resolve::resolve_table_references};
 use genomdb_grammar::Span;
 use genomdb_grammar::ast::{Limit, OrderBy, OrderItem, OrderOptions, Query, QueryBody, Values};
 
-use super::{Lower, LowerError, Result, scope::Scope, select::all_of};
+use super::{
+    Lower, LowerError, Result,
+    scope::Scope,
+    syntax::{IntoQuery as _, all_of, number},
+};
 use crate::WarningCode;
-
-/// A query that is nothing but its body.
-pub(super) fn plain_query(body: sql::SetExpr) -> sql::Query {
-    sql::Query {
-        with: None,
-        body: Box::new(body),
-        order_by: None,
-        limit_clause: None,
-        fetch: None,
-        locks: Vec::new(),
-        for_clause: None,
-        settings: None,
-        format_clause: None,
-        pipe_operators: Vec::new(),
-    }
-}
 
 /// Returns the tables that a query names, without those that it defines itself.
 pub(super) fn tables_of(query: sql::Query) -> Vec<datafusion::common::TableReference> {
@@ -44,14 +32,14 @@ impl Lower<'_> {
             (QueryBody::Select(select), Some(OrderBy::Items(items))) => {
                 let (select, order) = self.sorted_select(select, items)?;
                 let order_by = sql::OrderBy { kind: sql::OrderByKind::Expressions(order), interpolate: None };
-                sql::Query { order_by: Some(order_by), ..plain_query(sql::SetExpr::Select(Box::new(select))) }
+                sql::Query { order_by: Some(order_by), ..select.into_query() }
             }
             (body, order_by) => {
                 let body = self.body(body, span)?;
                 self.from.take();
                 let order_by =
                     order_by.as_ref().map(|order_by| self.order_by(order_by, &body, span)).transpose()?;
-                sql::Query { order_by, ..plain_query(body) }
+                sql::Query { order_by, ..body.into_query() }
             }
         };
         self.from.take();
@@ -93,8 +81,8 @@ impl Lower<'_> {
             // not at all after UNION.
             (OrderBy::All(options), Some(scope)) => {
                 let columns = self.columns_of(scope, body.clone(), span)?;
-                let items = (1..=columns.len()).map(|number| sql::OrderByExpr {
-                    expr: sql::Expr::Value(sql::Value::Number(number.to_string(), false).into()),
+                let items = (1..=columns.len()).map(|position| sql::OrderByExpr {
+                    expr: number(position),
                     options: order_options(*options),
                     with_fill: None,
                 });
@@ -102,9 +90,8 @@ impl Lower<'_> {
             }
             (OrderBy::All(options), None) => sql::OrderByKind::All(order_options(*options)),
             (OrderBy::Items(items), _) => {
-                let frame = |scope: &Scope<'_>| {
-                    Ok(self.frame(scope.plan(plain_query(body.clone()), span)?.schema()).open())
-                };
+                let frame =
+                    |scope: &Scope<'_>| Ok(self.frame(scope.plan(body.clone(), span)?.schema()).open());
                 sql::OrderByKind::Expressions(self.within(frame, || self.order_keys(items))?)
             }
         };
@@ -127,25 +114,23 @@ impl Lower<'_> {
     }
 
     pub(super) fn limit(&self, limit: &Limit, span: Span) -> Result<Option<sql::LimitClause>> {
-        let number = match (&limit.limit, &limit.fetch) {
+        let count = match (&limit.limit, &limit.fetch) {
             (_, Some((_, true, _))) => {
                 return Err(LowerError::unsupported("FETCH of a PERCENT of the rows", span));
             }
             (_, Some((.., true))) => return Err(LowerError::unsupported("FETCH … WITH TIES", span)),
             (Some(limit), _) | (None, Some((Some(limit), ..))) => Some(self.integer(limit)?),
-            (None, Some((None, ..))) => {
-                Some(sql::Expr::Value(sql::Value::Number("1".to_owned(), false).into()))
-            }
+            (None, Some((None, ..))) => Some(number(1)),
             (None, None) => None,
         };
         let offset = limit.offset.as_ref().map(|offset| self.integer(offset)).transpose()?;
-        Ok(match (number, offset) {
+        Ok(match (count, offset) {
             (None, None) => None,
-            (Some(number), Some(offset)) if limit.comma => {
-                Some(sql::LimitClause::OffsetCommaLimit { offset, limit: number })
+            (Some(count), Some(offset)) if limit.comma => {
+                Some(sql::LimitClause::OffsetCommaLimit { offset, limit: count })
             }
-            (number, offset) => Some(sql::LimitClause::LimitOffset {
-                limit: number,
+            (count, offset) => Some(sql::LimitClause::LimitOffset {
+                limit: count,
                 offset: offset.map(|value| sql::Offset {
                     value,
                     rows: match limit.offset_rows {

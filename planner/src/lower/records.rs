@@ -14,7 +14,9 @@ use genomdb_grammar::{
 };
 
 use super::{
-    Lower, LowerError, Result, column_name::all_columns, query::plain_query, scope::Scope, select::all_of,
+    Lower, LowerError, Result,
+    scope::{Scope, unplanned},
+    syntax::{all_of, derived, table_alias},
 };
 use crate::{
     WarningCode,
@@ -80,9 +82,7 @@ impl Lower<'_> {
         let select = all_of(steps.into_iter().try_fold(table, rewritten)?);
         let alias = match &factor.alias {
             Some(alias) => self.alias(alias)?,
-            None => {
-                sql::TableAlias { explicit: true, name: self.ident(function), columns: Vec::new(), at: None }
-            }
+            None => table_alias(self.ident(function), []),
         };
         Ok(Some(derived(select, Some(alias))))
     }
@@ -93,7 +93,7 @@ impl Lower<'_> {
         scope: &Scope<'_>,
         span: Span,
     ) -> Result<Box<Columns>> {
-        let columns = self.columns_of(scope, all_columns(&all_of(table.clone()).from), span)?;
+        let columns = self.columns_of(scope, all_of(table.clone()), span)?;
         if !["chrom"].iter().chain(&REPLACED).all(|name| columns.iter().any(|column| column.name == *name)) {
             return Err(LowerError::unsupported(
                 "a table here that lacks one of chrom, start, end, pos, ref and alt",
@@ -102,7 +102,7 @@ impl Lower<'_> {
         }
         let with_rules = |column: ScopeColumn| {
             let rules = rules_of((&column.name, &column.data_type), column.metadata.as_ref(), scope.binder());
-            Ok((column, rules.map_err(|error| LowerError::Unplanned { error: error.into(), span })?))
+            Ok((column, rules.map_err(unplanned(span))?))
         };
         columns.into_iter().map(with_rules).collect()
     }
@@ -117,7 +117,7 @@ impl Lower<'_> {
         span: Span,
     ) -> Result<sql::Select> {
         let column = |name: &str| self.column_named(name, span);
-        let item = |expr, name: &str| sql::SelectItem::ExprWithAlias { expr, alias: self.made(name, span) };
+        let item = |expr, name: &str| self.item(expr, name, span);
         let call = |function: Internal, arguments| {
             self.call(&scope.binder().name_of(function.into()), arguments, span)
         };
@@ -159,11 +159,7 @@ impl Lower<'_> {
                     )
                 }
                 _ if replaced.contains(&name.as_str()) => {
-                    let new = self.call(
-                        "get_field",
-                        vec![column(ADDED), sql::Expr::Value(self.text_value(name, span))],
-                        span,
-                    );
+                    let new = self.call("get_field", vec![column(ADDED), self.string(name, span)], span);
                     self.call("coalesce", vec![new, column(name)], span)
                 }
                 _ => column(name),
@@ -171,10 +167,6 @@ impl Lower<'_> {
             item(expr, name)
         });
         Ok(sql::Select { projection: projection.collect(), ..all_of(derived(inner, None)) })
-    }
-
-    pub(super) fn column_named(&self, name: &str, span: Span) -> sql::Expr {
-        sql::Expr::Identifier(self.made(name, span))
     }
 }
 
@@ -221,9 +213,4 @@ fn steps<'a>(function: &str, arguments: &'a [Argument]) -> Option<Vec<Step<'a>>>
 fn depends_on_position(rules: &FieldRules, fields: &DataType) -> bool {
     let has_end = matches!(fields, DataType::Struct(fields) if fields.find("END").is_some());
     rules.section == Section::Info && (has_end || rules.names_alleles(fields))
-}
-
-pub(super) fn derived(select: sql::Select, alias: Option<sql::TableAlias>) -> sql::TableFactor {
-    let subquery = Box::new(plain_query(sql::SetExpr::Select(Box::new(select))));
-    sql::TableFactor::Derived { lateral: false, subquery, alias, sample: None }
 }

@@ -1,12 +1,16 @@
 //! INTERSECTS, CONTAINS and WITHIN.
 
-use datafusion::sql::sqlparser::ast as sql;
+use datafusion::sql::sqlparser::ast::{self as sql, BinaryOperator as Op};
 use genomdb_grammar::Span;
 use genomdb_grammar::ast::{
     Distinct, Expr, ExprKind, Ident, Quantifier, Query, QueryBody, RegionOperator, RegionTarget, SelectItem,
 };
 
-use super::{Lower, LowerError, Result, call::read_of};
+use super::{
+    Lower, LowerError, Result,
+    call::read_of,
+    syntax::{IntoQuery as _, all_of, binary, cast, derived, nested, not_if, number, table_alias},
+};
 use crate::bind::Site;
 
 /// The pseudo-column of the bases that a read covers without its introns; also the function that lists them.
@@ -130,31 +134,28 @@ impl Lower<'_> {
         right: impl Fn(&str) -> sql::Expr,
     ) -> Result<sql::Expr> {
         let left = |column: &str| self.interval_column(predicate.row_interval.table, column, predicate.span);
-        let compare = |a, operator, b| binary(a, operator, b);
         let (lower, upper) = match (predicate.operator, predicate.distance) {
             (RegionOperator::Intersects, _) => (
-                compare(first_start(&left), sql::BinaryOperator::Lt, last_end(&right)),
-                compare(first_start(&right), sql::BinaryOperator::Lt, last_end(&left)),
+                binary(first_start(&left), Op::Lt, last_end(&right)),
+                binary(first_start(&right), Op::Lt, last_end(&left)),
             ),
-            (RegionOperator::Contains, _) => (
-                compare(left("start"), sql::BinaryOperator::LtEq, right("start")),
-                compare(right("end"), sql::BinaryOperator::LtEq, left("end")),
-            ),
-            (RegionOperator::Within, None) => (
-                compare(right("start"), sql::BinaryOperator::LtEq, left("start")),
-                compare(left("end"), sql::BinaryOperator::LtEq, right("end")),
-            ),
+            (RegionOperator::Contains, _) => {
+                (binary(left("start"), Op::LtEq, right("start")), binary(right("end"), Op::LtEq, left("end")))
+            }
+            (RegionOperator::Within, None) => {
+                (binary(right("start"), Op::LtEq, left("start")), binary(left("end"), Op::LtEq, right("end")))
+            }
             (RegionOperator::Within, Some(distance)) => {
-                let far = |end| Ok(binary(end, sql::BinaryOperator::Plus, nested(self.integer(distance)?)));
+                let far = |end| Ok(binary(end, Op::Plus, nested(self.integer(distance)?)));
                 (
-                    compare(left("start"), sql::BinaryOperator::LtEq, far(right("end"))?),
-                    compare(right("start"), sql::BinaryOperator::LtEq, far(left("end"))?),
+                    binary(left("start"), Op::LtEq, far(right("end"))?),
+                    binary(right("start"), Op::LtEq, far(left("end"))?),
                 )
             }
         };
-        let same = compare(left("chrom"), sql::BinaryOperator::Eq, right("chrom"));
+        let same = binary(left("chrom"), Op::Eq, right("chrom"));
         let same = self.mark(Site::SameContig, same, predicate.span);
-        let and = sql::BinaryOperator::And;
+        let and = Op::And;
         let spans = binary(binary(same, and.clone(), lower), and.clone(), upper);
         let sides = [
             self.interval_columns(predicate.row_interval.table, predicate.span),
@@ -208,7 +209,7 @@ impl Lower<'_> {
         // The index finds the spans.
         let spans = self.call(function, arguments, predicate.span);
         let blocks = self.call("blocks_intersect", blocks, predicate.span);
-        Ok(nested(binary(spans, sql::BinaryOperator::And, blocks)))
+        Ok(nested(binary(spans, Op::And, blocks)))
     }
 
     fn list(&self, predicate: &Predicate<'_>, quantifier: Quantifier, list: &[Expr]) -> Result<sql::Expr> {
@@ -219,8 +220,7 @@ impl Lower<'_> {
         if predicate.operator == RegionOperator::Intersects && quantifier != Quantifier::All && strings_only {
             return self.region_call(predicate, self.exprs(list)?);
         }
-        let operator =
-            if quantifier == Quantifier::All { sql::BinaryOperator::And } else { sql::BinaryOperator::Or };
+        let operator = if quantifier == Quantifier::All { Op::And } else { Op::Or };
         let terms = list.iter().map(|expr| self.one(predicate, expr)).collect::<Result<Vec<_>>>()?;
         Ok(nested(super::operator::balanced(terms, &operator)))
     }
@@ -252,30 +252,14 @@ impl Lower<'_> {
             }
             None => {
                 let call = self.region_call(predicate, vec![of_regions(REGIONS.1)])?;
-                let not = |expr| sql::Expr::UnaryOp { op: sql::UnaryOperator::Not, expr: Box::new(expr) };
-                (vec![REGIONS.1], if negated { not(call) } else { call })
+                (vec![REGIONS.1], not_if(negated, call))
             }
         };
-        let column = |name| sql::TableAliasColumnDef { name: self.made(name, span), data_type: None };
-        let alias = sql::TableAlias {
-            explicit: true,
-            name: self.made(REGIONS.0, span),
-            columns: columns.into_iter().map(column).collect(),
-            at: None,
-        };
-        let relation = sql::TableFactor::Derived {
-            lateral: false,
-            subquery: Box::new(subquery),
-            alias: Some(alias),
-            sample: None,
-        };
-        let mut select = super::select::empty_select();
-        let one = sql::Value::Number("1".to_owned(), false);
-        select.projection = vec![sql::SelectItem::UnnamedExpr(sql::Expr::Value(one.into()))];
-        select.from = vec![sql::TableWithJoins { relation, joins: Vec::new() }];
-        select.selection = Some(condition);
-        let subquery = super::query::plain_query(sql::SetExpr::Select(Box::new(select)));
-        Ok(sql::Expr::Exists { subquery: Box::new(subquery), negated })
+        let alias =
+            table_alias(self.made(REGIONS.0, span), columns.into_iter().map(|name| self.made(name, span)));
+        let (projection, selection) = (vec![sql::SelectItem::UnnamedExpr(number(1))], Some(condition));
+        let select = sql::Select { projection, selection, ..all_of(derived(subquery, Some(alias))) };
+        Ok(sql::Expr::Exists { subquery: Box::new(select.into_query()), negated })
     }
 
     /// Returns the table before `.interval` in a query that selects nothing but the intervals of a table.
@@ -297,30 +281,17 @@ fn show_interval(query: &mut sql::Query, columns: Vec<sql::Expr>) {
     }
 }
 
-pub(super) fn nested(expr: sql::Expr) -> sql::Expr {
-    sql::Expr::Nested(Box::new(expr))
-}
-
 /// The start of an interval; the base before it if the interval has none, as bedtools has it.
 fn first_start(column: &impl Fn(&str) -> sql::Expr) -> sql::Expr {
-    binary(column("start"), sql::BinaryOperator::Minus, is_empty(column))
+    binary(column("start"), Op::Minus, is_empty(column))
 }
 
 /// The end of an interval; that of the base after it if the interval has none.
 fn last_end(column: &impl Fn(&str) -> sql::Expr) -> sql::Expr {
-    binary(column("end"), sql::BinaryOperator::Plus, is_empty(column))
+    binary(column("end"), Op::Plus, is_empty(column))
 }
 
 /// 1 for an interval without bases, and 0 for any other.
 fn is_empty(column: &impl Fn(&str) -> sql::Expr) -> sql::Expr {
-    sql::Expr::Cast {
-        kind: sql::CastKind::Cast,
-        expr: Box::new(binary(column("start"), sql::BinaryOperator::Eq, column("end"))),
-        data_type: sql::DataType::BigInt(None),
-        format: None,
-    }
-}
-
-pub(super) fn binary(left: sql::Expr, op: sql::BinaryOperator, right: sql::Expr) -> sql::Expr {
-    sql::Expr::BinaryOp { left: Box::new(left), op, right: Box::new(right) }
+    cast(binary(column("start"), Op::Eq, column("end")), sql::DataType::BigInt(None))
 }

@@ -218,7 +218,7 @@ impl Lower<'_> {
 
     /// Lowers `.name` to a subscript. The binder finds the case of a field that is not named exactly.
     pub(super) fn field(&self, name: &Ident, keeps_case: bool) -> sql::AccessExpr {
-        let text = |text: &str| sql::Expr::Value(self.text_value(text, name.at.0));
+        let text = |text: &str| self.string(text, name.at.0);
         let index = match &self.scope {
             _ if keeps_case || name.quote.is_some() => text(&name.value),
             Some(_) => self.mark(Site::Field, text(&name.value), name.at.0),
@@ -259,9 +259,8 @@ impl Lower<'_> {
             frames.iter().any(|frame| !frame.parameters.is_empty()) && frames.iter().any(is_table);
         let mut is_innermost = true;
         for frame in frames.iter_mut().rev() {
-            let named = |name: &String| {
-                Meaning::untyped(sql::Expr::Identifier(self.made(name, first.at.0)), name.clone(), fields)
-            };
+            let named =
+                |name: &String| Meaning::untyped(self.column_named(name, first.at.0), name.clone(), fields);
             if let Some(name) = spelling(frame.parameters.iter(), first).filter(|_| !is_qualified) {
                 return Ok(Some(named(name)));
             }

@@ -9,12 +9,9 @@ use genomdb_grammar::{
 
 use super::{
     Lower, LowerError, Result,
-    column_name::all_columns,
-    query::plain_query,
     samples::SAMPLE,
     scope::{Scope, unplanned},
-    select::{all_of, empty_select},
-    table::with_alias,
+    syntax::{IntoQuery as _, all_of, derived, table_alias, with_alias},
 };
 use crate::{ColumnMetadata, bind::samples_in, column_metadata::sample_set::SampleSet};
 
@@ -52,7 +49,7 @@ impl Lower<'_> {
             // Without the columns, the names of the tables are all that is requested.
             let selection =
                 Some(sql::Expr::Exists { subquery: Box::new(self.query(query)?), negated: false });
-            return Ok(derived(sql::Select { selection, ..all_of(self.factor(table)?) }));
+            return Ok(derived(sql::Select { selection, ..all_of(self.factor(table)?) }, None));
         };
         let (set, _) =
             samples_in(&self.rows_of(scope, || self.query(query), span)?).map_err(unplanned(span))?;
@@ -72,12 +69,7 @@ impl Lower<'_> {
                 | sql::TableFactor::Function { alias: Some(alias), .. },
                 _,
             ) => Some(alias.clone()),
-            (_, TableKind::Table(name, _)) => name.last().map(|last| sql::TableAlias {
-                explicit: true,
-                name: self.ident(last),
-                columns: Vec::new(),
-                at: None,
-            }),
+            (_, TableKind::Table(name, _)) => name.last().map(|last| table_alias(self.ident(last), [])),
             _ => None,
         };
         let alias = factor.alias.as_ref().map(|alias| self.alias(alias)).transpose()?.or(own);
@@ -94,19 +86,12 @@ impl Lower<'_> {
                 });
                 for table in tables {
                     if let sql::FunctionArgExpr::Expr(sql::Expr::Subquery(query)) = table {
-                        let table = sql::TableFactor::Derived {
-                            lateral: false,
-                            subquery: query.clone(),
-                            alias: None,
-                            sample: None,
-                        };
-                        **query = plain_query(sql::SetExpr::Select(Box::new(
-                            self.select_of_samples(table, named, scope)?,
-                        )));
+                        let table = derived(sql::Query::clone(query), None);
+                        **query = self.select_of_samples(table, named, scope)?.into_query();
                     }
                 }
             }
-            _ => lowered = derived(self.select_of_samples(lowered, named, scope)?),
+            _ => lowered = derived(self.select_of_samples(lowered, named, scope)?, None),
         }
         Ok(with_alias(lowered, alias))
     }
@@ -118,9 +103,8 @@ impl Lower<'_> {
         named: &Named<'_>,
         scope: &Scope<'_>,
     ) -> Result<sql::Select> {
-        let (Named { set, span, .. }, mut select) = (named, empty_select());
-        select.from = vec![sql::TableWithJoins { relation: table, joins: Vec::new() }];
-        let columns = self.columns_of(scope, all_columns(&select.from), *span)?;
+        let (Named { set, span, .. }, mut select) = (named, all_of(table));
+        let columns = self.columns_of(scope, select.clone(), *span)?;
         let Some(of_samples) =
             columns.iter().find(|column| column.name == SAMPLE || column.name == "genotypes")
         else {
@@ -128,19 +112,16 @@ impl Lower<'_> {
         };
         let metadata = of_samples.metadata.clone().unwrap_or_default();
         check_names(named, &metadata, scope)?;
-        let (column, binder) = (|name: &str| sql::Expr::Identifier(self.made(name, *span)), scope.binder());
+        let (column, binder) = (|name: &str| self.column_named(name, *span), scope.binder());
         let picked = self.call(&binder.name_of(binder.pick(set.clone())), vec![column("genotypes")], *span);
-        select.projection.extend(columns.iter().map(|own| match own.name.as_str() {
-            "genotypes" => {
-                sql::SelectItem::ExprWithAlias { expr: picked.clone(), alias: self.made(&own.name, *span) }
-            }
+        select.projection = Vec::from_iter(columns.iter().map(|own| match own.name.as_str() {
+            "genotypes" => self.item(picked.clone(), &own.name, *span),
             name => sql::SelectItem::UnnamedExpr(column(name)),
         }));
         let has_one = |names: &[String]| names.iter().any(|name| set.has(name));
         if columns.iter().any(|column| column.name == SAMPLE) {
             select.selection = Some(if (1..=LISTED_MAX).contains(&set.names().len()) {
-                let list =
-                    set.sorted().into_iter().map(|name| sql::Expr::Value(self.text_value(name, *span)));
+                let list = set.sorted().into_iter().map(|name| self.string(name, *span));
                 sql::Expr::InList { expr: Box::new(column(SAMPLE)), list: list.collect(), negated: false }
             } else {
                 self.call(&binder.name_of(set.test(false)), vec![column(SAMPLE)], *span)
@@ -148,17 +129,11 @@ impl Lower<'_> {
         } else if !(metadata.is_complete
             && metadata.samples().is_some_and(|sources| sources.into_iter().all(has_one)))
         {
-            let any =
-                self.lambda_of_calls(Box::new(sql::Expr::Value(sql::Value::Boolean(true).into())), *span);
+            let any = self.lambda_of_calls(Box::new(sql::Expr::value(sql::Value::Boolean(true))), *span);
             select.selection = Some(self.call("any_sample", vec![picked, any], *span));
         }
         Ok(select)
     }
-}
-
-fn derived(select: sql::Select) -> sql::TableFactor {
-    let subquery = Box::new(plain_query(sql::SetExpr::Select(Box::new(select))));
-    sql::TableFactor::Derived { lateral: false, subquery, alias: None, sample: None }
 }
 
 /// Refuses a written name that the table does not have. A sample sheet may list more samples, and a copied table may have more

@@ -7,7 +7,7 @@ use datafusion::sql::sqlparser::ast as sql;
 use genomdb_grammar::Span;
 use genomdb_grammar::ast::{Argument, ArgumentValue, Expr, ExprKind, FunctionCall, Ident, Query};
 
-use super::{Lower, Result, resolve::Frame, scope::unplanned};
+use super::{Lower, Result, resolve::Frame, scope::unplanned, syntax::unnamed};
 use crate::{bind::samples_in, functions::takes_condition};
 
 /// The parameters of the lambda.
@@ -25,7 +25,7 @@ impl Lower<'_> {
         let plain = |argument: &Argument| argument.name.is_none();
         let (genotypes, condition) = match call.arguments.as_slice() {
             [Argument { value: ArgumentValue::Expr(condition), name: None, .. }] => {
-                (sql::Expr::Identifier(self.made("genotypes", span)), condition)
+                (self.column_named("genotypes", span), condition)
             }
             [genotypes, condition] if plain(genotypes) && plain(condition) => {
                 match (&genotypes.value, &condition.value) {
@@ -41,8 +41,7 @@ impl Lower<'_> {
             ExprKind::Lambda { .. } => self.expr(condition)?,
             _ => self.condition(condition)?,
         };
-        let arguments = [genotypes, condition].map(sql::FunctionArgExpr::Expr).map(sql::FunctionArg::Unnamed);
-        Ok(Some(arguments.into()))
+        Ok(Some([genotypes, condition].map(unnamed).into()))
     }
 
     /// Returns a condition as a lambda.
@@ -68,8 +67,8 @@ impl Lower<'_> {
         let [name] = parts else { return None };
         let is_field = name.quote.is_some() || name.value.contains(|letter: char| letter.is_uppercase());
         (self.is_in_condition.get() && is_field).then(|| {
-            let field = sql::Expr::Value(self.text_value(&name.value, span));
-            self.call("get_field", vec![sql::Expr::Identifier(self.made(CALL, span)), field], span)
+            let field = self.string(&name.value, span);
+            self.call("get_field", vec![self.column_named(CALL, span), field], span)
         })
     }
 

@@ -22,9 +22,8 @@ use genomdb_grammar::{Span, ast::Query};
 
 use super::{
     Lower, LowerError, Result,
-    query::plain_query,
     resolve::Frame,
-    select::{all_of, empty_select},
+    syntax::{IntoQuery, all_columns, all_of, alone, null},
     with::NamedQuery,
 };
 use crate::{
@@ -131,8 +130,8 @@ impl<'t> Scope<'t> {
         self.frames.borrow().iter().filter_map(Frame::schema).cloned().collect()
     }
 
-    pub(super) fn plan(&self, query: sql::Query, span: Span) -> Result<LogicalPlan> {
-        self.tables.plan(query, self.outer()).map_err(unplanned(span))
+    pub(super) fn plan(&self, query: impl IntoQuery, span: Span) -> Result<LogicalPlan> {
+        self.tables.plan(query.into_query(), self.outer()).map_err(unplanned(span))
     }
 
     /// Plans an expression over the columns of the innermost query.
@@ -150,9 +149,8 @@ impl<'t> Scope<'t> {
         {
             return Ok(plan);
         }
-        let projection = vec![sql::SelectItem::UnnamedExpr(sql::Expr::value(sql::Value::Null))];
-        let select = sql::Select { projection, from: from.to_vec(), ..empty_select() };
-        Ok(match self.plan(plain_query(sql::SetExpr::Select(Box::new(select))), span)? {
+        let projection = vec![sql::SelectItem::UnnamedExpr(null())];
+        Ok(match self.plan(sql::Select { projection, ..all_columns(from) }, span)? {
             LogicalPlan::Projection(nothing) => Arc::unwrap_or_clone(nothing.input),
             other => other,
         })
@@ -170,25 +168,24 @@ impl Lower<'_> {
     pub(super) fn query_of(&self, scope: &Scope<'_>, plan: LogicalPlan, span: Span) -> sql::Query {
         let columns = plan.schema().iter().map(|(table, field)| self.full_name(table, field.name(), span));
         let projection = columns.map(sql::SelectItem::UnnamedExpr).collect();
-        let select = sql::Select { projection, ..all_of(scope.binder().table_of(plan)) };
-        plain_query(sql::SetExpr::Select(Box::new(select)))
+        sql::Select { projection, ..all_of(scope.binder().table_of(plan)) }.into_query()
     }
 
     /// Returns the columns of a query.
     pub(super) fn columns_of(
         &self,
         scope: &Scope<'_>,
-        body: sql::SetExpr,
+        query: impl IntoQuery,
         span: Span,
     ) -> Result<Vec<ScopeColumn>> {
-        Ok(ScopeColumn::from_schema(scope.plan(plain_query(body), span)?.schema(), scope.binder()))
+        Ok(ScopeColumn::from_schema(scope.plan(query, span)?.schema(), scope.binder()))
     }
 
     /// Lowers a subquery and runs it. It may name the queries of WITH, but no column around it.
-    pub(super) fn rows_of(
+    pub(super) fn rows_of<Q: IntoQuery>(
         &self,
         scope: &Scope<'_>,
-        lower: impl FnOnce() -> Result<sql::Query>,
+        lower: impl FnOnce() -> Result<Q>,
         span: Span,
     ) -> Result<RecordBatch> {
         let frames = scope.frames.take();
@@ -197,11 +194,6 @@ impl Lower<'_> {
         let plan = NamedQuery::materialize(&scope.named_queries.borrow(), plan?).map_err(unplanned(span))?;
         scope.tables.rows(plan).map_err(unplanned(span))
     }
-}
-
-/// Returns a table without joins.
-pub(super) const fn alone(relation: sql::TableFactor) -> sql::TableWithJoins {
-    sql::TableWithJoins { relation, joins: Vec::new() }
 }
 
 /// Returns the function that gives an error of planning its span.

@@ -6,13 +6,16 @@ use std::{
 };
 
 use datafusion::sql::sqlparser::ast as sql;
-use datafusion::sql::sqlparser::ast::helpers::attached_token::AttachedToken;
 use genomdb_grammar::Span;
 use genomdb_grammar::ast::{
     Distinct, Expr, ExprKind, GroupBy, Grouping, OrderItem, Select, SelectItem, StarOptions,
 };
 
-use super::{Lower, LowerError, Result, resolve::folded};
+use super::{
+    Lower, LowerError, Result,
+    resolve::folded,
+    syntax::{all_columns, null},
+};
 use crate::{bind::Site, expressions::each_expression};
 
 /// Whether two keys may be the same: they have the same names, in any case and of any table.
@@ -42,44 +45,6 @@ pub(super) const fn expr_of(item: &sql::SelectItem) -> Option<&sql::Expr> {
     }
 }
 
-/// A SELECT of nothing.
-pub(super) fn empty_select() -> sql::Select {
-    sql::Select {
-        select_token: AttachedToken::empty(),
-        optimizer_hints: Vec::new(),
-        distinct: None,
-        select_modifiers: None,
-        top: None,
-        top_before_distinct: false,
-        projection: Vec::new(),
-        exclude: None,
-        into: None,
-        from: Vec::new(),
-        lateral_views: Vec::new(),
-        prewhere: None,
-        selection: None,
-        connect_by: Vec::new(),
-        group_by: sql::GroupByExpr::Expressions(Vec::new(), Vec::new()),
-        cluster_by: Vec::new(),
-        distribute_by: Vec::new(),
-        sort_by: Vec::new(),
-        having: None,
-        named_window: Vec::new(),
-        qualify: None,
-        window_before_qualify: false,
-        value_table_mode: None,
-        flavor: sql::SelectFlavor::Standard,
-    }
-}
-
-/// `SELECT * FROM …`
-pub(super) fn all_of(relation: sql::TableFactor) -> sql::Select {
-    let mut select = empty_select();
-    select.projection = vec![sql::SelectItem::Wildcard(sql::WildcardAdditionalOptions::default())];
-    select.from = vec![sql::TableWithJoins { relation, joins: Vec::new() }];
-    select
-}
-
 impl Lower<'_> {
     pub(super) fn select(&self, select: &Select) -> Result<sql::Select> {
         Ok(self.sorted_select(select, &[])?.0)
@@ -104,7 +69,7 @@ impl Lower<'_> {
         from: Vec<sql::TableWithJoins>,
         order: &[OrderItem],
     ) -> Result<(sql::Select, Vec<sql::OrderByExpr>)> {
-        let (mut lowered, span) = (sql::Select { from, ..empty_select() }, select.at.0);
+        let (mut lowered, span) = (sql::Select { from, ..all_columns(&[]) }, select.at.0);
         lowered.flavor = match (select.from_first && self.scope.is_none(), select.select_word) {
             (false, _) => sql::SelectFlavor::Standard,
             (true, true) => sql::SelectFlavor::FromFirst,
@@ -195,14 +160,11 @@ impl Lower<'_> {
     /// Marks the casts of a SELECT whose keys may print alike, as `f(x)` and `f(x)::TEXT` do.
     fn mark_twins(&self, select: &mut sql::Select, order: &mut Vec<sql::OrderByExpr>, span: Span) {
         let items = &select.projection;
-        let item_of = |key: &sql::Expr| {
-            match key {
+        let is_called = |item: &sql::SelectItem, name: &sql::Ident| matches!(item, sql::SelectItem::ExprWithAlias { alias, .. } if folded(alias) == name.value);
+        let item_of = |key: &sql::Expr| match key {
             sql::Expr::Value(number) => items.get(number.to_string().parse::<usize>().ok()?.checked_sub(1)?),
-            sql::Expr::Identifier(name) => items
-                .iter()
-                .find(|item| matches!(item, sql::SelectItem::ExprWithAlias { alias, .. } if folded(alias) == name.value)),
+            sql::Expr::Identifier(name) => items.iter().find(|item| is_called(item, name)),
             _ => None,
-        }
         };
         let value_of = |key: &sql::Expr| item_of(key).and_then(expr_of).unwrap_or(key).clone();
         let mut keys: Vec<sql::Expr> = match &select.group_by {
@@ -223,8 +185,7 @@ impl Lower<'_> {
         }
         let mark = |expr: &mut sql::Expr| {
             if matches!(expr, sql::Expr::Cast { .. }) {
-                *expr =
-                    self.mark(Site::Twin, std::mem::replace(expr, sql::Expr::value(sql::Value::Null)), span);
+                *expr = self.mark(Site::Twin, std::mem::replace(expr, null()), span);
             }
             Ok::<(), Infallible>(())
         };
@@ -238,8 +199,7 @@ impl Lower<'_> {
             SelectItem::Expr(expr, None) => match &expr.kind {
                 // A pseudo-column keeps its name.
                 ExprKind::Column(parts) if self.pseudo_interval(parts).is_some() => {
-                    let alias = self.made("interval", expr.at.0);
-                    sql::SelectItem::ExprWithAlias { expr: self.expr(expr)?, alias }
+                    self.item(self.expr(expr)?, "interval", expr.at.0)
                 }
                 // The key of a join is recognized before its value is marked.
                 ExprKind::Column(_) => match self.named_if_merged(self.expr_kind(expr)?, expr.at.0) {

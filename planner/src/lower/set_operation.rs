@@ -10,9 +10,8 @@ use genomdb_grammar::{
 
 use super::{
     Lower, LowerError, Result,
-    query::plain_query,
     scope::{Scope, unplanned},
-    select::empty_select,
+    syntax::{all_of, derived, table_alias},
 };
 use crate::bind::scope_column::ScopeColumn;
 
@@ -86,7 +85,7 @@ impl Lower<'_> {
                 let expr = function.iter().fold(self.column_named(&column.name, span), |value, name| {
                     self.call(name, vec![value], span)
                 });
-                sql::SelectItem::ExprWithAlias { expr, alias: self.made(&column.name, span) }
+                self.item(expr, &column.name, span)
             });
             *side = self.select_from(items.collect(), side.clone(), &[], span);
         }
@@ -105,7 +104,7 @@ impl Lower<'_> {
     ) -> Result<sql::SetExpr> {
         let columns = self.columns_of(scope, left.clone(), span)?;
         let names: Vec<String> = (0..columns.len()).map(|position| format!("__{position}")).collect();
-        let column = |name: &String| sql::Expr::Identifier(self.made(name, span));
+        let column = |name: &String| self.column_named(name, span);
         let numbered = |rows: sql::SetExpr| {
             let mut number = self.call("row_number", Vec::new(), span);
             if let sql::Expr::Function(function) = &mut number {
@@ -116,15 +115,13 @@ impl Lower<'_> {
                     window_frame: None,
                 }));
             }
-            let number = sql::SelectItem::ExprWithAlias { expr: number, alias: self.made(NUMBER, span) };
+            let number = self.item(number, NUMBER, span);
             let columns = names.iter().map(|name| sql::SelectItem::UnnamedExpr(column(name)));
             self.select_from(columns.chain([number]).collect(), rows, &names, span)
         };
         let rows = operation(numbered(left), set_operator(kind), sql::SetQuantifier::None, numbered(right));
-        let named = names.iter().zip(&columns).map(|(name, known)| sql::SelectItem::ExprWithAlias {
-            expr: column(name),
-            alias: self.made(&known.name, span),
-        });
+        let named =
+            names.iter().zip(&columns).map(|(name, known)| self.item(column(name), &known.name, span));
         Ok(self.select_from(named.collect(), rows, &[], span))
     }
 
@@ -136,25 +133,11 @@ impl Lower<'_> {
         names: &[String],
         span: Span,
     ) -> sql::SetExpr {
-        let columns = names
-            .iter()
-            .map(|name| sql::TableAliasColumnDef { name: self.made(name, span), data_type: None });
-        let alias = sql::TableAlias {
-            explicit: true,
-            name: self.made(ROWS, span),
-            columns: columns.collect(),
-            at: None,
-        };
-        let relation = sql::TableFactor::Derived {
-            lateral: false,
-            subquery: Box::new(plain_query(rows)),
-            alias: Some(alias),
-            sample: None,
-        };
-        let mut select = empty_select();
-        select.projection = items;
-        select.from = vec![sql::TableWithJoins { relation, joins: Vec::new() }];
-        sql::SetExpr::Select(Box::new(select))
+        let alias = table_alias(self.made(ROWS, span), names.iter().map(|name| self.made(name, span)));
+        sql::SetExpr::Select(Box::new(sql::Select {
+            projection: items,
+            ..all_of(derived(rows, Some(alias)))
+        }))
     }
 }
 

@@ -7,7 +7,7 @@ use genomdb_grammar::{
     ast::{Ident, Name, StarOptions},
 };
 
-use super::{Lower, LowerError, Result, resolve::dotted, scope::Scope, select::empty_select};
+use super::{Lower, LowerError, Result, resolve::dotted, scope::Scope, syntax::all_columns};
 use crate::bind::scope_column::ScopeColumn;
 
 impl Lower<'_> {
@@ -37,16 +37,12 @@ impl Lower<'_> {
         (options, with_source): (&StarOptions, &[String]),
         (from, span): (&[sql::TableWithJoins], Span),
     ) -> Result<Vec<sql::SelectItem>> {
-        let mut select = empty_select();
-        select.from = from.to_vec();
-        select.projection = vec![match table {
-            None => sql::SelectItem::Wildcard(sql::WildcardAdditionalOptions::default()),
-            Some(table) => sql::SelectItem::QualifiedWildcard(
-                sql::SelectItemQualifiedWildcardKind::ObjectName(self.object_name(table)),
-                sql::WildcardAdditionalOptions::default(),
-            ),
-        }];
-        let mut columns = self.columns_of(scope, sql::SetExpr::Select(Box::new(select)), span)?;
+        let mut select = all_columns(from);
+        if let Some(table) = table {
+            let table = sql::SelectItemQualifiedWildcardKind::ObjectName(self.object_name(table));
+            select.projection = vec![sql::SelectItem::QualifiedWildcard(table, Default::default())];
+        }
+        let mut columns = self.columns_of(scope, select, span)?;
         columns.retain(|ScopeColumn { name, table, .. }| {
             let is_given = |alias: &String| table.as_ref().is_some_and(|table| table.table() == alias);
             name != crate::FileCall::SOURCE || !with_source.iter().any(is_given)

@@ -4,7 +4,10 @@ use arrow::datatypes::DataType;
 use datafusion::sql::sqlparser::ast as sql;
 use genomdb_grammar::Span;
 
-use super::{Lower, call::cast, pivot::array, records::derived, select::all_of};
+use super::{
+    Lower,
+    syntax::{all_of, array, binary, cast, derived, null, number},
+};
 use crate::{bind::scope_column::ScopeColumn, type_name};
 
 const STATISTICS: [&str; 12] = [
@@ -42,35 +45,32 @@ impl Lower<'_> {
             DataType::Dictionary(_, values) => values,
             plain => plain,
         };
-        let (value, null) = (self.scope_column(column, span), sql::Expr::Value(sql::Value::Null.into()));
-        let number = |text: &str| sql::Expr::Value(sql::Value::Number(text.to_owned(), false).into());
+        let value = self.scope_column(column, span);
         let call = |name, argument: &sql::Expr| self.call(name, vec![argument.clone()], span);
         let text = |expr| cast(expr, sql::DataType::Text);
         let double = |expr| cast(expr, sql::DataType::Double(sql::ExactNumberInfo::None));
         let integer = |expr| cast(expr, sql::DataType::BigInt(None));
-        let operation =
-            |left, op, right| sql::Expr::BinaryOp { left: Box::new(left), op, right: Box::new(right) };
 
         let is_ordered =
             own.is_numeric() || own.is_temporal() || own.is_string() || *own == DataType::Boolean;
-        let ordered = |expr| if is_ordered { expr } else { null.clone() };
-        let numeric = |expr| double(if own.is_numeric() { expr } else { null.clone() });
+        let ordered = |expr| if is_ordered { expr } else { null() };
+        let numeric = |expr| double(if own.is_numeric() { expr } else { null() });
         let real = double(value.clone());
         let quantile = |at| numeric(self.call("approx_quantile", vec![real.clone(), number(at)], span));
         let plain = if own.is_string() { text(value.clone()) } else { value.clone() };
         let hashed = if own.is_integer() { integer(value.clone()) } else { text(value.clone()) };
         let hashed = if *own == DataType::UInt64 { value.clone() } else { hashed };
         let rows = call("count", &number("1"));
-        let nulls = operation(rows.clone(), sql::BinaryOperator::Minus, call("count", &value));
-        let percent = operation(double(nulls), sql::BinaryOperator::Multiply, number("100"));
-        let share = operation(
+        let nulls = binary(rows.clone(), sql::BinaryOperator::Minus, call("count", &value));
+        let percent = binary(double(nulls), sql::BinaryOperator::Multiply, number("100"));
+        let share = binary(
             percent,
             sql::BinaryOperator::Divide,
             self.call("nullif", vec![rows.clone(), number("0")], span),
         );
         [
-            sql::Expr::Value(self.text_value(&column.name, span)),
-            sql::Expr::Value(self.text_value(&type_name(own), span)),
+            self.string(&column.name, span),
+            self.string(&type_name(own), span),
             text(ordered(call("min", &plain))),
             text(ordered(call("max", &plain))),
             integer(ordered(call("approx_distinct", &hashed))),

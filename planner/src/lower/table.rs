@@ -16,8 +16,8 @@ use genomdb_grammar::{
 
 use super::{
     Lower, LowerError, Result,
-    column_name::all_columns,
-    scope::{alone, unplanned},
+    scope::unplanned,
+    syntax::{all_columns, all_of, alone, table_alias, unnamed, with_alias},
 };
 use crate::{
     FileCall, TableName,
@@ -118,10 +118,9 @@ impl Lower<'_> {
             JoinConstraint::Natural => {
                 self.scope.iter().for_each(|scope| scope.binder().note_natural_join());
                 if let Some(left) = left {
-                    let right = sql::TableWithJoins { relation: relation.clone(), joins: Vec::new() };
                     self.check_names_match(
-                        [left, &right].map(|side| all_columns(slice::from_ref(side))),
-                        join.table.at.0,
+                        [all_columns(slice::from_ref(left)), all_of(relation.clone())],
+                        span,
                     )?;
                 }
                 sql::JoinConstraint::Natural
@@ -308,14 +307,13 @@ impl Lower<'_> {
         }
         let columns = alias.columns.iter().map(|(name, data_type)| match data_type {
             Some(data_type) => Err(LowerError::unsupported("a type in an alias", data_type.at.0)),
-            None => Ok(sql::TableAliasColumnDef { name: self.ident(name), data_type: None }),
+            None => Ok(self.ident(name)),
         });
+        // The span of an unknown table is that of its name alone.
+        let name = sql::Ident { span: sqlparser::tokenizer::Span::empty(), ..self.ident(&alias.name) };
         Ok(sql::TableAlias {
             explicit: alias.explicit,
-            // The span of an unknown table is that of its name alone.
-            name: sql::Ident { span: sqlparser::tokenizer::Span::empty(), ..self.ident(&alias.name) },
-            columns: columns.collect::<Result<_>>()?,
-            at: None,
+            ..table_alias(name, columns.collect::<Result<Vec<_>>>()?)
         })
     }
 }
@@ -326,16 +324,4 @@ fn is_nearest(factor: &TableFactor) -> bool {
         TableKind::Function(name, ..) => factor.lateral && name.parts.iter().all(|part| part.is(NEAREST)),
         _ => false,
     }
-}
-
-pub(super) fn with_alias(mut table: sql::TableFactor, name: Option<sql::TableAlias>) -> sql::TableFactor {
-    use sql::TableFactor::{Derived, Function, Table};
-    if let Table { alias, .. } | Derived { alias, .. } | Function { alias, .. } = &mut table {
-        *alias = name;
-    }
-    table
-}
-
-fn unnamed(expr: sql::Expr) -> sql::FunctionArg {
-    sql::FunctionArg::Unnamed(sql::FunctionArgExpr::Expr(expr))
 }

@@ -10,7 +10,10 @@ use datafusion::{
 };
 use genomdb_grammar::ast::{Argument, ArgumentValue, Expr, Name, TableFactor, TableKind};
 
-use super::{Lower, LowerError, Result, query::plain_query, select::all_of};
+use super::{
+    Lower, LowerError, Result,
+    syntax::{IntoQuery as _, all_of, number},
+};
 use crate::{
     FileCall, WarningCode,
     bind::TAGS,
@@ -124,15 +127,14 @@ impl Lower<'_> {
                 // Two columns are the names and lengths of contigs.
                 TableKind::File(file) if parameter.name == "genome" => {
                     let call = FileCall::of_table(&file.value).with("format", "chrom_sizes");
-                    plain_query(sql::SetExpr::Select(Box::new(all_of(self.file(&call, None, file.at.0)))))
+                    all_of(self.file(&call, None, file.at.0)).into_query()
                 }
-                _ => plain_query(sql::SetExpr::Select(Box::new(all_of(self.factor(&table)?)))),
+                _ => all_of(self.factor(&table)?).into_query(),
             })
         };
         let Some(scope) = self.scope.as_ref().filter(|_| parameter.kind == ParameterType::Rows) else {
             return Ok(sql::Expr::Subquery(Box::new(query()?)));
         };
-        let number = scope.binder().number_of(self.rows_of(scope, query, expr.at.0)?);
-        Ok(sql::Expr::Value(sql::Value::Number(number.to_string(), false).into()))
+        Ok(number(scope.binder().number_of(self.rows_of(scope, query, expr.at.0)?)))
     }
 }

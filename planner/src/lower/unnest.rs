@@ -4,7 +4,10 @@ use datafusion::sql::sqlparser::ast as sql;
 use genomdb_grammar::Span;
 use genomdb_grammar::ast::Expr;
 
-use super::{Lower, Result, query::plain_query, scope::alone, select::empty_select};
+use super::{
+    Lower, Result,
+    syntax::{IntoQuery as _, all_columns, all_of, alone, cast, number, table_alias},
+};
 
 /// The name of the table and of its column, where the query gives none.
 const UNNEST: &str = "unnest";
@@ -34,7 +37,7 @@ impl Lower<'_> {
             && !scope.mentions.has_prefix("unnest(")
         {
             let alias = alias.get_or_insert_with(|| self.alias_of(UNNEST, span));
-            alias.columns = vec![sql::TableAliasColumnDef { name: alias.name.clone(), data_type: None }];
+            *alias = table_alias(alias.name.clone(), [alias.name.clone()]);
         }
         Ok(table(alias))
     }
@@ -47,52 +50,27 @@ impl Lower<'_> {
         alias: Option<sql::TableAlias>,
         span: Span,
     ) -> Result<sql::TableFactor> {
-        let names: Vec<String> = (0..arrays.len()).map(|place| format!("__array_{place}")).collect();
-        let array = |name: &String| sql::Expr::Identifier(self.made(name, span));
-        let mut inner = empty_select();
-        for (name, expr) in names.iter().zip(arrays) {
-            let (expr, alias) = (self.expr(expr)?, self.made(name, span));
-            inner.projection.push(sql::SelectItem::ExprWithAlias { expr, alias });
-        }
-        let lengths = names.iter().map(|name| self.call("cardinality", vec![array(name)], span));
-        let length = sql::Expr::Cast {
-            kind: sql::CastKind::Cast,
-            expr: Box::new(self.call("greatest", lengths.collect(), span)),
-            data_type: sql::DataType::BigInt(None),
-            format: None,
-        };
-        let one = sql::Expr::Value(sql::Value::Number("1".to_owned(), false).into());
-        let numbers = self.call("generate_series", vec![one, length], span);
-        let unnested = |expr: sql::Expr, name: &str| sql::SelectItem::ExprWithAlias {
-            expr: self.call(UNNEST, vec![expr], span),
-            alias: self.made(name, span),
-        };
-        let mut outer = empty_select();
-        outer.projection = names
-            .iter()
-            .enumerate()
-            // The column of the first array keeps the plain name.
-            .map(|(place, name)| match place {
-                0 => unnested(array(name), UNNEST),
-                _ => unnested(array(name), &format!("{UNNEST}_{place}")),
-            })
-            .chain([unnested(numbers, ORDINALITY)])
-            .collect();
-        outer.from = vec![sql::TableWithJoins {
-            relation: derived(inner, Some(self.alias_of("__arrays", span))),
-            joins: Vec::new(),
-        }];
-        Ok(derived(outer, alias.or_else(|| Some(self.alias_of(UNNEST, span)))))
-    }
-
-    /// Returns an alias without names of columns.
-    pub(super) fn alias_of(&self, name: &str, span: Span) -> sql::TableAlias {
-        sql::TableAlias { explicit: true, name: self.made(name, span), columns: Vec::new(), at: None }
+        let names: Vec<String> = (0..arrays.len()).map(|index| format!("__array_{index}")).collect();
+        let items = names.iter().zip(arrays).map(|(name, expr)| Ok(self.item(self.expr(expr)?, name, span)));
+        let inner = sql::Select { projection: items.collect::<Result<_>>()?, ..all_columns(&[]) };
+        let lengths =
+            names.iter().map(|name| self.call("cardinality", vec![self.column_named(name, span)], span));
+        let length = cast(self.call("greatest", lengths.collect(), span), sql::DataType::BigInt(None));
+        let numbers = self.call("generate_series", vec![number(1), length], span);
+        let unnested = |expr, name: &str| self.item(self.call(UNNEST, vec![expr], span), name, span);
+        // The column of the first array keeps the plain name.
+        let columns =
+            std::iter::once(UNNEST.to_owned()).chain((1..).map(|index| format!("{UNNEST}_{index}")));
+        let values =
+            names.iter().zip(columns).map(|(name, column)| unnested(self.column_named(name, span), &column));
+        let projection = values.chain([unnested(numbers, ORDINALITY)]).collect();
+        let outer = sql::Select { projection, ..all_of(lateral(inner, self.alias_of("__arrays", span))) };
+        Ok(lateral(outer, alias.unwrap_or_else(|| self.alias_of(UNNEST, span))))
     }
 }
 
 /// A query as a table; as UNNEST, it may name columns of the tables before it.
-fn derived(select: sql::Select, alias: Option<sql::TableAlias>) -> sql::TableFactor {
-    let subquery = Box::new(plain_query(sql::SetExpr::Select(Box::new(select))));
-    sql::TableFactor::Derived { lateral: true, subquery, alias, sample: None }
+fn lateral(select: sql::Select, alias: sql::TableAlias) -> sql::TableFactor {
+    let subquery = Box::new(select.into_query());
+    sql::TableFactor::Derived { lateral: true, subquery, alias: Some(alias), sample: None }
 }

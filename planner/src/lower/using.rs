@@ -3,7 +3,10 @@
 use datafusion::sql::sqlparser::ast as sql;
 use genomdb_grammar::{Span, ast::Name};
 
-use super::{Lower, Result, column_name::all_columns, query::plain_query, select::empty_select};
+use super::{
+    Lower, Result,
+    syntax::{IntoQuery, all_columns, all_of, derived},
+};
 use crate::{
     WarningCode, bind::scope_column::ScopeColumn, contigs::equality::is_contig_column, lints::column_case,
 };
@@ -35,7 +38,7 @@ impl Lower<'_> {
     }
 
     /// Warns of columns that NATURAL JOIN or UNION BY NAME does not match, because their names differ in case.
-    pub(super) fn check_names_match(&self, [left, right]: [sql::SetExpr; 2], span: Span) -> Result<()> {
+    pub(super) fn check_names_match(&self, [left, right]: [impl IntoQuery; 2], span: Span) -> Result<()> {
         let Some(scope) = &self.scope else { return Ok(()) };
         let (left, right) = (self.columns_of(scope, left, span)?, self.columns_of(scope, right, span)?);
         scope.report(column_case::of_matched(&left, &right), span)
@@ -53,23 +56,23 @@ impl Lower<'_> {
         if key.quote.is_some() {
             return Ok(None);
         }
-        let mut select = empty_select();
-        select.from = vec![sql::TableWithJoins { relation: right.clone(), joins: Vec::new() }];
+        let select = all_of(right.clone());
         let of_left = self.columns_of(scope, all_columns(std::slice::from_ref(left)), span)?;
-        let of_right = self.columns_of(scope, all_columns(&select.from), span)?;
+        let of_right = self.columns_of(scope, select.clone(), span)?;
         let Some((wanted, found)) = ScopeColumn::find(&of_left, key).zip(ScopeColumn::find(&of_right, key))
         else {
             return Ok(None);
         };
         if wanted.name != found.name {
-            let items = of_right.iter().map(|column| sql::SelectItem::ExprWithAlias {
-                expr: sql::Expr::Identifier(self.made(&column.name, span)),
-                alias: self.made(if column.name == found.name { &wanted.name } else { &column.name }, span),
-            });
-            select.projection = items.collect();
-            let subquery = Box::new(plain_query(sql::SetExpr::Select(Box::new(select))));
+            let projection = Vec::from_iter(of_right.iter().map(|ScopeColumn { name, .. }| {
+                self.item(
+                    self.column_named(name, span),
+                    if *name == found.name { &wanted.name } else { name },
+                    span,
+                )
+            }));
             let alias = found.table.as_ref().map(|table| self.alias_of(table.table(), span));
-            *right = sql::TableFactor::Derived { lateral: false, subquery, alias, sample: None };
+            *right = derived(sql::Select { projection, ..select }, alias);
         }
         Ok(Some(wanted.name.clone()))
     }

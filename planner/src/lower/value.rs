@@ -4,7 +4,7 @@ use datafusion::sql::sqlparser::ast as sql;
 use genomdb_grammar::Span;
 use genomdb_grammar::ast::{Expr, ExprKind, Ident, Literal, LiteralKind};
 
-use super::{Lower, Result, resolve::dotted};
+use super::{Lower, Result, resolve::dotted, syntax::plain_call};
 
 /// Columns whose fields keep their case: `tags.NM` is not `tags.nm`.
 pub(super) const FIELD_COLUMNS: &[&str] = &["tags", "info", "format", "genotypes", "attributes"];
@@ -60,16 +60,7 @@ impl Lower<'_> {
         if let [name] = parts
             && CALLS_WITHOUT_PARENTHESES.iter().any(|known| name.is(known))
         {
-            return Ok(sql::Expr::Function(sql::Function {
-                name: sql::ObjectName::from(vec![self.ident(name)]),
-                uses_odbc_syntax: false,
-                parameters: sql::FunctionArguments::None,
-                args: sql::FunctionArguments::None,
-                filter: None,
-                null_treatment: None,
-                over: None,
-                within_group: Vec::new(),
-            }));
+            return Ok(sql::Expr::Function(plain_call(self.ident(name), sql::FunctionArguments::None)));
         }
         let Some(scope) = &self.scope else { return Ok(dotted(self.column_idents(parts))) };
         Ok(match self.resolved(scope, parts, span)? {
@@ -134,11 +125,6 @@ impl Lower<'_> {
 
     pub(super) fn interval_column(&self, table: &[Ident], column: &str, span: Span) -> sql::Expr {
         self.mention(column);
-        let column = self.made(column, span);
-        if table.is_empty() {
-            return sql::Expr::Identifier(column);
-        }
-        let parts = table.iter().map(|part| self.ident(part)).chain(std::iter::once(column));
-        sql::Expr::CompoundIdentifier(parts.collect())
+        dotted(table.iter().map(|part| self.ident(part)).chain([self.made(column, span)]).collect())
     }
 }

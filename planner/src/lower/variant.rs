@@ -11,7 +11,7 @@ use genomdb_grammar::{
 
 use super::{
     Lower, LowerError, Result,
-    region::{binary, nested},
+    syntax::{binary, nested},
 };
 use crate::{alleles::records::READ, bind::Site, functions::consequences::CONSEQUENCES};
 

@@ -4,30 +4,30 @@ use std::sync::Arc;
 
 use datafusion::{
     common::{plan_datafusion_err, tree_node::Transformed},
-    logical_expr::{
-        LogicalPlan, LogicalPlanBuilder, MaterializedCte, MaterializedCteId, MaterializedCtePlan,
-        MaterializedCteScan,
-    },
+    logical_expr::{LogicalPlan, LogicalPlanBuilder, MaterializedCtePlan},
     sql::sqlparser::ast::{self as sql, helpers::attached_token::AttachedToken},
 };
 use genomdb_grammar::ast::{Cte, Limit, Name, Query, QueryBody, SetOperatorKind};
 
 use super::{
     Lower, LowerError, Names, Result,
-    query::{plain_query, tables_of},
-    scope::{Scope, alone, unplanned},
-    table::with_alias,
+    query::tables_of,
+    scope::{Scope, unplanned},
+    syntax::{IntoQuery as _, alone, table_alias, with_alias},
 };
-use crate::traversal::Traversal as _;
+use crate::{
+    materialized::Materialized,
+    traversal::{Traversal as _, outer_columns},
+};
 
 /// A query of WITH.
 pub(super) struct NamedQuery {
     name: String,
     rows: LogicalPlan,
-    /// The scan that stands for the rows in each use, if they are computed once.
-    scan: Option<MaterializedCteScan>,
-    /// Whether it has other rows at each run, so that several uses must share one.
-    is_volatile: bool,
+    /// The rows as they are computed once, if the query says MATERIALIZED, or if they differ at each run.
+    materialized: Option<Materialized>,
+    /// Whether each use reads these. Otherwise, only several uses need to share one run.
+    is_scanned: bool,
 }
 
 impl NamedQuery {
@@ -36,38 +36,20 @@ impl NamedQuery {
         queries: &[Self],
         plan: LogicalPlan,
     ) -> datafusion::common::Result<LogicalPlan> {
-        queries.iter().rev().filter(|named| named.may_be_materialized()).try_fold(plan, |plan, named| {
-            let (scan, mut uses) =
-                (named.scan.clone().unwrap_or_else(|| scan_of(&named.name, &named.rows)), 0);
+        queries.iter().rev().try_fold(plan, |plan, named| {
+            let (Some(once), mut uses) = (&named.materialized, 0) else { return Ok(plan) };
             let reader = plan.clone().rewrite_down(|node| {
                 let is_use = match &node {
-                    LogicalPlan::MaterializedCte(MaterializedCtePlan::Scan(own)) => own.id == scan.id,
+                    LogicalPlan::MaterializedCte(MaterializedCtePlan::Scan(own)) => own.id == once.scan.id,
                     LogicalPlan::SubqueryAlias(own) => Arc::ptr_eq(&own.schema, named.rows.schema()),
                     _ => false,
                 };
                 uses += usize::from(is_use);
-                Ok(if is_use { Transformed::yes(plan_of(&scan)) } else { Transformed::no(node) })
+                Ok(if is_use { Transformed::yes(once.read()) } else { Transformed::no(node) })
             })?;
-            if uses == 0 || uses == 1 && named.scan.is_none() {
-                return Ok(plan);
-            }
-            let (rows, reader) = (Arc::new(named.rows.clone()), Arc::new(reader.data));
-            let with = MaterializedCte::try_new(scan.id, named.name.clone(), rows, reader)?;
-            Ok(LogicalPlan::MaterializedCte(MaterializedCtePlan::Cte(with)))
+            if uses > usize::from(!named.is_scanned) { once.before(reader.data) } else { Ok(plan) }
         })
     }
-
-    const fn may_be_materialized(&self) -> bool {
-        self.scan.is_some() || self.is_volatile
-    }
-}
-
-fn scan_of(name: &str, rows: &LogicalPlan) -> MaterializedCteScan {
-    MaterializedCteScan::new(MaterializedCteId::next(), name, Arc::clone(rows.schema()))
-}
-
-fn plan_of(scan: &MaterializedCteScan) -> LogicalPlan {
-    LogicalPlan::MaterializedCte(MaterializedCtePlan::Scan(scan.clone()))
 }
 
 impl Lower<'_> {
@@ -94,7 +76,7 @@ impl Lower<'_> {
         }
         let lowered = self.within_with(query)?;
         let own = scope.named_queries.borrow_mut().split_off(outside);
-        if !own.iter().any(NamedQuery::may_be_materialized) {
+        if own.iter().all(|named| named.materialized.is_none()) {
             return Ok(lowered);
         }
         let plan =
@@ -113,9 +95,8 @@ impl Lower<'_> {
             && let Some(named) =
                 scope.named_queries.borrow().iter().rfind(|named| named.name == only.folded())
         {
-            return Ok(scope
-                .binder()
-                .table_of(named.scan.as_ref().map_or_else(|| named.rows.clone(), plan_of)));
+            let once = named.materialized.as_ref().filter(|_| named.is_scanned);
+            return Ok(scope.binder().table_of(once.map_or_else(|| named.rows.clone(), Materialized::read)));
         }
         Ok(self.plain_table(name))
     }
@@ -134,9 +115,8 @@ impl Lower<'_> {
     }
 
     fn cte_alias(&self, cte: &Cte) -> sql::TableAlias {
-        let column = |name| sql::TableAliasColumnDef { name: self.ident(name), data_type: None };
-        let columns = cte.columns.iter().map(column).collect();
-        sql::TableAlias { explicit: false, name: self.ident(&cte.name), columns, at: None }
+        let columns = cte.columns.iter().map(|name| self.ident(name));
+        sql::TableAlias { explicit: false, ..table_alias(self.ident(&cte.name), columns) }
     }
 
     fn named_query(&self, scope: &Scope<'_>, cte: &Cte, may_recurse: bool) -> Result<NamedQuery> {
@@ -152,9 +132,9 @@ impl Lower<'_> {
             scope.binder().add_volatile_query(rows.clone(), scope.in_statement(span));
         }
         // A query that reads columns of an outer query has other rows for each of its rows.
-        let may_run_once = (is_materialized || is_volatile) && rows.all_out_ref_exprs().is_empty();
-        let scan = (is_materialized && may_run_once).then(|| scan_of(&name, &rows));
-        Ok(NamedQuery { name, rows, scan, is_volatile: is_volatile && may_run_once })
+        let runs_once = (is_materialized || is_volatile) && outer_columns(&rows).is_empty();
+        let materialized = runs_once.then(|| Materialized::new(&name, Arc::new(rows.clone())));
+        Ok(NamedQuery { name, rows, materialized, is_scanned: is_materialized })
     }
 
     fn with_cte_alias(&self, scope: &Scope<'_>, plan: LogicalPlan, cte: &Cte) -> Result<LogicalPlan> {
@@ -167,7 +147,7 @@ impl Lower<'_> {
         let (query, name, span) = (&cte.query, cte.name.folded(), cte.query.at.0);
         let QueryBody::Set { first, rest } = &query.body else { return Ok(None) };
         let Some(((operator, step), before)) = rest.split_last() else { return Ok(None) };
-        let tables = tables_of(plain_query(Lower::new(self.text, Names::default(), None).body(step, span)?));
+        let tables = tables_of(Lower::new(self.text, Names::default(), None).body(step, span)?.into_query());
         if operator.kind != SetOperatorKind::Union
             || !tables.iter().any(|table| table.schema().is_none() && table.table() == name)
         {
@@ -180,7 +160,7 @@ impl Lower<'_> {
                 span,
             ));
         }
-        let plan = |body: &QueryBody| scope.plan(plain_query(self.body(body, span)?), span);
+        let plan = |body: &QueryBody| scope.plan(self.body(body, span)?, span);
         let start = match before {
             [] => plan(first)?,
             _ => plan(&QueryBody::Set { first: first.clone(), rest: before.to_vec() })?,
@@ -190,8 +170,8 @@ impl Lower<'_> {
         scope.named_queries.borrow_mut().push(NamedQuery {
             name: name.clone(),
             rows,
-            scan: None,
-            is_volatile: false,
+            materialized: None,
+            is_scanned: false,
         });
         let step = plan(step)?;
         scope.named_queries.borrow_mut().pop();

@@ -9,8 +9,8 @@ mod domain;
 use std::sync::Arc;
 
 use arrow::{
-    array::AsArray,
-    datatypes::{DataType, Int64Type},
+    array::{ArrayRef, BooleanArray},
+    datatypes::DataType,
 };
 use datafusion::{
     common::{
@@ -22,21 +22,28 @@ use datafusion::{
     },
     functions_aggregate::expr_fn::{any_value, count},
     logical_expr::{
-        ColumnarValue, Distinct, Expr, ExprSchemable, FetchType, Join, JoinType, LogicalPlan,
-        LogicalPlanBuilder, MaterializedCte, MaterializedCteId, MaterializedCtePlan, MaterializedCteScan,
-        Operator, Subquery, Volatility, create_udf,
+        Distinct, Expr, ExprSchemable, FetchType, Join, JoinType, LogicalPlan, LogicalPlanBuilder, Operator,
+        Subquery,
         expr::{Exists, InSubquery, SetComparison},
         expr_rewriter::NamePreserver,
         ident, lit,
-        utils::{find_out_reference_exprs, split_conjunction},
+        utils::split_conjunction,
         when,
     },
     optimizer::AnalyzerRule,
 };
 use domain::{Domain, columns, is_correlated};
 
-use super::nested_subqueries::SHALLOW_MAX;
-use crate::{PlanSize, expressions::subquery_of, traversal::Traversal as _};
+use crate::{
+    PlanSize,
+    expressions::{columns_of, has_expr, project, subquery_of},
+    functions::internal::{Batch, Internal},
+    materialized::Materialized,
+    traversal::{Traversal as _, has_node, outer_columns},
+};
+
+/// The most subqueries around each other that DataFusion can afford.
+pub(super) const SHALLOW_MAX: usize = 5;
 
 /// Rewrites the correlated subqueries and lateral joins that DataFusion has no plan for.
 #[derive(Debug, Default)]
@@ -50,9 +57,10 @@ impl AnalyzerRule for DecorrelateRule {
     fn analyze(&self, plan: LogicalPlan, _: &ConfigOptions) -> Result<LogicalPlan> {
         let names = AliasGenerator::new();
         let rewritten = plan.rewrite_down(|node| {
+            let has_hard_subquery = || has_expr(&node, &|expr| is_hard(expr, &node).unwrap_or(true));
             let outer = match &node {
-                LogicalPlan::Projection(projection) if has_hard_subquery(&node)? => &projection.input,
-                LogicalPlan::Filter(filter) if has_hard_subquery(&node)? => &filter.input,
+                LogicalPlan::Projection(projection) if has_hard_subquery()? => &projection.input,
+                LogicalPlan::Filter(filter) if has_hard_subquery()? => &filter.input,
                 LogicalPlan::Join(join) if is_hard_lateral(join)? => &join.left,
                 _ => return Ok(Transformed::no(node)),
             };
@@ -64,14 +72,6 @@ impl AnalyzerRule for DecorrelateRule {
         })?;
         Ok(rewritten.data)
     }
-}
-
-fn has_hard_subquery(node: &LogicalPlan) -> Result<bool> {
-    let found = node.apply_expressions(|expr| {
-        let is_hard = expr.exists(|expr| is_hard(expr, node))?;
-        Ok(if is_hard { TreeNodeRecursion::Stop } else { TreeNodeRecursion::Continue })
-    })?;
-    Ok(found == TreeNodeRecursion::Stop)
 }
 
 /// Whether an expression of a node is a subquery for this rule.
@@ -124,24 +124,6 @@ fn is_hard_lateral(join: &Join) -> Result<bool> {
 fn refers_to(subquery: &LogicalPlan, outer: &LogicalPlan) -> bool {
     let references = outer_columns(subquery);
     !references.is_empty() && references.iter().all(|column| outer.schema().has_column(column))
-}
-
-/// Returns the outer columns that a plan reads, without those that a lateral join within it provides.
-fn outer_columns(plan: &LogicalPlan) -> Vec<Column> {
-    let own = plan.expressions().iter().flat_map(find_out_reference_exprs).collect::<Vec<_>>();
-    let mut columns = Vec::from_iter(own.into_iter().filter_map(|expr| match expr {
-        Expr::OuterReferenceColumn(_, column) => Some(column),
-        _ => None,
-    }));
-    for (side, input) in plan.inputs().into_iter().enumerate() {
-        let is_provided = |column: &Column| matches!(plan, LogicalPlan::Join(join) if side == 1 && join.left.schema().has_column(column));
-        columns.extend(
-            crate::stack::with_stack(|| outer_columns(input))
-                .into_iter()
-                .filter(|column| !is_provided(column)),
-        );
-    }
-    columns
 }
 
 fn is_one_aggregate(plan: &LogicalPlan) -> bool {
@@ -221,26 +203,19 @@ fn read_twice(
     rows: &Arc<LogicalPlan>,
     build: impl FnOnce(&LogicalPlan) -> Result<LogicalPlan>,
 ) -> Result<LogicalPlan> {
-    let found = rows.apply_with_subqueries(|node| {
-        // The order of rows decides a limit, a window, and the last digits of a sum of floats.
-        let may_differ = matches!(
+    // The order of rows decides a limit, a window, and the last digits of a sum of floats.
+    let may_differ = |node: &LogicalPlan| {
+        use LogicalPlan::{Aggregate, Extension, Limit, Window};
+        matches!(
             node,
-            LogicalPlan::Limit(_)
-                | LogicalPlan::Window(_)
-                | LogicalPlan::Aggregate(_)
-                | LogicalPlan::Distinct(Distinct::On(_))
-                | LogicalPlan::Extension(_)
-        ) || node.expressions().iter().any(Expr::is_volatile);
-        Ok(if may_differ { TreeNodeRecursion::Stop } else { TreeNodeRecursion::Continue })
-    })?;
-    if found != TreeNodeRecursion::Stop || is_correlated(rows) {
+            Aggregate(_) | Extension(_) | Limit(_) | Window(_) | LogicalPlan::Distinct(Distinct::On(_))
+        ) || node.expressions().iter().any(Expr::is_volatile)
+    };
+    if !has_node(rows, may_differ)? || is_correlated(rows) {
         return build(rows);
     }
-    let (id, name) = (MaterializedCteId::next(), "outer_rows".to_owned());
-    let scan = MaterializedCteScan::new(id, name.clone(), Arc::clone(rows.schema()));
-    let reader = build(&LogicalPlan::MaterializedCte(MaterializedCtePlan::Scan(scan)))?;
-    let whole = MaterializedCte::try_new(id, name, Arc::clone(rows), Arc::new(reader))?;
-    Ok(LogicalPlan::MaterializedCte(MaterializedCtePlan::Cte(whole)))
+    let once = Materialized::new("outer_rows", Arc::clone(rows));
+    once.before(build(&once.read())?)
 }
 
 fn lateral(join: &Join, outer: &LogicalPlan, names: &AliasGenerator) -> Result<LogicalPlan> {
@@ -254,84 +229,74 @@ fn lateral(join: &Join, outer: &LogicalPlan, names: &AliasGenerator) -> Result<L
 
 /// Rewrites the subqueries of a projection or a filter whose input is `outer`.
 fn subqueries(node: &LogicalPlan, outer: &LogicalPlan, names: &AliasGenerator) -> Result<LogicalPlan> {
-    let (mut input, mut exprs) = (outer.clone(), Vec::new());
-    for expr in node.expressions() {
-        let name = NamePreserver::new(node).save(&expr);
-        let rewritten = expr.rewrite_up(|mut expr| {
-            if !is_hard(&expr, node)? {
-                return Ok(Transformed::no(expr));
+    with_joined_values(node, outer, &mut |mut expr, input| {
+        if !is_hard(&expr, node)? {
+            return Ok(Transformed::no(expr));
+        }
+        match &mut expr {
+            Expr::ScalarSubquery(Subquery { subquery, .. }) => {
+                let domain = Domain::new(outer, subquery, names)?;
+                let (values, value) = scalar(subquery, &domain, &names.next("__value"))?;
+                let rows = LogicalPlanBuilder::from(std::mem::take(input));
+                *input = rows.join_on(values, JoinType::Left, domain.join_conditions())?.build()?;
+                expr = value;
             }
-            match &mut expr {
-                Expr::ScalarSubquery(Subquery { subquery, .. }) => {
-                    let domain = Domain::new(outer, subquery, names)?;
-                    let (values, value) = scalar(subquery, &domain, names)?;
-                    let rows = LogicalPlanBuilder::from(std::mem::take(&mut input));
-                    input = rows.join_on(values, JoinType::Left, domain.join_conditions())?.build()?;
-                    expr = value;
-                }
-                Expr::Exists(Exists { subquery, .. })
-                | Expr::InSubquery(InSubquery { subquery, .. })
-                | Expr::SetComparison(SetComparison { subquery, .. }) => {
-                    let rows = &subquery.subquery;
-                    subquery.subquery =
-                        Arc::new(Domain::new(outer, rows, names)?.correlated_by_equality(rows)?);
-                }
-                _ => {}
+            Expr::Exists(Exists { subquery, .. })
+            | Expr::InSubquery(InSubquery { subquery, .. })
+            | Expr::SetComparison(SetComparison { subquery, .. }) => {
+                let rows = &subquery.subquery;
+                subquery.subquery = Arc::new(Domain::new(outer, rows, names)?.correlated_by_equality(rows)?);
             }
-            Ok(Transformed::yes(expr))
-        })?;
+            _ => {}
+        }
+        Ok(Transformed::yes(expr))
+    })
+}
+
+/// Rewrites the expressions of a node by a rule that may join further columns to its input. The node keeps its columns.
+pub(super) fn with_joined_values(
+    node: &LogicalPlan,
+    input: &LogicalPlan,
+    rule: &mut dyn FnMut(Expr, &mut LogicalPlan) -> Result<Transformed<Expr>>,
+) -> Result<LogicalPlan> {
+    let (mut input, mut exprs, mut is_changed) = (input.clone(), Vec::new(), false);
+    for root in node.expressions() {
+        let name = NamePreserver::new(node).save(&root);
+        let rewritten = root.rewrite_up(|expr| rule(expr, &mut input))?;
+        is_changed |= rewritten.transformed;
         exprs.push(name.restore(rewritten.data));
     }
-    let rewritten = node.with_new_exprs(exprs, vec![input])?;
-    match node {
-        LogicalPlan::Filter(_) => LogicalPlanBuilder::from(rewritten).project(columns(node))?.build(),
-        _ => Ok(rewritten),
-    }
+    let joined = if is_changed { node.with_new_exprs(exprs, vec![input])? } else { node.clone() };
+    let is_wider = joined.schema().fields().len() > node.schema().fields().len();
+    if is_wider { project(columns_of(node), joined) } else { Ok(joined) }
 }
 
 /// Returns at most one row for each member of the domain, and the subquery's value as an expression over that row.
-fn scalar(
-    subquery: &LogicalPlan,
-    domain: &Domain<'_>,
-    names: &AliasGenerator,
-) -> Result<(LogicalPlan, Expr)> {
-    let (rows, name) = (domain.push(subquery)?, names.next("__value"));
+fn scalar(subquery: &LogicalPlan, domain: &Domain<'_>, name: &str) -> Result<(LogicalPlan, Expr)> {
+    let rows = domain.push(subquery)?;
     if subquery.max_rows().is_none_or(|rows| rows > 1) {
-        return only_value(rows, domain.keys().collect(), names);
+        return only_value(rows, domain.keys().collect(), name);
     }
-    let values = columns(subquery).map(|value| value.alias(&name)).chain(domain.keys());
+    let values = columns(subquery).map(|value| value.alias(name)).chain(domain.keys());
     Ok((LogicalPlanBuilder::from(rows).project(values)?.build()?, ident(name)))
 }
 
 /// Returns at most one row for each value of some keys, and the first column of `rows` as an expression over that row.
-pub(super) fn only_value(
-    rows: LogicalPlan,
-    keys: Vec<Expr>,
-    names: &AliasGenerator,
-) -> Result<(LogicalPlan, Expr)> {
-    // Each rule counts for itself, and only this one has keys.
-    let prefix = if keys.is_empty() { "__constant" } else { "__value" };
-    let (name, row_count) = (names.next(prefix), names.next(&format!("{prefix}_rows")));
-    let value = columns(&rows).take(1).map(|value| value.alias(&name));
+pub(super) fn only_value(rows: LogicalPlan, keys: Vec<Expr>, name: &str) -> Result<(LogicalPlan, Expr)> {
+    let row_count = format!("{name}_rows");
+    let value = columns(&rows).take(1).map(|value| value.alias(name));
     let rows = LogicalPlanBuilder::from(rows).project(value.chain(keys.clone()))?;
-    let aggregates = [any_value(ident(&name)).alias(&name), count(lit(1)).alias(&row_count)];
-    let check = create_udf(
-        "is_one_row",
-        vec![DataType::Int64],
-        DataType::Boolean,
-        Volatility::Immutable,
-        Arc::new(is_one_row),
-    );
-    let value = when(check.call(vec![ident(row_count)]), ident(name)).end()?;
+    let aggregates = [any_value(ident(name)).alias(name), count(lit(1)).alias(&row_count)];
+    let check = Internal::new("is_one_row", is_one_row).returning(DataType::Boolean).with_key(());
+    let value = when(check.call([ident(row_count)]), ident(name)).end()?;
     Ok((rows.aggregate(keys, aggregates)?.build()?, value))
 }
 
-fn is_one_row(counts: &[ColumnarValue]) -> Result<ColumnarValue> {
-    let counts = ColumnarValue::values_to_arrays(counts)?;
-    if counts.iter().flat_map(|counts| counts.as_primitive::<Int64Type>()).any(|count| count > Some(1)) {
+fn is_one_row(batch: &Batch) -> Result<ArrayRef> {
+    if batch.integers(0)?.iter().any(|count| count > Some(1)) {
         return exec_err!(
             "a subquery used as a value returned more than one row; use an aggregate or LIMIT 1"
         );
     }
-    Ok(ColumnarValue::Scalar(true.into()))
+    Ok(Arc::new(BooleanArray::from(vec![true; batch.rows])))
 }

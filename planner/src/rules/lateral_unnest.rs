@@ -18,7 +18,7 @@ use datafusion::{
     optimizer::AnalyzerRule,
 };
 
-use crate::traversal::Traversal as _;
+use crate::traversal::{Traversal as _, outer_columns};
 
 /// Unnests arrays of the tables before an UNNEST.
 #[derive(Debug, Default)]
@@ -51,10 +51,9 @@ fn unnested(plan: LogicalPlan) -> Result<Transformed<LogicalPlan>> {
 
 /// Whether a relation has an UNNEST, and names no columns of other tables but those of `left`.
 fn unnests_columns_of(left: &LogicalPlan, right: &LogicalPlan) -> Result<bool> {
-    let named = right.all_out_ref_exprs();
-    let is_of_left = |expr: &Expr| matches!(expr, Expr::OuterReferenceColumn(_, column) if left.schema().has_column(column));
+    let named = outer_columns(right);
     let unnests = right.exists(|node| Ok(matches!(node, LogicalPlan::Unnest(_))))?;
-    Ok(unnests && !named.is_empty() && named.iter().all(is_of_left))
+    Ok(unnests && !named.is_empty() && named.iter().all(|column| left.schema().has_column(column)))
 }
 
 /// Applies the steps of a relation to the rows of `left`, whose columns stay before its own; `None` if the relation has

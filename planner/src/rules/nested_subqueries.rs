@@ -12,23 +12,18 @@ use datafusion::{
         config::ConfigOptions,
         tree_node::{Transformed, TreeNode as _},
     },
-    logical_expr::{
-        Expr, LogicalPlan, LogicalPlanBuilder, MaterializedCte, MaterializedCteId, MaterializedCtePlan,
-        MaterializedCteScan, Subquery, expr_rewriter::NamePreserver,
-    },
+    logical_expr::{Expr, LogicalPlan, LogicalPlanBuilder, MaterializedCte, MaterializedCtePlan, Subquery},
     optimizer::AnalyzerRule,
 };
 
-use super::decorrelate::only_value;
+use super::decorrelate::{SHALLOW_MAX, only_value, with_joined_values};
 use crate::{
     PlanSize,
     expressions::{columns_of, project},
+    materialized::Materialized,
     stack::with_stack,
-    traversal::{Traversal as _, has_node},
+    traversal::{has_node, outer_columns},
 };
-
-/// The most subqueries around each other that stay as they are.
-pub(super) const SHALLOW_MAX: usize = 5;
 
 /// Rewrites those subqueries, if they read no outer column.
 #[derive(Debug, Default)]
@@ -62,7 +57,7 @@ fn flatten(node: LogicalPlan, depth: usize, is_awaited: bool, names: &AliasGener
         return Ok(LogicalPlan::MaterializedCte(MaterializedCtePlan::Cte(with)));
     }
     // DataFusion turns a correlated subquery into a join only while it has its usual shape.
-    let may_change = (is_deep || is_awaited) && node.all_out_ref_exprs().is_empty();
+    let may_change = (is_deep || is_awaited) && outer_columns(&node).is_empty();
     let node = if may_change { join_scalars(node, names)? } else { node };
     let node = node.map_children(|input| below(input, depth, is_awaited).map(Transformed::yes))?.data;
     let node = node.map_subqueries(|query| below(query, depth + 1, is_awaited).map(Transformed::yes))?.data;
@@ -90,41 +85,29 @@ fn join_scalars(node: LogicalPlan, names: &AliasGenerator) -> Result<LogicalPlan
     else {
         return Ok(node);
     };
-    let (mut input, mut is_changed, mut exprs) = (LogicalPlan::clone(input), false, Vec::new());
-    for expr in node.expressions() {
-        let name = NamePreserver::new(&node).save(&expr);
-        let rewritten = expr.rewrite_up(|expr| match expr {
-            Expr::ScalarSubquery(own)
-                if own.outer_ref_columns.is_empty() && own.subquery.schema().fields().len() == 1 =>
-            {
-                let (row, value) = only_value(Arc::unwrap_or_clone(own.subquery), Vec::new(), names)?;
-                input = LogicalPlanBuilder::from(std::mem::take(&mut input)).cross_join(row)?.build()?;
-                Ok(Transformed::yes(value))
-            }
-            other => Ok(Transformed::no(other)),
-        })?;
-        is_changed |= rewritten.transformed;
-        exprs.push(name.restore(rewritten.data));
-    }
-    if is_changed { project(columns_of(&node), node.with_new_exprs(exprs, vec![input])?) } else { Ok(node) }
+    with_joined_values(&node, input, &mut |expr, input| match expr {
+        Expr::ScalarSubquery(own)
+            if own.outer_ref_columns.is_empty() && own.subquery.schema().fields().len() == 1 =>
+        {
+            let (row, value) =
+                only_value(Arc::unwrap_or_clone(own.subquery), Vec::new(), &names.next("__constant"))?;
+            *input = LogicalPlanBuilder::from(std::mem::take(input)).cross_join(row)?.build()?;
+            Ok(Transformed::yes(value))
+        }
+        other => Ok(Transformed::no(other)),
+    })
 }
 
 fn materialize_subqueries(node: LogicalPlan) -> Result<LogicalPlan> {
-    const NAME: &str = "subquery";
     let mut queries = Vec::new();
     let reader = node.map_subqueries(|query| match query {
         LogicalPlan::Subquery(own) if own.outer_ref_columns.is_empty() => {
-            let scan =
-                MaterializedCteScan::new(MaterializedCteId::next(), NAME, Arc::clone(own.subquery.schema()));
-            queries.push((scan.id, Arc::clone(&own.subquery)));
-            let scan = LogicalPlan::MaterializedCte(MaterializedCtePlan::Scan(scan));
-            let subquery = Arc::new(project(columns_of(&scan), scan)?);
+            let once = Materialized::new("subquery", Arc::clone(&own.subquery));
+            let subquery = Arc::new(project(columns_of(&own.subquery), once.read())?);
+            queries.push(once);
             Ok(Transformed::yes(LogicalPlan::Subquery(Subquery { subquery, ..own })))
         }
         other => Ok(Transformed::no(other)),
     })?;
-    queries.into_iter().try_fold(reader.data, |reader, (id, rows)| {
-        let with = MaterializedCte::try_new(id, NAME.to_owned(), rows, Arc::new(reader))?;
-        Ok(LogicalPlan::MaterializedCte(MaterializedCtePlan::Cte(with)))
-    })
+    queries.iter().try_fold(reader.data, |reader, once| once.before(reader))
 }

@@ -19,7 +19,7 @@ use datafusion::{
     },
 };
 
-use crate::traversal::Traversal as _;
+use crate::traversal::{Traversal as _, outer_columns};
 
 /// The distinct values of the outer columns that a subquery uses.
 pub(super) struct Domain<'a> {
@@ -30,7 +30,7 @@ pub(super) struct Domain<'a> {
 }
 
 pub(super) fn is_correlated(plan: &LogicalPlan) -> bool {
-    !plan.all_out_ref_exprs().is_empty()
+    !outer_columns(plan).is_empty()
 }
 
 pub(super) fn columns(plan: &LogicalPlan) -> impl Iterator<Item = Expr> + use<> {
