@@ -50,6 +50,8 @@ pub use call_errors::wrong_call::explain_call;
 pub use column_metadata::{ColumnMetadata, TableMetadata, stored_metadata};
 #[expect(deprecated)]
 pub use compat::{Place, distinguish, know_contigs, know_contigs_and_warn, written};
+#[doc(hidden)]
+pub use conditions::guard::safe_and_guarded;
 pub use conditions::guard::{GuardRule, can_fail};
 pub use conditions::samples::SampleRule;
 pub use context::{Bound, bind, columns, plan};

@@ -19,7 +19,7 @@ use datafusion::{
 };
 use futures::future::BoxFuture;
 use genomdb_layout::catalog::TableKind;
-use genomdb_planner::{ContigNames, FILES, Pruning, RecordTable, TableMetadata, TableName, can_fail};
+use genomdb_planner::{ContigNames, FILES, Pruning, RecordTable, TableMetadata, TableName, safe_and_guarded};
 
 use crate::{
     columns::View,
@@ -117,7 +117,7 @@ impl StoredTable {
     /// Returns the schema, the filters that cannot fail, and the others, which these guard.
     fn safe_and_guarded<'e>(&self, filters: &'e [Expr]) -> Result<(DFSchema, Vec<&'e Expr>, Vec<&'e Expr>)> {
         let schema = DFSchema::try_from(Arc::clone(&self.dataset.columns.schema))?;
-        let (guarded, safe) = filters.iter().partition(|filter| can_fail(filter, &schema));
+        let (safe, guarded) = safe_and_guarded(filters, &schema);
         Ok((schema, safe, guarded))
     }
 

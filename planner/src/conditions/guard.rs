@@ -78,6 +78,26 @@ pub fn can_fail(expr: &Expr, schema: &DFSchema) -> bool {
     expr.exists(|part| Ok(fails_itself(part, schema))).unwrap_or(true)
 }
 
+/// Divides the terms of a condition into those that cannot fail and the others, which must be computed in turn.
+pub fn safe_and_guarded<'e>(terms: &'e [Expr], schema: &DFSchema) -> (Vec<&'e Expr>, Vec<&'e Expr>) {
+    let (failing, safe): (Vec<_>, Vec<_>) = terms.iter().partition(|term| can_fail(term, schema));
+    let mut guarded = Vec::new();
+    failing.into_iter().for_each(|term| add_guarded(&mut guarded, term, schema));
+    (safe, guarded)
+}
+
+/// Adds a term that can fail to earlier ones. DataFusion reorders terms, and then replaces their columns: if `x` is a
+/// cast, `x <> 0` can fail too, but must still come before `1 / x > 0`.
+fn add_guarded<'e>(earlier: &mut Vec<&'e Expr>, term: &'e Expr, schema: &DFSchema) {
+    let own = failing_parts(term, schema);
+    let fails_sooner = |other: &&Expr| {
+        let others = failing_parts(other, schema);
+        own.len() < others.len() && own.is_subset(&others)
+    };
+    let position = earlier.iter().take(NESTED_MAX).position(fails_sooner);
+    earlier.insert(position.unwrap_or(earlier.len()), term);
+}
+
 fn failing_parts<'e>(expr: &'e Expr, schema: &DFSchema) -> HashSet<&'e Expr> {
     let mut parts = HashSet::new();
     let _infallible = expr.apply(|part| {
@@ -154,7 +174,7 @@ impl Guards<'_> {
             // A guard is computed twice.
             let is_single = term.is_volatile() || term.exists(|expr| Ok(subquery_of(expr).is_some()))?;
             match (self.needs_guard(term), is_single) {
-                (true, _) if !term.is_volatile() => failing.insert(self.position(term, &failing), term),
+                (true, _) if !term.is_volatile() => add_guarded(&mut failing, term, self.schema),
                 (_, true) => single.push(term.clone()),
                 (_, false) => safe.push(term.clone()),
             }
@@ -174,17 +194,6 @@ impl Guards<'_> {
         });
         single.extend(guarded);
         Ok(join_terms(single, op).map_or_else(|| Transformed::no(expr), Transformed::yes))
-    }
-
-    /// Returns the position of a term among earlier ones. DataFusion reorders terms, and then replaces their columns: if
-    /// `x` is a cast, `x <> 0` can fail too, but must still come before `1 / x > 0`.
-    fn position(&self, term: &Expr, earlier: &[&Expr]) -> usize {
-        let own = failing_parts(term, self.schema);
-        let fails_sooner = |other: &&Expr| {
-            let others = failing_parts(other, self.schema);
-            own.len() < others.len() && own.is_subset(&others)
-        };
-        earlier.iter().take(NESTED_MAX).position(fails_sooner).unwrap_or(earlier.len())
     }
 
     fn needs_guard(&self, term: &Expr) -> bool {
