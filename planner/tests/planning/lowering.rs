@@ -44,7 +44,7 @@ fn region_predicates() {
     check(
         "SELECT qname FROM reads WHERE interval WITHIN ALL (SELECT region FROM targets)",
         expect![[
-            r#"SELECT qname FROM reads WHERE NOT EXISTS (SELECT 1 FROM (SELECT region FROM targets) AS "__regions" ("region") WHERE NOT within_region("chrom", "start", "end", "__regions"."region"))"#
+            r#"SELECT qname FROM reads WHERE NOT EXISTS (SELECT 1 FROM (SELECT region FROM targets) AS "__regions" ("region") WHERE NOT (within_region("chrom", "start", "end", "__regions"."region")))"#
         ]],
     );
 }
