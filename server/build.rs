@@ -19,7 +19,7 @@ const SOURCES: [&str; 6] =
 
 const NOTICE: &str = "\
     <!doctype html><html lang=en><title>GenomDB</title><h1>GenomDB</h1><p>This server accepts queries, but \
-    was built without its web UI. To get the web UI, install Node.js 20 or newer with npm, and build \
+    was built without its web UI. To get the web UI, install Node.js 26 or newer with npm, and build \
     again:<pre>GENOMDB_PAGE=required cargo build --release</pre>";
 
 fn main() -> io::Result<()> {

@@ -1,14 +1,6 @@
 // A real OpenID provider on loopback, whose keys can be replaced and which can be taken down.
 
-import {
-  createHmac,
-  createPrivateKey,
-  createPublicKey,
-  generateKeyPairSync,
-  type KeyObject,
-  randomUUID,
-  sign,
-} from "node:crypto";
+import { createHmac, generateKeyPairSync, type KeyObject, randomUUID, sign } from "node:crypto";
 import { once } from "node:events";
 import { createServer } from "node:http";
 import type { AddressInfo } from "node:net";
@@ -47,14 +39,7 @@ export class Provider {
   });
 
   static newKey() {
-    // Node.js 20 deadlocks if it collects the job of a generated key during an export of that key.
-    const pair = generateKeyPairSync("rsa", {
-      modulusLength: 2048,
-      publicKeyEncoding: { type: "spki", format: "pem" },
-      privateKeyEncoding: { type: "pkcs8", format: "pem" },
-    });
-    const privateKey = createPrivateKey(pair.privateKey);
-    return { kid: randomUUID(), privateKey, publicKey: createPublicKey(pair.publicKey) };
+    return { kid: randomUUID(), ...generateKeyPairSync("rsa", { modulusLength: 2048 }) };
   }
 
   async start() {
