@@ -3,12 +3,12 @@
 # With `--build-arg BINARIES=prebuilt`, it takes deploy/bin/genomdb instead of compiling.
 ARG BINARIES=build
 
-FROM node:22-bookworm-slim AS page
+FROM node:26-bookworm-slim AS page
 WORKDIR /page
 COPY page .
 RUN npm ci --omit=dev --ignore-scripts && npm run build
 
-FROM rust:1.95-bookworm AS build
+FROM rust:1.100-bookworm AS build
 WORKDIR /source
 COPY . .
 COPY --from=page /page/dist /page

@@ -3,8 +3,6 @@
 //! The corpus is in `$GENOMDB_CORPUS`; without it the tests
 //! say that they were skipped.
 
-#![expect(clippy::unwrap_used, clippy::indexing_slicing, reason = "a test may panic")]
-
 mod alignments;
 mod corpus;
 mod exported_alignments;

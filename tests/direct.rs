@@ -1,8 +1,6 @@
 //! Files that are read directly answer as the tables that a load makes of them: random columns, filters and
 //! regions, with an index, without one, and in other formats.
 
-#![expect(clippy::unwrap_used, clippy::indexing_slicing, reason = "a test may panic")]
-
 mod allow_list;
 mod lab;
 mod mock_server;
@@ -14,7 +12,7 @@ use std::{fmt::Write as _, fs, path::Path};
 
 use genomdb_engine::Principal;
 use lab::{About, Lab, SEED, example};
-use rand::{Rng, SeedableRng, rngs::StdRng, seq::IndexedRandom};
+use rand::{RngExt, SeedableRng, rngs::StdRng, seq::IndexedRandom};
 
 #[tokio::test(flavor = "multi_thread")]
 async fn alignments() {

@@ -1,7 +1,5 @@
 //! Five nodes with three replicas in this process, which reach each other by gRPC and divide every query that they can.
 
-#![expect(clippy::unwrap_used, reason = "a test may panic")]
-
 use std::{path::Path, sync::Arc, time::Duration};
 
 use genomdb_engine::{Config, Node, Observer, Principal, Silent, Statement, StatementResult};

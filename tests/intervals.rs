@@ -3,8 +3,6 @@
 //!
 //! Without these tools the tests say that they were skipped.
 
-#![expect(clippy::unwrap_used, clippy::indexing_slicing, reason = "a test may panic")]
-
 mod bedtools;
 mod brute_force;
 mod database;

@@ -7,8 +7,6 @@
 //! `GENOMDB_MODEL_SEEDS=0..5000` runs other seeds than the fixed ones. A seed decides where its sequence runs: see
 //! [`Setting::of`].
 
-#![expect(clippy::unwrap_used, clippy::print_stdout, reason = "a test may panic, and prints its seeds")]
-
 mod access;
 mod attachments;
 mod changes;

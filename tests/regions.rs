@@ -3,9 +3,6 @@
 //! Runs over the example of this repository, and over the public corpus in `$GENOMDB_CORPUS`
 //! where that is present. Without samtools it says that it was skipped.
 
-#![expect(clippy::unwrap_used, clippy::indexing_slicing, reason = "a test may panic")]
-#![expect(clippy::print_stdout, reason = "seeds and counts are printed")]
-
 mod bases;
 mod indexes;
 mod overlaps;
@@ -24,7 +21,7 @@ use genomdb_engine::{
     CancelToken, Config, LoadRequest, Node, Observer, Principal, Silent, Statement, StatementResult,
 };
 use genomdb_test_support::{corpus_path, has_program};
-use rand::{Rng, SeedableRng, rngs::StdRng};
+use rand::{RngExt, SeedableRng, rngs::StdRng};
 
 const SEED: u64 = 20_261_120;
 const REGIONS_PER_FILE: usize = 40;

@@ -5,8 +5,6 @@
 //! with its code and cause. `UPDATE_EXPECT=1` rewrites the results.
 //! The form of the files is that of <https://sqlite.org/sqllogictest>.
 
-#![expect(clippy::unwrap_used, reason = "a test may panic")]
-
 mod distributed;
 mod dropped;
 mod lints;

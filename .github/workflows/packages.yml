@@ -16,8 +16,8 @@ jobs:
       - uses: actions/checkout@v4
       - uses: actions/setup-node@v4
         with:
-          node-version: 20
-      - uses: dtolnay/rust-toolchain@1.95
+          node-version: 26
+      - uses: dtolnay/rust-toolchain@1.100
       - uses: mamba-org/setup-micromamba@v2
         with:
           init-shell: none

@@ -180,8 +180,8 @@ fn path(key: &[u8], operation: &str, parameters: &str) -> String {
 async fn body((response, lease): (Response<Incoming>, Lease)) -> Result<Option<Bytes>, Error> {
     match response.status() {
         status if status.is_success() => {
-            Ok(Some(text(response, lease, VALUES_BYTES_MAX).await?)
-                .filter(|_| status != StatusCode::NO_CONTENT))
+            let value = text(response, lease, VALUES_BYTES_MAX).await?;
+            Ok((status != StatusCode::NO_CONTENT).then_some(value))
         }
         _ => Err(refusal(response, lease).await),
     }

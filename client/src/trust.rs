@@ -23,6 +23,7 @@ type TlsError = tokio_rustls::rustls::Error;
 
 /// Returns a connector that trusts the certificates of a file, or else those of the machine.
 pub(crate) fn connector(ca_file: Option<&Path>) -> Result<TlsConnector, Error> {
+    #[expect(deprecated, reason = "the alternative is a second cryptographic library beside ring")]
     let provider = Arc::new(ring::default_provider());
     let config = ClientConfig::builder_with_provider(Arc::clone(&provider))
         .with_safe_default_protocol_versions()
@@ -131,6 +132,7 @@ mod tests {
         let text = format!("\u{feff}{}", made.cert.pem().replace('\n', "\r\n"));
         let file = tempfile::NamedTempFile::new().unwrap();
         std::fs::write(file.path(), text).unwrap();
+        #[expect(deprecated, reason = "the alternative is a second cryptographic library beside ring")]
         let named = PinnedVerifier::read(file.path(), Arc::new(ring::default_provider())).unwrap();
         assert_eq!(named.certificates, [made.cert.der().clone()]);
     }

@@ -31,6 +31,7 @@ async fn serve(name: &str, is_authority: bool) -> (u16, String, JoinSet<()>) {
     let key_pair = KeyPair::generate().unwrap();
     let certificate = parameters.self_signed(&key_pair).unwrap();
     let key = PrivateKeyDer::Pkcs8(PrivatePkcs8KeyDer::from(key_pair.serialize_der()));
+    #[expect(deprecated, reason = "the alternative is a second cryptographic library beside ring")]
     let config = ServerConfig::builder_with_provider(Arc::new(ring::default_provider()))
         .with_safe_default_protocol_versions()
         .unwrap()

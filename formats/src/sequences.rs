@@ -346,7 +346,7 @@ impl SequenceReader {
 
     /// Returns the error of a fault in the present sequence.
     fn wrong(&self, fault: Fault) -> FormatError {
-        let name = Some(self.sequence.name.as_bytes()).filter(|_| self.format == Format::Fastq);
+        let name = (self.format == Format::Fastq).then_some(self.sequence.name.as_bytes());
         FormatError::record(&self.file, self.record, name, fault)
     }
 

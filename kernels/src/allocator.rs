@@ -1,9 +1,8 @@
 //! A setting of mimalloc, the allocator of the programs. It is here because its interface is `unsafe`.
 
-use libmimalloc_sys::{mi_option_get, mi_option_set, mi_option_t};
+use libmimalloc_sys::{mi_option_get, mi_option_purge_delay, mi_option_set};
 
-/// `mi_option_purge_delay` of `mimalloc.h`, which the bindings lack, and its default in milliseconds.
-const PURGE_DELAY: mi_option_t = 15;
+/// The default of `mi_option_purge_delay`, in milliseconds.
 const DEFAULT_MS: std::ffi::c_long = 1000;
 
 /// Lets mimalloc keep freed memory for ten seconds instead of one, unless `MIMALLOC_PURGE_DELAY` says otherwise; returns
@@ -11,9 +10,9 @@ const DEFAULT_MS: std::ffi::c_long = 1000;
 pub fn keep_freed_memory() -> bool {
     // SAFETY: both functions take any option, and only read or write a number in a static table.
     unsafe {
-        let is_default = mi_option_get(PURGE_DELAY) == DEFAULT_MS;
+        let is_default = mi_option_get(mi_option_purge_delay) == DEFAULT_MS;
         if is_default {
-            mi_option_set(PURGE_DELAY, 10 * DEFAULT_MS);
+            mi_option_set(mi_option_purge_delay, 10 * DEFAULT_MS);
         }
         is_default
     }
@@ -21,9 +20,9 @@ pub fn keep_freed_memory() -> bool {
 
 #[cfg(test)]
 mod tests {
-    /// Fails if a new version of mimalloc numbers its options otherwise.
+    /// Fails if a new version of mimalloc has another default.
     #[test]
-    fn the_option_is_identified_by_its_default() {
+    fn only_the_default_is_replaced() {
         assert_eq!([super::keep_freed_memory(), super::keep_freed_memory()], [true, false]);
     }
 }

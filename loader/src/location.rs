@@ -31,7 +31,7 @@ pub(crate) fn is_at_its_path(location: &Location) -> bool {
 /// that is not possible, as on another machine.
 pub(crate) fn exists(storage: &TieredStorage, location: &Location) -> Option<bool> {
     let is_it = |path: &Path| find(path).map(|found| found.is_same_directory(location));
-    match Some(is_it(Path::new(&location.path))).filter(|_| location.host == host_name())? {
+    match (location.host == host_name()).then(|| is_it(Path::new(&location.path)))? {
         Ok(true) => return Some(true),
         Err(error) if error.kind() != io::ErrorKind::NotFound => return None,
         _ => {}

@@ -168,7 +168,7 @@ pub(crate) fn random() -> u64 {
     #[cfg(simulation)]
     {
         use openraft::AsyncRuntime as _;
-        use rand10::Rng as _;
+        use rand::Rng as _;
         Runtime::thread_rng().next_u64()
     }
 }

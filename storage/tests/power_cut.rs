@@ -12,7 +12,7 @@ use genomdb_storage::{
     Config, KeyRange, Sabotage, ScanLimit, Storage, StorageError, WriteBatch,
     testing::{Fault, SimulatedDisk},
 };
-use rand::{Rng as _, SeedableRng as _, rngs::StdRng};
+use rand::{RngExt as _, SeedableRng as _, rngs::StdRng};
 
 type Model = BTreeMap<Bytes, Bytes>;
 

@@ -218,7 +218,7 @@ fn serve(root: &Path, has_ranges: bool) -> (MockServer, Arc<AtomicU32>) {
     let (root, failures) = (root.to_owned(), Arc::new(AtomicU32::new(0)));
     let left = Arc::clone(&failures);
     let server = MockServer::start(move |request| {
-        if left.fetch_update(Ordering::Relaxed, Ordering::Relaxed, |left| left.checked_sub(1)).is_ok() {
+        if left.try_update(Ordering::Relaxed, Ordering::Relaxed, |left| left.checked_sub(1)).is_ok() {
             return Response::new(503, "busy");
         }
         match fs::read(root.join(request.path.trim_start_matches('/'))) {

@@ -9,7 +9,7 @@ use std::{
 
 use flate2::read::MultiGzDecoder;
 use genomdb_loader::{Database, Export, SourceForm};
-use rand::{Rng as _, SeedableRng as _, rngs::StdRng, seq::IndexedRandom as _};
+use rand::{RngExt as _, SeedableRng as _, rngs::StdRng, seq::IndexedRandom as _};
 
 use crate::conformance::{
     alignments::same_text,
@@ -155,7 +155,7 @@ impl ExportedBams {
         let mut chance = StdRng::seed_from_u64(seed);
         let asked = self.files.iter().filter(|file| file.index.is_some() && !file.places.is_empty());
         let asked: Vec<&Exported> = asked.collect();
-        for file in asked.choose_multiple(&mut chance, FILES) {
+        for file in asked.sample(&mut chance, FILES) {
             faults.extend(file.regions(&mut chance).err());
         }
         faults

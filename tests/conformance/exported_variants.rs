@@ -10,7 +10,7 @@ use std::{
 
 use genomdb_loader::{Database, Export, SourceForm, catalog::read_catalog};
 use genomdb_test_support::{Missing, skip};
-use rand::{Rng as _, SeedableRng as _, rngs::StdRng, seq::IndexedRandom as _};
+use rand::{RngExt as _, SeedableRng as _, rngs::StdRng, seq::IndexedRandom as _};
 
 use crate::conformance::{
     alignments::same_text,

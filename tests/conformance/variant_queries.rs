@@ -11,7 +11,7 @@ use genomdb_engine::{
 use genomdb_formats::FileType;
 use genomdb_loader::Database;
 use genomdb_test_support::has_program;
-use rand::{Rng as _, SeedableRng as _, rngs::StdRng, seq::IndexedRandom as _};
+use rand::{RngExt as _, SeedableRng as _, rngs::StdRng, seq::IndexedRandom as _};
 use tokio::runtime::Runtime;
 
 use crate::conformance::{
@@ -145,8 +145,8 @@ fn the_answers_are_those_of_bcftools() {
     for _ in 0..QUESTIONS {
         let start = chance.random_range(16_050_000..16_500_000);
         let region = format!("22:{start}-{}", start + chance.random_range(1..60_000));
-        let two: Vec<&str> = samples.choose_multiple(&mut chance, 2).map(|line| line[0].as_str()).collect();
-        let fields: Vec<&(&str, bool)> = FIELDS.choose_multiple(&mut chance, 2).collect();
+        let two: Vec<&str> = samples.sample(&mut chance, 2).map(|line| line[0].as_str()).collect();
+        let fields: Vec<&(&str, bool)> = FIELDS.sample(&mut chance, 2).collect();
         let frequency = f64::from(chance.random_range(1..400)) / 1000.0;
         let gt = |sample: usize| format!("genotypes['{}'].GT", two[sample]);
         let (theirs, ours) = [
@@ -209,7 +209,7 @@ fn alleles_are_counted_as_they_are_called() {
     let seed = genomdb_test_support::seed();
     let (mut compared, mut cases) = (0, variants(&root));
     cases.retain(|case| case.records.is_some());
-    for (number, case) in cases.choose_multiple(&mut StdRng::seed_from_u64(seed), FILES).enumerate() {
+    for (number, case) in cases.sample(&mut StdRng::seed_from_u64(seed), FILES).enumerate() {
         let (path, table) = (root.join(&case.path), format!("t{number}"));
         let genotypes = match lines(Command::new("bcftools").args(["query", "-f", "[%GT\\t]\\n"]).arg(&path))
         {

@@ -8,7 +8,7 @@ use genomdb_loader::{
     read::read_source,
 };
 use genomdb_storage::{KeyRange, ScanLimit, Storage};
-use rand::{Rng, SeedableRng, rngs::StdRng};
+use rand::{RngExt, SeedableRng, rngs::StdRng};
 
 /// Generates a SAM file that compresses badly.
 pub(crate) fn sam(count: usize, sorted: bool, seed: u64) -> String {

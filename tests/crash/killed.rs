@@ -9,7 +9,7 @@ use std::{
 
 use genomdb_loader::{Database, drop::drop_source, leftovers::collect_leftovers};
 use genomdb_test_support::{eventually, only_test};
-use rand::{Rng, SeedableRng, rngs::StdRng};
+use rand::{RngExt, SeedableRng, rngs::StdRng};
 
 use crate::crash::fixture::{dump, has_journal, key_count, load_from, load_text, open, sam, sources};
 

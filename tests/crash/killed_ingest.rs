@@ -7,7 +7,7 @@ use genomdb_loader::{
     CancelToken, Config, Database, IngestMode, IngestRequest, LoadError, catalog::read_catalog,
     ingest::ingest, leftovers::collect_leftovers,
 };
-use rand::{Rng, SeedableRng, rngs::StdRng};
+use rand::{RngExt, SeedableRng, rngs::StdRng};
 
 use crate::crash::{
     fixture::{key_count, open},

@@ -11,7 +11,7 @@ use genomdb_engine::{
     CancelToken, Config, LoadRequest, Node, Observer, Principal, QueryError, Session, Silent, Statement,
     StatementResult,
 };
-use rand::{Rng, SeedableRng, rngs::StdRng, seq::IndexedRandom};
+use rand::{RngExt, SeedableRng, rngs::StdRng, seq::IndexedRandom};
 
 pub(super) const SEED: u64 = 20_261_222;
 

@@ -4,8 +4,6 @@
 //! its bound. `GENOMDB_FUZZ_SEED` and `GENOMDB_FUZZ_CASES` request other cases and more of them. Flipped bits
 //! in pages, in index pages, in the catalog and in alignment files are tested in the crates, and not here.
 
-#![expect(clippy::unwrap_used, clippy::indexing_slicing, reason = "a test may panic")]
-
 mod alignments;
 mod features;
 mod indexes;

@@ -2,7 +2,7 @@
 
 use std::fs;
 
-use rand::{Rng as _, SeedableRng as _, rngs::StdRng};
+use rand::{RngExt as _, SeedableRng as _, rngs::StdRng};
 
 use crate::intervals::{
     database::Database,

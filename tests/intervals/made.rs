@@ -2,7 +2,7 @@
 
 use std::{fmt::Write as _, fs, path::Path};
 
-use rand::{Rng as _, rngs::StdRng};
+use rand::{RngExt as _, rngs::StdRng};
 
 pub(crate) const CONTIGS: [(&str, i64); 3] = [("chr1", 3000), ("chr2", 2000), ("chr10", 400)];
 

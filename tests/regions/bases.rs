@@ -3,7 +3,7 @@
 use std::{collections::BTreeMap, process::Command};
 
 use genomdb_test_support::has_program;
-use rand::{Rng, SeedableRng, rngs::StdRng};
+use rand::{RngExt, SeedableRng, rngs::StdRng};
 
 use super::{SEED, files, loaded, rows, samtools, spans};
 

@@ -4,7 +4,7 @@ use std::{fmt::Write as _, path::Path, process::Command, sync::Arc};
 
 use genomdb_engine::{CancelToken, Config, LoadRequest, Node, Observer, Silent};
 use genomdb_test_support::has_program;
-use rand::{Rng, SeedableRng, rngs::StdRng};
+use rand::{RngExt, SeedableRng, rngs::StdRng};
 
 /// Writes intervals of which some touch, some are the same, and some have no bases.
 fn write(random: &mut StdRng, path: &Path, count: usize) {

@@ -15,7 +15,7 @@ use std::{
 
 use super::{About, Lab, SEED, example};
 use genomdb_test_support::{Missing, run_in_child, skip};
-use rand::{Rng as _, SeedableRng as _, rngs::StdRng};
+use rand::{RngExt as _, SeedableRng as _, rngs::StdRng};
 
 /// The variable that tells the second process where the server listens.
 const STORE: &str = "GENOMDB_TEST_STORE";

@@ -3,7 +3,7 @@
 use std::{path::Path, time::Instant};
 
 use genomdb_engine::Principal;
-use rand::{Rng as _, SeedableRng as _, rngs::StdRng};
+use rand::{RngExt as _, SeedableRng as _, rngs::StdRng};
 use sqllogictest::{DefaultColumnType, Record, parse_file};
 
 use crate::sql::{Connection, files, open};

@@ -4,8 +4,6 @@
 //! Each rule is a function from a tree of files to the list of its violations. Beside each rule a small tree
 //! breaks it on purpose, so that no rule passes because it looks at nothing.
 
-#![expect(clippy::unwrap_used, reason = "a test may panic")]
-
 mod features;
 mod imports;
 mod invariants;

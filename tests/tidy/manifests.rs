@@ -164,13 +164,16 @@ pub(crate) fn versions(tree: &Tree) -> Vec<String> {
     violations
 }
 
-/// Finds crates without the lints of the workspace. `kernels` has its own, which allow `unsafe`.
+/// Finds crates without the lints of the workspace. `kernels` has its own, which allow `unsafe`, and
+/// `workspace-hack` allows unused dependencies.
 pub(crate) fn lints(tree: &Tree) -> Vec<String> {
     let obeys = |manifest: &Table| {
         manifest.get("lints").and_then(|lints| lints.get("workspace")?.as_bool()) == Some(true)
     };
     let members = members(tree).into_iter();
-    let disobeying = members.filter(|(directory, manifest)| *directory != "kernels" && !obeys(manifest));
+    let disobeying = members.filter(|(directory, manifest)| {
+        !["kernels", "workspace-hack"].contains(directory) && !obeys(manifest)
+    });
     disobeying
         .map(|(directory, _)| format!("{directory}: does not take the lints of the workspace"))
         .collect()

@@ -101,7 +101,7 @@ fn finish(
     mut report: Report,
     cancel: &CancelToken,
 ) -> Result<Report, LoadError> {
-    let applied = Some(&request.erasures).filter(|_| report.failure().is_none());
+    let applied = report.failure().is_none().then_some(&request.erasures);
     if let Some(left) = report.attempt("dropped data", "", purge(eraser, applied, cancel)) {
         left.warnings.into_iter().for_each(|warning| report.add(REMAINS, "dropped data", "", warning));
         left.failures.iter().for_each(|failure| report.fail("dropped data", "", failure));

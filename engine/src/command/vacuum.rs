@@ -26,7 +26,7 @@ pub(crate) async fn run(context: &Context<'_>) -> Result<Vec<String>, QueryError
         let complete =
             || eraser.complete(&unfinished, &eraser.newest_census(|_| true, cancel)?, |_| true, cancel);
         let failure = (!unfinished.is_empty()).then(|| complete().err()).flatten();
-        let mut left = purge(&eraser, Some(&unfinished).filter(|_| failure.is_none()), cancel)?;
+        let mut left = purge(&eraser, failure.is_none().then_some(&unfinished), cancel)?;
         left.failures.extend(failure.map(|error| error.to_string()));
         let Some(current) = database.config().disk.keys().map(|keys| keys.current().0) else {
             return Ok(left);

@@ -61,6 +61,7 @@ impl Store {
     /// Makes the client, and sends no request yet. Redirects must stay within `allowed`.
     pub(super) fn open(url: RemoteUrl, purpose: Purpose, allowed: &AllowList) -> io::Result<Self> {
         // A program that embeds this crate may have installed another provider.
+        #[expect(deprecated, reason = "the alternative is a second cryptographic library beside ring")]
         let _installed = tokio_rustls::rustls::crypto::ring::default_provider().install_default();
         let mut connector = Connector::default();
         if url.service == Service::Web {

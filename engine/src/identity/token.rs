@@ -3,7 +3,7 @@
 //! A token is `gdb_`, 64 random hexadecimal digits, and 8 that check them. So a mistyped token differs from a
 //! revoked one, and programs that look for leaked secrets recognise tokens.
 
-use rand::TryRngCore as _;
+use rand::TryRng as _;
 use sha2::{Digest as _, Sha256};
 use subtle::ConstantTimeEq as _;
 
@@ -26,7 +26,7 @@ pub struct ParseTokenError;
 /// The system gave no random bytes.
 #[derive(Debug, thiserror::Error)]
 #[error("the system's random number generator failed")]
-pub struct RngError(#[source] rand::rand_core::OsError);
+pub struct RngError(#[source] rand::rngs::SysError);
 
 /// The stored hash of a token.
 ///
@@ -52,7 +52,7 @@ impl Token {
     /// If the system gives no random bytes.
     pub fn random() -> Result<Self, RngError> {
         let mut random = [0; RANDOM_BYTES];
-        rand::rngs::OsRng.try_fill_bytes(&mut random).map_err(RngError)?;
+        rand::rngs::SysRng.try_fill_bytes(&mut random).map_err(RngError)?;
         let mut text = String::from(PREFIX);
         text.push_str(&hex::encode(random));
         let check = check(&text);

@@ -134,7 +134,7 @@ impl Tables for SnapshotTables<'_> {
             };
             (entry, headers)
         };
-        let people = Some(self.snapshot.catalog.people()).filter(|_| of.dataset != FILES);
+        let people = (of.dataset != FILES).then_some(self.snapshot.catalog.people());
         let pseudonyms = people.map(|people| people.pseudonyms(&entry)).unwrap_or_default();
         Ok(Some(provider_as_source(Arc::new(header_table(header, (&entry, &pseudonyms), &headers)?))))
     }

@@ -2,7 +2,7 @@
 
 use futures::StreamExt;
 use genomdb_test_support::sized;
-use rand::{Rng, SeedableRng, rngs::StdRng};
+use rand::{RngExt, SeedableRng, rngs::StdRng};
 
 use crate::store::{CONTIGS, Read, Store};
 

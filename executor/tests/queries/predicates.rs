@@ -1,6 +1,6 @@
 //! Random predicates: the scan must keep the same rows as a filter above it.
 
-use rand::{Rng, SeedableRng, rngs::StdRng};
+use rand::{RngExt, SeedableRng, rngs::StdRng};
 
 use crate::store::{Read, Store};
 

@@ -14,7 +14,7 @@ use genomdb_layout::{
     key::{SourceId, TableId},
 };
 use genomdb_storage::{Storage, WriteBatch};
-use rand::{Rng, SeedableRng, rngs::StdRng};
+use rand::{RngExt, SeedableRng, rngs::StdRng};
 
 pub(crate) const CONTIGS: [(&str, u64); 3] = [("chr1", 2000), ("chr2", 600), ("chr10", 300)];
 

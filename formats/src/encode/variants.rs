@@ -130,8 +130,7 @@ impl<'a> Rows<'a> {
         let (columns, mut buffer) = (self.loaded.for_source(row, &self.encoder.sources), Vec::new());
         let line =
             self.loaded.lines.get(row).map(|line| self.calls.readable(line.as_bytes(), columns, &mut buffer));
-        let (mut tabs, mut start) =
-            (genomdb_kernels::positions(line.unwrap_or_default(), [b'\t']).take(8), 0);
+        let (mut tabs, mut start) = (genomdb_kernels::positions(line.unwrap_or_default(), *b"\t").take(8), 0);
         let mut spelled = std::iter::from_fn(|| {
             let end = tabs.next().unwrap_or(line?.len());
             line?.get(std::mem::replace(&mut start, end + 1)..end)

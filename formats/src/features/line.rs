@@ -164,7 +164,7 @@ pub fn columns<'a>(format: FeatureFormat, line: &Line<'a>) -> FeatureColumns<'a>
 
 /// Returns a line without the comments before it.
 fn record<'a>(line: &Line<'a>) -> &'a [u8] {
-    line.text.split_at(genomdb_kernels::positions(line.text, [b'\n']).last().map_or(0, |end| end + 1)).1
+    line.text.split_at(genomdb_kernels::positions(line.text, *b"\n").last().map_or(0, |end| end + 1)).1
 }
 
 /// Returns the columns of a line that are columns of its table; they may not be enough to write it again.

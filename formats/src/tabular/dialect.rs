@@ -6,7 +6,7 @@ use super::lines::with_tabs;
 use crate::Format;
 
 /// The characters that may separate cells. A semicolon goes before a comma: where it separates, commas begin fractions.
-const DELIMITERS: [u8; 4] = [b'\t', b';', b',', b'|'];
+const DELIMITERS: [u8; 4] = *b"\t;,|";
 
 /// The sections of an Illumina sample sheet that list the samples, and Picard's metrics; the first that a file has is
 /// read. It ends at the next line with the first character of its title.

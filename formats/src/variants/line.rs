@@ -128,7 +128,7 @@ pub(crate) fn interval_of(line: &[u8], file: (Version, usize)) -> Result<(i64, i
 
 /// Returns a line up to its FORMAT.
 pub(super) fn without_calls(line: &[u8]) -> &[u8] {
-    line.split_at(genomdb_kernels::positions(line, [b'\t']).nth(8).unwrap_or(line.len())).0
+    line.split_at(genomdb_kernels::positions(line, *b"\t").nth(8).unwrap_or(line.len())).0
 }
 
 /// Returns the value of END in the column INFO.
@@ -243,7 +243,7 @@ impl Seen {
 /// Iterates over the entries of INFO, each with its value if it has `=`.
 #[inline]
 fn entries(info: &[u8]) -> impl Iterator<Item = (&[u8], Option<&[u8]>)> {
-    let (mut separators, mut start) = (genomdb_kernels::positions(info, [b';', b'=']), 0);
+    let (mut separators, mut start) = (genomdb_kernels::positions(info, *b";="), 0);
     std::iter::from_fn(
         #[inline(always)]
         move || {
@@ -303,7 +303,7 @@ fn has_plain_calls(format: &[u8], samples: Option<&[u8]>) -> bool {
     }
     // The colons of the call so far, and the start of its last field.
     let (mut colons, mut start) = (0, 0);
-    for end in genomdb_kernels::positions(samples, [b'\t', b':']) {
+    for end in genomdb_kernels::positions(samples, *b"\t:") {
         let is_colon = samples.get(end) == Some(&b':');
         is_plain &= is_colon | ((start < end) & (colons < most));
         (colons, start) = ((colons + 1) * usize::from(is_colon), end + 1);
@@ -433,8 +433,7 @@ pub fn put_site(
 /// Calls `take` with each value in the columns of samples, after the indexes of its sample and its field.
 #[inline]
 pub(super) fn each_value<'a>(calls: &'a [u8], mut take: impl FnMut(usize, usize, &'a [u8])) {
-    let (mut ends, mut sample, mut field, mut start) =
-        (genomdb_kernels::positions(calls, [b'\t', b':']), 0, 0, 0);
+    let (mut ends, mut sample, mut field, mut start) = (genomdb_kernels::positions(calls, *b"\t:"), 0, 0, 0);
     while let Some(value) = calls.get(start..ends.next().unwrap_or(calls.len())) {
         take(sample, field, value);
         start += value.len() + 1;

@@ -32,7 +32,7 @@ pub fn put(packed: &[u8], out: &mut Vec<u8>) {
 #[inline]
 pub fn split(line: &[u8], samples: usize) -> Option<(&[u8], PackedGenotypes<'_>)> {
     let text = line.strip_suffix(&[MARK]).filter(|_| samples > 0)?;
-    let (site, rest) = text.split_at_checked(genomdb_kernels::positions(text, [b'\t']).nth(7)? + 3)?;
+    let (site, rest) = text.split_at_checked(genomdb_kernels::positions(text, *b"\t").nth(7)? + 3)?;
     let characters = rest
         .strip_prefix(&[MARK])
         .filter(|rest| site.ends_with(b"GT") && memchr::memchr(b'\t', rest).is_none())?;

@@ -164,9 +164,9 @@ mod tests {
             assert!(views.iter().all(|view| view.has_others == (views.len() > 1)));
             views.into_iter().map(TagField::name).collect::<Vec<_>>()
         };
-        let [letter, text, float] = [b'A', b'Z', b'f'].map(TagType::Single);
-        let [byte, short] = [b'C', b's'].map(TagType::Single);
-        let [bytes, floats] = [b'C', b'f'].map(TagType::Array);
+        let [letter, text, float] = b"AZf".map(TagType::Single);
+        let [byte, short] = b"Cs".map(TagType::Single);
+        let [bytes, floats] = b"Cf".map(TagType::Array);
         assert_eq!(names(&[byte, letter, short, text]), ["XS", "XS:A"]);
         assert_eq!(names(&[letter, byte]), ["XS", "XS:i"]);
         assert_eq!(names(&[floats, bytes, float, text]), ["XS", "XS:B:i", "XS:f", "XS:Z"]);

@@ -177,11 +177,11 @@ impl Build<'_> {
     fn struct_literal(&self, node: Node<'_>) -> Result<ExprKind> {
         let values = node.into_inner().filter(|kid| kid.as_rule() == Rule::struct_value);
         let values = values.map(|value| {
-            let name = value
+            let mut name = value
                 .clone()
                 .into_inner()
                 .filter(|kid| matches!(kid.as_rule(), Rule::word | Rule::quoted | Rule::string));
-            let name = name.last().map(|kid| self.ident(&kid));
+            let name = name.next_back().map(|kid| self.ident(&kid));
             Ok((self.only_expr(value)?, name))
         });
         Ok(ExprKind::Struct(values.collect::<Result<_>>()?))

@@ -59,7 +59,7 @@ impl Sortable for RecordHead {
             lengths.iter().fold(0, |sum, field| sum << 21 ^ field.len() as u64),
         ];
         let mut bytes = [0; 80];
-        for (bytes, word) in bytes.chunks_exact_mut(8).zip(words) {
+        for (bytes, word) in bytes.as_chunks_mut::<8>().0.iter_mut().zip(words) {
             bytes.copy_from_slice(&word.to_le_bytes());
         }
         xxh3_128(&bytes)

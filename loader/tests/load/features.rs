@@ -14,7 +14,7 @@ use genomdb_loader::{
     CancelToken, Database, LoadError, LoadReport, LoadRequest, catalog::read_catalog, drop::drop_source, load,
 };
 use genomdb_storage::testing::SimulatedDisk;
-use rand::{Rng, SeedableRng, rngs::StdRng};
+use rand::{RngExt, SeedableRng, rngs::StdRng};
 
 use crate::fixture::{Order, keys, load_text, open, sam, shown, tiny};
 

@@ -11,7 +11,7 @@ use genomdb_loader::{
     read::{export::write_with_notes, read_source},
 };
 use genomdb_storage::{KeyRange, ScanLimit, Storage, testing::SimulatedDisk};
-use rand::{Rng, SeedableRng, rngs::StdRng};
+use rand::{RngExt, SeedableRng, rngs::StdRng};
 
 /// The header of every generated file.
 pub(crate) const HEADER: &str = "@HD\tVN:1.6\tSO:coordinate\n@SQ\tSN:chr1\tLN:10000\n@SQ\tSN:chr2\tLN:5000\n\

@@ -8,7 +8,7 @@ use genomdb_loader::{
 };
 use genomdb_storage::testing::SimulatedDisk;
 use genomdb_test_support::seed;
-use rand::{Rng, SeedableRng, rngs::StdRng};
+use rand::{RngExt, SeedableRng, rngs::StdRng};
 
 use crate::fixture::{open, tiny, variants_text};
 

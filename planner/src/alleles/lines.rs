@@ -69,7 +69,7 @@ fn put_line(
     let (mut fields, bytes) = (Vec::from_iter(ids.split(':').map(field)), line.as_bytes());
     // The bytes before `copied` are in `out`.
     let (mut copied, mut start, mut index) = (0, line.len() - calls.len(), 0);
-    let ends = genomdb_kernels::positions(calls.as_bytes(), [b':', b'\t']).chain([calls.len()]);
+    let ends = genomdb_kernels::positions(calls.as_bytes(), *b":\t").chain([calls.len()]);
     for end in ends.map(|end| line.len() - calls.len() + end) {
         let text = bytes.get(start..end).filter(|text| !matches!(*text, b"" | b"."));
         if let Some((Some(field), text)) = fields.get_mut(index).zip(text) {

@@ -115,6 +115,7 @@ impl Tls {
     ///
     /// If one of them cannot be read or used, or they do not belong together; the error names the file.
     pub fn load(cert: &Path, key: &Path) -> Result<Self, TlsError> {
+        #[expect(deprecated, reason = "the alternative is a second cryptographic library beside ring")]
         let provider = Arc::new(rustls::crypto::ring::default_provider());
         let files = Files { cert: cert.to_owned(), key: key.to_owned() };
         let current = Arc::new(Current(RwLock::new(Arc::new(read(&files, &provider)?))));

@@ -48,6 +48,7 @@ type Stream = StreamOwned<ClientConnection, TcpStream>;
 fn connect(to: SocketAddr, trusted: &Pair, version: &'static SupportedProtocolVersion, alpn: &str) -> Stream {
     let mut roots = RootCertStore::empty();
     roots.add(trusted.der.clone()).unwrap();
+    #[expect(deprecated, reason = "the alternative is a second cryptographic library beside ring")]
     let provider = Arc::new(rustls::crypto::ring::default_provider());
     let builder = ClientConfig::builder_with_provider(provider).with_protocol_versions(&[version]).unwrap();
     let mut config = builder.with_root_certificates(roots).with_no_client_auth();

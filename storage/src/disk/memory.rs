@@ -111,7 +111,7 @@ impl MemoryFile {
         let numbers = bytes.start / BLOCK_BYTES..bytes.end.div_ceil(BLOCK_BYTES);
         let missing = Vec::from_iter(numbers.filter(|number| !content.blocks.contains_key(number)));
         let take = |free: u64| free.checked_sub(missing.len() as u64 * BLOCK_BYTES);
-        let taken = self.free.fetch_update(Ordering::Relaxed, Ordering::Relaxed, take);
+        let taken = self.free.try_update(Ordering::Relaxed, Ordering::Relaxed, take);
         taken.map_err(|_| io::ErrorKind::StorageFull)?;
         content.blocks.extend(missing.into_iter().map(|number| (number, vec![0; BLOCK_BYTES as usize])));
         content.length = content.length.max(bytes.end);

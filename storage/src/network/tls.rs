@@ -181,6 +181,7 @@ fn read(directory: &Path) -> Result<(TlsAcceptor, TlsConnector), StorageError> {
     let (roots, chain) = (Arc::new(roots), certificates(Tls::CERTIFICATE_FILE)?);
     let key = PrivateKeyDer::from_pem_file(directory.join(Tls::KEY_FILE));
     let key = key.map_err(|error| unreadable(Tls::KEY_FILE, error))?;
+    #[expect(deprecated, reason = "the alternative is a second cryptographic library beside ring")]
     let provider = Arc::new(rustls::crypto::ring::default_provider());
     let verifier =
         WebPkiClientVerifier::builder_with_provider(Arc::clone(&roots), Arc::clone(&provider)).build();

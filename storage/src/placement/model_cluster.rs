@@ -10,7 +10,7 @@ use std::{
     time::Duration,
 };
 
-use rand::{Rng as _, rngs::StdRng};
+use rand::{RngExt as _, rngs::StdRng};
 
 use super::*;
 use crate::{

@@ -13,7 +13,7 @@ use std::sync::{
 use futures_util::FutureExt as _;
 use openraft::AsyncRuntime;
 use parking_lot::Mutex;
-use rand::Rng as _;
+use rand::RngExt as _;
 use tokio::sync::Semaphore;
 
 pub(super) use self::{

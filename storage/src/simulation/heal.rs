@@ -3,7 +3,7 @@
 use std::{collections::BTreeSet, sync::Arc, time::Duration};
 
 use openraft::AsyncRuntime as _;
-use rand::Rng as _;
+use rand::RngExt as _;
 
 use super::{callers::PROCESSES, machine::Running, network::Rules, trace::now, world::World};
 use crate::{

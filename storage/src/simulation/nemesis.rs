@@ -7,7 +7,7 @@ mod network;
 use std::{sync::Arc, time::Duration};
 
 use openraft::AsyncRuntime;
-use rand::{Rng as _, seq::IndexedRandom as _};
+use rand::{RngExt as _, seq::IndexedRandom as _};
 
 use super::{ballast, machine::Death, options::Fault, trace::now, world::World};
 use crate::{cluster::Repair, range::NodeId, runtime::Runtime};

@@ -8,7 +8,7 @@ use std::{
 
 use openraft::AsyncRuntime as _;
 use parking_lot::Mutex;
-use rand::{Rng as _, SeedableRng as _, rngs::SmallRng, seq::SliceRandom as _};
+use rand::{RngExt as _, SeedableRng as _, rngs::SmallRng, seq::SliceRandom as _};
 
 use super::{
     Report, ballast, callers, heal, judge,

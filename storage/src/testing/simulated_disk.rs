@@ -13,7 +13,7 @@ use std::{
 
 use genomdb_encryption::Keyring;
 use parking_lot::Mutex;
-use rand::{Rng as _, SeedableRng as _, rngs::StdRng};
+use rand::{RngExt as _, SeedableRng as _, rngs::StdRng};
 
 use super::simulated_file::Content;
 use crate::disk::{Disk, DiskFile};

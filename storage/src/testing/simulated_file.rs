@@ -2,7 +2,7 @@
 
 use std::{collections::BTreeSet, ops::Range};
 
-use rand::{Rng as _, rngs::StdRng};
+use rand::{RngExt as _, rngs::StdRng};
 
 /// Size of a block. A file takes space only for blocks that were written: files have holes.
 pub(super) const BLOCK_BYTES: usize = 4096;

@@ -9,7 +9,7 @@ use genomdb_storage::{
     Condition, Key, Outcome, Storage, StorageError, Transaction, Value, WriteBatch,
     testing::history::bank::{self, BankAction, BankHistory, BankReport, BankResponse},
 };
-use rand::{Rng as _, SeedableRng as _, rngs::SmallRng};
+use rand::{RngExt as _, SeedableRng as _, rngs::SmallRng};
 
 use super::{load::Recorder, testbed::wait};
 

@@ -15,7 +15,7 @@ use genomdb_storage::{
     Key, Value,
     testing::history::{Action, Consistency, Request, workload::Workload},
 };
-use rand::{Rng as _, SeedableRng as _, rngs::SmallRng};
+use rand::{RngExt as _, SeedableRng as _, rngs::SmallRng};
 
 use super::{
     bank::Bank,

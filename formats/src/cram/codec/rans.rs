@@ -8,17 +8,17 @@ pub(super) type Counts = [u32; 256];
 pub(super) fn count(bytes: &[u8]) -> Counts {
     // Four counts, so that equal neighbours do not wait for each other.
     let mut counts = [[0_u32; 256]; 4];
-    let mut chunks = bytes.chunks_exact(4);
+    let (chunks, remainder) = bytes.as_chunks::<4>();
     let add = |counts: &mut Counts, byte: u8| {
         if let Some(count) = counts.get_mut(usize::from(byte)) {
             *count += 1;
         }
     };
-    for chunk in &mut chunks {
+    for chunk in chunks {
         counts.iter_mut().zip(chunk).for_each(|(counts, &byte)| add(counts, byte));
     }
     let [mut sum, others @ ..] = counts;
-    chunks.remainder().iter().for_each(|&byte| add(&mut sum, byte));
+    remainder.iter().for_each(|&byte| add(&mut sum, byte));
     for counts in others {
         sum.iter_mut().zip(counts).for_each(|(sum, count)| *sum += count);
     }

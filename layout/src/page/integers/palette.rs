@@ -31,7 +31,7 @@ fn choose(values: &[i64]) -> Option<(usize, Vec<i64>)> {
 /// Appends values, with a palette if they suit one.
 pub(crate) fn encode(values: &[i64], out: &mut Vec<u8>) {
     let is_constant = values.array_windows().all(|[left, right]| left == right);
-    let Some((bits, palette)) = Some(values).filter(|_| !is_constant).and_then(choose) else {
+    let Some((bits, palette)) = (!is_constant).then_some(values).and_then(choose) else {
         return super::encode(values, Order::None, out);
     };
     out.extend([PALETTE, bits as u8]);

@@ -103,6 +103,7 @@ impl Provider {
         };
         let secret =
             settings.client_secret_file.as_deref().map(read).transpose()?.map(|text| text.trim().to_owned());
+        #[expect(deprecated, reason = "the alternative is a second cryptographic library beside ring")]
         let _installed_before = tokio_rustls::rustls::crypto::ring::default_provider().install_default();
         let mut client = Client::builder().redirect(redirect::Policy::none()).timeout(TIMEOUT);
         if protected(&settings.issuer)?.scheme() == "http" {

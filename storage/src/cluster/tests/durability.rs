@@ -1,6 +1,6 @@
 //! Relaxed durability on a disk that loses what no fsync covers.
 
-use rand::{Rng as _, SeedableRng as _, rngs::StdRng};
+use rand::{RngExt as _, SeedableRng as _, rngs::StdRng};
 
 use super::*;
 use crate::{NodeOptions, RelaxedDurability, testing::Fault};

@@ -3,7 +3,7 @@
 
 use std::{collections::BTreeMap, mem, task::Poll};
 
-use rand::{Rng as _, SeedableRng as _, rngs::StdRng};
+use rand::{RngExt as _, SeedableRng as _, rngs::StdRng};
 
 use super::{
     super::{Entry, GroupLog, Vote},

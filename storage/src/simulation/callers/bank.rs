@@ -9,7 +9,7 @@ use std::{
 };
 
 use openraft::AsyncRuntime as _;
-use rand::{Rng as _, SeedableRng as _, rngs::SmallRng};
+use rand::{RngExt as _, SeedableRng as _, rngs::SmallRng};
 
 use super::{Home, Task, ended};
 use crate::{

@@ -12,7 +12,7 @@ use std::{
 
 use openraft::AsyncRuntime as _;
 use parking_lot::Mutex;
-use rand::{Rng as _, SeedableRng as _, rngs::SmallRng};
+use rand::{RngExt as _, SeedableRng as _, rngs::SmallRng};
 
 use super::{Home, Seat, Task, ended};
 use crate::{

@@ -10,7 +10,7 @@ use std::{
 };
 
 use openraft::AsyncRuntime as _;
-use rand::{Rng as _, SeedableRng as _, rngs::SmallRng};
+use rand::{RngExt as _, SeedableRng as _, rngs::SmallRng};
 
 use super::{Home, Task};
 use crate::{

@@ -4,7 +4,7 @@ use std::{path::Path, sync::Arc, time::Duration};
 
 use openraft::AsyncRuntime as _;
 use rand::{
-    Rng as _,
+    RngExt as _,
     seq::{IndexedRandom as _, SliceRandom as _},
 };
 

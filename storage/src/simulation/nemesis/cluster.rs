@@ -3,7 +3,7 @@
 use std::{sync::Arc, time::Duration};
 
 use openraft::AsyncRuntime as _;
-use rand::{Rng as _, seq::IndexedRandom as _};
+use rand::{RngExt as _, seq::IndexedRandom as _};
 
 use super::Nemesis;
 use crate::{

@@ -286,7 +286,7 @@ fn read(store: &Store, now: u64) -> (BTreeMap<Key, Value>, BTreeMap<Key, Vec<Val
 }
 
 fn all_keys() -> Vec<Key> {
-    let alphabet = || [b'a', b'b', b'c'].into_iter();
+    let alphabet = || b"abc".iter().copied();
     let one: Vec<Vec<u8>> = alphabet().map(|a| vec![a]).collect();
     let longer = |keys: &[Vec<u8>]| -> Vec<Vec<u8>> {
         keys.iter().flat_map(|key| alphabet().map(|b| [key.as_slice(), &[b]].concat())).collect()

@@ -1,6 +1,6 @@
 //! Streams of requests, drawn from a seed: a choice of keys and operations, and values told apart.
 
-use rand::{Rng as _, rngs::SmallRng};
+use rand::{RngExt as _, rngs::SmallRng};
 
 use super::{Action, Consistency, Request, Response};
 use crate::kv::{End, Key, Value};

@@ -2,7 +2,7 @@
 
 use std::collections::VecDeque;
 
-use rand::{Rng as _, SeedableRng as _, rngs::SmallRng};
+use rand::{RngExt as _, SeedableRng as _, rngs::SmallRng};
 
 use super::super::{
     Action, Call, Completion, Consistency, KeyHistory, Request, Response,

@@ -1,6 +1,6 @@
 //! Banks and watchers.
 
-use rand::{Rng as _, SeedableRng as _, rngs::SmallRng};
+use rand::{RngExt as _, SeedableRng as _, rngs::SmallRng};
 
 use super::super::{
     Action, CallId, KeyHistory, Response,

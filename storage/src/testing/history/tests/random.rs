@@ -1,7 +1,7 @@
 //! Long histories: right ones pass, and fast; ones with a mistake put in are found.
 
 use proptest::{prelude::*, test_runner::Config};
-use rand::{Rng as _, SeedableRng as _, rngs::SmallRng};
+use rand::{SeedableRng as _, rngs::SmallRng};
 
 use super::super::{
     Action, Call, Completion, Consistency, KeyHistory, Request, Response, json,
