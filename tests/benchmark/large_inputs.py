@@ -8,6 +8,8 @@ from collections.abc import Iterator
 from pathlib import Path
 
 import numpy as np
+import pyarrow as pa
+import pyarrow.compute as pc
 
 DEPTH = 30
 # The chromosomes of GRCh38.
@@ -18,6 +20,7 @@ BGZF_END = BGZF_HEADER + b"\x1b\0\x03" + bytes(9)
 BGZF_DATA_BYTES = 65_280
 # The offsets of the fields of a BAM record.
 CONTIG, POSITION, BASES, MATE_CONTIG, MATE_POSITION, NAME = 4, 8, 20, 24, 28, 36
+NAME_LENGTH, MAPQ, FLAG, TLEN = 12, 13, 18, 32
 
 
 def bgzf(data: bytes | memoryview) -> bytes:
@@ -68,10 +71,10 @@ class Genome:
         # A deeper region is divided by the names of its reads, and the parts are laid side by side.
         parts = max(1, round(bases / span / DEPTH))
         self.period = max(parts * span, bases // DEPTH)
-        part = [zlib.crc32(record[NAME : NAME + record[12]]) % parts for record in records]
+        part = [zlib.crc32(record[NAME : NAME + record[NAME_LENGTH]]) % parts for record in records]
         order = sorted(range(len(records)), key=part.__getitem__)
         shifts = np.array([part[index] * span - first for index in order])
-        records = [records[index] for index in order]
+        self._records = records = [records[index] for index in order]
         self._bytes = np.frombuffer(b"".join(records), np.uint8).copy()
         self._starts = np.cumsum([0, *map(len, records[:-1])])
         self._positions = {
@@ -88,21 +91,46 @@ class Genome:
         encoded = np.broadcast_to(values, self._starts.shape).astype("<i4").view(np.uint8)
         self._bytes[(self._starts[:, None] + offset + np.arange(4)).ravel()] = encoded
 
-    def bam(self, sample: str, copies: int) -> Iterator[bytes]:
-        """Yields the header of a sorted BAM, the first copies of the reads one by one, and the end of the file."""
-        yield header(sample)
+    def _locations(self, sample: str, copies: int) -> Iterator[tuple[int, int, bytes]]:
+        """Yields the contig of each copy, its distance from the contig's start, and the first four bytes of its names."""
         for contig, length in enumerate(MEGABASES):
-            self._set(CONTIG, contig)
-            self._set(MATE_CONTIG, contig)
             for copy in range(min(copies, self._copies_on(length))):
-                for offset, positions in self._positions.items():
-                    self._set(offset, positions + copy * self.period)
                 copies -= 1
                 # Each copy and each sample have their own names of reads; a backup would store equal data once.
                 tag = copies + zlib.crc32(sample.encode())
-                self._set(NAME, int.from_bytes(bytes(65 + tag // 26**n % 26 for n in range(4)), "little"))
-                yield bgzf(self._bytes.data)
+                yield contig, copy * self.period, bytes(65 + tag // 26**n % 26 for n in range(4))
+
+    def bam(self, sample: str, copies: int) -> Iterator[bytes]:
+        """Yields the header of a sorted BAM, the first copies of the reads one by one, and the end of the file."""
+        yield header(sample)
+        for contig, shift, prefix in self._locations(sample, copies):
+            if shift == 0:
+                self._set(CONTIG, contig)
+                self._set(MATE_CONTIG, contig)
+            for offset, positions in self._positions.items():
+                self._set(offset, positions + shift)
+            self._set(NAME, int.from_bytes(prefix, "little"))
+            yield bgzf(self._bytes.data)
         yield BGZF_END
+
+    def batches(self, sample: str, copies: int) -> Iterator[pa.RecordBatch]:
+        """Yields six columns of each copy of the reads that `bam` yields."""
+        records = self._records
+        names = pa.array([record[NAME + 4 : NAME + record[NAME_LENGTH] - 1].decode() for record in records])
+        flags = pa.array([field(record, FLAG) & 0xFFFF for record in records], pa.uint16())
+        qualities = pa.array([record[MAPQ] for record in records], pa.uint8())
+        lengths = pa.array([field(record, TLEN) for record in records], pa.int32())
+        for contig, shift, prefix in self._locations(sample, copies):
+            yield pa.RecordBatch.from_pydict(
+                {
+                    "qname": pc.binary_replace_slice(names, 0, 0, prefix),
+                    "flag": flags,
+                    "chrom": pa.repeat(f"chr{contig + 1}", len(records)),
+                    "pos": (self._positions[POSITION] + shift + 1).astype(np.int32),
+                    "mapq": qualities,
+                    "tlen": lengths,
+                }
+            )
 
     def small_bam(self, sample: str) -> bytes:
         """Returns a BAM of 100 reads."""

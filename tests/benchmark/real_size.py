@@ -13,14 +13,15 @@ import tempfile
 import time
 from collections.abc import Callable, Iterable, Iterator
 from concurrent.futures import ThreadPoolExecutor
-from contextlib import ExitStack, suppress
+from contextlib import suppress
 from dataclasses import dataclass
 from itertools import islice, pairwise
 from pathlib import Path
 from threading import Event
 
 from large_inputs import Genome, write_genotypes, write_sequence
-from shared_storage import free_port, query, run
+from local_cluster import LocalCluster
+from shared_storage import query, run
 
 GB, MB = 10**9, 10**6
 RUNS = 3
@@ -173,38 +174,23 @@ def whole_genome(genome: Genome, options: argparse.Namespace) -> None:
 
 
 def cluster(genome: Genome, options: argparse.Namespace) -> None:
-    addresses = [f"127.0.0.1:{free_port()}" for _ in range(3)]
-    connect = ["--connect", ",".join(addresses)]
-    with ExitStack() as stack:
-
-        def start(node: int) -> subprocess.Popen[bytes]:
-            command = ["genomdb", "serve", "--data", f"node{node}", "--node-id", str(node + 1)]
-            command += ["--listen", addresses[node], "--http", "off", *["--join", addresses[0]] * (node > 0)]
-            process = stack.enter_context(subprocess.Popen(command, stdout=subprocess.DEVNULL))
-            stack.callback(process.kill)
-            return process
-
-        def settle() -> None:
-            measure("genomdb", "cluster", "status", *connect, "--wait", "3600")
-
-        nodes = [start(node) for node in range(3)]
-        settle()
+    with LocalCluster() as nodes:
+        connect = nodes.connect
         copies = copies_for(genome, 5 * options.scale * GB)
         cost = measure(*load_arguments(connect, "reads", "S"), piped=genome.bam("S", copies))
-        settle()
+        nodes.settle()
         size, region = disk_bytes("node2/state"), f'genomdb query {" ".join(connect)} "{REGION}"'
         print(f"loading {size / GB:.1f} GB into three nodes: {cost.seconds:.0f} s")
         expected, latencies = run(region), []
-        nodes[2].kill()
-        nodes[2].wait()
+        nodes.kill(2)
         shutil.rmtree("node2")
         begun = time.monotonic()
-        start(2)
+        nodes.start(2)
         while disk_bytes("node2/state") < 0.9 * size:
             sent = time.monotonic()
             assert run(region) == expected and sent < begun + 3600
             latencies.append(time.monotonic() - sent)
-        settle()
+        nodes.settle()
         seconds = time.monotonic() - begun
         print(f"rebuilding a node: {seconds:.0f} s, {size / seconds / MB:.0f} MB/s")
         print(

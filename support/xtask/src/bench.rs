@@ -12,7 +12,7 @@ use crate::{
 /// The arguments of `cargo xtask bench`.
 #[derive(Debug, Args)]
 pub(crate) struct BenchArgs {
-    /// Those of `tests/benchmark/run.py`: `--sources DIR --work DIR [--only REGEX] [--runs N] [--chart FILE]`.
+    /// Those of `tests/benchmark/run.py`: `--sources DIR --work DIR [--tier large] [--only REGEX] [--runs N]`.
     #[arg(required = true, allow_hyphen_values = true)]
     arguments: Vec<OsString>,
 }
