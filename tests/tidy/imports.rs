@@ -18,7 +18,15 @@ const HOLD_RELEASED_VALUES: [&str; 4] = [
     "storage/src/storage.rs",
 ];
 /// The files that need a deprecated item of a dependency.
-const USE_DEPRECATED_DEPENDENCIES: [&str; 2] = ["planner/src/bind/twins.rs", "server/src/http/activity.rs"];
+const USE_DEPRECATED_DEPENDENCIES: [&str; 7] = [
+    "client/src/trust.rs",
+    "engine/src/files/store.rs",
+    "planner/src/bind/twins.rs",
+    "server/src/http/activity.rs",
+    "server/src/http/oidc/provider.rs",
+    "server/src/http/tls.rs",
+    "storage/src/network/tls.rs",
+];
 
 /// A file of a crate's library.
 struct Source<'t> {

@@ -60,9 +60,11 @@ fn one_response(stream: &mut TcpStream) -> String {
 #[test]
 fn who_says_nothing_or_half_a_head_is_cut() {
     let served = served(Limits { header_timeout: SHORT, ..Limits::default() });
-    for text in ["", "P", "PRI * HTTP/2.0\r\n\r\nSM\r\n", "GET /healthz HTTP/1.1\r\nHost: a\r\nX-Slow: "] {
+    for text in ["", "P", "PRI * HT", "GET /healthz HTTP/1.1\r\nHost: a\r\nX-Slow: "] {
         assert_eq!(rest(begin(served.address(), text)), "", "{text:?}");
     }
+    // hyper reads an incomplete preface of HTTP/2 as a request of HTTP/1.
+    assert!(rest(begin(served.address(), "PRI * HTTP/2.0\r\n\r\nSM\r\n")).starts_with("HTTP/1.1 400 "));
     assert!(rest(begin(served.address(), "GET /healthz HTTP/1.0\r\n\r\n")).ends_with("ok\n"));
 }
 
