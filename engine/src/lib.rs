@@ -66,6 +66,7 @@ pub use queries::{
 };
 pub use query::Prepared;
 pub use runtime::cgroup::cgroup_memory_bytes;
+pub use runtime::machine::usable_memory_bytes;
 pub use runtime::owned_task::OwnedTask;
 pub use runtime::{milliseconds, random};
 pub use session::Session;

@@ -3,6 +3,7 @@
 pub(crate) mod blocking;
 pub(crate) mod cgroup;
 pub(crate) mod heavy;
+pub(crate) mod machine;
 pub mod milliseconds;
 pub(crate) mod owned_task;
 pub mod random;

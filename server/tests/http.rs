@@ -46,9 +46,16 @@ struct Served {
     _folder: tempfile::TempDir,
 }
 
+/// Returns the default configuration, with a memory limit that does not depend on the machine.
+fn fixed_config() -> Config {
+    let mut config = Config::default();
+    config.executor.query_memory_bytes_max = 2 << 30;
+    config
+}
+
 impl Served {
     fn start() -> Self {
-        Self::start_as(&Config::default(), Options::default())
+        Self::start_with(&fixed_config())
     }
 
     fn start_with(config: &Config) -> Self {

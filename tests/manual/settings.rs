@@ -11,7 +11,11 @@ fn of_queries() -> String {
     let listed = genomdb(&["query", "--no-header", "SHOW ALL VERBOSE"]);
     for line in listed.lines().filter(|line| !line.starts_with("datafusion.")) {
         let [name, value, meaning] = Vec::from_iter(line.split('\t'))[..] else { panic!("{line}") };
-        let value = if name == "query.max_memory" { "2GiB, or less in a cgroup" } else { value };
+        let value = if name == "query.max_memory" {
+            "a quarter of the memory, or 2GiB on a server ([details](../guides/install.md#memory-limits))"
+        } else {
+            value
+        };
         writeln!(table, "| `{name}` | {value} | {meaning} |").unwrap();
     }
     table

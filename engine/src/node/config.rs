@@ -2,9 +2,11 @@
 
 use std::{collections::BTreeMap, path::PathBuf};
 
-use crate::{AdmissionConfig, cgroup_memory_bytes};
+use crate::{AdmissionConfig, cgroup_memory_bytes, usable_memory_bytes};
 
 /// The configuration of a node.
+///
+/// By default, a query may use a quarter of the memory of the machine or the cgroup, or 2 GiB if that is more.
 ///
 /// In a cgroup with a memory limit, the defaults leave 256 MiB for buffers. Of the rest, they give a query at most
 /// half, a load a quarter, and each cache a sixteenth.
@@ -34,21 +36,27 @@ pub struct Config {
 
 impl Default for Config {
     fn default() -> Self {
-        Self::within(cgroup_memory_bytes().and_then(|bytes| bytes.try_into().ok()).unwrap_or(usize::MAX))
+        let size = |bytes: Option<u64>| bytes.and_then(|bytes| usize::try_from(bytes).ok());
+        Self::within(
+            size(usable_memory_bytes()).unwrap_or(0),
+            size(cgroup_memory_bytes()).unwrap_or(usize::MAX),
+        )
     }
 }
 
 impl Config {
-    fn within(memory_bytes: usize) -> Self {
+    fn within(usable_bytes: usize, limit_bytes: usize) -> Self {
+        const MIB: usize = 1 << 20;
         const BYTES_MIN: usize = 16 << 20;
         /// Memory that no limit counts: buffers of files, and free pages of the allocator.
         const UNCOUNTED_BYTES: usize = 256 << 20;
-        let memory_bytes = memory_bytes.saturating_sub(UNCOUNTED_BYTES);
+        let memory_bytes = limit_bytes.saturating_sub(UNCOUNTED_BYTES);
         let (mut storage, mut executor, mut loader): (
             genomdb_storage::Config,
             genomdb_executor::Config,
             genomdb_loader::Config,
         ) = Default::default();
+        executor.query_memory_bytes_max = executor.query_memory_bytes_max.max(usable_bytes / 4 / MIB * MIB);
         for (bytes, share) in [
             (&mut executor.query_memory_bytes_max, 2),
             (&mut loader.memory_bytes, 4),
@@ -70,8 +78,10 @@ mod tests {
     #[test]
     fn the_defaults_fit_a_memory_limit() {
         let bytes = |config: Config| (config.executor.query_memory_bytes_max, config.loader.memory_bytes);
-        assert_eq!(bytes(Config::within(1 << 30)), (384 << 20, 192 << 20));
-        assert_eq!(bytes(Config::within(200 << 20)), (16 << 20, 16 << 20));
-        assert_eq!(bytes(Config::within(usize::MAX)), (2 << 30, 512 << 20));
+        assert_eq!(bytes(Config::within(1 << 30, 1 << 30)), (384 << 20, 192 << 20));
+        assert_eq!(bytes(Config::within(200 << 20, 200 << 20)), (16 << 20, 16 << 20));
+        assert_eq!(bytes(Config::within(4 << 30, usize::MAX)), (2 << 30, 512 << 20));
+        assert_eq!(bytes(Config::within((64 << 30) + 4096, usize::MAX)), (16 << 30, 512 << 20));
+        assert_eq!(bytes(Config::within(32 << 30, 32 << 30)), (8 << 30, 512 << 20));
     }
 }

@@ -18,7 +18,7 @@ use crate::http::{
 
 /// Starts a server with authentication.
 fn served() -> Served {
-    Served::start_as(&Config::default(), Options { authentication: true, ..Options::default() })
+    Served::start_as(&crate::fixed_config(), Options { authentication: true, ..Options::default() })
 }
 
 fn block_on<T>(work: impl Future<Output = T>) -> T {

@@ -1,8 +1,8 @@
 //! The settings of queries: how many run, and how much memory they may take.
 
-use std::{collections::BTreeMap, fs, process::Command, time::Duration};
+use std::{collections::BTreeMap, time::Duration};
 
-use genomdb_engine::{AdmissionConfig, Config, cgroup_memory_bytes};
+use genomdb_engine::{AdmissionConfig, Config, ExecutorConfig, usable_memory_bytes};
 use serde::Deserialize;
 
 /// The limits of running and waiting queries; their bounds are those of [`AdmissionConfig`].
@@ -42,17 +42,7 @@ impl From<Scalar> for String {
 
 /// Returns half of the memory that this process may have; `None` where the system does not report it.
 pub(crate) fn half_of_memory() -> Option<u64> {
-    machine_memory().into_iter().chain(cgroup_memory_bytes()).min().map(|bytes| bytes / 2)
-}
-
-fn machine_memory() -> Option<u64> {
-    if cfg!(target_os = "macos") {
-        let output = Command::new("/usr/sbin/sysctl").args(["-n", "hw.memsize"]).output().ok()?;
-        return String::from_utf8_lossy(&output.stdout).trim().parse().ok();
-    }
-    let text = fs::read_to_string("/proc/meminfo").ok()?;
-    let total = text.lines().find_map(|line| line.strip_prefix("MemTotal:"))?;
-    total.split_ascii_whitespace().next()?.parse::<u64>().ok().map(|kibibytes| kibibytes * 1024)
+    usable_memory_bytes().map(|bytes| bytes / 2)
 }
 
 /// Builds the configuration of the server.
@@ -70,9 +60,14 @@ pub(super) fn config(
         light_bytes_max: queries.light_bytes_max.unwrap_or(usual.light_bytes_max),
     };
     let memory = queries.memory_bytes_max.or_else(half_of_memory).unwrap_or(0);
-    let executor = genomdb_engine::ExecutorConfig {
+    let embedded = Config::default().executor;
+    let executor = ExecutorConfig {
+        // Many queries share the memory of a server, so that of one does not grow with the machine.
+        query_memory_bytes_max: embedded
+            .query_memory_bytes_max
+            .min(ExecutorConfig::default().query_memory_bytes_max),
         memory_bytes_max: usize::try_from(memory).unwrap_or(usize::MAX),
-        ..Config::default().executor
+        ..embedded
     };
     let to_strings = |settings: SessionSettings| {
         settings.into_iter().map(|(name, value)| (name, value.into())).collect::<BTreeMap<String, String>>()
