@@ -16,6 +16,7 @@ mod executor;
 mod interval_join;
 mod interval_operator;
 mod key_codes;
+mod quantiles;
 mod relations;
 mod resources;
 mod rules;

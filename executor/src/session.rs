@@ -2,10 +2,7 @@
 
 pub(crate) mod host_function;
 
-use std::{
-    path::{Path, PathBuf},
-    sync::Arc,
-};
+use std::{path::PathBuf, sync::Arc};
 
 use datafusion::{
     common::{
@@ -38,7 +35,7 @@ use crate::{
     resources::{
         bounded_functions::BoundedFunctionsRule,
         memory::{NodeMemory, QueryMemory},
-        spill::SpillDirectory,
+        spill::{SpillDirectory, SpillFactory},
     },
     rules::{
         genome_order::GenomeOrderRule, join_names::JoinNamesRule, lambda_variables::LambdaVariablesRule,
@@ -123,7 +120,7 @@ pub(crate) fn state(config: &Config, node: &Arc<NodeMemory>) -> Result<SessionSt
         .with_default_features()
         .with_config(options)
         .with_query_planner(Arc::new(IntervalPlanner))
-        .with_runtime_env(runtime(pool, &config.spill_folder)?)
+        .with_runtime_env(runtime(pool, SpillDirectory::new(&config.spill_folder))?)
         .with_analyzer_rules(analyzer_rules())
         .with_optimizer_rules(optimizer_rules())
         .with_physical_optimizer_rules(rules())
@@ -141,9 +138,9 @@ pub(crate) fn state(config: &Config, node: &Arc<NodeMemory>) -> Result<SessionSt
 }
 
 /// Returns a runtime with the memory of one query, and with files for it alone.
-pub(crate) fn runtime(memory: Arc<QueryMemory>, spill_folder: &Path) -> Result<Arc<RuntimeEnv>> {
+pub(crate) fn runtime(memory: Arc<QueryMemory>, directory: Arc<SpillDirectory>) -> Result<Arc<RuntimeEnv>> {
     let files = DiskManagerBuilder::default();
-    let files = files.with_temp_file_factory(Arc::new(SpillDirectory(spill_folder.to_owned())));
+    let files = files.with_temp_file_factory(Arc::new(SpillFactory(directory)));
     let runtime = RuntimeEnvBuilder::new().with_memory_pool(memory).with_disk_manager_builder(files);
     Ok(Arc::new(runtime.build()?))
 }

@@ -22,7 +22,7 @@ use genomdb_planner::{WarningCode, Warnings};
 
 use super::explain;
 use crate::{
-    TableScanExec, Usage,
+    TableScanExec, Usage, quantiles,
     resources::{memory::QueryMemory, reactor::awaited_off_the_reactor},
     rules::{large_join, large_values::Bounds, nulls_first, with_shortcuts},
     settings::pushdown,
@@ -109,7 +109,7 @@ impl Planned {
                     state.config_mut().options_mut().execution.batch_size =
                         ConfigNonZeroUsize::try_new(batch_rows)?;
                     let (plan, context) = (
-                        operators(&logical, &state).await?,
+                        operators(&logical, &state, &context.runtime_env()).await?,
                         task_context(&state, context.runtime_env(), Usage::from_context(&context)),
                     );
                     Ok(Self { plan, context, memory, logical, state: Arc::new(state), is_staged }
@@ -151,10 +151,17 @@ pub struct Running {
     pub plan: Arc<dyn ExecutionPlan>,
 }
 
+/// Returns the physical plan for a run in this process.
 pub(crate) async fn operators(
     optimized: &LogicalPlan,
     state: &SessionState,
+    runtime: &RuntimeEnv,
 ) -> Result<Arc<dyn ExecutionPlan>> {
+    let bounded = match state.config().get_extension().filter(|_| pushdown(state.config().options())) {
+        Some(spills) => quantiles::apply(optimized, &runtime.memory_pool, spills)?,
+        None => None,
+    };
+    let optimized = bounded.as_ref().unwrap_or(optimized);
     // `SessionState::create_physical_plan` would optimize it again.
     let plan = awaited_off_the_reactor(state.query_planner().create_physical_plan(optimized, state)).await?;
     #[cfg(feature = "distributed")]

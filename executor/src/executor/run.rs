@@ -14,7 +14,7 @@ use super::{
 };
 use crate::{
     Executor, Planned, Prepared, QueryOptions, Running, Usage,
-    resources::{memory::QueryMemory, usage::RunOptions},
+    resources::{memory::QueryMemory, spill::SpillDirectory, usage::RunOptions},
     session,
 };
 
@@ -45,11 +45,13 @@ impl Executor {
         let options = self.query_options();
         usage.warnings().adopt(&prepared.warnings, &options.warnings)?;
         let memory = Arc::new(QueryMemory::new(options.max_memory, Arc::clone(&self.memory)));
-        let runtime = session::runtime(Arc::clone(&memory), &self.config.spill_folder)?;
+        let spills = SpillDirectory::new(&self.config.spill_folder);
+        let runtime = session::runtime(Arc::clone(&memory), Arc::clone(&spills))?;
         usage.begin(Arc::clone(&runtime.memory_pool), options.max_bytes_scanned.0);
-        let state = self.state_of_run(&usage, usage.warnings(), &options)?;
+        let mut state = self.state_of_run(&usage, usage.warnings(), &options)?;
+        state.config_mut().set_extension(spills);
         let logical = Arc::new(with_contigs(prepared.plan.clone(), usage.warnings().clone()).await?);
-        let plan = operators(&logical, &state).await?;
+        let plan = operators(&logical, &state, &runtime).await?;
         usage.note_reads_of(&plan)?;
         let context = task_context(&state, runtime, usage);
         Ok(Planned { plan, context, memory: Some(memory), logical, state: Arc::new(state), is_staged: false })
@@ -58,13 +60,16 @@ impl Executor {
     /// Plans a query with the memory and the usage of another one, which does not get its warnings.
     pub(crate) async fn plan_within(&self, prepared: Prepared, outer: &TaskContext) -> Result<Planned> {
         let (usage, warnings) = (Usage::from_context(outer), Warnings::default());
-        let state = self.state_of_run(
+        let mut state = self.state_of_run(
             &usage,
             &warnings,
             &QueryOptions::from_config(outer.session_config().options()),
         )?;
+        if let Some(spills) = outer.session_config().get_extension::<SpillDirectory>() {
+            state.config_mut().set_extension(spills);
+        }
         let logical = Arc::new(with_contigs(prepared.plan, warnings).await?);
-        let plan = operators(&logical, &state).await?;
+        let plan = operators(&logical, &state, &outer.runtime_env()).await?;
         usage.note_reads_of(&plan)?;
         let context = task_context(&state, outer.runtime_env(), usage);
         Ok(Planned { plan, context, memory: None, logical, state: Arc::new(state), is_staged: false })

@@ -3,7 +3,7 @@
 use std::{
     fs,
     io::{self, Write},
-    path::PathBuf,
+    path::{Path, PathBuf},
     pin::Pin,
     sync::{
         Arc,
@@ -38,33 +38,88 @@ pub(crate) fn files(
 
 /// The directory for spill files, created with the first of them.
 #[derive(Debug)]
-pub(crate) struct SpillDirectory(pub(crate) PathBuf);
+pub(crate) struct SpillDirectory {
+    path: PathBuf,
+    /// The bytes of the files that still exist.
+    bytes: AtomicU64,
+}
 
-impl TempFileFactory for SpillDirectory {
-    fn create_temp_file(&self, _description: &str) -> Result<Arc<dyn SpillFile>> {
+impl SpillDirectory {
+    pub(crate) fn new(path: &Path) -> Arc<Self> {
+        Arc::new(Self { path: path.to_owned(), bytes: AtomicU64::new(0) })
+    }
+
+    pub(crate) fn create(self: &Arc<Self>) -> Result<Spill> {
         let create = || {
-            fs::create_dir_all(&self.0)?;
-            TempFile::new_in(&self.0)
+            fs::create_dir_all(&self.path)?;
+            TempFile::new_in(&self.path)
         };
         let file = create().map_err(|error| {
             exec_datafusion_err!(
                 "the query exceeds its memory limit and cannot spill to {}: {error}",
-                self.0.display()
+                self.path.display()
             )
         })?;
-        Ok(Arc::new(Spill { file, bytes: Arc::default() }))
+        Ok(Spill { file, size: Arc::new(Size { bytes: AtomicU64::new(0), directory: Arc::clone(self) }) })
+    }
+
+    /// Adds to the error of a write of `bytes` how much space the query needed.
+    fn explain(&self, error: &io::Error, bytes: u64) -> io::Error {
+        let (path, needed) = (self.path.display(), self.bytes.load(Ordering::Relaxed) + bytes);
+        let message = format!(
+            "the query exceeds its memory limit, and needs at least {} MiB to spill to {path}: {error}",
+            needed.div_ceil(1 << 20)
+        );
+        io::Error::new(error.kind(), message)
     }
 }
 
+/// Creates the files of DataFusion's operators.
+#[derive(Debug)]
+pub(crate) struct SpillFactory(pub(crate) Arc<SpillDirectory>);
+
+impl TempFileFactory for SpillFactory {
+    fn create_temp_file(&self, _description: &str) -> Result<Arc<dyn SpillFile>> {
+        Ok(Arc::new(self.0.create()?))
+    }
+}
+
+/// A spill file. Its clones share it.
 #[derive(Clone)]
-struct Spill {
+pub(crate) struct Spill {
     file: TempFile,
-    bytes: Arc<AtomicU64>,
+    size: Arc<Size>,
+}
+
+/// The size of a file, which counts for its directory as long as the file exists.
+struct Size {
+    bytes: AtomicU64,
+    directory: Arc<SpillDirectory>,
+}
+
+impl Drop for Size {
+    fn drop(&mut self) {
+        self.directory.bytes.fetch_sub(*self.bytes.get_mut(), Ordering::Relaxed);
+    }
+}
+
+impl Spill {
+    /// Adds bytes, and returns their offset. Only one thread at a time may append.
+    pub(crate) fn append(&self, bytes: &[u8]) -> io::Result<u64> {
+        let (length, directory) = (bytes.len() as u64, &self.size.directory);
+        self.file.append(bytes).map_err(|error| directory.explain(&error, length))?;
+        directory.bytes.fetch_add(length, Ordering::Relaxed);
+        Ok(self.size.bytes.fetch_add(length, Ordering::Relaxed))
+    }
+
+    pub(crate) fn read_exact_at(&self, buffer: &mut [u8], offset: u64) -> io::Result<()> {
+        self.file.read_exact_at(buffer, offset)
+    }
 }
 
 impl SpillFile for Spill {
     fn size(&self) -> Option<u64> {
-        Some(self.bytes.load(Ordering::Relaxed))
+        Some(self.size.bytes.load(Ordering::Relaxed))
     }
 
     fn read_stream(&self) -> Result<Pin<Box<dyn Stream<Item = Result<Bytes>> + Send>>> {
@@ -100,9 +155,7 @@ fn read(file: &TempFile, offset: u64) -> io::Result<Bytes> {
 
 impl Write for Spill {
     fn write(&mut self, bytes: &[u8]) -> io::Result<usize> {
-        let written = self.file.write(bytes)?;
-        self.bytes.fetch_add(written as u64, Ordering::Relaxed);
-        Ok(written)
+        self.append(bytes).map(|_| bytes.len())
     }
 
     fn flush(&mut self) -> io::Result<()> {
@@ -113,5 +166,23 @@ impl Write for Spill {
 impl SpillWriter for Spill {
     fn finish(&mut self) -> Result<()> {
         Ok(())
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_full_disk_reports_the_space_of_the_files_that_still_exist() {
+        let path = tempfile::tempdir().unwrap();
+        let directory = SpillDirectory::new(path.path());
+        let (kept, dropped) = (directory.create().unwrap(), directory.create().unwrap());
+        assert_eq!([kept.append(&[1; 1 << 20]).unwrap(), kept.append(&[2; 1 << 20]).unwrap()], [0, 1 << 20]);
+        dropped.append(&[3; 1 << 20]).unwrap();
+        drop(dropped);
+        let error = directory.explain(&io::ErrorKind::StorageFull.into(), 100);
+        assert_eq!(error.kind(), io::ErrorKind::StorageFull);
+        assert!(error.to_string().contains("needs at least 3 MiB to spill to "), "{error}");
     }
 }

@@ -1,7 +1,7 @@
 //! Aggregates the batches in which few keys repeat, such as contigs, samples or flags, without a hash for each row.
 //!
 //! DataFusion's partial aggregate gets the other batches. The states of both go to the final aggregate, which merges them.
-//! The state of a quantile has all values, so that collecting it would only copy them: each batch passes on its own.
+//! The state of a quantile grows with its values, and collecting it would only copy them: each batch passes on its own.
 
 use std::sync::Arc;
 
@@ -37,7 +37,7 @@ use crate::key_codes::KeyCodes;
 
 /// The functions whose state of a group has a fixed size, if their arguments are numbers.
 const FUNCTIONS: [&str; 9] = ["count", "sum", "avg", "min", "max", "stddev", "stddev_pop", "var", "var_pop"];
-const QUANTILES: [&str; 2] = ["median", "percentile_cont"];
+const QUANTILES: [&str; 3] = ["median", "percentile_cont", crate::quantiles::NAME];
 /// A run of equal keys is aggregated as a whole if the runs of its batch have so many rows on average.
 const RUN_ROWS_MIN: usize = 1024;
 /// The bytes of groups, for each row of a batch, beyond which a partition leaves all rows to DataFusion, which can spill.

@@ -10,7 +10,7 @@ use crate::store::Store;
 
 impl Store {
     /// Runs a query with so much memory.
-    async fn within(&self, memory: &str, text: &str) -> Result<Vec<String>> {
+    pub(crate) async fn within(&self, memory: &str, text: &str) -> Result<Vec<String>> {
         let executor = self.executor.with_setting("query.max_memory", memory)?;
         let prepared = executor.prepare(&self.catalog, &crate::query(text), text)?;
         let running = executor.run(&prepared, None).await?;

@@ -10,6 +10,7 @@ mod headers;
 mod joins;
 mod limits;
 mod predicates;
+mod quantiles;
 mod scans;
 mod store;
 mod tags;
