@@ -23,6 +23,9 @@ pub mod script;
 pub mod shell;
 mod state;
 
+// That crate only selects features of other crates.
+use genomdb_workspace_hack as _;
+
 #[cfg(test)]
 mod tests {
     #[test]
