@@ -6,7 +6,7 @@ use std::{
     time::Duration,
 };
 
-use genomdb_server::{Config, Role, Token, http::Options};
+use genomdb_server::{Role, Token, http::Options};
 use genomdb_test_support::Wait;
 use serde_json::json;
 
@@ -18,7 +18,7 @@ use crate::http::{
 
 /// Starts a server with authentication.
 fn served() -> Served {
-    Served::start_as(&crate::fixed_config(), Options { authentication: true, ..Options::default() })
+    Served::start_as(&super::fixed_config(), Options { authentication: true, ..Options::default() })
 }
 
 fn block_on<T>(work: impl Future<Output = T>) -> T {
