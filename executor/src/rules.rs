@@ -1,10 +1,14 @@
 //! Rules that rewrite a physical plan; `session.rs` and `executor/planned.rs` apply them.
 
 pub(crate) mod adapter;
+mod begun;
+mod buckets;
 mod few_groups;
 pub(crate) mod genome_order;
+pub(crate) mod groups_by_position;
 pub(crate) mod join_names;
 pub(crate) mod lambda_variables;
+pub(crate) mod large_groups;
 pub(crate) mod large_join;
 pub(crate) mod large_limit;
 pub(crate) mod large_values;
@@ -12,6 +16,7 @@ mod memory_sort;
 pub(crate) mod nulls_first;
 pub(crate) mod projection_pushdown;
 pub(crate) mod ranks;
+mod read_ahead;
 pub(crate) mod yielding;
 
 use std::sync::Arc;

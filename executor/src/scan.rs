@@ -262,6 +262,16 @@ impl TableScanExec {
         self.ordered
     }
 
+    /// Whether the scan has more than so many rows, and can return them in coordinate order at little cost.
+    pub(crate) fn is_worth_ordering(&self, rows_min: usize) -> bool {
+        /// The most sources whose merge costs less than a hash table of their positions.
+        const SOURCES_MAX: usize = 64;
+        self.dataset.files.is_none()
+            && !self.dataset.has_calls()
+            && self.selection.source_count() <= SOURCES_MAX
+            && self.rows() > rows_min as u64
+    }
+
     /// The same scan as one stream in the order of its rows.
     pub(crate) fn ordered(&self) -> Self {
         let mut scan = self.fresh();

@@ -22,9 +22,11 @@ use genomdb_planner::{WarningCode, Warnings};
 
 use super::explain;
 use crate::{
-    TableScanExec, Usage, quantiles,
+    QueryOptions, TableScanExec, Usage, quantiles,
     resources::{memory::QueryMemory, reactor::awaited_off_the_reactor},
-    rules::{large_join, large_values::Bounds, nulls_first, with_shortcuts},
+    rules::{
+        groups_by_position, large_groups, large_join, large_values::Bounds, nulls_first, with_shortcuts,
+    },
     settings::pushdown,
 };
 
@@ -83,13 +85,23 @@ impl Planned {
         Ok(Running { stream: clock.time_rows(running.stream), ..running })
     }
 
+    /// Whether the query reads so much that its groups may exceed its memory.
+    fn may_spill(&self) -> bool {
+        /// A hash table takes up to about so many times the stored bytes of its values.
+        const EXPANSION_MAX: u64 = 64;
+        let limit = QueryOptions::from_config(self.context.session_config().options()).max_memory.0;
+        limit > 0 && self.bytes().is_none_or(|bytes| bytes > limit / EXPANSION_MAX)
+    }
+
     fn execute(mut self) -> Result<Running> {
         if self.watches_nulls() {
             self.plan = nulls_first::watched(self.plan)?;
         }
         let has_shortcuts = !self.is_staged && pushdown(self.context.session_config().options());
         if has_shortcuts {
-            self.plan = with_shortcuts(self.plan)?;
+            let may_spill = self.may_spill();
+            let plan = groups_by_position::apply(self.plan, self.context.session_config().batch_size())?;
+            self.plan = with_shortcuts(if may_spill { large_groups::apply(plan)? } else { plan })?;
         }
         let Self { plan, context, memory, logical, state, is_staged } = self;
         let bounds = Bounds::from_context(&context);

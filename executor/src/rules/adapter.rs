@@ -21,7 +21,7 @@ use parking_lot::Mutex;
 use crate::scan::narrowing::with_input;
 
 pub(crate) type Batches = BoxStream<'static, Result<RecordBatch>>;
-type Adapt = dyn Fn(SendableRecordBatchStream, usize, &TaskContext) -> Batches + Send + Sync;
+type Adapt = dyn Fn(SendableRecordBatchStream, usize, &Arc<TaskContext>) -> Batches + Send + Sync;
 
 #[derive(Clone, derive_more::Debug)]
 #[debug("{name}({input:?})")]
@@ -37,7 +37,7 @@ pub(crate) struct AdapterExec {
 pub(crate) fn adapted(
     name: &'static str,
     input: Arc<dyn ExecutionPlan>,
-    adapt: impl Fn(SendableRecordBatchStream, &TaskContext) -> Batches + Send + Sync + 'static,
+    adapt: impl Fn(SendableRecordBatchStream, &Arc<TaskContext>) -> Batches + Send + Sync + 'static,
 ) -> Arc<dyn ExecutionPlan> {
     adapted_by_partition(name, input, move |rows, _, context| adapt(rows, context))
 }
@@ -50,7 +50,7 @@ pub(crate) type Finish = Box<dyn FnOnce(Batches) + Send>;
 pub(crate) fn bypassed(
     [before, after]: [&'static str; 2],
     (operator, input): (&Arc<dyn ExecutionPlan>, &Arc<dyn ExecutionPlan>),
-    divide: impl Fn(SendableRecordBatchStream, &TaskContext, Finish) -> Batches + Send + Sync + 'static,
+    divide: impl Fn(SendableRecordBatchStream, &Arc<TaskContext>, Finish) -> Batches + Send + Sync + 'static,
 ) -> Result<Arc<dyn ExecutionPlan>> {
     // Only the streams own the results, so that a query which ends early frees them although its plan lives on.
     type Slot = Mutex<Option<Batches>>;
@@ -74,7 +74,7 @@ pub(crate) fn bypassed(
 fn adapted_by_partition(
     name: &'static str,
     input: Arc<dyn ExecutionPlan>,
-    adapt: impl Fn(SendableRecordBatchStream, usize, &TaskContext) -> Batches + Send + Sync + 'static,
+    adapt: impl Fn(SendableRecordBatchStream, usize, &Arc<TaskContext>) -> Batches + Send + Sync + 'static,
 ) -> Arc<dyn ExecutionPlan> {
     Arc::new(AdapterExec { name, input, adapt: Arc::new(adapt), properties: None })
 }
@@ -83,9 +83,9 @@ fn adapted_by_partition(
 pub(crate) fn replacing(
     (name, properties): (&'static str, &Arc<PlanProperties>),
     input: Arc<dyn ExecutionPlan>,
-    adapt: impl Fn(SendableRecordBatchStream, &TaskContext) -> Batches + Send + Sync + 'static,
+    adapt: impl Fn(SendableRecordBatchStream, &Arc<TaskContext>) -> Batches + Send + Sync + 'static,
 ) -> Arc<dyn ExecutionPlan> {
-    let adapt = move |rows, _, context: &TaskContext| adapt(rows, context);
+    let adapt = move |rows, _, context: &Arc<TaskContext>| adapt(rows, context);
     Arc::new(AdapterExec { name, input, adapt: Arc::new(adapt), properties: Some(Arc::clone(properties)) })
 }
 

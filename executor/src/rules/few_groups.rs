@@ -53,18 +53,20 @@ pub(crate) fn apply(plan: Arc<dyn ExecutionPlan>) -> Result<Arc<dyn ExecutionPla
         };
         let (input, aggregate) = (aggregate.input(), Arc::new(aggregate.clone()));
         if aggregate.aggr_expr().iter().any(|call| QUANTILES.contains(&call.fun().name())) {
-            let each = move |rows, context: &TaskContext| states(rows, &aggregate, context);
+            let each = move |rows, context: &Arc<TaskContext>| states(rows, &aggregate, context);
             return Ok(Transformed::yes(replacing(
                 ("BatchStatesExec", plan.properties()),
                 Arc::clone(input),
                 each,
             )));
         }
-        let divide =
-            move |rows, context: &TaskContext, finish| match Groups::new(Arc::clone(&aggregate), context) {
-                Ok(groups) => other_rows(rows, groups, finish),
-                Err(error) => stream::iter([Err(error)]).boxed(),
-            };
+        let divide = move |rows, context: &Arc<TaskContext>, finish| match Groups::new(
+            Arc::clone(&aggregate),
+            context,
+        ) {
+            Ok(groups) => other_rows(rows, groups, finish),
+            Err(error) => stream::iter([Err(error)]).boxed(),
+        };
         bypassed(["FewGroupsExec", "FewGroupsStateExec"], (&plan, input), divide).map(Transformed::yes)
     })
     .data()

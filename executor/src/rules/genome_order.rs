@@ -65,7 +65,7 @@ impl PhysicalOptimizerRule for GenomeOrderRule {
 }
 
 /// Returns the plan as one ordered stream; `None` where something in it makes its own order.
-fn ordered(plan: &Arc<dyn ExecutionPlan>) -> Result<Option<Arc<dyn ExecutionPlan>>> {
+pub(super) fn ordered(plan: &Arc<dyn ExecutionPlan>) -> Result<Option<Arc<dyn ExecutionPlan>>> {
     one_stream(plan, Reach::Scans)
 }
 

@@ -1,15 +1,13 @@
 //! A join on equal keys whose sides may both be large. Estimates of their sizes are often far off, so each partition
 //! reads until it knows which side to hold in memory. If neither fits, it divides both into files by their keys.
 
-mod buckets;
 mod sides;
 
 use std::{fmt, sync::Arc};
 
-use arrow::datatypes::SchemaRef;
 use datafusion::{
     common::{
-        Result, internal_err,
+        Result,
         tree_node::{Transformed, TransformedResult as _, TreeNode as _, TreeNodeRecursion},
     },
     execution::{SendableRecordBatchStream, TaskContext},
@@ -19,7 +17,6 @@ use datafusion::{
         joins::{HashJoinExec, PartitionMode},
         metrics::{ExecutionPlanMetricsSet, MetricsSet},
         stream::RecordBatchStreamAdapter,
-        streaming::{PartitionStream, StreamingTableExec},
     },
 };
 use futures::{FutureExt as _, StreamExt as _, TryStreamExt as _, future::BoxFuture, stream};
@@ -28,14 +25,13 @@ use parking_lot::Mutex;
 use self::sides::Smaller;
 use super::{
     adapter::Batches,
+    begun::Begun,
+    buckets::{self, DIVISIONS_MAX},
     yielding::{in_slices, unpaced},
 };
 use crate::resources::spill;
 
 type Plan = Arc<dyn ExecutionPlan>;
-
-/// The most times that rows are divided. What is still too large then has few keys, and is joined as it is.
-const DIVISIONS_MAX: u64 = 3;
 
 /// Returns a plan whose hash joins choose their side, where each partition is joined alone and in any order.
 ///
@@ -121,34 +117,6 @@ impl Partition {
             Ok(TreeNodeRecursion::Continue)
         })?;
         Ok(rows.boxed())
-    }
-}
-
-/// The rows of an input that has begun to run.
-#[derive(derive_more::Debug)]
-#[debug("Begun")]
-struct Begun {
-    schema: SchemaRef,
-    rows: Mutex<Option<Batches>>,
-}
-
-impl Begun {
-    /// Returns a plan that runs once.
-    fn plan(rows: Batches, input: &Plan) -> Result<Plan> {
-        let rows = Arc::new(Self { schema: input.schema(), rows: Mutex::new(Some(rows)) });
-        Ok(Arc::new(StreamingTableExec::try_new(input.schema(), vec![rows], None, [], false, None)?))
-    }
-}
-
-impl PartitionStream for Begun {
-    fn schema(&self) -> &SchemaRef {
-        &self.schema
-    }
-
-    fn execute(&self, _: Arc<TaskContext>) -> SendableRecordBatchStream {
-        let again = || stream::iter([internal_err!("a side of a join is read twice")]).boxed();
-        let rows = self.rows.lock().take().unwrap_or_else(again);
-        Box::pin(RecordBatchStreamAdapter::new(Arc::clone(&self.schema), rows))
     }
 }
 

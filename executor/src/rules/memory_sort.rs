@@ -38,7 +38,7 @@ pub(super) fn apply(plan: Arc<dyn ExecutionPlan>) -> Result<Arc<dyn ExecutionPla
             return Ok(Transformed::no(plan));
         };
         let keys = Arc::new((sort.expr().clone(), converter));
-        let divide = move |rows, context: &TaskContext, finish| {
+        let divide = move |rows, context: &Arc<TaskContext>, finish| {
             let memory =
                 MemoryConsumer::new("MemorySort").with_can_spill(true).register(context.memory_pool());
             let held = Held { batches: Vec::new(), keys: Vec::new(), memory };

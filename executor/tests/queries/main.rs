@@ -6,6 +6,7 @@ mod contigs;
 mod datafusion_bugs;
 mod equal_joins;
 mod existence;
+mod groups;
 mod headers;
 mod joins;
 mod limits;

@@ -1,16 +1,14 @@
 //! Finds the side of a join that fits into memory, by reading both.
 
-use arrow::array::RecordBatch;
 use datafusion::{
-    common::{Result, utils::memory::RecordBatchMemoryCounter},
+    common::Result,
     execution::{
         TaskContext,
-        memory_pool::{MemoryConsumer, MemoryLimit, MemoryReservation},
+        memory_pool::{MemoryConsumer, MemoryLimit},
     },
 };
-use futures::{StreamExt as _, TryStreamExt as _, stream};
 
-use crate::rules::adapter::Batches;
+use crate::rules::{adapter::Batches, read_ahead::ReadAhead};
 
 /// The most bytes of the left side that are read before the right side begins, whose scan may use the names of a small one.
 const HEAD_START_BYTES: usize = 16 << 20;
@@ -18,8 +16,6 @@ const HEAD_START_BYTES: usize = 16 << 20;
 const LEFT_PACE: usize = 4;
 /// The left sides of all partitions take one part in so many of the query's memory, and the right sides half of that.
 const MEMORY_PARTS: usize = 3;
-/// The bytes that the hash table takes for a row.
-const ROW_BYTES: usize = 32;
 
 /// The side to hold in memory.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -38,8 +34,10 @@ pub(super) async fn measure(
         MemoryLimit::Finite(bytes) => bytes / MEMORY_PARTS / context.session_config().target_partitions(),
         _ => usize::MAX,
     };
-    let (mut left, mut right) =
-        (Side::new(left, bytes_max, context), Side::new(right, bytes_max / 2, context));
+    let side = |rows, bytes_max| {
+        ReadAhead::new(rows, bytes_max, MemoryConsumer::new("HashJoinInput").register(context.memory_pool()))
+    };
+    let (mut left, mut right) = (side(left, bytes_max), side(right, bytes_max / 2));
     // An aggregate or a sort below the right side may need most of the memory for its first rows.
     let head_start = HEAD_START_BYTES.min(bytes_max / 8);
     let smaller = loop {
@@ -54,44 +52,4 @@ pub(super) async fn measure(
         }
     };
     Ok((smaller, [left.into_rows(), right.into_rows()]))
-}
-
-/// A side with the batches that have been read of it.
-struct Side {
-    rest: Batches,
-    /// Each with its bytes.
-    batches: Vec<(RecordBatch, usize)>,
-    counter: RecordBatchMemoryCounter,
-    bytes: usize,
-    bytes_max: usize,
-    is_full: bool,
-    memory: MemoryReservation,
-}
-
-impl Side {
-    fn new(rows: Batches, bytes_max: usize, context: &TaskContext) -> Self {
-        let memory = MemoryConsumer::new("HashJoinInput").register(context.memory_pool());
-        let (batches, counter) = Default::default();
-        Self { rest: rows.fuse().boxed(), batches, counter, bytes: 0, bytes_max, is_full: false, memory }
-    }
-
-    /// Reads a batch; returns whether there was one.
-    async fn read(&mut self) -> Result<bool> {
-        let Some(batch) = self.rest.try_next().await? else { return Ok(false) };
-        let bytes = self.counter.count_batch(&batch) + ROW_BYTES * batch.num_rows();
-        self.bytes += bytes;
-        self.is_full = self.memory.try_grow(bytes).is_err() || self.bytes > self.bytes_max;
-        self.batches.push((batch, bytes));
-        Ok(true)
-    }
-
-    /// Returns all rows. Their reader counts the memory of those that it keeps.
-    fn into_rows(self) -> Batches {
-        let memory = self.memory;
-        let read = self.batches.into_iter().map(move |(batch, bytes)| {
-            memory.shrink(bytes.min(memory.size()));
-            Ok(batch)
-        });
-        stream::iter(read).chain(self.rest).boxed()
-    }
 }

@@ -1,4 +1,4 @@
-//! Divides a side of a join into files, so that equal keys of both sides are in files of the same number.
+//! Divides rows into files by their keys. Equal keys of two inputs are in files of the same number.
 
 use std::sync::Arc;
 
@@ -19,6 +19,8 @@ use futures::{StreamExt as _, TryStreamExt as _, stream};
 
 use crate::{resources::reactor::off_the_reactor, rules::adapter::Batches};
 
+/// The most times that rows are divided. What is still too large then has few keys.
+pub(super) const DIVISIONS_MAX: u64 = 3;
 const BUCKETS: usize = 16;
 /// The bytes from which a batch is not made larger.
 const SMALL_BYTES: usize = 256 << 10;
@@ -29,7 +31,7 @@ pub(super) async fn divide(
     (keys, seed): (&[Arc<dyn PhysicalExpr>], u64),
     manager: SpillManager,
 ) -> Result<Vec<Batches>> {
-    let files = (0..BUCKETS).map(|_| manager.create_in_progress_file("join"));
+    let files = (0..BUCKETS).map(|_| manager.create_in_progress_file("bucket"));
     let mut files = files.collect::<Result<Vec<_>>>()?;
     while let Some(batch) = rows.try_next().await? {
         off_the_reactor(|| {
@@ -71,12 +73,17 @@ fn rows_by_bucket(
     keys: &[Arc<dyn PhysicalExpr>],
     seed: u64,
 ) -> Result<[Vec<u32>; BUCKETS]> {
-    let keys = keys.iter().map(|key| key.evaluate(batch)?.into_array(batch.num_rows()));
-    let (keys, mut hashes) = (keys.collect::<Result<Vec<_>>>()?, vec![0; batch.num_rows()]);
-    create_hashes(&keys, &QualityRandomState::with_seed(seed), &mut hashes)?;
     let mut buckets = [const { Vec::new() }; BUCKETS];
-    for (row, hash) in (0..).zip(hashes) {
+    for (row, hash) in (0..).zip(hashes(batch, keys, seed)?) {
         buckets.get_mut(hash as usize % BUCKETS).into_iter().for_each(|bucket| bucket.push(row));
     }
     Ok(buckets)
+}
+
+/// Returns a hash of the keys of each row.
+pub(super) fn hashes(batch: &RecordBatch, keys: &[Arc<dyn PhysicalExpr>], seed: u64) -> Result<Vec<u64>> {
+    let keys = keys.iter().map(|key| key.evaluate(batch)?.into_array(batch.num_rows()));
+    let (keys, mut hashes) = (keys.collect::<Result<Vec<_>>>()?, vec![0; batch.num_rows()]);
+    create_hashes(&keys, &QualityRandomState::with_seed(seed), &mut hashes)?;
+    Ok(hashes)
 }
