@@ -4,7 +4,7 @@ use std::{collections::HashMap, ops::RangeInclusive, sync::Arc};
 
 use datafusion::{
     common::{Result, internal_datafusion_err},
-    execution::memory_pool::{MemoryConsumer, MemoryPool, MemoryReservation},
+    execution::memory_pool::{MemoryConsumer, MemoryLimit, MemoryPool, MemoryReservation},
 };
 use parking_lot::Mutex;
 
@@ -113,12 +113,21 @@ impl Chunks {
         Self { memory, directory, kept: Mutex::default() }
     }
 
+    /// Reserves memory for a chunk; returns whether there was any.
+    fn reserve(&self, kept: &mut Kept, bytes: usize) -> bool {
+        /// The chunks take one part in so many of the memory. They never give it back to the aggregate that needs more.
+        const MEMORY_PARTS: usize = 8;
+        let register = || MemoryConsumer::new("QuantileValues").with_can_spill(true).register(&self.memory);
+        let reservation = kept.reservation.get_or_insert_with(register);
+        let is_over = matches!(self.memory.memory_limit(), MemoryLimit::Finite(limit) if reservation.size() + bytes > limit / MEMORY_PARTS);
+        !is_over && reservation.try_grow(bytes).is_ok()
+    }
+
     /// Keeps a chunk, and returns its number.
     pub(super) fn put(&self, mut chunk: Chunk) -> Result<u64> {
         let kept = &mut *self.kept.lock();
-        let register = || MemoryConsumer::new("QuantileValues").with_can_spill(true).register(&self.memory);
         if let Words::Memory { words, .. } = &chunk.words
-            && kept.reservation.get_or_insert_with(register).try_grow(size_of_val(&**words)).is_err()
+            && !self.reserve(kept, size_of_val(&**words))
         {
             let file = match &kept.file {
                 Some(file) => file,

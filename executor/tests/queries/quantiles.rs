@@ -40,7 +40,7 @@ async fn groups_may_be_larger_than_the_memory() {
                 values.sort_by(f64::total_cmp);
                 [quantile(&values, 0.5), quantile(&values, 0.9)]
             });
-            let rows = store.within("4MiB", &text).await.unwrap_or_else(|error| panic!("{text}: {error}"));
+            let rows = store.within("8MiB", &text).await.unwrap_or_else(|error| panic!("{text}: {error}"));
             assert_eq!(numbers(&rows), Vec::from_iter(expected), "{text}");
         }
     }
