@@ -39,7 +39,7 @@ fn child() {
     let Ok(directory) = std::env::var(CHILD) else { return };
     let storage = Storage::open(directory, config()).unwrap();
     let first = storage.stats_blocking().unwrap().keys.saturating_sub(u64::from(KEYS_PER_BATCH));
-    for number in first as u32.. {
+    for number in first as u32..u32::MAX {
         storage.write_blocking(batch(number)).unwrap();
         println!("acknowledged {number}");
     }
