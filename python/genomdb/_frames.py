@@ -136,7 +136,7 @@ def to_pandas(table: pa.Table) -> pandas.DataFrame:
         [_columns.for_pandas(widened(column)) for column in table.columns], table.column_names
     )
     frame = table.to_pandas()
-    nullable = {
+    nullable: dict[pa.DataType, pandas.api.extensions.ExtensionDtype] = {
         pa.bool_(): pandas.BooleanDtype(),
         pa.int32(): pandas.Int32Dtype(),
         pa.int64(): pandas.Int64Dtype(),
