@@ -95,16 +95,29 @@ def run_genomdb(workload: Workload, limit: int) -> Run:
     return result
 
 
+def run_peer(workload: Workload) -> tuple[str, float]:
+    """Returns the name and the time of the peer. If DuckDB fails under the limit, it runs again without one."""
+    run("rm -rf peer.*")
+    try:
+        return peer_name(workload), time_peer(
+            workload, memory_limit=f"{USUAL}B", temp_directory="peer.spills"
+        )
+    except WorkloadError as error:
+        if "Out of Memory Error" not in str(error):
+            raise
+    return f"{peer_name(workload)} without a limit", time_peer(workload, temp_directory="peer.spills")
+
+
 def measure(name: str, size: str, workload: Workload, runs: int) -> Result:
     ours, theirs = [], []
     for _ in range(runs):
-        run("rm -rf peer.*")
-        theirs.append(time_peer(workload, memory_limit=f"{USUAL}B", temp_directory="peer.spills"))
+        peer, seconds = run_peer(workload)
+        theirs.append(seconds)
         ours.append(run_genomdb(workload, USUAL))
     failed = [own for own in ours if own.error]
     median = Run(statistics.median(own.seconds for own in ours), max(own.peak for own in ours))
     usual, small = failed[0] if failed else median, run_genomdb(workload, SMALL)
-    return Result(name, size, peer_name(workload), statistics.median(theirs), usual, small)
+    return Result(name, size, peer, statistics.median(theirs), usual, small)
 
 
 def directory_of(topic: str, options: argparse.Namespace) -> Path:
