@@ -34,8 +34,11 @@ impl Store {
 
     /// Runs a query; each row as text, in the order in which it came.
     async fn rows(&self, text: &str, pushdown: bool) -> datafusion::common::Result<Vec<String>> {
-        let prepared = self.prepare(text, pushdown)?;
-        self.run(&prepared, None).await
+        // Some rules apply only when the query runs, so that also needs the setting.
+        let executor = self.executor.with_setting("genomdb.pushdown", &pushdown.to_string())?;
+        let running = executor.run(&self.prepare(text, pushdown)?, None).await?;
+        let batches: Vec<RecordBatch> = running.stream.try_collect().await?;
+        Ok(batches.iter().flat_map(row_strings).collect())
     }
 
     async fn run(
