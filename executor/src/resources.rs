@@ -1,5 +1,6 @@
 //! The memory, disk and threads of a query, and their limits.
 
+pub(crate) mod begun;
 pub(crate) mod bounded_functions;
 pub(crate) mod cpu_time;
 pub(crate) mod memory;

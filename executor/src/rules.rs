@@ -1,7 +1,6 @@
 //! Rules that rewrite a physical plan; `session.rs` and `executor/planned.rs` apply them.
 
 pub(crate) mod adapter;
-mod begun;
 mod buckets;
 mod few_groups;
 pub(crate) mod genome_order;

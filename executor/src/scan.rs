@@ -62,7 +62,7 @@ use crate::{columns::Origin, dataset::Dataset, resources::usage::Usage};
 
 pub(crate) use dynamic_regions::DynamicRegions;
 pub(crate) use indexing::indexed_values;
-pub(crate) use narrowing::{narrowed_below, scan_below};
+pub(crate) use narrowing::{narrowed_below, plain_column, scan_below};
 pub(crate) use read_columns::ReadColumns;
 pub(crate) use samples::{Counting, reading_less};
 pub(crate) use top::TopRowsRule;

@@ -99,9 +99,11 @@ impl Planned {
         }
         let has_shortcuts = !self.is_staged && pushdown(self.context.session_config().options());
         if has_shortcuts {
-            let may_spill = self.may_spill();
-            let plan = groups_by_position::apply(self.plan, self.context.session_config().batch_size())?;
-            self.plan = with_shortcuts(if may_spill { large_groups::apply(plan)? } else { plan })?;
+            self.plan = groups_by_position::apply(self.plan, self.context.session_config().batch_size())?;
+            if large_groups::applies_to(&self.plan)? && self.may_spill() {
+                self.plan = large_groups::apply(self.plan)?;
+            }
+            self.plan = with_shortcuts(self.plan)?;
         }
         let Self { plan, context, memory, logical, state, is_staged } = self;
         let bounds = Bounds::from_context(&context);

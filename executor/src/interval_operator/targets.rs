@@ -9,7 +9,6 @@ use arrow::{
 use datafusion::{
     common::{Result, internal_err},
     execution::memory_pool::MemoryReservation,
-    physical_expr::expressions::Column,
     physical_plan::ExecutionPlan,
 };
 use genomdb_layout::block::Field;
@@ -19,7 +18,7 @@ use super::interval_columns::{IntervalColumns, merge_intervals};
 use crate::{
     columns::Origin,
     interval_join::IntervalIndex,
-    scan::{DynamicRegions, TableScanExec, narrowed_below},
+    scan::{DynamicRegions, TableScanExec, narrowed_below, plain_column},
 };
 
 /// Values by their intervals.
@@ -141,8 +140,7 @@ pub(super) fn narrowed(
             origins == [&Origin::Contig, &Origin::Stored(Field::Start), &Origin::Stored(Field::End)];
         (is_stored && !scan.is_dynamic()).then(|| scan.within(regions.clone()))
     };
-    let rows =
-        narrowed_below(rows, [1, 2, 3], |expr| expr.downcast_ref::<Column>().map(Column::index), &narrow)?;
+    let rows = narrowed_below(rows, [1, 2, 3], plain_column, &narrow)?;
     Ok(rows.map(|rows| (rows, regions)))
 }
 

@@ -4,11 +4,14 @@ use std::{collections::HashMap, ops::RangeInclusive, sync::Arc};
 
 use datafusion::{
     common::{Result, internal_datafusion_err},
-    execution::memory_pool::{MemoryConsumer, MemoryLimit, MemoryPool, MemoryReservation},
+    execution::memory_pool::{MemoryConsumer, MemoryPool, MemoryReservation},
 };
 use parking_lot::Mutex;
 
-use crate::resources::spill::{Spill, SpillDirectory};
+use crate::resources::{
+    memory::limit_bytes,
+    spill::{Spill, SpillDirectory},
+};
 
 /// Some values of one group, as keys that sort like the values.
 pub(super) struct Chunk {
@@ -119,7 +122,7 @@ impl Chunks {
         const MEMORY_PARTS: usize = 8;
         let register = || MemoryConsumer::new("QuantileValues").with_can_spill(true).register(&self.memory);
         let reservation = kept.reservation.get_or_insert_with(register);
-        let is_over = matches!(self.memory.memory_limit(), MemoryLimit::Finite(limit) if reservation.size() + bytes > limit / MEMORY_PARTS);
+        let is_over = reservation.size() + bytes > limit_bytes(self.memory.as_ref()) / MEMORY_PARTS;
         !is_over && reservation.try_grow(bytes).is_ok()
     }
 

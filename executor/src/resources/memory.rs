@@ -264,6 +264,14 @@ impl MemoryPool for QueryMemory {
     }
 }
 
+/// Returns the limit of a pool in bytes; `usize::MAX` if it has none.
+pub(crate) fn limit_bytes(pool: &dyn MemoryPool) -> usize {
+    match pool.memory_limit() {
+        MemoryLimit::Finite(bytes) => bytes,
+        _ => usize::MAX,
+    }
+}
+
 /// Returns the bytes that operators which can spill may have together.
 const fn spillers_max(bytes_max: usize) -> usize {
     bytes_max / 8 * 3

@@ -18,7 +18,7 @@ use futures::{
 };
 use parking_lot::Mutex;
 
-use crate::scan::narrowing::with_input;
+use crate::{resources::begun::Begun, scan::narrowing::with_input};
 
 pub(crate) type Batches = BoxStream<'static, Result<RecordBatch>>;
 type Adapt = dyn Fn(SendableRecordBatchStream, usize, &Arc<TaskContext>) -> Batches + Send + Sync;
@@ -87,6 +87,16 @@ pub(crate) fn replacing(
 ) -> Arc<dyn ExecutionPlan> {
     let adapt = move |rows, _, context: &Arc<TaskContext>| adapt(rows, context);
     Arc::new(AdapterExec { name, input, adapt: Arc::new(adapt), properties: Some(Arc::clone(properties)) })
+}
+
+/// Runs an operator that has one input on `rows` instead.
+pub(super) fn run_on(
+    operator: &Arc<dyn ExecutionPlan>,
+    rows: Batches,
+    context: Arc<TaskContext>,
+) -> Result<Batches> {
+    let [input] = operator.children()[..] else { return internal_err!("the operator must have one input") };
+    Ok(with_input(operator, Begun::plan(rows, input.schema())?)?.execute(0, context)?.boxed())
 }
 
 impl DisplayAs for AdapterExec {

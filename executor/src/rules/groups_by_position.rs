@@ -19,9 +19,8 @@ use datafusion::{
     },
     execution::{
         TaskContext,
-        memory_pool::{MemoryConsumer, MemoryLimit, MemoryReservation},
+        memory_pool::{MemoryConsumer, MemoryReservation},
     },
-    physical_expr::{PhysicalExpr, expressions::Column},
     physical_plan::{
         ExecutionPlan, ExecutionPlanProperties as _, Partitioning,
         aggregates::{AggregateExec, AggregateMode, order::GroupClusteringMode},
@@ -38,13 +37,13 @@ use futures::{StreamExt as _, TryStreamExt as _, stream};
 use genomdb_layout::block::Field;
 
 use super::{
-    adapter::{Batches, replacing},
-    begun::run_on,
+    adapter::{Batches, replacing, run_on},
     genome_order::ordered,
 };
 use crate::{
     columns::Origin,
-    scan::{TableScanExec, narrowed_below},
+    resources::memory::limit_bytes,
+    scan::{TableScanExec, narrowed_below, plain_column},
 };
 
 type Plan = Arc<dyn ExecutionPlan>;
@@ -120,8 +119,8 @@ fn by_segment(plan: &Plan, rows_min: usize) -> Result<Option<Plan>> {
         let test = |scan: &TableScanExec, [origin]: [&Origin; 1]| {
             (origins.contains(origin) && scan.is_worth_ordering(rows_min)).then(|| scan.clone())
         };
-        for key in first.group_expr().expr().iter().filter_map(|(key, _)| column(key)) {
-            if narrowed_below(first.input(), [key], column, &test)?.is_some() {
+        for key in first.group_expr().expr().iter().filter_map(|(key, _)| plain_column(key)) {
+            if narrowed_below(first.input(), [key], plain_column, &test)?.is_some() {
                 return Ok(Some(key));
             }
         }
@@ -149,10 +148,6 @@ fn by_segment(plan: &Plan, rows_min: usize) -> Result<Option<Plan>> {
         let cutter = Cutter::new(rows.boxed(), [contig, start], rows_min, context);
         groups(cutter, Arc::clone(&aggregate), Arc::clone(context))
     })))
-}
-
-fn column(expr: &Arc<dyn PhysicalExpr>) -> Option<usize> {
-    expr.downcast_ref().map(Column::index)
 }
 
 /// Returns the groups of all segments, in their order.
@@ -196,10 +191,7 @@ struct Cutter {
 
 impl Cutter {
     fn new(rows: Batches, columns: [usize; 2], rows_min: usize, context: &TaskContext) -> Self {
-        let limit = match context.memory_pool().memory_limit() {
-            MemoryLimit::Finite(bytes) => bytes,
-            _ => usize::MAX,
-        };
+        let limit = limit_bytes(context.memory_pool().as_ref());
         let bytes_min = limit / MEMORY_PARTS / context.session_config().target_partitions();
         let memory = MemoryConsumer::new("GroupsByPosition").register(context.memory_pool());
         Self { rows: rows.fuse().boxed(), columns, rows_min, bytes_min, rest: None, memory }

@@ -23,8 +23,7 @@ use foldhash::HashSet;
 use futures::{FutureExt as _, StreamExt as _, TryStreamExt as _, future::BoxFuture, stream};
 
 use super::{
-    adapter::{Batches, Finish, bypassed},
-    begun::run_on,
+    adapter::{Batches, Finish, bypassed, run_on},
     buckets::{self, DIVISIONS_MAX},
     read_ahead::ReadAhead,
 };
@@ -38,6 +37,11 @@ const MEMORY_PARTS: usize = 3;
 const GROUP_ROWS_MAX: usize = 4;
 /// The number of rows from which the groups are estimated.
 const SAMPLE_ROWS: usize = 4096;
+
+/// Whether a plan has an aggregate that [`apply`] would change.
+pub(crate) fn applies_to(plan: &Plan) -> Result<bool> {
+    plan.exists(|node| Ok(node.downcast_ref().is_some_and(is_suitable)))
+}
 
 /// Returns a plan whose final aggregates divide their rows if necessary.
 pub(crate) fn apply(plan: Plan) -> Result<Plan> {

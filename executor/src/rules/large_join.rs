@@ -25,11 +25,10 @@ use parking_lot::Mutex;
 use self::sides::Smaller;
 use super::{
     adapter::Batches,
-    begun::Begun,
     buckets::{self, DIVISIONS_MAX},
     yielding::{in_slices, unpaced},
 };
-use crate::resources::spill;
+use crate::resources::{begun::Begun, spill};
 
 type Plan = Arc<dyn ExecutionPlan>;
 
@@ -105,7 +104,10 @@ impl Partition {
             let probe = if holds_right { &mut left } else { &mut right };
             *probe = in_slices(std::mem::replace(probe, stream::empty().boxed()));
         }
-        let inputs = vec![Begun::plan(left, self.join.left())?, Begun::plan(right, self.join.right())?];
+        let inputs = vec![
+            Begun::plan(left, self.join.left().schema())?,
+            Begun::plan(right, self.join.right().schema())?,
+        ];
         let mode = PartitionMode::Partitioned;
         let join = self.join.builder().reset_state().with_partition_mode(mode);
         let join = join.with_new_children(inputs)?.recompute_properties().build()?;

@@ -4,7 +4,7 @@ use std::sync::Arc;
 
 use datafusion::{
     common::Result,
-    physical_expr::PhysicalExpr,
+    physical_expr::{PhysicalExpr, expressions::Column},
     physical_plan::{
         ExecutionPlan,
         coop::CooperativeExec,
@@ -57,6 +57,11 @@ pub(crate) fn narrowed_below<const N: usize>(
     let inputs = plan.children();
     let (Some(below), [input]) = (all(below), inputs.as_slice()) else { return Ok(None) };
     narrowed_below(input, below, column, narrow)?.map(|input| with_input(plan, input)).transpose()
+}
+
+/// Returns the index of an expression that is a column and nothing more.
+pub(crate) fn plain_column(expr: &Arc<dyn PhysicalExpr>) -> Option<usize> {
+    expr.downcast_ref().map(Column::index)
 }
 
 /// Whether a window only notes the order of its rows, for which the numbers may have gaps.

@@ -7,19 +7,15 @@ use arrow::{
     datatypes::{DataType, Field, Schema, SchemaRef},
 };
 use datafusion::{
-    common::{Result, exec_datafusion_err, internal_datafusion_err},
+    common::{Result, internal_datafusion_err},
     execution::{SendableRecordBatchStream, TaskContext, memory_pool::MemoryReservation},
     physical_expr::{LexOrdering, PhysicalSortExpr, expressions::Column},
-    physical_plan::{
-        ExecutionPlan as _,
-        sorts::sort::SortExec,
-        stream::RecordBatchStreamAdapter,
-        streaming::{PartitionStream, StreamingTableExec},
-    },
+    physical_plan::{ExecutionPlan as _, sorts::sort::SortExec, stream::RecordBatchStreamAdapter},
 };
 use futures::{StreamExt as _, TryStreamExt as _, stream::BoxStream};
 use genomdb_genome::ContigId;
-use parking_lot::Mutex;
+
+use crate::resources::begun::Begun;
 
 /// The columns by which rows are sorted; they follow the rows' own columns.
 const KEYS: [(&str, DataType); 4] = [
@@ -52,15 +48,13 @@ pub(super) fn sorted(
         Arc::new(Schema::new(schema.fields().iter().cloned().chain(keys).collect::<Vec<_>>()));
     let (with_keys, mut number) = (Arc::clone(&keyed), 0);
     let rows = rows.map(move |rows| rows.and_then(|rows| with_key_columns(rows, &with_keys, &mut number)));
-    let rows: SendableRecordBatchStream = Box::pin(RecordBatchStreamAdapter::new(Arc::clone(&keyed), rows));
-    let input = Once { schema: Arc::clone(&keyed), rows: Mutex::new(Some(rows)) };
-    let input = StreamingTableExec::try_new(keyed, vec![Arc::new(input)], None, [], false, None)?;
+    let input = Begun::plan(rows.boxed(), keyed)?;
     let by = KEYS
         .iter()
         .enumerate()
         .map(|(place, (name, _))| PhysicalSortExpr::new_default(Arc::new(Column::new(name, width + place))));
     let order = LexOrdering::new(by).ok_or_else(|| internal_datafusion_err!("no key to sort by"))?;
-    let sorted = SortExec::new(order, Arc::new(input)).execute(0, context)?;
+    let sorted = SortExec::new(order, input).execute(0, context)?;
     let columns: Vec<usize> = (0..width).collect();
     let rows = sorted.and_then(move |batch| std::future::ready(batch.project(&columns).map_err(Into::into)));
     Ok(Box::pin(RecordBatchStreamAdapter::new(Arc::clone(schema), rows)))
@@ -83,25 +77,4 @@ fn with_key_columns(rows: Rows, schema: &SchemaRef, number: &mut u64) -> Result<
     drop(memory);
     let columns = batch.columns().iter().cloned().chain(keys).collect();
     Ok(RecordBatch::try_new(Arc::clone(schema), columns)?)
-}
-
-/// An existing stream as the input of an operator.
-#[derive(derive_more::Debug)]
-#[debug("Once {{ schema: {schema:?}, .. }}")]
-struct Once {
-    schema: SchemaRef,
-    rows: Mutex<Option<SendableRecordBatchStream>>,
-}
-
-impl PartitionStream for Once {
-    fn schema(&self) -> &SchemaRef {
-        &self.schema
-    }
-
-    fn execute(&self, _: Arc<TaskContext>) -> SendableRecordBatchStream {
-        let taken =
-            || futures::stream::once(async { Err(exec_datafusion_err!("the rows are read already")) });
-        let rows = self.rows.lock().take();
-        rows.unwrap_or_else(|| Box::pin(RecordBatchStreamAdapter::new(Arc::clone(&self.schema), taken())))
-    }
 }

@@ -7,11 +7,7 @@ use arrow::{
     compute::{concat_batches, partition, take},
     datatypes::{Int64Type, Schema},
 };
-use datafusion::{
-    common::Result,
-    physical_expr::{PhysicalExpr, expressions::Column},
-    physical_plan::ExecutionPlan as _,
-};
+use datafusion::{common::Result, physical_expr::expressions::Column, physical_plan::ExecutionPlan as _};
 use genomdb_layout::block::Field;
 use genomdb_planner::table_functions::{Computation, DepthOptions, Division};
 
@@ -23,7 +19,9 @@ use super::{
 use crate::{
     columns::Origin,
     interval_operator::{IntervalExec, analysis::kinship, by_key},
-    scan::{DynamicRegions, TableScanExec, narrowed_below, pieces::Pieces, scan_below, spans::Share},
+    scan::{
+        DynamicRegions, TableScanExec, narrowed_below, pieces::Pieces, plain_column, scan_below, spans::Share,
+    },
 };
 
 impl IntervalExec {
@@ -104,8 +102,7 @@ impl IntervalExec {
         let share = |scan: &TableScanExec, origins: [&Origin; 1]| {
             (origins == [&Origin::Contig]).then(|| own_pieces(scan, &contigs))
         };
-        let rows =
-            narrowed_below(rows, [1], |expr| expr.downcast_ref::<Column>().map(Column::index), &share)?;
+        let rows = narrowed_below(rows, [1], plain_column, &share)?;
         rows.map(|rows| self.in_pieces(rows, "start", contigs)).transpose()
     }
 
@@ -152,11 +149,10 @@ impl IntervalExec {
         let end = Origin::Stored(Field::End);
         let last = if options.has_cigar { (4, &Origin::Stored(Field::Cigar)) } else { (3, &end) };
         let expected = [&Origin::Contig, &Origin::Stored(Field::Start), &end, last.1];
-        let column = |expr: &Arc<dyn PhysicalExpr>| expr.downcast_ref::<Column>().map(Column::index);
         let narrow = |scan: &TableScanExec, origins: [&Origin; 4]| {
             (origins == expected).then(|| change(scan, &pieces))
         };
-        Ok(narrowed_below(rows, [1, 2, 3, last.0], column, &narrow)?.map(|rows| (rows, pieces.clone())))
+        Ok(narrowed_below(rows, [1, 2, 3, last.0], plain_column, &narrow)?.map(|rows| (rows, pieces.clone())))
     }
 
     /// Each task counts the depth in its pieces of the genome.

@@ -2,7 +2,7 @@
 
 use std::sync::Arc;
 
-use arrow::datatypes::SchemaRef;
+use arrow::{array::RecordBatch, datatypes::SchemaRef};
 use datafusion::{
     common::{Result, internal_err},
     execution::{SendableRecordBatchStream, TaskContext},
@@ -12,33 +12,27 @@ use datafusion::{
         streaming::{PartitionStream, StreamingTableExec},
     },
 };
-use futures::{StreamExt as _, stream};
+use futures::{
+    StreamExt as _,
+    stream::{self, BoxStream},
+};
 use parking_lot::Mutex;
 
-use super::adapter::Batches;
-use crate::scan::narrowing::with_input;
-
-type Plan = Arc<dyn ExecutionPlan>;
-
-/// Runs an operator that has one input on `rows` instead.
-pub(super) fn run_on(operator: &Plan, rows: Batches, context: Arc<TaskContext>) -> Result<Batches> {
-    let [input] = operator.children()[..] else { return internal_err!("an operator has not one input") };
-    Ok(with_input(operator, Begun::plan(rows, input)?)?.execute(0, context)?.boxed())
-}
+type Batches = BoxStream<'static, Result<RecordBatch>>;
 
 /// The rows of an input that has begun to run.
 #[derive(derive_more::Debug)]
 #[debug("Begun")]
-pub(super) struct Begun {
+pub(crate) struct Begun {
     schema: SchemaRef,
     rows: Mutex<Option<Batches>>,
 }
 
 impl Begun {
     /// Returns a plan that runs once.
-    pub(super) fn plan(rows: Batches, input: &Plan) -> Result<Plan> {
-        let rows = Arc::new(Self { schema: input.schema(), rows: Mutex::new(Some(rows)) });
-        Ok(Arc::new(StreamingTableExec::try_new(input.schema(), vec![rows], None, [], false, None)?))
+    pub(crate) fn plan(rows: Batches, schema: SchemaRef) -> Result<Arc<dyn ExecutionPlan>> {
+        let rows = Arc::new(Self { schema: Arc::clone(&schema), rows: Mutex::new(Some(rows)) });
+        Ok(Arc::new(StreamingTableExec::try_new(schema, vec![rows], None, [], false, None)?))
     }
 }
 
