@@ -3,6 +3,7 @@
 mod calls;
 mod info;
 mod packed;
+mod samples;
 
 use std::collections::HashMap;
 
@@ -25,6 +26,7 @@ use crate::{
 };
 use calls::Calls;
 use info::Info;
+use samples::Samples;
 
 /// The columns between POS and INFO.
 const FIXED: [&str; 5] = ["id", "ref", "alt", "qual", "filter"];
@@ -38,8 +40,7 @@ pub struct VariantEncoder {
     header: crate::variants::Version,
     /// The added fields that have a value for each allele.
     numbers: HashMap<String, Number>,
-    /// The samples of the file, and the column of each.
-    samples: HashMap<String, usize>,
+    samples: Samples,
     /// For each source, the column of its lines that each sample of the file has.
     sources: HashMap<String, calls::Columns>,
 }
@@ -59,7 +60,7 @@ impl VariantEncoder {
             layout,
             header: crate::variants::Version::parse(header),
             sources: sources.collect(),
-            samples: samples.iter().cloned().zip(0..).collect(),
+            samples: Samples::new(samples),
         }
     }
 

@@ -1,10 +1,9 @@
 //! FORMAT and the sample columns of a VCF, of the map `genotypes`.
 
-use std::collections::HashMap;
-
 use arrow_array::RecordBatch;
+use foldhash::HashMap;
 
-use super::{Field, packed::Packed};
+use super::{Field, packed::Packed, samples::Samples};
 use crate::packed_line;
 use crate::{
     Fault,
@@ -34,7 +33,7 @@ impl Columns {
 
 /// The calls of a batch.
 pub(super) struct Calls<'a> {
-    samples: &'a HashMap<String, usize>,
+    samples: &'a Samples,
     /// Whether the line has the calls.
     are_spelled: bool,
     genotypes: Option<Maps>,
@@ -68,11 +67,7 @@ pub(super) fn no_call(first: Option<&[u8]>) -> &'static [u8] {
 }
 
 impl<'a> Calls<'a> {
-    pub(super) fn new(
-        layout: &RowLayout,
-        batch: &RecordBatch,
-        samples: &'a HashMap<String, usize>,
-    ) -> Result<Self, Fault> {
+    pub(super) fn new(layout: &RowLayout, batch: &RecordBatch, samples: &'a Samples) -> Result<Self, Fault> {
         let column = layout.changed(batch, "genotypes");
         let packed = column.map_or(Ok(None), |column| Packed::new(column, samples))?;
         let genotypes = column.filter(|_| packed.is_none()).map(|column| Maps::new("genotypes", column));
@@ -131,12 +126,11 @@ impl<'a> Calls<'a> {
 
     /// Returns the entry of the map for each sample of the file.
     fn entries(&self, row: usize) -> Result<Vec<Option<usize>>, Fault> {
-        let mut entries = vec![None; self.samples.len()];
-        let Some(genotypes) = &self.genotypes else { return Ok(entries) };
-        for entry in genotypes.entries(row) {
-            assign((genotypes.keys.value(entry), entry), self.samples, &mut entries)?;
-        }
-        Ok(entries)
+        let entries = self
+            .genotypes
+            .iter()
+            .flat_map(|own| own.entries(row).map(|entry| (own.keys.value(entry), entry)));
+        self.samples.indexes(entries)
     }
 
     fn put_values(
@@ -192,17 +186,4 @@ impl<'a> Calls<'a> {
 pub(super) fn put_column(text: &[u8], out: &mut Vec<u8>) {
     out.push(b'\t');
     genomdb_kernels::append(text, out);
-}
-
-/// Notes the index that a sample has in a row, at its column among the `samples` of the file.
-pub(super) fn assign(
-    (name, index): (&str, usize),
-    samples: &HashMap<String, usize>,
-    indexes: &mut [Option<usize>],
-) -> Result<(), Fault> {
-    match samples.get(name).and_then(|column| indexes.get_mut(*column)).map(|own| own.replace(index)) {
-        Some(None) => Ok(()),
-        Some(_) => Err(Fault::new("genotypes", format!("sample `{name}` occurs twice"))),
-        None => Err(Fault::new("genotypes", format!("the first rows have no sample `{name}`"))),
-    }
 }

@@ -1,28 +1,31 @@
 //! The sample columns of a VCF, of packed genotypes. Any other field of a call is that of the row's line.
 
-use std::collections::HashMap;
+use std::{collections::BTreeSet, sync::Arc};
 
 use arrow_array::{Array as _, ArrayRef, Int32Array, LargeBinaryArray, cast::AsArray as _, types::Int32Type};
-use genomdb_genome::variant::SampleSubset;
-use genomdb_genome::variant::{Calls, NO_VALUE, Roster};
+use foldhash::HashMap;
+use genomdb_genome::variant::{Calls, NO_VALUE};
 
-use super::calls::{Columns, Spelled, no_call, put_column};
-use crate::Fault;
-use crate::packed_line;
+use super::{
+    calls::{Columns, Spelled, no_call, put_column},
+    samples::{Positions, Samples},
+};
+use crate::{Fault, packed_line};
+
+/// To look up the code of one sample takes as long as to unpack those of so many.
+const SEARCH_COST: usize = 32;
 
 /// The genotypes of a batch.
 pub(super) struct Packed {
     keys: Int32Array,
     calls: LargeBinaryArray,
     /// For each roster that a row has, the position there of each sample of the file.
-    positions: HashMap<i32, Vec<Option<usize>>>,
-    /// The same for the rosters that have all samples of the file, in their order.
-    subsets: foldhash::HashMap<i32, SampleSubset>,
+    positions: HashMap<i32, Arc<Positions>>,
 }
 
 impl Packed {
-    /// Reads a column, if it is packed; `samples` are those of the file, with their columns.
-    pub(super) fn new(column: &ArrayRef, samples: &HashMap<String, usize>) -> Result<Option<Self>, Fault> {
+    /// Reads a column, if it is packed; `samples` are those of the file.
+    pub(super) fn new(column: &ArrayRef, samples: &Samples) -> Result<Option<Self>, Fault> {
         let Some([rosters, calls]) = column.as_struct_opt().map(|own| own.columns()) else { return Ok(None) };
         let Some((rosters, calls)) = rosters.as_dictionary_opt::<Int32Type>().zip(calls.as_binary_opt())
         else {
@@ -34,22 +37,13 @@ impl Packed {
             .iter()
             .enumerate()
             .map(|(row, key)| key.filter(|_| column.is_valid(row) && calls.is_valid(row)));
-        let (keys, mut positions): (Int32Array, _) = (keys.collect(), HashMap::new());
-        for key in keys.iter().flatten().collect::<std::collections::BTreeSet<_>>() {
-            let mut own = vec![None; samples.len()];
-            for (position, name) in Roster::names_of(names.value(key as usize)).enumerate() {
-                name.map_or(Ok(()), |name| super::calls::assign((name, position), samples, &mut own))?;
-            }
-            positions.insert(key, own);
+        let (keys, mut positions): (Int32Array, _) = (keys.collect(), HashMap::default());
+        for key in keys.iter().flatten().collect::<BTreeSet<_>>() {
+            let start = names.value_offsets().get(key as usize).map_or(0, |start| *start as usize);
+            let roster = names.values().slice_with_length(start, names.value(key as usize).len());
+            positions.insert(key, samples.positions(roster)?);
         }
-        let subset =
-            |own: &[Option<usize>]| SampleSubset::new(&own.iter().copied().collect::<Option<Vec<_>>>()?);
-        let subsets = positions
-            .iter()
-            .filter(|_| samples.len() >= packed_line::SAMPLES_MIN)
-            .filter_map(|(key, own)| Some((*key, subset(own)?)))
-            .collect();
-        Ok(Some(Self { keys, calls: calls.clone(), positions, subsets }))
+        Ok(Some(Self { keys, calls: calls.clone(), positions }))
     }
 
     /// Appends FORMAT and the calls of so many `samples`, each after a tab; `line` has those of the row's line.
@@ -63,9 +57,9 @@ impl Packed {
             Calls::of(self.calls.value(row)),
             line.is_some_and(|(text, _)| text == b"GT" || text.starts_with(b"GT\t")),
         );
+        let positions = self.positions.get(&self.keys.value(row)).filter(|_| self.keys.is_valid(row));
         if has_only_gt
-            && self.keys.is_valid(row)
-            && let Some(subset) = self.subsets.get(&self.keys.value(row))
+            && let Some(subset) = positions.and_then(|own| own.subset.as_ref())
             && calls.genotypes().all(|(text, count)| count == 0 || !matches!(text, b"" | NO_VALUE))
         {
             let mut packed = Vec::with_capacity(self.calls.value(row).len());
@@ -73,18 +67,23 @@ impl Packed {
             put_column(b"GT", out);
             return packed_line::put(&packed, out);
         }
-        let positions = self
-            .positions
-            .get(&self.keys.value(row))
-            .filter(|_| self.keys.is_valid(row))
-            .map_or(&[][..], Vec::as_slice);
+        let positions = positions.map_or(&[][..], |own| &own.of_samples);
         let strings: Vec<&[u8]> = calls
             .genotypes()
             .map(|(text, _)| if matches!(text, b"" | NO_VALUE) { b"." } else { text })
             .collect();
-        let mut codes = vec![0_u32; calls.samples()];
-        calls.each(|position, code| codes.get_mut(position).into_iter().for_each(|own| *own = code as u32));
-        let genotype = |sample: usize| strings.get(*codes.get((*positions.get(sample)?)?)? as usize).copied();
+        let mut codes =
+            vec![0_u32; if samples * SEARCH_COST < calls.samples() { 0 } else { calls.samples() }];
+        if !codes.is_empty() {
+            calls.each(|position, code| {
+                codes.get_mut(position).into_iter().for_each(|own| *own = code as u32)
+            });
+        }
+        let code = |position: usize| match codes.get(position) {
+            Some(code) => Some(*code as usize),
+            None => (position < calls.samples()).then(|| calls.code(position)),
+        };
+        let genotype = |sample: usize| strings.get(code((*positions.get(sample)?)?)?).copied();
         if has_only_gt {
             put_column(b"GT", out);
             for sample in 0..samples {
