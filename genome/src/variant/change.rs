@@ -52,6 +52,11 @@ impl AlleleKind {
     /// assert_eq!(AlleleKind::of("CA", "C"), AlleleKind::Deletion);
     /// ```
     pub fn of(reference: &str, allele: &str) -> Self {
+        if let (&[old @ (b'A' | b'C' | b'G' | b'T')], &[new @ (b'A' | b'C' | b'G' | b'T')]) =
+            (reference.as_bytes(), allele.as_bytes())
+        {
+            return if old == new { Self::Reference } else { Self::Snv };
+        }
         match allele {
             "." | "" | "<*>" | "<X>" | "<NON_REF>" => return Self::Reference,
             "*" => return Self::Overlapping,

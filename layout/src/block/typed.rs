@@ -2,18 +2,19 @@
 
 use std::sync::Arc;
 
-use arrow_array::{ArrayRef, BooleanArray, Float64Array, Int64Array, ListArray, StringArray, new_null_array};
+use arrow_array::{ArrayRef, BooleanArray, ListArray, StringArray, new_null_array};
 use arrow_array::{
     ArrowPrimitiveType, PrimitiveArray,
     types::{Float64Type, Int64Type},
 };
+use arrow_buffer::NullBuffer;
 use arrow_schema::{DataType, FieldRef};
 use genomdb_genome::variant::NO_VALUE;
 
 use super::field_page::{base_of, bases};
 use super::{
     BlockReader, Column, NamedColumn, RowRanges,
-    decode::{StringsBuilder, arrow_offsets, nulls},
+    decode::{StringsBuilder, arrow_offsets},
     genotypes::GT,
 };
 use crate::{
@@ -58,7 +59,7 @@ impl Value<'_> {
     }
 
     /// Appends the value as a row of its own, NULL where it is missing.
-    #[inline]
+    #[inline(always)]
     fn put(self, strings: &mut StringsBuilder) {
         let is_missing = match self {
             Self::Text(text) => text == b"." || text == NO_VALUE,
@@ -89,13 +90,6 @@ impl Stored {
         }
     }
 
-    fn is_dot(&self, row: usize) -> bool {
-        match self {
-            Self::Strings(strings) => strings.get(row) == b".",
-            Self::Decimals(numbers) => matches!(numbers.get(row), [only] if only.is_missing()),
-        }
-    }
-
     /// Returns an array for the strings of some rows.
     fn room_for(&self, rows: &RowRanges) -> StringsBuilder {
         StringsBuilder::with_capacity(
@@ -121,14 +115,55 @@ impl Stored {
         }
     }
 
-    fn each<'a>(&'a self, row: usize, take: impl FnMut(Value<'a>)) {
-        match self {
-            Self::Strings(strings) if strings.get(row).is_empty() => {}
-            Self::Strings(strings) => {
-                genomdb_kernels::split(strings.get(row), b',').map(Value::Text).for_each(take)
+    /// Passes on the values of some rows, and returns the end of each row among them, after a leading 0. With
+    /// `skips_dots`, a row that is a dot has no values.
+    fn lists<'a>(
+        &'a self,
+        (rows, skips_dots): (&RowRanges, bool),
+        mut take: impl FnMut(Value<'a>),
+    ) -> Vec<usize> {
+        let (mut ends, mut count) = (Vec::with_capacity(rows.len() + 1), 0);
+        ends.push(0);
+        let mut take = |value| {
+            take(value);
+            1
+        };
+        for range in rows.ranges() {
+            match self {
+                Self::Strings(strings) => ends.extend(range.clone().map(|row| {
+                    count += match strings.get(row) {
+                        b"" => 0,
+                        b"." if skips_dots => 0,
+                        only @ &[letter] if letter != b',' => take(Value::Text(only)),
+                        text => genomdb_kernels::split(text, b',').map(Value::Text).map(&mut take).sum(),
+                    };
+                    count
+                })),
+                Self::Decimals(numbers) => ends.extend(range.clone().map(|row| {
+                    count += match numbers.get(row) {
+                        [only] if skips_dots && only.is_missing() => 0,
+                        all => all.iter().copied().map(Value::Number).map(&mut take).sum(),
+                    };
+                    count
+                })),
             }
-            Self::Decimals(numbers) => numbers.get(row).iter().copied().map(Value::Number).for_each(take),
         }
+        ends
+    }
+
+    /// As [`Stored::lists`], and returns the values as numbers.
+    fn number_lists<'a, T: ArrowPrimitiveType>(
+        &'a self,
+        rows: (&RowRanges, bool),
+        number: impl Fn(Value<'a>) -> Option<T::Native>,
+    ) -> (Vec<usize>, ArrayRef) {
+        let (mut values, mut valid) = (Vec::with_capacity(rows.0.len()), Vec::with_capacity(rows.0.len()));
+        let ends = self.lists(rows, |value| {
+            let value = number(value);
+            values.push(value.unwrap_or_default());
+            valid.push(value.is_some());
+        });
+        (ends, Arc::new(PrimitiveArray::<T>::new(values.into(), valid_where(&valid))))
     }
 
     /// Appends the text of a row as it appeared in the file.
@@ -275,37 +310,19 @@ impl BlockReader {
         rows: &RowRanges,
     ) -> Result<ListArray, LayoutError> {
         // A field that is there may have a value that is missing; a variant without ALT has no allele.
-        let is_text = matches!(column, Column::Value(_));
-        let is_missing = |row| is_text && stored.is_dot(row);
-        let mut ends = Vec::with_capacity(rows.len() + 1);
-        ends.push(0);
-        let (mut integers, mut floats) = (Vec::new(), Vec::new());
-        let mut strings = stored.room_for(rows);
-        let mut count = 0;
-        for row in rows.iter() {
-            if is_missing(row) {
-                ends.push(count);
-                continue;
+        let rows = (rows, matches!(column, Column::Value(_)));
+        let (ends, values): (_, ArrayRef) = match item.data_type() {
+            DataType::Int64 => stored.number_lists::<Int64Type>(rows, Value::integer),
+            DataType::Float64 => stored.number_lists::<Float64Type>(rows, Value::float),
+            _ => {
+                let mut strings = stored.room_for(rows.0);
+                (stored.lists(rows, |value| value.put(&mut strings)), Arc::new(strings.finish(self, column)?))
             }
-            stored.each(row, |value| {
-                count += 1;
-                match item.data_type() {
-                    DataType::Int64 => integers.push(value.integer()),
-                    DataType::Float64 => floats.push(value.float()),
-                    _ => value.put(&mut strings),
-                }
-            });
-            ends.push(count);
-        }
-        let values: ArrayRef = match item.data_type() {
-            DataType::Int64 => Arc::new(Int64Array::from(integers)),
-            DataType::Float64 => Arc::new(Float64Array::from(floats)),
-            _ => Arc::new(strings.finish(self, column)?),
         };
         let offsets = arrow_offsets(&ends);
         let offsets = offsets.ok_or_else(|| self.corrupt(column, "its lists are too long"))?;
-        let valid: Vec<bool> = rows.iter().map(|row| !stored.is_empty(row) && !is_missing(row)).collect();
-        ListArray::try_new(Arc::clone(item), offsets, values, nulls(valid.into_iter()))
+        let valid = valid_where(&Vec::from_iter(ends.array_windows().map(|[start, end]| start < end)));
+        ListArray::try_new(Arc::clone(item), offsets, values, valid)
             .map_err(|error| self.corrupt(column, error))
     }
 }
@@ -320,6 +337,9 @@ fn numbers<T: ArrowPrimitiveType>(
         values.push(value.unwrap_or_default());
         valid.push(value.is_some());
     });
-    let valid = arrow_buffer::BooleanBuffer::collect_bool(valid.len(), |row| valid.get(row) == Some(&true));
-    PrimitiveArray::new(values.into(), (valid.count_set_bits() < valid.len()).then(|| valid.into()))
+    PrimitiveArray::new(values.into(), valid_where(&valid))
+}
+
+fn valid_where(valid: &[bool]) -> Option<NullBuffer> {
+    (!valid.iter().fold(true, |all, valid| all & valid)).then(|| valid.into())
 }

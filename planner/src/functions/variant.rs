@@ -223,6 +223,7 @@ fn matches(arguments: &Arguments<'_>) -> Result<ArrayRef> {
     let mut has_others = false;
     let matched = rows.map(|((left, (start, end)), (right, (other_start, other_end)))| {
         let ((reference, own), (other, others)) = (left?, right?);
+        let may_have_others = own.len() + others.len() > 2;
         let sites = [
             (Site::new(start?, end?, reference), &own),
             (Site::new(other_start?, other_end?, other), &others),
@@ -230,7 +231,7 @@ fn matches(arguments: &Arguments<'_>) -> Result<ArrayRef> {
         let [own, others] = sites
             .map(|(site, strings)| site.alleles(strings.iter().copied()).filter(|allele| allele.is_change()));
         let is_match = own.clone().any(|own| others.clone().any(|other| own.is_same(&other)));
-        has_others |= is_match && own.count() + others.count() > 2;
+        has_others = has_others || may_have_others && is_match && own.count() + others.count() > 2;
         Some(is_match)
     });
     let matched: BooleanArray = matched.collect();
