@@ -13,6 +13,7 @@ mod json;
 mod loss;
 mod markdown;
 mod nested;
+mod parquet_file;
 mod portable;
 mod report;
 pub(crate) mod result;
@@ -35,12 +36,7 @@ use arrow::{
     ipc::writer::StreamWriter,
 };
 use genomdb_planner::deduplicate_names;
-use parquet::{
-    arrow::ArrowWriter,
-    basic::{Compression, ZstdLevel},
-    errors::ParquetError,
-    file::properties::WriterProperties,
-};
+use parquet::errors::ParquetError;
 
 pub(crate) use delimited::writer_of_dialect;
 pub(crate) use dialect::Dialect;
@@ -49,7 +45,6 @@ pub use file_name::{FileNameError, ResultFileFormat};
 pub use format::ResultFormat;
 pub(crate) use format::TABLE_ORDER_SETTING;
 pub use heading::heading;
-use portable::Limits;
 pub use portable::with_distinct_dictionaries;
 pub(crate) use report::ReportWriter;
 pub use result_file::{ResultFile, ResultFileError};
@@ -183,29 +178,6 @@ impl<W: Write + Send> ResultWriter for ArrowStream<W> {
     fn finish(mut self: Box<Self>) -> Result<(), OutputError> {
         self.0.finish()?;
         Ok(self.0.get_mut().flush()?)
-    }
-}
-
-struct Parquet<W: Write + Send>(ArrowWriter<W>, SchemaRef);
-
-impl<W: Write + Send> Parquet<W> {
-    fn new(schema: &SchemaRef, output: W) -> Result<Self, OutputError> {
-        let properties =
-            WriterProperties::builder().set_compression(Compression::ZSTD(ZstdLevel::default())).build();
-        let schema = distinct(schema);
-        let written = Limits::KeysAndStructs.apply(&RecordBatch::new_empty(Arc::clone(&schema)))?.schema();
-        Ok(Self(ArrowWriter::try_new(output, written, Some(properties))?, schema))
-    }
-}
-
-impl<W: Write + Send> ResultWriter for Parquet<W> {
-    fn write(&mut self, batch: &RecordBatch) -> Result<(), OutputError> {
-        Ok(self.0.write(&Limits::KeysAndStructs.apply(&renamed(batch, &self.1)?)?)?)
-    }
-
-    fn finish(self: Box<Self>) -> Result<(), OutputError> {
-        let mut output = self.0.into_inner()?;
-        Ok(output.flush()?)
     }
 }
 

@@ -10,11 +10,13 @@ use arrow::{
 };
 
 use super::{
-    ArrowStream, OutputError, Parquet, ResultWriter, bed, bytes,
+    ArrowStream, OutputError, ResultWriter, bed, bytes,
     delimited::{Cells, DelimitedWriter},
     feather,
     json::{Integers, JsonWriter},
-    markdown, sam,
+    markdown,
+    parquet_file::Parquet,
+    sam,
     sequences::SequenceWriter,
     table, vertical, xlsx,
 };

@@ -181,6 +181,27 @@ fn binary_formats_read_back() {
 }
 
 #[test]
+fn the_row_groups_of_parquet_are_bounded_and_in_order() {
+    let batch = |number: i64| {
+        let values: ArrayRef = Arc::new(Int64Array::from(vec![number]));
+        let text: ArrayRef = Arc::new(StringArray::from(vec!["x".repeat(9 << 20)]));
+        RecordBatch::try_from_iter([("n", values), ("text", text)]).unwrap()
+    };
+    let mut bytes = Vec::new();
+    let mut writer = ResultFormat::Parquet.writer(batch(0).schema(), &mut bytes).unwrap();
+    (0..9).for_each(|number| writer.write(&batch(number)).unwrap());
+    writer.finish().unwrap();
+    let file =
+        parquet::arrow::arrow_reader::ParquetRecordBatchReaderBuilder::try_new(::bytes::Bytes::from(bytes))
+            .unwrap();
+    assert_eq!(
+        Vec::from_iter(file.metadata().row_groups().iter().map(|group| group.num_rows())),
+        [2, 2, 2, 2, 1]
+    );
+    assert!(file.with_batch_size(1).build().unwrap().map(Result::unwrap).eq((0..9).map(batch)));
+}
+
+#[test]
 fn a_sheet_keeps_digits_and_texts() {
     use genomdb_formats::{OpenOptions, ReadOptions, Source, TabularLayout, TabularReader, Tolerance};
     let numbers: ArrayRef = Arc::new(Int64Array::from(vec![Some(-7), Some((1 << 53) + 1), None]));
