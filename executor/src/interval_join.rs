@@ -132,6 +132,28 @@ impl IntervalJoinExec {
         Self::new(inputs, self.condition.clone(), self.kind, output, self.regions.clone())
     }
 
+    /// The same join of other inputs, with regions of its own.
+    pub(crate) fn over(&self, inputs: (Arc<dyn ExecutionPlan>, Arc<dyn ExecutionPlan>)) -> Result<Self> {
+        rule::narrowing(inputs, self.condition.clone(), self.kind, (self.schema(), self.output.clone()))
+    }
+
+    /// The same join, which shows no row of its probe side on its own; `None` if it shows those of both sides.
+    pub(crate) fn collecting_shown_side(&self) -> Option<Self> {
+        if self.kind.shown.probe == Alone::None {
+            return Some(self.clone());
+        }
+        let output = self.output.iter().map(|column| match *column {
+            Column::Build(index) => Column::Probe(index),
+            Column::Probe(index) => Column::Build(index),
+            other => other,
+        });
+        let (inputs, output) =
+            ((Arc::clone(&self.left), Arc::clone(&self.right)), (self.schema(), output.collect()));
+        let kind = self.kind.exchanged();
+        (kind.shown.probe == Alone::None)
+            .then(|| Self::new(inputs, self.condition.clone(), kind, output, None))
+    }
+
     pub(crate) fn side(&self, side: JoinSide) -> (&Arc<dyn ExecutionPlan>, &IntervalExprs) {
         match side {
             JoinSide::Left => (&self.left, &self.condition.left),

@@ -4,6 +4,7 @@ pub(crate) mod begun;
 pub(crate) mod bounded_functions;
 pub(crate) mod cpu_time;
 pub(crate) mod memory;
+pub(crate) mod phase;
 pub(crate) mod reactor;
 pub(crate) mod row_bytes;
 pub(crate) mod sources_read;

@@ -17,6 +17,7 @@ mod merge;
 mod named_rows;
 pub(crate) mod narrowing;
 mod packed;
+mod parts;
 pub(crate) mod pieces;
 mod plan;
 mod read;
@@ -30,6 +31,7 @@ pub(crate) mod spans;
 mod statistics;
 mod stream;
 mod top;
+mod windows;
 mod zones;
 
 use std::{collections::BTreeSet, sync::Arc};
@@ -91,6 +93,8 @@ pub struct TableScanExec {
     /// Whether the rows leave as one stream in their order, not as several in parallel: by contig and start, or
     /// as they came if they have no coordinates.
     ordered: bool,
+    /// `None` unless this is a part of another scan.
+    part: Option<parts::Part>,
     target_partitions: usize,
     /// The partitions that even a few blocks are divided into.
     partitions_min: usize,
@@ -128,6 +132,7 @@ impl TableScanExec {
             limit,
             top: None,
             ordered: false,
+            part: None,
             target_partitions: config.target_partitions(),
             partitions_min: if config.get_extension::<Dividing>().is_some() { 2 } else { 1 },
             dynamic: None,
@@ -151,7 +156,7 @@ impl TableScanExec {
     }
 
     /// Returns the number of blocks that are read, or an estimate.
-    fn block_count(&self) -> usize {
+    pub(crate) fn block_count(&self) -> usize {
         let all = self.survey.counts.blocks;
         match self.limit {
             _ if self.is_listed() => self.blocks().len(),
@@ -272,18 +277,24 @@ impl TableScanExec {
             && self.rows() > rows_min as u64
     }
 
+    /// Adds the blocks to those that the query is going to read.
+    pub(crate) fn announce_blocks(&self, context: &TaskContext) {
+        Usage::from_context(context).plan_blocks(self.block_count() as u64, self.survey.counts.blocks_known);
+    }
+
+    pub(crate) fn source_count(&self) -> usize {
+        self.selection.source_count()
+    }
+
+    pub(crate) const fn has_filters(&self) -> bool {
+        !self.filters.is_empty()
+    }
+
     /// The same scan as one stream in the order of its rows.
     pub(crate) fn ordered(&self) -> Self {
         let mut scan = self.fresh();
         scan.ordered = true;
         scan.set_partitions();
-        scan
-    }
-
-    /// The same scan for only the rows that overlap regions which are set while the query runs.
-    pub(crate) fn with_dynamic_regions(&self, regions: DynamicRegions) -> Self {
-        let mut scan = self.fresh();
-        scan.dynamic = Some(regions);
         scan
     }
 
@@ -384,9 +395,8 @@ impl ExecutionPlan for TableScanExec {
     }
 
     fn execute(&self, partition: usize, context: Arc<TaskContext>) -> Result<SendableRecordBatchStream> {
-        if partition == 0 {
-            let known = self.survey.counts.blocks_known;
-            Usage::from_context(&context).plan_blocks(self.block_count() as u64, known);
+        if partition == 0 && self.part.is_none() {
+            self.announce_blocks(&context);
         }
         match &self.dataset.files {
             Some(files) => files::execute(self, (files, partition), &context),

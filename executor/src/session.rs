@@ -120,7 +120,7 @@ pub(crate) fn state(config: &Config, node: &Arc<NodeMemory>) -> Result<SessionSt
         .with_default_features()
         .with_config(options)
         .with_query_planner(Arc::new(IntervalPlanner))
-        .with_runtime_env(runtime(pool, SpillDirectory::new(&config.spill_folder))?)
+        .with_runtime_env(runtime(pool, SpillDirectory::new(&config.spill_folder, Arc::default()))?)
         .with_analyzer_rules(analyzer_rules())
         .with_optimizer_rules(optimizer_rules())
         .with_physical_optimizer_rules(rules())

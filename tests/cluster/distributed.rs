@@ -217,3 +217,20 @@ fn ranges_split_and_move_under_a_query() {
     assert!(cluster.ask(&["ranges"])["ranges"].as_array().unwrap().len() > 2);
     wait_until_idle(&cluster.nodes);
 }
+
+#[test]
+fn a_divided_join_spills() {
+    let cluster = start();
+    let side = "(SELECT qname, repeat(qname, 60) AS text FROM reads)";
+    let query =
+        format!("SELECT count(*) AS n FROM {side} a JOIN {side} b ON a.qname = b.qname AND a.text <= b.text");
+    let settings = json!({
+        "query.max_memory": "8MiB",
+        "datafusion.optimizer.hash_join_single_partition_threshold_rows": 0,
+        "datafusion.optimizer.hash_join_single_partition_threshold": 0,
+    });
+    let before = metric(&cluster.nodes[0], "distributed_total");
+    assert_all_reads(begin(&cluster.nodes[0], &query, settings));
+    assert_eq!(metric(&cluster.nodes[0], "distributed_total"), before + 1);
+    wait_until_idle(&cluster.nodes);
+}

@@ -3,7 +3,11 @@
 use std::sync::Arc;
 
 use datafusion::{
-    common::{Result, config::ConfigNonZeroUsize, tree_node::Transformed},
+    common::{
+        Result,
+        config::ConfigNonZeroUsize,
+        tree_node::{Transformed, TransformedResult as _},
+    },
     execution::{SendableRecordBatchStream, SessionState, TaskContext, runtime_env::RuntimeEnv},
     logical_expr::{ExplainFormat, LogicalPlan},
     physical_plan::{
@@ -25,7 +29,10 @@ use crate::{
     QueryOptions, TableScanExec, Usage, quantiles,
     resources::{memory::QueryMemory, reactor::awaited_off_the_reactor},
     rules::{
-        groups_by_position, large_groups, large_join, large_values::Bounds, nulls_first, with_shortcuts,
+        by_position, for_stage, join_bounds, large_groups,
+        large_join::{self, Reading},
+        large_values::Bounds,
+        nulls_first, whole_windows, with_shortcuts,
     },
     settings::pushdown,
 };
@@ -93,23 +100,37 @@ impl Planned {
         limit > 0 && self.bytes().is_none_or(|bytes| bytes > limit / EXPANSION_MAX)
     }
 
+    /// Returns the plan as it runs, and whether the `bounds` may start it again.
+    fn with_last_rules(&self, bounds: &Arc<Bounds>) -> Result<Transformed<Arc<dyn ExecutionPlan>>> {
+        let (mut plan, config) = (Arc::clone(&self.plan), self.context.session_config());
+        match (self.is_staged, pushdown(config.options())) {
+            // The metrics of a task are assigned to the operators that were planned.
+            (true, true) if !plan.is::<AnalyzeExec>() => return for_stage(plan).map(Transformed::no),
+            (true, _) => return Ok(Transformed::no(plan)),
+            (false, false) => return bounds.apply(plan),
+            (false, true) => {}
+        }
+        let own = Arc::clone(bounds);
+        let bounded = move |plan| own.apply(plan)?.map_data(|plan| large_join::apply(plan, Reading::Both));
+        let of_run = bounded.clone();
+        let before = Arc::clone(&plan);
+        plan = by_position::joins(plan, &self.context, Arc::new(move |join| of_run(join).data()))?;
+        let has_runs = !Arc::ptr_eq(&plan, &before);
+        plan = by_position::groups_and_sorts(join_bounds::apply(plan)?, config.batch_size())?;
+        if large_groups::applies_to(&plan)? && self.may_spill() {
+            plan = large_groups::apply(plan)?;
+        }
+        let Transformed { data, transformed, .. } = bounded(with_shortcuts(plan)?)?;
+        Ok(Transformed::new_transformed(whole_windows::apply(data)?, transformed || has_runs))
+    }
+
     fn execute(mut self) -> Result<Running> {
         if self.watches_nulls() {
             self.plan = nulls_first::watched(self.plan)?;
         }
-        let has_shortcuts = !self.is_staged && pushdown(self.context.session_config().options());
-        if has_shortcuts {
-            self.plan = groups_by_position::apply(self.plan, self.context.session_config().batch_size())?;
-            if large_groups::applies_to(&self.plan)? && self.may_spill() {
-                self.plan = large_groups::apply(self.plan)?;
-            }
-            self.plan = with_shortcuts(self.plan)?;
-        }
-        let Self { plan, context, memory, logical, state, is_staged } = self;
-        let bounds = Bounds::from_context(&context);
-        let Transformed { data: plan, transformed: may_restart, .. } =
-            if is_staged { Transformed::no(plan) } else { bounds.apply(plan)? };
-        let plan = if has_shortcuts { large_join::apply(plan)? } else { plan };
+        let bounds = Bounds::from_context(&self.context);
+        let Transformed { data: plan, transformed: may_restart, .. } = self.with_last_rules(&bounds)?;
+        let Self { context, memory, logical, state, is_staged, .. } = self;
         let mut stream = execute_stream(Arc::clone(&plan), Arc::clone(&context))?;
         let is_analysis =
             plan.downcast_ref::<AnalyzeExec>().is_some_and(|own| *own.format() == ExplainFormat::Indent);

@@ -45,7 +45,7 @@ impl Executor {
         let options = self.query_options();
         usage.warnings().adopt(&prepared.warnings, &options.warnings)?;
         let memory = Arc::new(QueryMemory::new(options.max_memory, Arc::clone(&self.memory)));
-        let spills = SpillDirectory::new(&self.config.spill_folder);
+        let spills = SpillDirectory::new(&self.config.spill_folder, Arc::clone(&usage.phases));
         let runtime = session::runtime(Arc::clone(&memory), Arc::clone(&spills))?;
         usage.begin(Arc::clone(&runtime.memory_pool), options.max_bytes_scanned.0);
         let mut state = self.state_of_run(&usage, usage.warnings(), &options)?;

@@ -60,6 +60,12 @@ impl Kind {
         }
     }
 
+    /// The same join, which collects the other side.
+    pub(super) fn exchanged(self) -> Self {
+        let Shown { pairs, build, probe } = self.shown;
+        Self { build: self.build.negate(), shown: Shown { pairs, build: probe, probe: build }, ..self }
+    }
+
     /// The same join where each row of one side is shown once, with the number of its matches: every row, or only those
     /// that have one.
     pub(super) fn counted(self, side: JoinSide) -> Self {

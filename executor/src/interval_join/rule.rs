@@ -86,7 +86,17 @@ pub(super) fn planned(
     kind: Kind,
     output: (SchemaRef, Vec<Column>),
 ) -> Result<Arc<dyn ExecutionPlan>> {
-    let (mut left, mut right) = (Arc::clone(join.left()), Arc::clone(join.right()));
+    let inputs = (Arc::clone(join.left()), Arc::clone(join.right()));
+    Ok(Arc::new(narrowing(inputs, condition, kind, output)?))
+}
+
+/// Returns a join whose probe side reads only the regions of the collected side, if it can.
+pub(super) fn narrowing(
+    (mut left, mut right): (Arc<dyn ExecutionPlan>, Arc<dyn ExecutionPlan>),
+    condition: Condition,
+    kind: Kind,
+    output: (SchemaRef, Vec<Column>),
+) -> Result<IntervalJoinExec> {
     let mut regions = None;
     if kind.shown.may_skip_probe_rows() {
         let (probe, interval_exprs) = match kind.build {
@@ -99,7 +109,7 @@ pub(super) fn planned(
             regions = Some(handle);
         }
     }
-    Ok(Arc::new(IntervalJoinExec::new((left, right), condition, kind, output, regions)))
+    Ok(IntervalJoinExec::new((left, right), condition, kind, output, regions))
 }
 
 /// Returns the side to collect where the rows of `counted` are shown with their numbers of matches.
@@ -179,7 +189,7 @@ fn narrowed(
         [Some(chrom), Some(start), Some(end)] => {
             let interval = [Origin::Contig, Origin::Stored(Field::Start), Origin::Stored(Field::End)];
             narrowed_below(plan, [chrom, start, end], column, &|scan, origins| {
-                (origins == interval.each_ref()).then(|| scan.with_dynamic_regions(regions.clone()))
+                (origins == interval.each_ref()).then(|| scan.within(regions.clone()))
             })
         }
         _ => Ok(None),

@@ -3,6 +3,7 @@
 
 mod joined_text;
 mod lambdas;
+mod list_element;
 mod size;
 mod work;
 
@@ -25,6 +26,7 @@ use datafusion::{
         tree_node::{Transformed, TreeNode},
     },
     execution::memory_pool::{MemoryConsumer, MemoryLimit},
+    functions_nested::extract::array_element_udf,
     logical_expr::{
         ColumnarValue, Documentation, Expr, LogicalPlan, Operator, ReturnFieldArgs, ScalarFunctionArgs,
         ScalarUDF, ScalarUDFImpl, Signature,
@@ -38,6 +40,7 @@ use genomdb_planner::rewrite_expressions;
 use self::{
     joined_text::JoinedText,
     lambdas::with_bounded_copies,
+    list_element::ListElement,
     size::Sizes,
     work::{Estimate, Work},
 };
@@ -57,7 +60,8 @@ const ROW_STEPS_MAX: u64 = 1 << 32;
 /// The most copies of a value on its way to the client.
 const COPIES: u64 = 4;
 
-/// Replaces functions that need a bound by [`Bounded`] ones, wherever the planner took them from.
+/// Replaces functions that need a bound by [`Bounded`] ones, wherever the planner took them from, and `list[n]` by a
+/// faster function.
 #[derive(Debug, Default)]
 pub(crate) struct BoundedFunctionsRule;
 
@@ -76,6 +80,10 @@ impl AnalyzerRule for BoundedFunctionsRule {
 
 fn bounded(expr: Expr) -> Transformed<Expr> {
     match expr {
+        Expr::ScalarFunction(call) if call.func == array_element_udf() => {
+            let func = Arc::new(ScalarUDF::new_from_impl(ListElement(call.func)));
+            Transformed::yes(Expr::ScalarFunction(ScalarFunction { func, args: call.args }))
+        }
         Expr::ScalarFunction(call) if !call.func.inner().is::<Bounded>() => {
             match work::estimate(call.func.name()) {
                 Some(estimate) => {

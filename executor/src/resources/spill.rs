@@ -9,6 +9,7 @@ use std::{
         Arc,
         atomic::{AtomicU64, Ordering},
     },
+    time::Instant,
 };
 
 use arrow::datatypes::SchemaRef;
@@ -23,6 +24,8 @@ use datafusion::{
 };
 use futures::Stream;
 use genomdb_storage::TempFile;
+
+use super::phase::Phases;
 
 /// Bytes that are read at a time.
 const PIECE_BYTES: usize = 256 << 10;
@@ -42,11 +45,12 @@ pub(crate) struct SpillDirectory {
     path: PathBuf,
     /// The bytes of the files that still exist.
     bytes: AtomicU64,
+    phases: Arc<Phases>,
 }
 
 impl SpillDirectory {
-    pub(crate) fn new(path: &Path) -> Arc<Self> {
-        Arc::new(Self { path: path.to_owned(), bytes: AtomicU64::new(0) })
+    pub(crate) fn new(path: &Path, phases: Arc<Phases>) -> Arc<Self> {
+        Arc::new(Self { path: path.to_owned(), bytes: AtomicU64::new(0), phases })
     }
 
     pub(crate) fn create(self: &Arc<Self>) -> Result<Spill> {
@@ -108,11 +112,13 @@ impl Spill {
     pub(crate) fn append(&self, bytes: &[u8]) -> io::Result<u64> {
         let (length, directory) = (bytes.len() as u64, &self.size.directory);
         self.file.append(bytes).map_err(|error| directory.explain(&error, length))?;
+        directory.phases.write_spill(length);
         directory.bytes.fetch_add(length, Ordering::Relaxed);
         Ok(self.size.bytes.fetch_add(length, Ordering::Relaxed))
     }
 
     pub(crate) fn read_exact_at(&self, buffer: &mut [u8], offset: u64) -> io::Result<()> {
+        self.size.directory.phases.read_spill(buffer.len() as u64, Instant::now());
         self.file.read_exact_at(buffer, offset)
     }
 }
@@ -123,12 +129,13 @@ impl SpillFile for Spill {
     }
 
     fn read_stream(&self) -> Result<Pin<Box<dyn Stream<Item = Result<Bytes>> + Send>>> {
-        let file = self.file.clone();
+        let (file, directory) = (self.file.clone(), Arc::clone(&self.size.directory));
         Ok(Box::pin(futures::stream::try_unfold(0, move |offset| {
-            let file = file.clone();
+            let (file, phases) = (file.clone(), Arc::clone(&directory.phases));
             async move {
                 let piece = SpawnedTask::spawn_blocking(move || read(&file, offset)).await;
                 let piece = piece.map_err(|error| exec_datafusion_err!("{error}"))??;
+                phases.read_spill(piece.len() as u64, Instant::now());
                 let next = offset + piece.len() as u64;
                 Ok((!piece.is_empty()).then_some((piece, next)))
             }
@@ -176,7 +183,7 @@ mod tests {
     #[test]
     fn a_full_disk_reports_the_space_of_the_files_that_still_exist() {
         let path = tempfile::tempdir().unwrap();
-        let directory = SpillDirectory::new(path.path());
+        let directory = SpillDirectory::new(path.path(), Arc::default());
         let (kept, dropped) = (directory.create().unwrap(), directory.create().unwrap());
         assert_eq!([kept.append(&[1; 1 << 20]).unwrap(), kept.append(&[2; 1 << 20]).unwrap()], [0, 1 << 20]);
         dropped.append(&[3; 1 << 20]).unwrap();

@@ -6,7 +6,7 @@ use std::{
         Arc, OnceLock,
         atomic::{AtomicBool, AtomicU64, Ordering},
     },
-    time::Duration,
+    time::{Duration, Instant},
 };
 
 use datafusion::{
@@ -19,7 +19,10 @@ use datafusion::{
 };
 use genomdb_planner::Warnings;
 
-use super::cpu_time::{CpuClock, timed};
+use super::{
+    cpu_time::{CpuClock, timed},
+    phase::{Phase, Phases},
+};
 use crate::SourcesRead;
 
 /// The resources that a query has used so far; they can be read while the query runs, or after it.
@@ -44,6 +47,7 @@ pub struct Usage {
     /// The memory that the query holds on other nodes.
     remote_memory: AtomicU64,
     cpu: OnceLock<CpuClock>,
+    pub(crate) phases: Arc<Phases>,
     reads: OnceLock<Arc<parking_lot::Mutex<Vec<SourcesRead>>>>,
 }
 
@@ -140,6 +144,12 @@ impl Usage {
         }
     }
 
+    /// Returns the current phase of a long query; `None` if its end is unknown.
+    pub fn phase(&self) -> Option<Phase> {
+        let Used { blocks_read, blocks_planned, .. } = self.now();
+        self.phases.current((blocks_read, blocks_planned), Instant::now())
+    }
+
     /// Notes how much memory the query holds; a peak between two looks is missed.
     fn note_memory(&self) -> u64 {
         let memory = self.pool.get().map_or(0, |pool| pool.reserved() as u64)
@@ -160,6 +170,9 @@ impl Usage {
     }
 
     pub(crate) fn read_blocks(&self, blocks: u64, rows: u64) {
+        if blocks > 0 {
+            self.phases.read_table(Instant::now());
+        }
         self.blocks_read.fetch_add(blocks, Ordering::Relaxed);
         self.rows_read.fetch_add(rows, Ordering::Relaxed);
     }

@@ -89,14 +89,10 @@ pub(crate) fn replacing(
     Arc::new(AdapterExec { name, input, adapt: Arc::new(adapt), properties: Some(Arc::clone(properties)) })
 }
 
-/// Runs an operator that has one input on `rows` instead.
-pub(super) fn run_on(
-    operator: &Arc<dyn ExecutionPlan>,
-    rows: Batches,
-    context: Arc<TaskContext>,
-) -> Result<Batches> {
+/// Returns an operator that has one input, with `rows` as that input.
+pub(super) fn over(operator: &Arc<dyn ExecutionPlan>, rows: Batches) -> Result<Arc<dyn ExecutionPlan>> {
     let [input] = operator.children()[..] else { return internal_err!("the operator must have one input") };
-    Ok(with_input(operator, Begun::plan(rows, input.schema())?)?.execute(0, context)?.boxed())
+    with_input(operator, Begun::plan(rows, input.schema())?)
 }
 
 impl DisplayAs for AdapterExec {

@@ -1,82 +1,102 @@
-//! An aggregate whose groups do not fit into memory divides its rows into files by their keys, and aggregates one file
-//! after the other. DataFusion would sort and merge the groups instead, which takes several times as long.
+//! An aggregate, or the sort of a window, whose groups do not fit into memory divides its rows into files by their keys,
+//! and takes one file after the other. DataFusion would sort and merge all rows instead, which takes several times as
+//! long.
 
 use std::sync::Arc;
 
 use datafusion::{
-    common::{
-        Result,
-        tree_node::{Transformed, TransformedResult as _, TreeNode as _},
-    },
+    common::{Result, tree_node::TreeNode as _},
     execution::{
         SendableRecordBatchStream, TaskContext,
         memory_pool::{MemoryConsumer, MemoryLimit},
     },
     physical_expr::PhysicalExpr,
     physical_plan::{
-        ExecutionPlan, ExecutionPlanProperties as _, SpillManager,
+        ExecutionPlan, ExecutionPlanProperties as _, Partitioning, SpillManager,
         aggregates::{AggregateExec, AggregateMode, order::GroupClusteringMode},
         metrics::ExecutionPlanMetricsSet,
+        sorts::sort::SortExec,
     },
 };
 use foldhash::HashSet;
 use futures::{FutureExt as _, StreamExt as _, TryStreamExt as _, future::BoxFuture, stream};
 
 use super::{
-    adapter::{Batches, Finish, bypassed, run_on},
+    adapter::{Batches, Finish, bypassed, over},
     buckets::{self, DIVISIONS_MAX},
+    memory_sort, needs,
     read_ahead::ReadAhead,
 };
 use crate::resources::{reactor::off_the_reactor, spill};
 
 type Plan = Arc<dyn ExecutionPlan>;
+type Keys = Arc<[Arc<dyn PhysicalExpr>]>;
 
-/// The rows that all partitions read ahead take one part in so many of the query's memory.
-const MEMORY_PARTS: usize = 3;
-/// Rows are divided only if their groups have at most so many rows on average. Larger groups are likely to fit.
-const GROUP_ROWS_MAX: usize = 4;
 /// The number of rows from which the groups are estimated.
 const SAMPLE_ROWS: usize = 4096;
 
-/// Whether a plan has an aggregate that [`apply`] would change.
-pub(crate) fn applies_to(plan: &Plan) -> Result<bool> {
-    plan.exists(|node| Ok(node.downcast_ref().is_some_and(is_suitable)))
+/// The limits of one kind of operator.
+#[derive(Clone, Copy)]
+struct Limits {
+    /// The rows that all partitions read ahead take one part in so many of the query's memory.
+    memory_parts: usize,
+    /// Rows are divided only if their groups have at most so many rows on average.
+    group_rows_max: usize,
 }
 
-/// Returns a plan whose final aggregates divide their rows if necessary.
+/// Larger groups are likely to fit.
+const AGGREGATE: Limits = Limits { memory_parts: 3, group_rows_max: 4 };
+/// A sort also holds its keys. Larger groups would not spread over the files.
+const SORT: Limits = Limits { memory_parts: 6, group_rows_max: 256 };
+
+/// Whether a plan has an operator that [`apply`] may change.
+pub(crate) fn applies_to(plan: &Plan) -> Result<bool> {
+    plan.exists(|node| Ok(keys(node).is_some()))
+}
+
+/// Returns a plan whose final aggregates and sorts of windows divide their rows if necessary.
 pub(crate) fn apply(plan: Plan) -> Result<Plan> {
-    plan.transform_up(|plan| {
-        let Some(aggregate) = plan.downcast_ref::<AggregateExec>().filter(|own| is_suitable(own)) else {
-            return Ok(Transformed::no(plan));
-        };
-        let (operator, input) = (Arc::clone(&plan), aggregate.input());
-        let keys: Arc<[_]> = aggregate.group_expr().input_exprs().into();
-        let schema = input.schema();
+    needs::transform(plan, |plan, needs| {
+        let (Some((keys, limits)), [input]) = (keys(plan), &plan.children()[..]) else { return Ok(None) };
+        if needs.order && plan.output_ordering().is_some() {
+            return Ok(None);
+        }
+        let (operator, schema) = (Arc::clone(plan), input.schema());
         let divide = move |rows: SendableRecordBatchStream, context: &Arc<TaskContext>, finish| {
             let files = spill::files(Arc::clone(&schema), &ExecutionPlanMetricsSet::new(), context);
-            let (aggregate, keys, context) = (Arc::clone(&operator), Arc::clone(&keys), Arc::clone(context));
-            stream::once(Partition { aggregate, keys, files, context }.other_rows(rows.boxed(), finish))
-                .try_flatten()
-                .boxed()
+            let (operator, keys, context) = (Arc::clone(&operator), Arc::clone(&keys), Arc::clone(context));
+            stream::once(
+                Partition { operator, keys, limits, files, context }.other_rows(rows.boxed(), finish),
+            )
+            .try_flatten()
+            .boxed()
         };
-        bypassed(["LargeGroupsExec", "LargeGroupsResultExec"], (&plan, input), divide).map(Transformed::yes)
+        bypassed(["LargeGroupsExec", "LargeGroupsResultExec"], (plan, input), divide).map(Some)
     })
-    .data()
 }
 
-fn is_suitable(aggregate: &AggregateExec) -> bool {
-    matches!(aggregate.mode(), AggregateMode::Final | AggregateMode::FinalPartitioned)
+/// Returns the keys by which the rows of an operator can be divided.
+fn keys(plan: &Plan) -> Option<(Keys, Limits)> {
+    if let (Some(sort), Partitioning::Hash(keys, _)) =
+        (plan.downcast_ref::<SortExec>(), plan.output_partitioning())
+    {
+        return sort.fetch().is_none().then(|| (keys[..].into(), SORT));
+    }
+    let aggregate = plan.downcast_ref::<AggregateExec>()?;
+    let is_suitable = matches!(aggregate.mode(), AggregateMode::Final | AggregateMode::FinalPartitioned)
         && !aggregate.group_expr().is_empty()
         && aggregate.limit_options().is_none()
         && *aggregate.group_clustering_mode() == GroupClusteringMode::None
-        && (aggregate as &dyn ExecutionPlan).output_ordering().is_none()
+        && plan.output_ordering().is_none();
+    is_suitable.then(|| (aggregate.group_expr().input_exprs().into(), AGGREGATE))
 }
 
 /// The work of one partition.
 #[derive(Clone)]
 struct Partition {
-    aggregate: Plan,
-    keys: Arc<[Arc<dyn PhysicalExpr>]>,
+    operator: Plan,
+    keys: Keys,
+    limits: Limits,
     files: SpillManager,
     context: Arc<TaskContext>,
 }
@@ -96,7 +116,7 @@ impl Partition {
     async fn measure(&self, rows: Batches) -> Result<(bool, Batches)> {
         let pool = self.context.memory_pool();
         let MemoryLimit::Finite(limit) = pool.memory_limit() else { return Ok((false, rows)) };
-        let bytes_max = limit / MEMORY_PARTS / self.context.session_config().target_partitions();
+        let bytes_max = limit / self.limits.memory_parts / self.context.session_config().target_partitions();
         let memory = MemoryConsumer::new("LargeGroups").with_can_spill(true).register(pool);
         let mut ahead = ReadAhead::new(rows, bytes_max, memory);
         while !ahead.is_full && ahead.read().await? {}
@@ -112,13 +132,14 @@ impl Partition {
             let hashes = buckets::hashes(batch, &self.keys, DIVISIONS_MAX)?;
             sample.extend(hashes.into_iter().filter(|hash| *hash as usize & (step - 1) == 0));
         }
-        Ok(sample.len() * step * GROUP_ROWS_MAX >= rows)
+        Ok(sample.len() * step * self.limits.group_rows_max >= rows)
     }
 
     /// Returns the groups of rows that have been divided so many times before.
     fn divided(self, rows: Batches, divisions: u64) -> BoxFuture<'static, Result<Batches>> {
         async move {
-            let files = buckets::divide(rows, (&self.keys, divisions), self.files.clone()).await?;
+            let files =
+                buckets::divide(rows, (&self.keys, divisions), self.files.clone(), &self.context).await?;
             Ok(stream::iter(files)
                 .then(move |rows| self.clone().groups(rows, divisions + 1))
                 .try_flatten()
@@ -133,7 +154,8 @@ impl Partition {
         if are_too_many {
             self.divided(rows, divisions).await
         } else {
-            run_on(&self.aggregate, rows, self.context)
+            let plan = memory_sort::apply(over(&self.operator, rows)?)?;
+            Ok(plan.execute(0, self.context)?.boxed())
         }
     }
 }

@@ -32,11 +32,17 @@ use crate::resources::{begun::Begun, spill};
 
 type Plan = Arc<dyn ExecutionPlan>;
 
+/// The order in which a partition may read its sides.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(crate) enum Reading {
+    Both,
+    /// All of the left side first. A connection to another node waits for all of its partitions, so one of them must
+    /// not read the left side while another reads the right.
+    LeftFirst,
+}
+
 /// Returns a plan whose hash joins choose their side, where each partition is joined alone and in any order.
-///
-/// Its inputs must not come from other nodes: a connection waits for all of its partitions, and here one may read the
-/// left side while another reads the right.
-pub(crate) fn apply(plan: Plan) -> Result<Plan> {
+pub(crate) fn apply(plan: Plan, reading: Reading) -> Result<Plan> {
     let is_free = |plan: &Plan, join: &HashJoinExec| {
         let is_alone = *join.partition_mode() == PartitionMode::Partitioned
             || plan.output_partitioning().partition_count() == 1;
@@ -46,7 +52,7 @@ pub(crate) fn apply(plan: Plan) -> Result<Plan> {
         Some(join) => {
             let inputs = vec![Arc::clone(join.left()), unpaced(join.right())?];
             let join = Arc::new(join.builder().with_new_children(inputs)?.build()?);
-            Ok(Transformed::yes(Arc::new(LargeJoinExec { join, metrics: Arc::default() }) as Plan))
+            Ok(Transformed::yes(Arc::new(LargeJoinExec { join, reading, metrics: Arc::default() }) as Plan))
         }
         None => Ok(Transformed::no(plan)),
     })
@@ -57,6 +63,7 @@ pub(crate) fn apply(plan: Plan) -> Result<Plan> {
 #[derive(Debug)]
 struct LargeJoinExec {
     join: Arc<HashJoinExec>,
+    reading: Reading,
     metrics: Arc<Metrics>,
 }
 
@@ -77,9 +84,14 @@ struct Partition {
 
 impl Partition {
     /// Joins the rows of the left and the right side, which have been divided so many times.
-    fn joined(self, sides: [Batches; 2], divisions: u64) -> BoxFuture<'static, Result<Batches>> {
+    fn joined(
+        self,
+        sides: [Batches; 2],
+        reading: Reading,
+        divisions: u64,
+    ) -> BoxFuture<'static, Result<Batches>> {
         async move {
-            let (smaller, sides) = sides::measure(sides, &self.context).await?;
+            let (smaller, sides) = sides::measure(sides, reading, &self.context).await?;
             match smaller {
                 Smaller::Neither if divisions < DIVISIONS_MAX => self.divided(sides, divisions).await,
                 _ => self.hash_join(sides, smaller == Smaller::Right),
@@ -92,9 +104,12 @@ impl Partition {
     async fn divided(self, [left, right]: [Batches; 2], divisions: u64) -> Result<Batches> {
         let (left_keys, right_keys): (Vec<_>, Vec<_>) = self.join.on().iter().cloned().unzip();
         let files = |side: &Plan| spill::files(side.schema(), &self.metrics.files, &self.context);
-        let left = buckets::divide(left, (&left_keys, divisions), files(self.join.left())).await?;
-        let right = buckets::divide(right, (&right_keys, divisions), files(self.join.right())).await?;
-        let joined = move |pair: (Batches, Batches)| self.clone().joined(pair.into(), divisions + 1);
+        let left =
+            buckets::divide(left, (&left_keys, divisions), files(self.join.left()), &self.context).await?;
+        let right =
+            buckets::divide(right, (&right_keys, divisions), files(self.join.right()), &self.context).await?;
+        let joined =
+            move |pair: (Batches, Batches)| self.clone().joined(pair.into(), Reading::Both, divisions + 1);
         Ok(stream::iter(left.into_iter().zip(right)).then(joined).try_flatten().boxed())
     }
 
@@ -150,14 +165,14 @@ impl ExecutionPlan for LargeJoinExec {
 
     fn with_new_children(self: Arc<Self>, children: Vec<Plan>) -> Result<Plan> {
         let join = Arc::new(self.join.builder().with_new_children(children)?.build()?);
-        Ok(Arc::new(Self { join, metrics: Arc::default() }))
+        Ok(Arc::new(Self { join, reading: self.reading, metrics: Arc::default() }))
     }
 
     fn execute(&self, number: usize, context: Arc<TaskContext>) -> Result<SendableRecordBatchStream> {
         let side = |input: &Plan| input.execute(number, Arc::clone(&context)).map(|rows| rows.boxed());
         let sides = [side(self.join.left())?, side(self.join.right())?];
         let (join, metrics) = (Arc::clone(&self.join), Arc::clone(&self.metrics));
-        let rows = Partition { join, context, metrics }.joined(sides, 0);
+        let rows = Partition { join, context, metrics }.joined(sides, self.reading, 0);
         Ok(Box::pin(RecordBatchStreamAdapter::new(self.schema(), stream::once(rows).try_flatten())))
     }
 

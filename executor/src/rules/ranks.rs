@@ -28,7 +28,7 @@ use futures::StreamExt as _;
 
 use super::adapter::replacing;
 
-const NAME: &str = "RankWindowAggExec";
+pub(super) const NAME: &str = "RankWindowAggExec";
 const FUNCTIONS: [&str; 3] = ["row_number", "rank", "dense_rank"];
 
 /// Replaces the window operators that have only these functions.

@@ -65,7 +65,7 @@ impl PhysicalOptimizerRule for YieldingRule {
     }
 }
 
-fn paced(input: Arc<dyn ExecutionPlan>) -> Arc<dyn ExecutionPlan> {
+pub(super) fn paced(input: Arc<dyn ExecutionPlan>) -> Arc<dyn ExecutionPlan> {
     adapted(PACED, input, |rows, _| in_slices(rows.boxed()))
 }
 

@@ -59,6 +59,22 @@ pub(crate) fn narrowed_below<const N: usize>(
     narrowed_below(input, below, column, narrow)?.map(|input| with_input(plan, input)).transpose()
 }
 
+impl TableScanExec {
+    /// Returns a scan of a loaded table with a further filter on one column. The filter must not fail.
+    pub(crate) fn with_filter(
+        &self,
+        origin: &Origin,
+        filter: impl FnOnce(Arc<dyn PhysicalExpr>) -> Arc<dyn PhysicalExpr>,
+    ) -> Option<Self> {
+        let output = (0..self.output.len()).find(|index| self.origin(*index) == Some(origin))?;
+        let column = &self.output.get(output).filter(|_| self.dataset.files.is_none())?.expr;
+        let mut scan = self.clone();
+        scan.filters.insert(0, filter(Arc::clone(column)));
+        scan.safe_filters += 1;
+        Some(scan)
+    }
+}
+
 /// Returns the index of an expression that is a column and nothing more.
 pub(crate) fn plain_column(expr: &Arc<dyn PhysicalExpr>) -> Option<usize> {
     expr.downcast_ref().map(Column::index)

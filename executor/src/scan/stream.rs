@@ -31,6 +31,7 @@ use genomdb_planner::BlockGet;
 use super::{
     TableScanExec,
     merge::merged,
+    parts::Part,
     read::{BlockRows, ReadPlan},
     read_metrics::ReadMetrics,
     selection::{BlockCursor, Selection},
@@ -144,7 +145,7 @@ async fn units(
     // Partitions may see the names or not, so that only a cursor divides the blocks alike for all of them.
     let blocks = if !scan.join_names.is_empty() {
         streamed(selection)
-    } else if regions.is_some() {
+    } else if regions.is_some() && scan.part != Some(Part::Listed) {
         let surveyed =
             SpawnedTask::spawn_blocking(move || selection.survey().map(|survey| (survey, selection))).await;
         let (survey, selection) = surveyed.map_err(|error| exec_datafusion_err!("{error}"))??;
@@ -165,7 +166,7 @@ async fn units(
 }
 
 /// Reads the index off the reactor, as far as blocks are requested.
-fn streamed(cursor: BlockCursor, memory: MemoryReservation) -> Blocks {
+pub(super) fn streamed(cursor: BlockCursor, memory: MemoryReservation) -> Blocks {
     let blocks = futures::stream::try_unfold((cursor, memory), |(mut cursor, memory)| async move {
         let next = SpawnedTask::spawn_blocking(move || (cursor.next_blocks(), cursor)).await;
         let (blocks, cursor) = next.map_err(|error| exec_datafusion_err!("{error}"))?;

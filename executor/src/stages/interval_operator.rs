@@ -170,7 +170,7 @@ impl IntervalExec {
     /// Each task takes the targets that start in its pieces, and reads what overlaps them.
     fn by_target(&self, stages: &Stages, options: &DepthOptions, targets: &Plan) -> Result<Option<Plan>> {
         let regions = DynamicRegions::default();
-        let under = |scan: &TableScanExec, _: &Pieces| scan.with_dynamic_regions(regions.clone());
+        let under = |scan: &TableScanExec, _: &Pieces| scan.within(regions.clone());
         let (Some((rows, pieces)), Some(targets)) =
             (self.with_scan(stages, (options, 0), under)?, stages.broadcast(targets)?)
         else {

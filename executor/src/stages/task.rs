@@ -18,7 +18,7 @@ use datafusion_proto::physical_plan::{PhysicalExtensionCodec, PhysicalProtoConve
 use futures::{StreamExt as _, TryStreamExt as _, stream};
 
 use super::worker_set::WorkerSet;
-use crate::rules::{nulls_first, with_shortcuts};
+use crate::rules::{for_stage, nulls_first};
 
 /// The root of a stage. Its rows end with an error, never silently, whatever happens below it.
 #[derive(Clone, Debug)]
@@ -83,7 +83,7 @@ impl PhysicalExtensionCodec for StageCodec {
             ))
         })?;
         let stage = if self.watches_nulls { nulls_first::watched(connected.data)? } else { connected.data };
-        if self.takes_shortcuts { with_shortcuts(stage) } else { Ok(stage) }
+        if self.takes_shortcuts { for_stage(stage) } else { Ok(stage) }
     }
 
     fn try_encode(

@@ -102,3 +102,29 @@ async fn a_join_holds_the_groups_of_contigs_and_not_the_reads() {
     let (_, inputs) = plan.split_once("HashJoinExec").unwrap();
     assert!(inputs.find("AggregateExec") < inputs.find("TableScanExec"), "{plan}");
 }
+
+#[tokio::test(flavor = "multi_thread")]
+async fn a_scan_leaves_out_the_rows_beyond_the_limits_of_a_small_side() {
+    let store = Store::random(1, 1, 600, 50);
+    let means = "(SELECT chrom, avg(mapq) AS mean, max(pos) AS last, count(*) AS n FROM reads GROUP BY 1)";
+    let cases = [
+        ("JOIN", "r.mapq > s.mean + 10", true),
+        ("JOIN", "s.last - 200 >= r.pos AND r.mapq < s.mean", true),
+        ("SEMI JOIN", "r.mapq <= nullif(s.mean / 2, s.mean / 2)", true),
+        ("RIGHT JOIN", "r.pos < s.n", true),
+        ("LEFT JOIN", "r.pos < s.n", false),
+        ("ANTI JOIN", "r.pos < s.n", false),
+        // The row without a contig has no match, so its limit is never needed.
+        ("JOIN", "r.pos < 9000 // (s.n * (s.chrom IS NOT NULL)::INT)", false),
+    ];
+    for (kind, condition, is_narrowed) in cases {
+        let text =
+            format!("SELECT r.qname FROM reads r {kind} {means} s ON r.chrom = s.chrom AND {condition}");
+        store.same(&text, false).await;
+        let plan = store.explain(&text, true).await;
+        assert!(
+            !is_narrowed || plan.contains("JoinBoundExec") && plan.contains("filters=[DynamicFilter"),
+            "{plan}"
+        );
+    }
+}

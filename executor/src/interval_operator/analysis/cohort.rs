@@ -1,43 +1,51 @@
 //! `cohort(t)`: walks along each contig, remembers each source's reference block, and makes a row of the records at a
 //! position and the blocks over it.
-//!
-//! The rows of all sources need not be merged one by one for that. The blocks of a scan come in the order of their first
-//! starts, so every position before the last block's start is complete.
 
 mod grouping;
 mod info;
 mod input;
+mod open_records;
 mod parts;
 mod ploidy;
 mod rows;
 mod sites;
 mod spans;
+mod walk;
 
-use std::{
-    cmp::Reverse,
-    collections::{BinaryHeap, VecDeque},
-    sync::Arc,
+use std::sync::{
+    Arc,
+    atomic::{AtomicUsize, Ordering},
 };
 
 use arrow::{array::RecordBatch, datatypes::SchemaRef};
 use datafusion::{
-    common::{DataFusionError, Result},
+    common::{Result, exec_datafusion_err, runtime::SpawnedTask},
     execution::{TaskContext, memory_pool::MemoryConsumer},
     physical_plan::ExecutionPlan,
 };
-use futures::{Stream, TryStreamExt as _};
+use futures::{Stream, StreamExt as _, TryStreamExt as _, stream};
 use genomdb_genome::Karyotype;
 use genomdb_planner::table_functions::CohortOptions;
 
 use self::{
     input::Input,
-    parts::{Cursor, Divider, Step},
-    sites::Sites,
+    parts::{Divider, Source},
+    ploidy::Ploidies,
+    rows::Rows,
+    sites::{Shared, Sites},
+    walk::Walk,
 };
 use crate::{
-    resources::{reactor::off_the_reactor, usage::Usage},
+    resources::{memory::limit_bytes, reactor::off_the_reactor, usage::Usage},
     scan::pieces::Pieces,
 };
+
+/// The memory that is assumed for a record until some have been read.
+const RECORD_BYTES: usize = 400;
+/// The query's memory for each job that runs at a time, which is several times what a job takes.
+const JOB_BYTES: usize = 128 << 20;
+/// The records of a job take one part in so many of that memory.
+const JOB_RECORD_PARTS: usize = 8;
 
 /// The rows of one cohort, or of a task's pieces of it.
 pub(crate) struct Cohort {
@@ -56,103 +64,86 @@ pub(crate) struct Cohort {
 impl Cohort {
     /// Returns the sites.
     pub(crate) fn batches(self, context: Arc<TaskContext>) -> impl Stream<Item = Result<RecordBatch>> + Send {
-        let begun = async move {
-            let positions = match &self.positions {
-                Some(rows) => Some(crate::interval_operator::positions(
-                    &rows.execute(0, Arc::clone(&context))?.try_collect::<Vec<_>>().await?,
-                )?),
-                None => None,
-            };
-            let (rows, wanted) = Input::open(&self, positions.as_ref(), &context).await?;
-            let memory = MemoryConsumer::new("cohort").register(context.memory_pool());
-            let warnings = Usage::from_context(&context).warnings().clone();
-            let sites = off_the_reactor(|| Sites::new(&self, positions, warnings))?;
-            let divider = Divider::new(&self, wanted, memory);
-            let walk = Walk {
-                sites,
-                divider,
-                steps: VecDeque::new(),
-                cursors: BinaryHeap::new(),
-                complete: i64::MIN,
-            };
-            let batches =
-                futures::stream::try_unfold((walk, Some(rows)), |(mut walk, mut rows)| async move {
-                    loop {
-                        if let Some(batch) = walk.next(rows.is_none())? {
-                            return Ok::<_, DataFusionError>(Some((batch, (walk, rows))));
-                        }
-                        let Some(more) = &mut rows else { return walk.sites.finish().map(|()| None) };
-                        match more.next(walk.sites.ploidies.as_mut()).await? {
-                            Some((batch, start)) => walk.steps.extend(walk.divider.steps(
-                                &batch,
-                                start,
-                                &mut walk.sites.sources,
-                            )?),
-                            None => rows = None,
-                        }
-                    }
-                });
-            Ok::<_, DataFusionError>(batches)
+        let cores = context.session_config().target_partitions();
+        let ahead = (cores + 1).min(limit_bytes(context.memory_pool().as_ref()) / JOB_BYTES).max(1);
+        let rows = stream::once(self.jobs(context)).map_ok(move |jobs| {
+            let shared = Arc::clone(&jobs.shared);
+            let warned = stream::once(async move { shared.warn_of_absent_calls().map(|()| Vec::new()) });
+            stream::try_unfold(jobs, Jobs::next).try_buffered(ahead).chain(warned)
+        });
+        rows.try_flatten().map_ok(|rows| stream::iter(rows).map(Ok)).try_flatten()
+    }
+
+    async fn jobs(self, context: Arc<TaskContext>) -> Result<Jobs> {
+        let mut positions = match &self.positions {
+            Some(rows) => Some(crate::interval_operator::positions(
+                &rows.execute(0, Arc::clone(&context))?.try_collect::<Vec<_>>().await?,
+            )?),
+            None => None,
         };
-        futures::stream::once(begun).try_flatten()
+        let row_bytes = Arc::new(AtomicUsize::new(RECORD_BYTES));
+        let (input, wanted) =
+            Input::open(&self, positions.as_ref(), Arc::clone(&row_bytes), &context).await?;
+        let memory = MemoryConsumer::new("cohort").register(context.memory_pool());
+        let (options, warnings) =
+            (Arc::clone(&self.options), Usage::from_context(&context).warnings().clone());
+        let rows = off_the_reactor(|| Rows::new(&options, Arc::clone(&self.schema), warnings.clone()))?;
+        positions.take_if(|_| options.has_blocks);
+        let job_records =
+            limit_bytes(context.memory_pool().as_ref()).min(JOB_BYTES) / JOB_RECORD_PARTS / RECORD_BYTES;
+        let job_records = job_records.max(options.samples.len());
+        let has_positions = positions.is_some();
+        Ok(Jobs {
+            input: Some(input),
+            divider: Divider::new(&self, wanted, (memory, row_bytes)),
+            walk: Walk::new(positions, (rows.job_sites(), job_records), options.has_blocks),
+            sources: Arc::default(),
+            ploidies: (options.is_absent_reference == Some(true)).then(|| Ploidies::new(&self)),
+            shared: Arc::new(Shared {
+                options,
+                warnings,
+                rows,
+                has_positions,
+                has_absent: false.into(),
+                has_blocks: false.into(),
+            }),
+        })
     }
 }
 
-/// The records that have come and are not yet part of a site.
-struct Walk {
-    sites: Sites,
+/// Reads the records, and starts the jobs that turn them into rows.
+struct Jobs {
+    /// `None` after its last record.
+    input: Option<Input>,
     divider: Divider,
-    steps: VecDeque<Step>,
-    /// The records of the current contig.
-    cursors: BinaryHeap<Reverse<Cursor>>,
-    /// No record of this contig is still to come that starts before this position.
-    complete: i64,
+    walk: Walk,
+    sources: Arc<Vec<Source>>,
+    ploidies: Option<Ploidies>,
+    shared: Arc<Shared>,
 }
 
-impl Walk {
-    /// Returns the next rows; `None` if more records are needed, or if there are none after the `last`.
-    fn next(&mut self, is_last: bool) -> Result<Option<RecordBatch>> {
-        let mut records = Vec::new();
-        loop {
-            let ends_contig = self.steps.front().map_or(is_last, |step| step.contig != self.sites.contig);
-            let start = self.cursors.peek().map(|cursor| cursor.0.start());
-            let start = start.filter(|start| ends_contig || *start < self.complete);
-            self.sites.add_positions_before(start.unwrap_or(if ends_contig {
-                i64::MAX
-            } else {
-                i64::MIN
-            }))?;
-            if self.sites.rows.is_full() {
-                return self.sites.take();
+impl Jobs {
+    async fn next(mut self) -> Result<Option<(impl Future<Output = Result<Vec<RecordBatch>>>, Self)>> {
+        let job = loop {
+            if let Some(job) = self.walk.next(self.input.is_none()) {
+                break job;
             }
-            if let Some(start) = start {
-                while let Some(mut cursor) =
-                    self.cursors.peek_mut().filter(|cursor| cursor.0.start() == start)
-                {
-                    records.extend(cursor.0.advance());
-                    if cursor.0.is_done() {
-                        std::collections::binary_heap::PeekMut::pop(cursor);
-                    }
-                }
-                self.sites.add_position(start, &mut records)?;
-                continue;
-            }
-            if ends_contig {
-                self.sites.end_contig()?;
-                if let Some(batch) = self.sites.take()? {
-                    return Ok(Some(batch));
-                }
-            }
-            let without_records = || {
-                let contig = self.sites.unvisited_contig().filter(|_| is_last)?;
-                Some(Step { contig, cursors: Vec::new(), complete: i64::MAX })
-            };
-            let Some(Step { contig, cursors, complete }) = self.steps.pop_front().or_else(without_records)
-            else {
+            let Some(input) = &mut self.input else {
+                self.shared.has_blocks.store(self.walk.has_met_blocks, Ordering::Relaxed);
                 return Ok(None);
             };
-            (self.sites.contig, self.complete) = (contig, complete);
-            self.cursors.extend(cursors.into_iter().map(Reverse));
-        }
+            match input.next(self.ploidies.as_mut()).await? {
+                Some((batch, start)) => {
+                    self.walk.steps.extend(self.divider.steps(&batch, start, &mut self.sources)?)
+                }
+                None => self.input = None,
+            }
+        };
+        let (known, shared) = (
+            (Arc::clone(&self.sources), self.ploidies.as_ref().map(Ploidies::known)),
+            Arc::clone(&self.shared),
+        );
+        let task = SpawnedTask::spawn_blocking(move || Sites::of_job(job, known, shared));
+        Ok(Some((async { task.await.map_err(|error| exec_datafusion_err!("{error}"))? }, self)))
     }
 }

@@ -8,6 +8,7 @@ use datafusion::{
     },
 };
 
+use super::Reading;
 use crate::rules::{adapter::Batches, read_ahead::ReadAhead};
 
 /// The most bytes of the left side that are read before the right side begins, whose scan may use the names of a small one.
@@ -28,6 +29,7 @@ pub(super) enum Smaller {
 /// Reads until a side has ended, or both are too large. Returns all rows of both.
 pub(super) async fn measure(
     [left, right]: [Batches; 2],
+    reading: Reading,
     context: &TaskContext,
 ) -> Result<(Smaller, [Batches; 2])> {
     let bytes_max = match context.memory_pool().memory_limit() {
@@ -42,7 +44,7 @@ pub(super) async fn measure(
     let head_start = HEAD_START_BYTES.min(bytes_max / 8);
     let smaller = loop {
         let is_ahead = left.bytes.saturating_sub(head_start) / LEFT_PACE > right.bytes;
-        let (side, name) = match (left.is_full, right.is_full) {
+        let (side, name) = match (left.is_full, right.is_full || reading == Reading::LeftFirst) {
             (true, true) => break Smaller::Neither,
             (false, is_full) if is_full || !is_ahead => (&mut left, Smaller::Left),
             _ => (&mut right, Smaller::Right),

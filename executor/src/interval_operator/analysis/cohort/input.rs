@@ -2,7 +2,10 @@
 
 use std::{
     collections::{HashMap, VecDeque},
-    sync::Arc,
+    sync::{
+        Arc,
+        atomic::{AtomicUsize, Ordering},
+    },
 };
 
 use arrow::array::RecordBatch;
@@ -13,11 +16,15 @@ use genomdb_genome::variant::Inheritance;
 use super::{Cohort, ploidy::Ploidies};
 use crate::{
     interval_operator::{IntervalColumns, merge_intervals},
+    resources::memory::limit_bytes,
     scan::{DynamicRegions, TableScanExec},
 };
 
 /// The most bytes of records that are read ahead for the ploidies of their samples.
 const AHEAD_BYTES_MAX: usize = 128 << 20;
+
+/// The records over one position take one part in so many of the query's memory. Those before them take as much again.
+const MEMORY_PARTS: usize = 4;
 
 /// Batches, each in genome order. If one comes with a position, the later ones may start there, before its last row.
 type Rows = BoxStream<'static, Result<(RecordBatch, Option<i64>)>>;
@@ -36,9 +43,11 @@ pub(super) struct Input {
 }
 
 impl Input {
+    /// Starts to read. `row_bytes` is the memory that a record takes, as far as that is known.
     pub(super) async fn open(
         cohort: &Cohort,
         positions: Option<&SiteIntervals>,
+        row_bytes: Arc<AtomicUsize>,
         context: &Arc<TaskContext>,
     ) -> Result<(Self, Option<SiteIntervals>)> {
         let scan = cohort
@@ -58,7 +67,11 @@ impl Input {
             scan.zip(wanted.clone()).map(|(scan, wanted)| scan.within(DynamicRegions::new(wanted)));
         let rows = match narrowed.as_ref().or(scan) {
             Some(scan) => {
-                scan.blocks_in_order(context)?.map_ok(|(batch, start)| (batch, Some(start))).boxed()
+                let bytes_max = limit_bytes(context.memory_pool().as_ref()) / MEMORY_PARTS;
+                let rows_max = move || bytes_max / row_bytes.load(Ordering::Relaxed).max(1);
+                scan.windows_in_order(rows_max, context)?
+                    .map_ok(|(batch, start)| (batch, Some(start)))
+                    .boxed()
             }
             None => {
                 cohort.input.execute(0, Arc::clone(context))?.map_ok(|batch| (batch, None)).fuse().boxed()

@@ -1,6 +1,14 @@
 //! Divides the batches of a cohort's input into variants and reference blocks, and keeps of each only what is needed.
 
-use std::{cmp::Ordering, collections::HashMap, ops::Range, sync::Arc};
+use std::{
+    cmp::Ordering,
+    collections::HashMap,
+    ops::Range,
+    sync::{
+        Arc,
+        atomic::{self, AtomicUsize},
+    },
+};
 
 use arrow::{
     array::{
@@ -27,6 +35,7 @@ use crate::{
 };
 
 /// A file with its samples.
+#[derive(Clone)]
 pub(super) struct Source {
     pub(super) name: String,
     /// The sample of the cohort at each position of the source's genotypes.
@@ -156,6 +165,9 @@ pub(super) struct Divider {
     sources: HashMap<(String, usize), usize>,
     parts: usize,
     memory: MemoryReservation,
+    /// The records so far, the bytes of their parts, and the ratio of these.
+    totals: (usize, usize),
+    row_bytes: Arc<AtomicUsize>,
 }
 
 /// The own columns of a batch.
@@ -170,7 +182,7 @@ impl Divider {
     pub(super) fn new(
         cohort: &Cohort,
         site_intervals: Option<SiteIntervals>,
-        memory: MemoryReservation,
+        (memory, row_bytes): (MemoryReservation, Arc<AtomicUsize>),
     ) -> Self {
         let (samples, genotypes) = (
             cohort.options.samples.iter().cloned().zip(0..).collect(),
@@ -178,8 +190,20 @@ impl Divider {
         );
         let (joins_blocks, pieces) =
             (genotypes.is_none() && !cohort.options.has_blocks, cohort.pieces.clone());
-        let (rosters, sources, parts) = Default::default();
-        Self { samples, genotypes, joins_blocks, site_intervals, pieces, rosters, sources, parts, memory }
+        let (rosters, sources, parts, totals) = Default::default();
+        Self {
+            samples,
+            genotypes,
+            joins_blocks,
+            site_intervals,
+            pieces,
+            rosters,
+            sources,
+            parts,
+            memory,
+            totals,
+            row_bytes,
+        }
     }
 
     /// Divides a batch, whose block begins at `start` if it is one of a scan; adds the `sources` that are new.
@@ -187,7 +211,7 @@ impl Divider {
         &mut self,
         batch: &RecordBatch,
         start: Option<i64>,
-        sources: &mut Vec<Source>,
+        sources: &mut Arc<Vec<Source>>,
     ) -> Result<Vec<Step>> {
         let ([.., packed, kinds, references, alternatives, names], merged) = columns::<9>(batch)?;
         let packed = PackedArray::of(packed)?;
@@ -224,6 +248,7 @@ impl Divider {
                     (kept(&input.packed.calls)?.as_binary().clone(), kept(references)?.as_string().clone());
                 let alternatives = kept(alternatives)?.as_list().clone();
                 self.parts += 1;
+                self.totals.1 += memory.size();
                 let part = Arc::new(Part {
                     number: self.parts,
                     calls,
@@ -236,6 +261,8 @@ impl Divider {
             }
             steps.push(Step { contig: contig.to_owned(), cursors, complete });
         }
+        self.totals.0 += batch.num_rows();
+        self.row_bytes.store(self.totals.1 / self.totals.0.max(1), atomic::Ordering::Relaxed);
         Ok(steps)
     }
 
@@ -290,7 +317,7 @@ impl Divider {
         &mut self,
         packed: &PackedArray,
         names: &ArrayRef,
-        sources: &mut Vec<Source>,
+        sources: &mut Arc<Vec<Source>>,
     ) -> Result<Vec<usize>> {
         let (rosters, names) = (self.rosters.numbers(packed), names.as_dictionary::<Int32Type>());
         let (texts, mut last) = (cast(names.values(), &DataType::Utf8)?, None);
@@ -316,7 +343,7 @@ impl Divider {
                     .names(roster)
                     .map(|name| name.map(sample).transpose())
                     .collect::<Result<_>>()?;
-                sources.push(Source { name, samples });
+                Arc::make_mut(sources).push(Source { name, samples });
             }
             last = Some((keys, index));
             indexes.push(index);

@@ -24,6 +24,9 @@ struct Known {
     is_needed: bool,
 }
 
+/// The ploidies that are known at some time, by [`Inheritance`].
+pub(super) struct KnownPloidies(Arc<Karyotype>, Vec<Known>);
+
 pub(super) struct Ploidies {
     karyotype: Arc<Karyotype>,
     samples: HashMap<String, usize>,
@@ -109,11 +112,16 @@ impl Ploidies {
         Ok(())
     }
 
+    pub(super) fn known(&self) -> KnownPloidies {
+        KnownPloidies(Arc::clone(&self.karyotype), self.known.clone())
+    }
+}
+
+impl KnownPloidies {
     /// Returns the ploidy of each sample at a position, and the one to assume for a sample that has shown none there.
     pub(super) fn at(&self, contig: &str, position: i64) -> [&[Option<u32>]; 2] {
-        let of =
-            |inheritance| self.known.get(inheritance as usize).map_or(&[][..], |known| &known.of_samples);
-        match self.karyotype.at(contig, position) {
+        let of = |inheritance| self.1.get(inheritance as usize).map_or(&[][..], |known| &known.of_samples);
+        match self.0.at(contig, position) {
             Inheritance::X => [Inheritance::X, Inheritance::Autosomal].map(of),
             own => [of(own), &[]],
         }

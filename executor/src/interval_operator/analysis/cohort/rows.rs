@@ -31,12 +31,15 @@ use super::{
 /// The most sites of a batch, and the most calls of one that has a value for each.
 const SITES_MAX: usize = 4096;
 const CALLS_MAX: usize = 1 << 17;
+/// The fewest sites of a job, whose start costs as much as a few sites.
+const JOB_SITES_MIN: usize = 8;
 /// The most bytes of packed genotypes in a batch.
 const PACKED_BYTES_MAX: usize = 8 << 20;
 /// The columns after the merged ones.
 const COMPUTED: usize = 7;
 
 /// The alleles of a site.
+#[derive(Clone)]
 pub(super) struct Alleles {
     pub(super) reference: String,
     pub(super) alternatives: Vec<String>,
@@ -63,6 +66,7 @@ impl Alleles {
 }
 
 /// A record of a site, or a block over it.
+#[derive(Clone)]
 pub(super) struct Member {
     pub(super) record: Record,
     pub(super) renumbering: Arc<Renumbering>,
@@ -74,6 +78,7 @@ impl Member {
     }
 }
 
+#[derive(Clone)]
 pub(super) struct Site {
     pub(super) start: i64,
     pub(super) end: i64,
@@ -102,12 +107,13 @@ impl Site {
 }
 
 /// The sites that are not returned yet.
+#[derive(Clone)]
 pub(super) struct Rows {
     schema: SchemaRef,
     names: StringArray,
     roster: BinaryArray,
     /// Of INFO and of FORMAT, if they are merged.
-    rules: [Option<FieldRules>; 2],
+    rules: Arc<[Option<FieldRules>; 2]>,
     has_genotypes: bool,
     warnings: Warnings,
     sites: Vec<Site>,
@@ -124,10 +130,10 @@ impl Rows {
         );
         let [has_info, has_genotypes] = ["info", "genotypes"].map(|name| schema.index_of(name).is_ok());
         let [info, format] = &options.definitions;
-        let rules = [
+        let rules = Arc::new([
             has_info.then(|| info.rules(Section::Info)).transpose()?,
             has_genotypes.then(|| format.rules(Section::Format)).transpose()?,
-        ];
+        ]);
         Ok(Self { schema, names, roster, rules, has_genotypes, warnings, sites: Vec::new(), bytes: 0 })
     }
 
@@ -137,8 +143,14 @@ impl Rows {
 
     /// Whether INFO has an annotation, which names alleles.
     pub(super) fn names_alleles(&self) -> bool {
-        let info = self.rules[0].as_ref().zip(self.schema.field_with_name("info").ok());
+        let info = (*self.rules)[0].as_ref().zip(self.schema.field_with_name("info").ok());
         info.is_some_and(|(rules, info)| rules.names_alleles(info.data_type()))
+    }
+
+    /// Returns the number of sites that are worth a job.
+    pub(super) fn job_sites(&self) -> usize {
+        let calls = if self.has_genotypes { CALLS_MAX } else { PACKED_BYTES_MAX / 2 };
+        calls.div_ceil(self.names.len().max(1)).clamp(JOB_SITES_MIN, SITES_MAX)
     }
 
     pub(super) fn is_full(&self) -> bool {
@@ -230,7 +242,7 @@ impl Rows {
         };
         let merged: ArrayRef = match (field.name().as_str(), field.data_type()) {
             ("genotypes", _) => return self.genotypes(field, &columns, (sites, sources), &origin),
-            ("info", DataType::Struct(fields)) if let [Some(rules), _] = &self.rules => {
+            ("info", DataType::Struct(fields)) if let [Some(rules), _] = &*self.rules => {
                 let origins = sites.iter().map(|site| {
                     site.records().iter().filter_map(|member| Some(member.origin(origin(member)?))).collect()
                 });
@@ -279,7 +291,7 @@ impl Rows {
         (sites, sources): (&[Site], &[Source]),
         origin: &dyn Fn(&Member) -> Option<(usize, usize)>,
     ) -> Result<ArrayRef> {
-        let (DataType::Map(entry, _), [_, Some(rules)]) = (field.data_type(), &self.rules) else {
+        let (DataType::Map(entry, _), [_, Some(rules)]) = (field.data_type(), &*self.rules) else {
             return internal_err!("genotypes are not a map");
         };
         let DataType::Struct(entry_fields) = entry.data_type() else {

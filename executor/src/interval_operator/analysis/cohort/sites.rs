@@ -1,56 +1,59 @@
 //! The sites at one position: their alleles, and the call of each sample.
 
-use std::{collections::HashMap, sync::Arc};
+use std::{
+    collections::HashMap,
+    sync::{
+        Arc,
+        atomic::{AtomicBool, Ordering},
+    },
+};
 
 use arrow::array::RecordBatch;
 use datafusion::common::{DataFusionError, Result, exec_datafusion_err};
 use genomdb_genome::{
     bases::{agree, is_ambiguous},
-    variant::{CallsBuilder, Genotype, RecordKind, Renumbering, is_placeholder},
+    variant::{CallsBuilder, Genotype, Renumbering, is_placeholder},
 };
 use genomdb_planner::{Warning, WarningCode, Warnings, table_functions::CohortOptions};
 
 use super::{
-    Cohort,
     grouping::{Grouping, Row},
-    input::SiteIntervals,
+    open_records::{Cover, OpenRecords},
     parts::{Record, Source},
-    ploidy::Ploidies,
+    ploidy::KnownPloidies,
     rows::{Alleles, Member, Rows},
-    spans::Spans,
+    walk::{Event, Job},
 };
 
-/// The state of a walk along a contig.
-pub(super) struct Sites {
-    options: Arc<CohortOptions>,
-    warnings: Warnings,
-    pub(super) contig: String,
-    pub(super) sources: Vec<Source>,
+/// What all jobs of a cohort share.
+pub(super) struct Shared {
+    pub(super) options: Arc<CohortOptions>,
+    pub(super) warnings: Warnings,
+    /// Has no sites.
     pub(super) rows: Rows,
-    /// For each source, the blocks that have begun; the last one counts.
-    covers: Vec<Vec<Cover>>,
-    spans: Spans,
+    /// Whether some positions get a row in any case.
+    pub(super) has_positions: bool,
+    /// Whether any sample has had no call at a site.
+    pub(super) has_absent: AtomicBool,
+    /// Whether any record was a reference block. It is known at the end.
+    pub(super) has_blocks: AtomicBool,
+}
+
+/// The state of one job.
+pub(super) struct Sites {
+    shared: Arc<Shared>,
+    contig: String,
+    sources: Arc<Vec<Source>>,
+    rows: Rows,
+    open: OpenRecords,
     /// The ploidies, if absent samples have the reference allele.
-    pub(super) ploidies: Option<Ploidies>,
-    /// The positions that get a row in any case and have none yet, in descending order.
-    positions: Option<SiteIntervals>,
+    ploidies: Option<KnownPloidies>,
     names_alleles: bool,
     /// The number of absent calls whose ploidy is in doubt.
     assumed: u64,
-    /// The first position that is in no row yet, if blocks are rows.
-    unwritten: i64,
     builder: CallsBuilder,
     /// For each sample at the current site, the source that calls it and the number of its genotype.
     calls: Vec<Option<(u32, u32)>>,
-    has_blocks: bool,
-    has_absent: bool,
-}
-
-/// A record that calls the reference, with the numbers of its genotypes once a site has needed them.
-struct Cover {
-    record: Record,
-    end: i64,
-    numbers: Vec<u32>,
 }
 
 /// Returns the longest REF of some records, with the bases that the others have for its ambiguous codes.
@@ -93,101 +96,50 @@ fn numbers(record: &Record, renumbering: &Renumbering, builder: &mut CallsBuilde
 }
 
 impl Sites {
-    pub(super) fn new(
-        cohort: &Cohort,
-        mut positions: Option<SiteIntervals>,
-        warnings: Warnings,
-    ) -> Result<Self> {
-        let options = Arc::clone(&cohort.options);
-        let (rows, calls) = (
-            Rows::new(&options, Arc::clone(&cohort.schema), warnings.clone())?,
-            vec![None; options.samples.len()],
-        );
-        let (ploidies, names_alleles) = (
-            (options.is_absent_reference == Some(true)).then(|| Ploidies::new(cohort)),
-            rows.names_alleles(),
-        );
-        positions.take_if(|_| options.has_blocks);
-        positions.iter_mut().flat_map(SiteIntervals::values_mut).for_each(|intervals| intervals.reverse());
-        let (contig, sources, covers, spans, assumed, unwritten, builder, has_blocks, has_absent) =
-            Default::default();
-        Ok(Self {
-            options,
-            warnings,
-            contig,
-            sources,
-            rows,
-            covers,
-            spans,
-            ploidies,
-            positions,
-            names_alleles,
-            assumed,
-            unwritten,
-            builder,
-            calls,
-            has_blocks,
-            has_absent,
-        })
-    }
-
-    /// Removes the next position that needs a row, if it is before `end`.
-    fn next_position(&mut self, end: i64) -> Option<i64> {
-        let intervals = self.positions.as_mut()?.get_mut(&self.contig)?;
-        let (first, last) = intervals.pop_if(|(first, _)| *first < end)?;
-        intervals.extend((first + 1 < last).then_some((first + 1, last)));
-        Some(first)
-    }
-
-    /// Adds the rows of the positions before `end` that need one, until the batch is full.
-    pub(super) fn add_positions_before(&mut self, end: i64) -> Result<()> {
-        while !self.rows.is_full()
-            && let Some(position) = self.next_position(end)
-        {
-            self.add_site((position, position + 1), &Grouping::default(), &Row::default())?;
+    /// Returns the rows of a job.
+    pub(super) fn of_job(
+        Job { contig, open, events, .. }: Job,
+        (sources, ploidies): (Arc<Vec<Source>>, Option<KnownPloidies>),
+        shared: Arc<Shared>,
+    ) -> Result<Vec<RecordBatch>> {
+        let (rows, calls) = (shared.rows.clone(), vec![None; shared.options.samples.len()]);
+        let (names_alleles, builder) = (rows.names_alleles(), CallsBuilder::default());
+        let mut own =
+            Self { shared, contig, sources, rows, open, ploidies, names_alleles, assumed: 0, builder, calls };
+        let mut batches = Vec::new();
+        for event in events {
+            match event {
+                Event::Records(start, records) => own.add_position(start, records)?,
+                Event::Position(start) => {
+                    own.add_site((start, start + 1), &Grouping::default(), &Row::default())?
+                }
+                Event::EndOfContig => own.add_blocks_before(i64::MAX)?,
+            }
+            if own.rows.is_full() {
+                batches.extend(own.take()?);
+            }
         }
-        Ok(())
-    }
-
-    /// Returns a contig that still has positions which need a row.
-    pub(super) fn unvisited_contig(&self) -> Option<String> {
-        self.positions
-            .iter()
-            .flatten()
-            .filter(|(_, intervals)| !intervals.is_empty())
-            .map(|(contig, _)| contig)
-            .min()
-            .cloned()
+        batches.extend(own.take()?);
+        Ok(batches)
     }
 
     /// Takes all records that start at a position.
-    pub(super) fn add_position(&mut self, start: i64, records: &mut Vec<Record>) -> Result<()> {
+    fn add_position(&mut self, start: i64, mut records: Vec<Record>) -> Result<()> {
         self.add_blocks_before(start)?;
-        self.covers.resize_with(self.sources.len(), Vec::new);
-        self.spans.advance(start, records);
-        let has_site = records.iter().any(|record| record.head.is_selected);
-        if has_site {
-            self.next_position(start + 1);
-            self.sort(records);
-            self.check_references(start, records)?;
+        self.open.advance(start, &records);
+        if !records.iter().any(|record| record.head.is_selected) {
+            return Ok(());
         }
-        for record in records.iter().filter(|record| record.head.kind != RecordKind::Variant) {
-            let end = if record.head.kind == RecordKind::Block { record.head.end } else { start + 1 };
-            self.has_blocks |= record.head.kind == RecordKind::Block;
-            if let Some(covers) = self.covers.get_mut(record.head.source) {
-                covers.retain(|cover| cover.end > end);
-                covers.push(Cover { record: record.clone(), end, numbers: Vec::new() });
-            }
-        }
+        self.sort(&mut records);
+        self.check_references(start, &records)?;
         records.retain(|record| record.head.is_selected);
-        self.unwritten = start + i64::from(has_site);
-        let grouping = Grouping::new(records);
+        let grouping = Grouping::new(&records);
         if let count @ 1.. = grouping.duplicates() {
             let warning = Warning::new(
                 WarningCode::AssumedInput,
                 "`cohort` gave a further row to alleles that one file has twice",
             );
-            self.warnings.report(
+            self.shared.warnings.report(
                 warning.with_hint(format!("as at {}:{}", self.contig, start + 1)).with_count(count as u64),
             )?;
         }
@@ -197,7 +149,6 @@ impl Sites {
             let end = grouping.alleles_of(&row).map(|allele| allele.end).chain(of_references).max();
             self.add_site((start, end.unwrap_or(start)), &grouping, &row)?;
         }
-        records.clear();
         Ok(())
     }
 
@@ -238,31 +189,18 @@ impl Sites {
 
     /// Adds the rows of the intervals before a position that only blocks cover, if such are wanted.
     fn add_blocks_before(&mut self, position: i64) -> Result<()> {
-        while self.options.has_blocks && self.unwritten < position {
-            let start = self.unwritten;
-            let ends = self.covers.iter().filter_map(|covers| covers.iter().rfind(|cover| cover.end > start));
-            let Some(end) = ends.map(|cover| cover.end).min() else { break };
-            self.unwritten = end.min(position);
-            self.add_site((start, self.unwritten), &Grouping::default(), &Row::default())?;
+        while self.shared.options.has_blocks && self.open.unwritten < position {
+            let start = self.open.unwritten;
+            let Some(end) = self.open.covers_at(start).map(|cover| cover.end).min() else { break };
+            self.open.unwritten = end.min(position);
+            self.add_site((start, self.open.unwritten), &Grouping::default(), &Row::default())?;
         }
-        Ok(())
-    }
-
-    pub(super) fn end_contig(&mut self) -> Result<()> {
-        self.add_blocks_before(i64::MAX)?;
-        self.covers.iter_mut().for_each(Vec::clear);
-        self.spans = Spans::default();
         Ok(())
     }
 
     /// Returns the alleles of a site.
     fn alleles(&self, start: i64, grouping: &Grouping<'_>, row: &Row) -> Alleles {
-        let covers = || {
-            self.covers
-                .iter()
-                .filter_map(|covers| covers.iter().rfind(|cover| cover.end > start))
-                .map(|cover| &cover.record)
-        };
+        let covers = || self.open.covers_at(start).map(|cover| &cover.record);
         let records = grouping.records_of(row).map(|(record, _)| record);
         let of_blocks = || {
             Some(common_reference(covers().filter(|record| record.head.start == start))?.get(..1)?.to_owned())
@@ -271,8 +209,10 @@ impl Sites {
             common_reference(records.clone()).or_else(of_blocks).unwrap_or_else(|| "N".to_owned());
         let mut alternatives: Vec<_> =
             grouping.alleles_of(row).map(|allele| allele.for_reference(&reference)).collect();
-        let mut unseen =
-            records.chain(covers()).take_while(|_| self.options.has_blocks).flat_map(Record::alternatives);
+        let mut unseen = records
+            .chain(covers())
+            .take_while(|_| self.shared.options.has_blocks)
+            .flat_map(Record::alternatives);
         let placeholder = unseen.find(|allele| is_placeholder(allele)).map(|allele| {
             alternatives.push(allele.to_owned());
             alternatives.len()
@@ -309,13 +249,17 @@ impl Sites {
             members.push(Member { record: record.clone(), renumbering });
         }
         let mut of_covers = HashMap::new();
-        for (source, covers) in
-            self.covers.iter_mut().enumerate().filter(|(source, _)| is_member.get(*source) == Some(&false))
+        for (source, covers) in self
+            .open
+            .covers
+            .iter_mut()
+            .enumerate()
+            .filter(|(source, _)| is_member.get(*source) == Some(&false))
         {
             while covers.pop_if(|cover| cover.end <= start).is_some() {}
             let Some(Cover { record, numbers: known, .. }) = covers.last_mut() else { continue };
             // Only the number of a placeholder differs between sites.
-            if known.is_empty() || self.options.has_blocks {
+            if known.is_empty() || self.shared.options.has_blocks {
                 *known = numbers(record, &renumbering(record), &mut self.builder);
             }
             call(source, known);
@@ -330,14 +274,18 @@ impl Sites {
             return Err(self.called_twice(sample, sources, start));
         }
         self.call_absent_samples(start);
-        if !row.records.is_empty() || self.positions.is_some() {
+        if !row.records.is_empty() || self.shared.has_positions {
             self.call_overlapped_samples(start, &is_member);
         }
         let missing = self.builder.dictionary.number(b"./.");
         self.builder.begin(self.calls.first().copied().flatten().map_or(missing, |(_, number)| number));
+        let mut has_absent = false;
         for (sample, call) in self.calls.iter().enumerate() {
-            self.has_absent |= call.is_none();
+            has_absent |= call.is_none();
             self.builder.set_number(sample, call.map_or(missing, |(_, number)| number));
+        }
+        if has_absent {
+            self.shared.has_absent.store(true, Ordering::Relaxed);
         }
         self.rows.push((start, end), alleles, (members, row.records.len()), &mut self.builder);
         Ok(())
@@ -369,14 +317,14 @@ impl Sites {
 
     /// Takes the reference allele from the chromosomes on which a sample's own variant alters the position.
     fn call_overlapped_samples(&mut self, position: i64, is_member: &[bool]) {
-        for (sample, overlap) in self.spans.at(position, (&self.sources, is_member)) {
+        for (sample, overlap) in self.open.spans.at(position, (&self.sources, is_member)) {
             let Some(call) = self.calls.get_mut(sample) else { continue };
             let is_replaced = match call {
                 Some((_, number)) => {
                     overlap.altered > 0 && Genotype::of(self.builder.dictionary.text(*number)).missing == 0
                 }
                 // A score must not depend on whether another sample has a record here.
-                None => overlap.is_complete && self.positions.is_some(),
+                None => overlap.is_complete && self.shared.has_positions,
             };
             if is_replaced {
                 *call = Some((u32::MAX, reference_call(overlap.ploidy, overlap.altered, &mut self.builder)));
@@ -386,7 +334,7 @@ impl Sites {
 
     fn called_twice(&self, sample: usize, sources: [usize; 2], start: i64) -> DataFusionError {
         let (sample, [first, second]) = (
-            self.options.samples.get(sample).map_or("", String::as_str),
+            self.shared.options.samples.get(sample).map_or("", String::as_str),
             sources.map(|source| self.name(source)),
         );
         exec_datafusion_err!(
@@ -397,17 +345,21 @@ impl Sites {
     }
 
     /// Returns the rows so far.
-    pub(super) fn take(&mut self) -> Result<Option<RecordBatch>> {
+    fn take(&mut self) -> Result<Option<RecordBatch>> {
         let warning =
             Warning::new(WarningCode::AssumedInput, "`cohort` had to guess the ploidy of absent calls");
         let hint = "a sample has the ploidy of its first call on autosomes, X, Y or MT; karyotype => names such contigs";
-        self.warnings.report(warning.with_hint(hint).with_count(std::mem::take(&mut self.assumed)))?;
+        self.shared.warnings.report(warning.with_hint(hint).with_count(std::mem::take(&mut self.assumed)))?;
         self.rows.take(&self.contig, &self.sources)
     }
+}
 
+impl Shared {
     /// Warns if absent samples of plain VCFs were taken for no-calls, and the query has not specified that.
-    pub(super) fn finish(&self) -> Result<()> {
-        if self.has_blocks || !self.has_absent || self.options.is_absent_reference.is_some() {
+    pub(super) fn warn_of_absent_calls(&self) -> Result<()> {
+        let [has_blocks, has_absent] =
+            [&self.has_blocks, &self.has_absent].map(|own| own.load(Ordering::Relaxed));
+        if has_blocks || !has_absent || self.options.is_absent_reference.is_some() {
             return Ok(());
         }
         let warning = Warning::new(

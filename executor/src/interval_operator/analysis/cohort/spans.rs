@@ -16,7 +16,7 @@ pub(super) struct Overlap {
     pub(super) is_complete: bool,
 }
 
-#[derive(Default)]
+#[derive(Clone, Default)]
 pub(super) struct Spans(Vec<Record>);
 
 impl Spans {

@@ -1,0 +1,122 @@
+//! Parts of a scan, for operators that work on one interval of the genome after the other. The parts share the metrics
+//! of their scan.
+
+use std::{
+    collections::{BTreeMap, HashMap},
+    sync::Arc,
+};
+
+use datafusion::{
+    common::{Result, exec_datafusion_err, runtime::SpawnedTask},
+    execution::{TaskContext, memory_pool::MemoryConsumer},
+};
+use futures::{StreamExt as _, TryStreamExt as _, stream::BoxStream};
+use genomdb_genome::{ContigId, Interval, RegionSet};
+use genomdb_planner::BlockGet;
+
+use super::{
+    DynamicRegions, TableScanExec,
+    selection::{BlockCursor, Selection, Survey},
+    stream,
+};
+
+/// What selects the blocks of a part.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(super) enum Part {
+    Listed,
+    Regions,
+}
+
+impl TableScanExec {
+    /// Whether the rows of the scan are those of all its parts.
+    pub(crate) fn is_divisible(&self) -> bool {
+        self.has_coordinates()
+            && self.limit.is_none()
+            && self.top.is_none()
+            && self.join_names.is_empty()
+            && self.selection.share.is_none()
+    }
+
+    /// Returns the blocks in the order of their first starts.
+    pub(crate) fn blocks_by_position(&self, context: &TaskContext) -> BoxStream<'static, Result<BlockGet>> {
+        let regions = self.dynamic.as_ref().and_then(|regions| regions.regions(self.contigs()));
+        if self.is_listed() && regions.is_none() && self.selection.share.is_none() {
+            return futures::stream::iter(self.survey.blocks.clone()).map(Ok).boxed();
+        }
+        let selection = regions.into_iter().fold(self.selection.clone(), Selection::within);
+        let memory = MemoryConsumer::new("scan").register(context.memory_pool());
+        let blocks = stream::streamed(BlockCursor::in_coordinate_order(selection), memory);
+        blocks.map_ok(|blocks| futures::stream::iter(blocks).map(Ok)).try_flatten().boxed()
+    }
+
+    /// Returns the contigs that are read, each with the rows of its blocks.
+    pub(crate) async fn rows_by_contig(&self) -> Result<Vec<(Option<ContigId>, u64)>> {
+        let count = |rows: &mut BTreeMap<_, u64>, block: BlockGet| {
+            *rows.entry(block.contig).or_default() += u64::from(block.records);
+        };
+        Ok(self.fold_blocks(self.selection.clone(), count).await?.into_iter().collect())
+    }
+
+    /// Returns the part on one contig, in coordinate order, which decodes on so many cores.
+    pub(crate) async fn of_contig(&self, contig: Option<ContigId>, cores: usize) -> Result<Self> {
+        let mut regions = RegionSet::from_iter(contig.map(|contig| (contig, Interval::ALL)));
+        regions.unplaced = contig.is_none();
+        let keep = move |blocks: &mut Vec<_>, block: BlockGet| {
+            blocks.extend((block.contig == contig).then_some(block))
+        };
+        let blocks = self.fold_blocks(self.selection.clone().within(regions), keep).await?;
+        Ok(Self { ordered: true, target_partitions: cores, ..self.of_blocks(blocks) })
+    }
+
+    /// Returns the part with some blocks.
+    pub(crate) fn of_blocks(&self, blocks: Vec<BlockGet>) -> Self {
+        let survey = Arc::new(Survey { blocks, is_complete: true, ..Survey::default() });
+        Self { survey, dynamic: None, ..self.part(Part::Listed) }
+    }
+
+    /// Returns the part with the rows that overlap some regions.
+    pub(crate) fn of_regions(&self, regions: DynamicRegions) -> Self {
+        Self { dynamic: Some(regions), ..self.part(Part::Regions) }
+    }
+
+    /// Returns regions that contain the start of each row of some blocks.
+    pub(crate) fn regions_of(&self, blocks: &[BlockGet]) -> DynamicRegions {
+        let mut regions = HashMap::<_, Vec<_>>::new();
+        for (contig, block) in
+            blocks.iter().filter_map(|block| Some((self.contigs().get(block.contig?)?, block)))
+        {
+            regions
+                .entry(contig.name.to_string())
+                .or_default()
+                .push((block.start, block.end.saturating_add(1)));
+        }
+        DynamicRegions::new(regions)
+    }
+
+    fn part(&self, part: Part) -> Self {
+        let mut part = Self { part: Some(part), ordered: false, target_partitions: 1, ..self.clone() };
+        part.set_partitions();
+        part
+    }
+
+    /// Visits the blocks of the scan in coordinate order. If they are not listed, it visits those of a `selection`.
+    async fn fold_blocks<T: Default + Send + 'static>(
+        &self,
+        selection: Selection,
+        add: impl Fn(&mut T, BlockGet) + Send + 'static,
+    ) -> Result<T> {
+        let mut result = T::default();
+        if self.is_listed() {
+            self.survey.blocks.iter().for_each(|block| add(&mut result, block.clone()));
+            return Ok(result);
+        }
+        let task = SpawnedTask::spawn_blocking(move || {
+            let mut cursor = BlockCursor::in_coordinate_order(selection);
+            while let Some(blocks) = cursor.next_blocks()? {
+                blocks.into_iter().for_each(|block| add(&mut result, block));
+            }
+            Ok(result)
+        });
+        task.await.map_err(|error| exec_datafusion_err!("{error}"))?
+    }
+}

@@ -1,0 +1,125 @@
+//! Reads a table of very many sources in short windows of the genome. An operator that needs the rows of all sources at
+//! a position would otherwise hold a whole block of each. The price is that a block is decoded for each of its windows.
+
+use std::sync::Arc;
+
+use arrow::array::RecordBatch;
+use datafusion::{
+    common::{Result, internal_err},
+    execution::TaskContext,
+    logical_expr::Operator,
+    physical_expr::{
+        PhysicalExpr,
+        expressions::{BinaryExpr, lit},
+    },
+};
+use futures::{
+    StreamExt as _, TryStreamExt as _,
+    stream::{self, BoxStream},
+};
+use genomdb_planner::BlockGet;
+
+use super::TableScanExec;
+
+/// The fewest rows of a window for each source, which limits how often a block is decoded.
+const SOURCE_ROWS_MIN: usize = 64;
+
+/// The blocks that reach into an interval, and that interval of starts.
+type Window = (Vec<BlockGet>, i64, i64);
+
+impl TableScanExec {
+    /// As [`TableScanExec::blocks_in_order`], but the rows over any position are about `rows_max` at most. That
+    /// function is asked before each window.
+    pub(crate) fn windows_in_order(
+        &self,
+        rows_max: impl Fn() -> usize + Send + Sync + 'static,
+        context: &Arc<TaskContext>,
+    ) -> Result<BoxStream<'static, Result<(RecordBatch, i64)>>> {
+        let (sources, block_rows) = (self.source_count(), self.rows() as usize / self.block_count().max(1));
+        let rows_max = Arc::new(move || rows_max().max(SOURCE_ROWS_MIN * sources));
+        if sources < 2 || sources.saturating_mul(block_rows) <= rows_max() {
+            return self.blocks_in_order(context);
+        }
+        let blocks = self.blocks_by_position(context).fuse().boxed();
+        let windows = stream::try_unfold(Windows { blocks, read: Vec::new(), from: i64::MIN }, move |own| {
+            own.next(rows_max())
+        });
+        let (scan, context) = (self.clone(), Arc::clone(context));
+        let rows = windows.map(move |window| {
+            let (blocks, from, to) = window?;
+            let rows = scan.of_window(blocks, from, to)?.blocks_in_order(&context)?;
+            Result::<_>::Ok(rows.map_ok(move |(batch, start)| (batch, start.max(from))))
+        });
+        Ok(rows.try_flatten().boxed())
+    }
+
+    /// Returns the part with the rows of some blocks that start in an interval, or have no start.
+    fn of_window(&self, blocks: Vec<BlockGet>, from: i64, to: i64) -> Result<Self> {
+        let [_, _, start, ..] = &self.output[..] else {
+            return internal_err!("a scan lacks its coordinates");
+        };
+        let both =
+            |left, operator, right| Arc::new(BinaryExpr::new(left, operator, right)) as Arc<dyn PhysicalExpr>;
+        let compared = |operator, position| both(Arc::clone(&start.expr), operator, lit(position));
+        let is_inside = both(compared(Operator::GtEq, from), Operator::And, compared(Operator::Lt, to));
+        let (dynamic, target_partitions) = (self.dynamic.clone(), self.target_partitions);
+        let mut part = Self { ordered: true, dynamic, target_partitions, ..self.of_blocks(blocks) };
+        part.filters.insert(0, both(is_inside, Operator::IsDistinctFrom, lit(false)));
+        part.safe_filters += 1;
+        Ok(part)
+    }
+}
+
+struct Windows {
+    blocks: BoxStream<'static, Result<BlockGet>>,
+    /// The blocks that have been taken from the stream, and may have rows for later windows.
+    read: Vec<BlockGet>,
+    /// The start of the next window.
+    from: i64,
+}
+
+impl Windows {
+    async fn next(mut self, rows_max: usize) -> Result<Option<(Window, Self)>> {
+        // The stream is read until the window cannot reach the last block, or that is on another contig.
+        while self.read.first().zip(self.read.last()).is_none_or(|(first, last)| {
+            first.contig == last.contig
+                && (last.contig.is_none() || self.rows_before(last.start) <= rows_max as f64)
+        }) {
+            let more: Vec<_> = self.blocks.by_ref().take(self.read.len() / 4 + 1).try_collect().await?;
+            if more.is_empty() {
+                break;
+            }
+            self.read.extend(more);
+        }
+        let Some((contig, start)) = self.read.first().map(|first| (first.contig, first.start)) else {
+            return Ok(None);
+        };
+        // A binary search for the end of the window. Rows without a contig have no order, and get one window.
+        let (mut to, mut beyond) = (self.from.max(start).saturating_add(1), i64::MAX);
+        if contig.is_none() || self.rows_before(beyond) <= rows_max as f64 {
+            to = beyond;
+        }
+        while to < beyond - 1 {
+            let middle = to.midpoint(beyond);
+            *(if self.rows_before(middle) <= rows_max as f64 { &mut to } else { &mut beyond }) = middle;
+        }
+        let blocks = self.read.iter().take_while(|block| block.contig == contig && block.start < to);
+        let window = (blocks.cloned().collect(), self.from, to);
+        self.read.retain(|block| block.contig != contig || to < i64::MAX && block.end >= to);
+        // A window that ends before its contig does leaves a block of that contig.
+        self.from = if self.read.first().is_some_and(|first| first.contig == contig) { to } else { i64::MIN };
+        Ok(Some((window, self)))
+    }
+
+    /// Estimates the rows that start in the next window if it ends at a position, as if those of a block were evenly
+    /// spread.
+    fn rows_before(&self, position: i64) -> f64 {
+        let contig = self.read.first().map(|first| first.contig);
+        let rows = self.read.iter().take_while(|block| Some(block.contig) == contig).map(|block| {
+            let (start, end) = (block.start as f64, block.end as f64 + 1.0);
+            let inside = end.min(position as f64) - start.max(self.from as f64);
+            f64::from(block.records) * inside.max(0.0) / (end - start).max(1.0)
+        });
+        rows.sum()
+    }
+}
