@@ -103,7 +103,9 @@ impl<W: Write + Send> ResultWriter for Parquet<W> {
         }
         let (batch, group) = (Limits::KeysAndStructs.apply(&renamed(batch, &self.schema)?)?, &mut self.group);
         group.rows += batch.num_rows();
-        group.bytes += group.counter.count_batch(&batch);
+        // The counter takes a shared dictionary once, but a slice with all of its buffers.
+        let sliced = batch.columns().iter().map(|column| column.to_data().get_slice_memory_size());
+        group.bytes += group.counter.count_batch(&batch).min(sliced.sum::<Result<_, _>>()?);
         group.batches.push(batch);
         if group.rows >= GROUP_ROWS || group.bytes >= GROUP_BYTES {
             self.end_group()?;

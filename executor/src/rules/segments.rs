@@ -80,7 +80,7 @@ impl Segments {
                 let Some(memory) = memory else { return results };
                 let task = SpawnedTask::spawn(results?.try_collect::<Vec<_>>());
                 let results = task.await.map_err(|error| exec_datafusion_err!("{error}"))??;
-                memory.resize(results.first().map_or(0, get_record_batch_memory_size));
+                memory.resize(results.first().map_or(0, get_record_batch_memory_size).min(memory.size()));
                 let held = move |batch| {
                     let _until_the_last = &memory;
                     Ok(batch)
@@ -94,20 +94,23 @@ impl Segments {
     async fn next(segments: Option<Self>) -> Result<Option<(Segment, Option<Self>)>> {
         let Some(mut own) = segments else { return Ok(None) };
         let mut batches = Vec::from_iter(own.rest.take());
-        let (mut rows, memory) = (0, own.memory.new_empty());
+        let (mut rows, mut bytes) = (0, 0);
         while rows / own.growth_max <= own.rows_min
-            && memory.size() / own.growth_max <= own.bytes_min
+            && bytes / own.growth_max <= own.bytes_min
             && let Some(batch) = own.rows.try_next().await?
         {
             rows += batch.num_rows();
-            memory.grow(get_record_batch_memory_size(&batch));
-            let is_full = rows >= own.rows_min || memory.size() >= own.bytes_min;
+            bytes += get_record_batch_memory_size(&batch);
+            let is_full = rows >= own.rows_min || bytes >= own.bytes_min;
             let Some(cut) = is_full.then(|| (own.cut)(&batches, &batch)).transpose()?.flatten() else {
                 batches.push(batch);
                 continue;
             };
             batches.push(batch.slice(0, cut));
             own.rest = Some(batch.slice(cut, batch.num_rows() - cut));
+            // A segment of any size must not make the other operators of its query fail.
+            let memory = own.memory.new_empty();
+            memory.grow(bytes.min(own.bytes_min.saturating_mul(GROWTH_MAX)));
             let segment = Segment { rows: stream::iter(batches).map(Ok).boxed(), memory: Some(memory) };
             return Ok(Some((segment, Some(own))));
         }

@@ -39,14 +39,18 @@ impl TableScanExec {
 
     /// Returns the blocks in the order of their first starts.
     pub(crate) fn blocks_by_position(&self, context: &TaskContext) -> BoxStream<'static, Result<BlockGet>> {
-        let regions = self.dynamic.as_ref().and_then(|regions| regions.regions(self.contigs()));
-        if self.is_listed() && regions.is_none() && self.selection.share.is_none() {
+        if self.is_listed() && self.dynamic.is_none() && self.selection.share.is_none() {
             return futures::stream::iter(self.survey.blocks.clone()).map(Ok).boxed();
         }
-        let selection = regions.into_iter().fold(self.selection.clone(), Selection::within);
         let memory = MemoryConsumer::new("scan").register(context.memory_pool());
-        let blocks = stream::streamed(BlockCursor::in_coordinate_order(selection), memory);
+        let blocks = stream::streamed(BlockCursor::in_coordinate_order(self.running_selection()), memory);
         blocks.map_ok(|blocks| futures::stream::iter(blocks).map(Ok)).try_flatten().boxed()
+    }
+
+    /// Returns the selection within the regions that the running query has set.
+    pub(super) fn running_selection(&self) -> Selection {
+        let regions = self.dynamic.as_ref().and_then(|regions| regions.regions(self.contigs()));
+        regions.into_iter().fold(self.selection.clone(), Selection::within)
     }
 
     /// Returns the contigs that are read, each with the rows of its blocks.

@@ -1,7 +1,7 @@
 //! Reads a table of very many sources in short windows of the genome. An operator that needs the rows of all sources at
 //! a position would otherwise hold a whole block of each. The price is that a block is decoded for each of its windows.
 
-use std::sync::Arc;
+use std::{collections::HashMap, sync::Arc};
 
 use arrow::array::RecordBatch;
 use datafusion::{
@@ -17,12 +17,17 @@ use futures::{
     StreamExt as _, TryStreamExt as _,
     stream::{self, BoxStream},
 };
+use genomdb_genome::{ContigId, Interval, RegionSet};
 use genomdb_planner::BlockGet;
 
 use super::TableScanExec;
 
 /// The fewest rows of a window for each source, which limits how often a block is decoded.
 const SOURCE_ROWS_MIN: usize = 64;
+/// The most blocks of a window for each source, whose index entries are kept meanwhile.
+const SOURCE_BLOCKS_MAX: usize = 8;
+/// The bases that count for a record which reaches into an interval from before.
+const RECORD_BASES: u64 = 100;
 
 /// The blocks that reach into an interval, and that interval of starts.
 type Window = (Vec<BlockGet>, i64, i64);
@@ -41,9 +46,15 @@ impl TableScanExec {
             return self.blocks_in_order(context);
         }
         let blocks = self.blocks_by_position(context).fuse().boxed();
-        let windows = stream::try_unfold(Windows { blocks, read: Vec::new(), from: i64::MIN }, move |own| {
-            own.next(rows_max())
-        });
+        let regions = self.running_selection().pruning.regions.map(|regions| Wanted::by_contig(&regions));
+        let windows = Windows {
+            blocks,
+            read: Vec::new(),
+            blocks_max: SOURCE_BLOCKS_MAX * sources,
+            from: i64::MIN,
+            regions,
+        };
+        let windows = stream::try_unfold(windows, move |own| own.next(rows_max() as f64));
         let (scan, context) = (self.clone(), Arc::clone(context));
         let rows = windows.map(move |window| {
             let (blocks, from, to) = window?;
@@ -74,34 +85,67 @@ struct Windows {
     blocks: BoxStream<'static, Result<BlockGet>>,
     /// The blocks that have been taken from the stream, and may have rows for later windows.
     read: Vec<BlockGet>,
+    blocks_max: usize,
     /// The start of the next window.
     from: i64,
+    /// `None` if all rows are read.
+    regions: Option<HashMap<ContigId, Wanted>>,
+}
+
+/// The intervals of one contig that are read, each with the number of bases in those before it.
+struct Wanted(Vec<(Interval, u64)>);
+
+impl Wanted {
+    fn by_contig(regions: &RegionSet) -> HashMap<ContigId, Self> {
+        let counted = |before: &mut u64, own: &Interval| {
+            let after = before.saturating_add(own.end() - own.start()).saturating_add(RECORD_BASES);
+            Some((*own, std::mem::replace(before, after)))
+        };
+        regions.contigs().map(|(contig, all)| (contig, Self(all.iter().scan(0, counted).collect()))).collect()
+    }
+
+    /// Returns the number of bases before a position.
+    fn before(&self, position: f64) -> f64 {
+        let begun = self.0.get(..self.0.partition_point(|(own, _)| (own.start() as f64) < position));
+        begun.and_then(<[_]>::last).map_or(0.0, |(own, before)| {
+            before.saturating_add(RECORD_BASES) as f64 + position.min(own.end() as f64) - own.start() as f64
+        })
+    }
 }
 
 impl Windows {
-    async fn next(mut self, rows_max: usize) -> Result<Option<(Window, Self)>> {
-        // The stream is read until the window cannot reach the last block, or that is on another contig.
-        while self.read.first().zip(self.read.last()).is_none_or(|(first, last)| {
-            first.contig == last.contig
-                && (last.contig.is_none() || self.rows_before(last.start) <= rows_max as f64)
-        }) {
+    /// Reads blocks until the next window cannot reach the last one, and returns the position that it cannot pass.
+    async fn read_ahead(&mut self, rows_max: f64) -> Result<i64> {
+        loop {
+            if let Some((first, last)) = self.read.first().zip(self.read.last()) {
+                let are_many = self.read.len() > self.blocks_max && last.start > first.start.max(self.from);
+                if first.contig != last.contig {
+                    return Ok(i64::MAX);
+                } else if last.contig.is_some() && (are_many || self.rows_before(last.start) > rows_max) {
+                    return Ok(last.start);
+                }
+            }
             let more: Vec<_> = self.blocks.by_ref().take(self.read.len() / 4 + 1).try_collect().await?;
             if more.is_empty() {
-                break;
+                return Ok(i64::MAX);
             }
             self.read.extend(more);
         }
+    }
+
+    async fn next(mut self, rows_max: f64) -> Result<Option<(Window, Self)>> {
+        let mut beyond = self.read_ahead(rows_max).await?;
         let Some((contig, start)) = self.read.first().map(|first| (first.contig, first.start)) else {
             return Ok(None);
         };
         // A binary search for the end of the window. Rows without a contig have no order, and get one window.
-        let (mut to, mut beyond) = (self.from.max(start).saturating_add(1), i64::MAX);
-        if contig.is_none() || self.rows_before(beyond) <= rows_max as f64 {
+        let mut to = self.from.max(start).saturating_add(1);
+        if contig.is_none() || self.rows_before(beyond) <= rows_max {
             to = beyond;
         }
         while to < beyond - 1 {
             let middle = to.midpoint(beyond);
-            *(if self.rows_before(middle) <= rows_max as f64 { &mut to } else { &mut beyond }) = middle;
+            *(if self.rows_before(middle) <= rows_max { &mut to } else { &mut beyond }) = middle;
         }
         let blocks = self.read.iter().take_while(|block| block.contig == contig && block.start < to);
         let window = (blocks.cloned().collect(), self.from, to);
@@ -115,9 +159,11 @@ impl Windows {
     /// spread.
     fn rows_before(&self, position: i64) -> f64 {
         let contig = self.read.first().map(|first| first.contig);
+        let wanted = self.regions.as_ref().and_then(|regions| regions.get(&contig??));
         let rows = self.read.iter().take_while(|block| Some(block.contig) == contig).map(|block| {
             let (start, end) = (block.start as f64, block.end as f64 + 1.0);
-            let inside = end.min(position as f64) - start.max(self.from as f64);
+            let (from, to) = (start.max(self.from as f64), end.min(position as f64));
+            let inside = wanted.map_or(to - from, |own| (own.before(to) - own.before(from)).min(to - from));
             f64::from(block.records) * inside.max(0.0) / (end - start).max(1.0)
         });
         rows.sum()
