@@ -21,6 +21,7 @@ use tokio::runtime::Runtime;
 
 pub use download::Download;
 pub use failure::Failure;
+pub(crate) use running::Phase;
 pub use running::{Event, Progress, Running, Watcher};
 pub use target::{ConnectionArgs, ConnectionTarget, ConnectionTargetError, Settings};
 

@@ -5,9 +5,9 @@ use std::{
     time::{Duration, Instant},
 };
 
-use indicatif::{BinaryBytes, HumanCount};
+use indicatif::{BinaryBytes, HumanCount, HumanDuration};
 
-use crate::connection::{Progress, Running, Watcher};
+use crate::connection::{Phase, Progress, Running, Watcher};
 
 /// Queries that end within this time draw no line.
 const SILENCE: Duration = Duration::from_millis(500);
@@ -43,7 +43,10 @@ impl ProgressLine {
     pub fn draw(&mut self, running: &Running, rows: u64) {
         let watcher = self.watcher.get_or_insert_with(|| running.watch());
         let progress = watcher.progress();
-        let text = words(&Progress { rows: progress.rows.max(rows), ..progress }, self.began.elapsed());
+        let text = match watcher.phase() {
+            Some(phase) => phase_words(&phase, self.began.elapsed()),
+            None => words(&Progress { rows: progress.rows.max(rows), ..progress }, self.began.elapsed()),
+        };
         // A closed terminal is no reason to stop the query.
         let _gone = write!(std::io::stderr(), "\r\x1b[K{text}");
         self.is_drawn = true;
@@ -77,6 +80,14 @@ fn words(progress: &Progress, elapsed: Duration) -> String {
     text
 }
 
+fn phase_words(Phase { name, percent, remaining }: &Phase, elapsed: Duration) -> String {
+    format!(
+        "{name}: {percent} %, about {} left, {} s so far; Ctrl-C cancels",
+        HumanDuration(*remaining),
+        elapsed.as_secs()
+    )
+}
+
 #[cfg(test)]
 mod tests {
     use super::*;
@@ -89,5 +100,11 @@ mod tests {
         let all = Progress { bytes_read: 3 << 20, blocks_read: 7, blocks_pruned: 1_000, ..rows };
         let expected = "12,345 rows, 3.00 MiB and 7 blocks read, 1,000 pruned, 1.2 s; Ctrl-C cancels";
         assert_eq!(words(&all, elapsed), expected);
+        let phase =
+            Phase { name: "reading tables".to_owned(), percent: 7, remaining: Duration::from_secs(185) };
+        assert_eq!(
+            phase_words(&phase, elapsed),
+            "reading tables: 7 %, about 3 minutes left, 1 s so far; Ctrl-C cancels"
+        );
     }
 }

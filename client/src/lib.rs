@@ -48,7 +48,7 @@ pub use error::{Error, Problem};
 pub use kv::{KeyValues, Page, Side};
 pub use load::{Load, LoadReport, Loaded};
 pub use login::DeviceLogin;
-pub use progress::{Progress, QueryStatus};
+pub use progress::{Phase, Progress, QueryStatus};
 pub use query_id::QueryId;
 pub use request::Request;
 pub use rows::{Rows, Totals};

@@ -33,4 +33,19 @@ pub struct QueryStatus {
     pub code: Option<String>,
     /// Its warnings.
     pub warnings: Vec<Warning>,
+    /// Its current phase, if it has run for some seconds and the end of that phase is known.
+    pub phase: Option<Phase>,
+}
+
+/// A phase of a running query.
+#[derive(Clone, Debug, Default, Deserialize)]
+#[serde(default)]
+#[non_exhaustive]
+pub struct Phase {
+    /// `reading tables` or `reading spilled rows`.
+    pub name: String,
+    /// The share of the phase that is done, from 0 to 99.
+    pub percent: u8,
+    /// The estimated milliseconds until the phase ends.
+    pub remaining_ms: u64,
 }

@@ -51,6 +51,14 @@ pub struct Progress {
     pub blocks_pruned: u64,
 }
 
+/// A phase of a long query.
+#[derive(Clone, Debug)]
+pub(crate) struct Phase {
+    pub(crate) name: String,
+    pub(crate) percent: u8,
+    pub(crate) remaining: Duration,
+}
+
 /// A statement that is being executed; dropping it ends the work.
 #[derive(Debug)]
 pub struct Running {
@@ -155,7 +163,7 @@ impl Running {
 
     /// Starts to watch the progress of the query.
     pub fn watch(&self) -> Watcher {
-        let (sender, progress) = watch::channel(Progress::default());
+        let (sender, progress) = watch::channel(Default::default());
         let location = self.location.clone();
         let mut looking = JoinSet::new();
         looking.spawn(async move {
@@ -186,23 +194,34 @@ impl QueryLocation {
         }
     }
 
-    async fn progress(&self) -> Option<Progress> {
+    async fn progress(&self) -> Option<(Progress, Option<Phase>)> {
         match self {
             Self::Node(node, text) => {
                 let query = running(node, text)?;
                 let used = query.used();
                 let (bytes_read, blocks_read) = (used.bytes_read, used.blocks_read);
-                Some(Progress {
+                let progress = Progress {
                     rows: query.rows(),
                     bytes_read,
                     blocks_read,
                     blocks_pruned: used.blocks_pruned(),
-                })
+                };
+                let phase = query.phase().map(|own| Phase {
+                    name: own.name.to_owned(),
+                    percent: own.percent,
+                    remaining: own.remaining,
+                });
+                Some((progress, phase))
             }
             Self::Server(client, id) => {
                 let progress = client.progress(*id).await.ok()??;
                 let genomdb_client::Progress { rows, bytes_read, blocks_read, blocks_pruned, .. } = progress;
-                Some(Progress { rows, bytes_read, blocks_read, blocks_pruned })
+                let phase = client.status(*id).await.ok()??.phase.map(|own| Phase {
+                    name: own.name,
+                    percent: own.percent,
+                    remaining: Duration::from_millis(own.remaining_ms),
+                });
+                Some((Progress { rows, bytes_read, blocks_read, blocks_pruned }, phase))
             }
         }
     }
@@ -216,7 +235,7 @@ fn running(node: &Node, text: &Arc<str>) -> Option<Arc<RunningQuery>> {
 /// Watches the progress of a query.
 #[derive(Debug)]
 pub struct Watcher {
-    progress: watch::Receiver<Progress>,
+    progress: watch::Receiver<(Progress, Option<Phase>)>,
     /// The task that polls the progress; it ends when this value is dropped.
     _looking: JoinSet<()>,
 }
@@ -224,6 +243,11 @@ pub struct Watcher {
 impl Watcher {
     /// Returns the latest known progress.
     pub fn progress(&self) -> Progress {
-        *self.progress.borrow()
+        self.progress.borrow().0
+    }
+
+    /// Returns the latest known phase.
+    pub(crate) fn phase(&self) -> Option<Phase> {
+        self.progress.borrow().1.clone()
     }
 }

@@ -9,7 +9,7 @@ use std::{
     time::{Duration, Instant, SystemTime},
 };
 
-use genomdb_executor::{Priority, Usage, Used};
+use genomdb_executor::{Phase, Priority, Usage, Used};
 use parking_lot::Mutex;
 use tokio::sync::watch;
 
@@ -211,6 +211,11 @@ impl RunningQuery {
     /// Returns what the query has read, and the memory that it holds.
     pub fn used(&self) -> Used {
         self.usage.now()
+    }
+
+    /// Returns its current phase, if it has run for some seconds and the end of that phase is known.
+    pub fn phase(&self) -> Option<Phase> {
+        self.usage.phase().filter(|_| self.outcome().is_none())
     }
 
     /// Returns the warnings so far; some are found only while the rows are read.

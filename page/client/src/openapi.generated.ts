@@ -1194,6 +1194,7 @@ export interface components {
             node?: number | null;
             /** @description Outcome of an ended query: `done`, `cancelled`, `abandoned`, `refused` or `failed`. */
             outcome?: string | null;
+            phase?: components["schemas"]["QueryPhase"] | null;
             /** @description Priority of the query: `low`, `normal` or `high`. */
             priority: string;
             /** Format: int64 */
@@ -1376,6 +1377,21 @@ export interface components {
              * @description Time limit of the query, in milliseconds.
              */
             timeout_ms?: number | null;
+        };
+        /** @description A phase of a running query. */
+        QueryPhase: {
+            /** @description Name of the phase: `reading tables` or `reading spilled rows`. */
+            name: string;
+            /**
+             * Format: int32
+             * @description Share of the phase that is done, from 0 to 99.
+             */
+            percent: number;
+            /**
+             * Format: int64
+             * @description Estimated time until the phase ends.
+             */
+            remaining_ms: number;
         };
         /** @description A warning: the query is valid, but probably does not compute what was meant. */
         QueryWarning: {

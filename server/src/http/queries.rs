@@ -47,9 +47,23 @@ pub(super) struct Listed {
     /// Blocks skipped with the index.
     blocks_pruned: u64,
     memory_bytes: u64,
+    /// The current phase of a long query; only if it is requested by its id, and the end of the phase is known.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    phase: Option<QueryPhase>,
     /// The warnings so far.
     #[serde(skip_serializing_if = "Vec::is_empty")]
     warnings: Vec<QueryWarning>,
+}
+
+/// A phase of a running query.
+#[derive(Debug, Serialize, ToSchema)]
+struct QueryPhase {
+    /// Name of the phase: `reading tables` or `reading spilled rows`.
+    name: &'static str,
+    /// Share of the phase that is done, from 0 to 99.
+    percent: u8,
+    /// Estimated time until the phase ends.
+    remaining_ms: u64,
 }
 
 impl From<QuerySummary> for Listed {
@@ -73,6 +87,7 @@ impl From<QuerySummary> for Listed {
             blocks_read: query.blocks_read,
             blocks_pruned: query.blocks_pruned,
             memory_bytes: query.memory_bytes,
+            phase: None,
             warnings: Vec::new(),
         }
     }
@@ -84,6 +99,11 @@ impl From<&RunningQuery> for Listed {
             outcome: query.outcome().map(genomdb_engine::Outcome::name),
             error: query.outcome().and_then(genomdb_engine::Outcome::error).map(str::to_owned),
             code: query.error_class().map(genomdb_engine::ErrorClass::code),
+            phase: query.phase().map(|phase| QueryPhase {
+                name: phase.name,
+                percent: phase.percent,
+                remaining_ms: phase.remaining.as_millis().try_into().unwrap_or(u64::MAX),
+            }),
             warnings: warnings::describe(&query.warnings(), &query.text),
             ..QuerySummary::from(query).into()
         }
