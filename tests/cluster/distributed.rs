@@ -221,14 +221,18 @@ fn ranges_split_and_move_under_a_query() {
 #[test]
 fn a_divided_join_spills() {
     let cluster = start();
-    let side = "(SELECT qname, repeat(qname, 60) AS text FROM reads)";
-    let query =
-        format!("SELECT count(*) AS n FROM {side} a JOIN {side} b ON a.qname = b.qname AND a.text <= b.text");
+    let side = "(SELECT qname, sha512(qname) AS x, sha512(md5(qname)) AS y FROM reads)";
+    let query = format!("SELECT count(*) AS n FROM {side} a JOIN {side} b USING (qname, x, y)");
     let settings = json!({
-        "query.max_memory": "8MiB",
+        "query.max_memory": "4MiB",
         "datafusion.optimizer.hash_join_single_partition_threshold_rows": 0,
         "datafusion.optimizer.hash_join_single_partition_threshold": 0,
     });
+    // Without our rules, DataFusion's join holds a whole side.
+    let mut plain = settings.clone();
+    plain["genomdb.pushdown"] = json!(false);
+    let refused = body(&text(begin(&cluster.nodes[0], &query, plain)));
+    assert_eq!(refused["code"], "resources", "{refused}");
     let before = metric(&cluster.nodes[0], "distributed_total");
     assert_all_reads(begin(&cluster.nodes[0], &query, settings));
     assert_eq!(metric(&cluster.nodes[0], "distributed_total"), before + 1);
