@@ -10,7 +10,7 @@ use arrow::{
 };
 use datafusion::{
     common::{
-        JoinSide, JoinType, Result, ScalarValue,
+        JoinSide, Result, ScalarValue,
         tree_node::{Transformed, TransformedResult as _, TreeNode as _},
     },
     logical_expr::Operator,
@@ -32,6 +32,7 @@ use parking_lot::Mutex;
 
 use super::{
     adapter::adapted,
+    join_names::skips_unmatched,
     yielding::{paced, unpaced},
 };
 use crate::scan::{narrowed_below, plain_column};
@@ -53,12 +54,9 @@ pub(crate) fn apply(plan: Plan) -> Result<Plan> {
 }
 
 fn bounded(join: &HashJoinExec) -> Result<Option<Plan>> {
-    let skips_unmatched = matches!(
-        join.join_type(),
-        JoinType::Inner | JoinType::Left | JoinType::LeftSemi | JoinType::RightSemi
-    );
-    let Some(filter) =
-        join.filter().filter(|_| skips_unmatched && *join.partition_mode() == PartitionMode::CollectLeft)
+    let Some(filter) = join
+        .filter()
+        .filter(|_| skips_unmatched(join) && *join.partition_mode() == PartitionMode::CollectLeft)
     else {
         return Ok(None);
     };

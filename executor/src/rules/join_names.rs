@@ -70,13 +70,14 @@ impl PhysicalOptimizerRule for JoinNamesRule {
     }
 }
 
+/// Whether the scan of a join's probe side may leave out the rows without a match.
+pub(super) fn skips_unmatched(join: &HashJoinExec) -> bool {
+    matches!(join.join_type(), JoinType::Inner | JoinType::Left | JoinType::LeftSemi | JoinType::RightSemi)
+}
+
 /// Returns the connected inputs of a join; `None` if it needs probe rows without a match, or has no key of names.
 fn inputs(join: &HashJoinExec) -> Result<Option<Vec<Arc<dyn ExecutionPlan>>>> {
-    let skips_unmatched = matches!(
-        join.join_type(),
-        JoinType::Inner | JoinType::Left | JoinType::LeftSemi | JoinType::RightSemi
-    );
-    if !skips_unmatched || join.null_equality() != NullEquality::NullEqualsNothing {
+    if !skips_unmatched(join) || join.null_equality() != NullEquality::NullEqualsNothing {
         return Ok(None);
     }
     match connected(join, TableScanExec::with_join_names)? {

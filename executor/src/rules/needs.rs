@@ -1,4 +1,5 @@
-//! What the operators above a plan rely on, besides its rows. A rule for a finished plan must keep that, and no more.
+//! The partitions and the order of a plan that the operators above it rely on. A rule for a finished plan must keep
+//! these, and may change the rest.
 
 use std::{cell::RefCell, sync::Arc};
 

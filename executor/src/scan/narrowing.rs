@@ -68,10 +68,14 @@ impl TableScanExec {
     ) -> Option<Self> {
         let output = (0..self.output.len()).find(|index| self.origin(*index) == Some(origin))?;
         let column = &self.output.get(output).filter(|_| self.dataset.files.is_none())?.expr;
-        let mut scan = self.clone();
-        scan.filters.insert(0, filter(Arc::clone(column)));
-        scan.safe_filters += 1;
-        Some(scan)
+        Some(self.clone().with_safe_filter(filter(Arc::clone(column))))
+    }
+
+    /// Adds a filter that cannot fail, before all others.
+    pub(super) fn with_safe_filter(mut self, filter: Arc<dyn PhysicalExpr>) -> Self {
+        self.filters.insert(0, filter);
+        self.safe_filters += 1;
+        self
     }
 }
 

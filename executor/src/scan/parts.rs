@@ -20,7 +20,7 @@ use super::{
     stream,
 };
 
-/// What selects the blocks of a part.
+/// The origin of a part's blocks: a list, or a search for its regions.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(super) enum Part {
     Listed,

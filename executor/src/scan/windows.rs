@@ -41,7 +41,7 @@ impl TableScanExec {
         context: &Arc<TaskContext>,
     ) -> Result<BoxStream<'static, Result<(RecordBatch, i64)>>> {
         let (sources, block_rows) = (self.source_count(), self.rows() as usize / self.block_count().max(1));
-        let rows_max = Arc::new(move || rows_max().max(SOURCE_ROWS_MIN * sources));
+        let rows_max = move || rows_max().max(SOURCE_ROWS_MIN * sources);
         if sources < 2 || sources.saturating_mul(block_rows) <= rows_max() {
             return self.blocks_in_order(context);
         }
@@ -74,10 +74,8 @@ impl TableScanExec {
         let compared = |operator, position| both(Arc::clone(&start.expr), operator, lit(position));
         let is_inside = both(compared(Operator::GtEq, from), Operator::And, compared(Operator::Lt, to));
         let (dynamic, target_partitions) = (self.dynamic.clone(), self.target_partitions);
-        let mut part = Self { ordered: true, dynamic, target_partitions, ..self.of_blocks(blocks) };
-        part.filters.insert(0, both(is_inside, Operator::IsDistinctFrom, lit(false)));
-        part.safe_filters += 1;
-        Ok(part)
+        let part = Self { ordered: true, dynamic, target_partitions, ..self.of_blocks(blocks) };
+        Ok(part.with_safe_filter(both(is_inside, Operator::IsDistinctFrom, lit(false))))
     }
 }
 

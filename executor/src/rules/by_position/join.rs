@@ -74,7 +74,7 @@ fn leader_first<T>(leader: JoinSide, [left, right]: [T; 2]) -> (T, T) {
 
 #[derive(Clone)]
 enum Join {
-    /// It collects the leading side.
+    /// An interval join that collects the leading side.
     Overlap(Arc<IntervalJoinExec>),
     Equal(Arc<HashJoinExec>),
 }

@@ -25,7 +25,7 @@ use super::{
     walk::{Event, Job},
 };
 
-/// What all jobs of a cohort share.
+/// The state that all jobs of a cohort share.
 pub(super) struct Shared {
     pub(super) options: Arc<CohortOptions>,
     pub(super) warnings: Warnings,
