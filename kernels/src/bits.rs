@@ -29,16 +29,19 @@ pub(crate) fn scalar(words: &[[u8; 8]], mask: &[u64], out: &mut Vec<u8>) {
 
 #[inline(always)]
 fn join(words: &[[u8; 8]], mask: &[u64], out: &mut Vec<u8>, extract: impl Fn(u64, u64) -> u64) {
-    let (mut bits, mut count) = (0_u128, 0);
+    let (start, mask) = (out.len(), &mask[..mask.len().min(words.len())]);
+    let all: usize = mask.iter().map(|mask| mask.count_ones() as usize).sum();
+    out.resize(start + all / 64 * 8 + 16, 0);
+    let joined = out[start..].as_chunks_mut::<8>().0;
+    // No branch depends on whether a word is full, which a processor cannot predict. The open word stays in a register.
+    let (mut open, mut end) = (0_u64, 0);
     for (word, mask) in words.iter().zip(mask) {
-        bits |= u128::from(extract(u64::from_le_bytes(*word), *mask)) << (count % 64);
-        count += mask.count_ones();
-        if count >= 64 {
-            out.extend_from_slice(&(bits as u64).to_le_bytes());
-            (bits, count) = (bits >> 64, count - 64);
-        }
+        let (bits, shift) = (extract(u64::from_le_bytes(*word), *mask), end % 64);
+        let (low, high) = (open | bits << shift, bits >> 1 >> (63 - shift));
+        joined[end / 64] = low.to_le_bytes();
+        let length = mask.count_ones() as usize;
+        (open, end) = (std::hint::select_unpredictable(shift + length < 64, low, high), end + length);
     }
-    if count > 0 {
-        out.extend_from_slice(&(bits as u64).to_le_bytes());
-    }
+    joined[end / 64] = open.to_le_bytes();
+    out.truncate(start + all.div_ceil(64) * 8);
 }

@@ -310,7 +310,9 @@ impl<'a> Calls<'a> {
         if let Some(count) = out.get_mut(start..).and_then(<[u8]>::first_chunk_mut) {
             *count = (roster.count().saturating_sub(others) as u32).to_le_bytes();
         }
-        if has_codes {
+        if has_codes && roster.is_whole() {
+            out.extend_from_slice(self.codes);
+        } else if has_codes {
             self.entries()
                 .iter()
                 .filter(|found| has_bit(kept, entry(found).0))

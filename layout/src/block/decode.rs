@@ -294,7 +294,8 @@ fn position_nulls(values: &[i64]) -> Option<NullBuffer> {
 
 /// Returns a validity buffer; `None` where every row is valid.
 pub(super) fn nulls(valid: impl Iterator<Item = bool> + Clone) -> Option<NullBuffer> {
-    if valid.clone().all(|valid| valid) { None } else { Some(valid.collect()) }
+    // A loop without an early end is vectorised.
+    (!valid.clone().fold(true, |all, valid| all & valid)).then(|| valid.collect())
 }
 
 /// Returns the offsets of an Arrow array; `None` where they are beyond its 2^31.
@@ -359,8 +360,7 @@ impl StringsBuilder {
 
     /// Ends the array; bytes that are not UTF-8 are shown as U+FFFD.
     pub(super) fn finish(self, reader: &BlockReader, column: Column) -> Result<StringArray, LayoutError> {
-        let nulls = (!self.valid.iter().fold(true, |all, valid| all & valid))
-            .then(|| NullBuffer::from(&self.valid[..]));
+        let nulls = nulls(self.valid.iter().copied());
         if !self.bytes.is_ascii() && str::from_utf8(&self.bytes).is_err() {
             let text = |row| String::from_utf8_lossy(self.get(row));
             let strings = self.valid.iter().enumerate().map(|(row, valid)| valid.then(|| text(row)));

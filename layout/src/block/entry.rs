@@ -79,6 +79,9 @@ impl Field {
     pub const LONG: Self = Self::Value(super::long_fields::INDEX);
     /// The [number of bases](super::BlockReader::seq_length) of alignments.
     pub const SEQ_LENGTH: Self = Self::Value(u16::MAX);
+    /// No column: it says that the lines of variants in a block for one query may end with their FORMAT.
+    #[doc(hidden)]
+    pub const SITE: Self = Self::Value(u16::MAX - 1);
 
     /// Returns the keys of the single tags among some fields.
     pub fn tag_keys<'a>(fields: impl IntoIterator<Item = &'a Self>) -> Vec<TagKey> {

@@ -11,7 +11,7 @@ use arrow_buffer::OffsetBuffer;
 use arrow_schema::{DataType, Fields};
 use genomdb_genome::{
     schema::variant::allele_counts,
-    variant::{Calls, CallsBuilder, GenotypeDictionary, alleles},
+    variant::{Calls, CallsBuilder, GenotypeDictionary, SampleSubset, alleles},
 };
 
 use super::{BlockReader, Column, NamedColumn, RowRanges, SampleParts};
@@ -65,6 +65,23 @@ impl BlockReader {
             (None, None) => self.calls_from_strings(samples).map(|calls| self.calls.get_or_init(|| calls))?,
         };
         self.check_samples(calls, samples).map(|()| calls)
+    }
+
+    /// Returns what [`SampleSubset::put`] makes of the [`BlockReader::calls`], without building those. `None` if they
+    /// are decoded already, or are not stored packed.
+    ///
+    /// # Errors
+    ///
+    /// If a piece is missing or damaged.
+    #[doc(hidden)]
+    pub fn calls_of_subset(
+        &self,
+        samples: usize,
+        subset: &SampleSubset,
+    ) -> Result<Option<LargeBinaryArray>, LayoutError> {
+        let counts = if self.calls.get().is_some() { None } else { self.counts()? };
+        let counts = counts.filter(|counts| counts.samples == samples);
+        counts.map(|counts| self.with_codes(&counts, Some(subset))).transpose()
     }
 
     /// As [`BlockReader::calls`], but the rows may have only counts. They take the pieces of
@@ -123,13 +140,20 @@ impl BlockReader {
             return Ok(self.entry.directory.page(COUNTS).map(|_| calls));
         }
         let Some(counts) = self.counts()? else { return Ok(None) };
+        let calls = self.with_codes(&counts, None)?;
+        Ok(Some(self.calls.get_or_init(|| calls)))
+    }
+
+    fn with_codes(
+        &self,
+        counts: &Counts,
+        subset: Option<&SampleSubset>,
+    ) -> Result<LargeBinaryArray, LayoutError> {
         let calls = self.decode_page(CODES, |encoding, _, cursor| match encoding {
-            Encoding::GenotypeCodes => counts.with_codes(Some(cursor)),
+            Encoding::GenotypeCodes => counts.with_codes(Some(cursor), subset),
             _ => Err(cursor.corrupt("its encoding is not that of genotypes")),
         })?;
-        let calls =
-            calls.map_or_else(|| counts.with_codes(None), Ok).map_err(|error| self.corrupt(COUNTS, error))?;
-        Ok(Some(self.calls.get_or_init(|| calls)))
+        calls.map_or_else(|| counts.with_codes(None, subset), Ok).map_err(|error| self.corrupt(COUNTS, error))
     }
 
     fn calls_from_strings(&self, samples: usize) -> Result<LargeBinaryArray, LayoutError> {

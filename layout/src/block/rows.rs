@@ -2,6 +2,8 @@
 
 use std::ops::Range;
 
+use arrow_buffer::BooleanBuffer;
+
 /// Ranges of the rows of a block, ascending and disjoint.
 ///
 /// # Examples
@@ -45,6 +47,24 @@ impl RowRanges {
             }
         }
         rows
+    }
+
+    /// The rows whose bit is set in a mask of all rows of a block.
+    #[doc(hidden)]
+    pub fn from_bits(mask: &BooleanBuffer) -> Self {
+        // A range begins or ends wherever a bit differs from the one before it. The mask is followed by zeros.
+        let (mut bounds, mut last) = (Vec::with_capacity(mask.len() / 2 + 2), 0);
+        for (word, first) in mask.bit_chunks().iter_padded().chain([0]).zip((0..).step_by(64)) {
+            let mut changes = word ^ (word << 1 | last);
+            bounds.extend((0..changes.count_ones()).map(|_| {
+                let bit = changes.trailing_zeros() as usize;
+                changes &= changes - 1;
+                first + bit
+            }));
+            last = word >> 63;
+        }
+        let ranges = bounds.as_chunks().0.iter().map(|&[start, end]| start..end).collect();
+        Self { total: mask.len(), selected: mask.count_set_bits(), ranges }
     }
 
     #[inline]
@@ -113,5 +133,22 @@ impl RowRanges {
             selected.truncate(end);
         }
         selected
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use proptest::prelude::*;
+
+    use super::*;
+
+    proptest! {
+        #[test]
+        fn a_mask_gives_the_ranges_of_its_set_bits(runs in prop::collection::vec((any::<bool>(), 1..70_usize), 1..12)) {
+            let mask: BooleanBuffer = runs.iter().flat_map(|(bit, length)| std::iter::repeat_n(*bit, *length)).collect();
+            let mask = mask.slice(1, mask.len() - 1);
+            let ranges = mask.set_slices().map(|(start, end)| start..end);
+            prop_assert_eq!(RowRanges::from_bits(&mask), RowRanges::from_ranges(mask.len(), ranges));
+        }
     }
 }

@@ -7,14 +7,15 @@ use arrow_array::{
     ArrowPrimitiveType, PrimitiveArray,
     types::{Float64Type, Int64Type},
 };
-use arrow_buffer::NullBuffer;
+use arrow_buffer::OffsetBuffer;
 use arrow_schema::{DataType, FieldRef};
 use genomdb_genome::variant::NO_VALUE;
 
 use super::field_page::{base_of, bases};
 use super::{
     BlockReader, Column, NamedColumn, RowRanges,
-    decode::{StringsBuilder, arrow_offsets},
+    decode::{StringsBuilder, arrow_offsets, nulls},
+    gather::gather,
     genotypes::GT,
 };
 use crate::{
@@ -50,7 +51,7 @@ impl Value<'_> {
         }
     }
 
-    #[inline]
+    #[inline(always)]
     fn float(self) -> Option<f64> {
         match self {
             Self::Text(text) => std::str::from_utf8(text).ok()?.parse().ok(),
@@ -151,6 +152,32 @@ impl Stored {
         ends
     }
 
+    /// Returns the rows that have exactly one value as numbers, and the others as NULL.
+    fn numbers<'a, T: ArrowPrimitiveType>(
+        &'a self,
+        rows: &RowRanges,
+        number: impl Fn(Value<'a>) -> Option<T::Native>,
+    ) -> ArrayRef {
+        let (mut values, mut valid) = (vec![T::Native::default(); rows.len()], vec![true; rows.len()]);
+        let mut slots = values.iter_mut().zip(&mut valid);
+        let put = |(found, (value, is_valid)): (Option<Value<'a>>, (&mut T::Native, &mut bool))| match found
+            .and_then(&number)
+        {
+            Some(found) => *value = found,
+            None => *is_valid = false,
+        };
+        for range in rows.ranges() {
+            match self {
+                Self::Decimals(DecimalRows { numbers, bounds: None }) => {
+                    let own = numbers.get(range.clone()).unwrap_or_default().iter();
+                    own.map(|own| Some(Value::Number(*own))).zip(&mut slots).for_each(put)
+                }
+                _ => range.clone().map(|row| self.only(row)).zip(&mut slots).for_each(put),
+            }
+        }
+        Arc::new(PrimitiveArray::<T>::new(values.into(), nulls(valid.iter().copied())))
+    }
+
     /// As [`Stored::lists`], and returns the values as numbers.
     fn number_lists<'a, T: ArrowPrimitiveType>(
         &'a self,
@@ -163,7 +190,7 @@ impl Stored {
             values.push(value.unwrap_or_default());
             valid.push(value.is_some());
         });
-        (ends, Arc::new(PrimitiveArray::<T>::new(values.into(), valid_where(&valid))))
+        (ends, Arc::new(PrimitiveArray::<T>::new(values.into(), nulls(valid.iter().copied()))))
     }
 
     /// Appends the text of a row as it appeared in the file.
@@ -250,16 +277,39 @@ impl BlockReader {
             let is_there = |row| stored.as_ref().is_some_and(|stored| !stored.is_empty(row));
             return Ok(Arc::new(BooleanArray::from_iter(rows.iter().map(|row| Some(is_there(row))))));
         }
-        let Some(stored) = stored else { return Ok(new_null_array(data_type, rows.len())) };
+        match stored {
+            None => Ok(new_null_array(data_type, rows.len())),
+            Some(Stored::Strings(strings))
+                if strings.is_dictionary() && strings.distinct() * 4 < rows.len() =>
+            {
+                let (strings, numbers) = strings.into_dictionary();
+                let all = RowRanges::all(strings.rows());
+                let values = self.values(column, &Stored::Strings(strings), data_type, &all)?;
+                gather(&values, rows.select(numbers)).map_err(|error| self.corrupt(column, error))
+            }
+            Some(stored) => self.values(column, &stored, data_type, rows),
+        }
+    }
 
+    fn values(
+        &self,
+        column: Column,
+        stored: &Stored,
+        data_type: &DataType,
+        rows: &RowRanges,
+    ) -> Result<ArrayRef, LayoutError> {
         Ok(match data_type {
-            DataType::Int64 => Arc::new(numbers::<Int64Type>(rows, |row| stored.only(row)?.integer())),
-            DataType::Float64 => Arc::new(numbers::<Float64Type>(rows, |row| stored.only(row)?.float())),
-            DataType::List(item) => Arc::new(self.list(column, &stored, item, rows)?),
+            DataType::Int64 => stored.numbers::<Int64Type>(rows, Value::integer),
+            DataType::Float64 => stored.numbers::<Float64Type>(
+                rows,
+                #[inline(always)]
+                |value| value.float(),
+            ),
+            DataType::List(item) => Arc::new(self.list(column, stored, item, rows)?),
             _ => {
                 let mut strings = stored.room_for(rows);
                 for row in rows.iter() {
-                    match &stored {
+                    match stored {
                         Stored::Strings(found) if found.get(row).is_empty() => strings.end_row(false),
                         Stored::Strings(found) => Value::Text(found.get(row)).put(&mut strings),
                         Stored::Decimals(numbers) => match numbers.get(row) {
@@ -311,6 +361,14 @@ impl BlockReader {
     ) -> Result<ListArray, LayoutError> {
         // A field that is there may have a value that is missing; a variant without ALT has no allele.
         let rows = (rows, matches!(column, Column::Value(_)));
+        if matches!(stored, Stored::Decimals(numbers) if numbers.bounds.is_none()) && !rows.1 {
+            let (values, offsets) = (
+                self.values(column, stored, item.data_type(), rows.0)?,
+                OffsetBuffer::from_repeated_length(1, rows.0.len()),
+            );
+            return ListArray::try_new(Arc::clone(item), offsets, values, None)
+                .map_err(|error| self.corrupt(column, error));
+        }
         let (ends, values): (_, ArrayRef) = match item.data_type() {
             DataType::Int64 => stored.number_lists::<Int64Type>(rows, Value::integer),
             DataType::Float64 => stored.number_lists::<Float64Type>(rows, Value::float),
@@ -321,25 +379,8 @@ impl BlockReader {
         };
         let offsets = arrow_offsets(&ends);
         let offsets = offsets.ok_or_else(|| self.corrupt(column, "its lists are too long"))?;
-        let valid = valid_where(&Vec::from_iter(ends.array_windows().map(|[start, end]| start < end)));
+        let valid = nulls(ends.array_windows().map(|[start, end]| start < end));
         ListArray::try_new(Arc::clone(item), offsets, values, valid)
             .map_err(|error| self.corrupt(column, error))
     }
-}
-
-/// Returns the `value` of each row.
-fn numbers<T: ArrowPrimitiveType>(
-    rows: &RowRanges,
-    value: impl Fn(usize) -> Option<T::Native>,
-) -> PrimitiveArray<T> {
-    let (mut values, mut valid) = (Vec::with_capacity(rows.len()), Vec::with_capacity(rows.len()));
-    rows.iter().map(value).for_each(|value| {
-        values.push(value.unwrap_or_default());
-        valid.push(value.is_some());
-    });
-    PrimitiveArray::new(values.into(), valid_where(&valid))
-}
-
-fn valid_where(valid: &[bool]) -> Option<NullBuffer> {
-    (!valid.iter().fold(true, |all, valid| all & valid)).then(|| valid.into())
 }

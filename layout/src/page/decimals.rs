@@ -88,7 +88,7 @@ impl Decimal {
     }
 
     /// Returns the number that is nearest to what was written.
-    #[inline]
+    #[inline(always)]
     pub(crate) fn float(self) -> Option<f64> {
         /// Every whole number up to here is an `f64`.
         const EXACT_MAX: u64 = 1 << 53;
@@ -106,12 +106,15 @@ impl Decimal {
             // One operation on two exact numbers is rounded once.
             Some(exact) if power < 0 => Some(self.digits as f64 / exact),
             Some(exact) => Some(self.digits as f64 * exact),
-            None => {
-                let mut text = Vec::new();
-                self.put(&mut text);
-                std::str::from_utf8(&text).ok()?.parse().ok()
-            }
+            None => self.float_by_text(),
         }
+    }
+
+    #[cold]
+    fn float_by_text(self) -> Option<f64> {
+        let mut text = Vec::new();
+        self.put(&mut text);
+        std::str::from_utf8(&text).ok()?.parse().ok()
     }
 
     /// Appends the number as it was written.

@@ -8,7 +8,7 @@ mod encode;
 use arrow_array::LargeBinaryArray;
 use arrow_buffer::OffsetBuffer;
 pub(crate) use encode::{encode_codes, encode_counts};
-use genomdb_genome::variant::{Calls, CallsForm};
+use genomdb_genome::variant::{Calls, CallsForm, SampleSubset};
 
 use super::{COLUMN_BYTES_MAX, blob, integers, strings::StringRows};
 use crate::{LayoutError, cursor::Cursor};
@@ -21,6 +21,9 @@ const PLANES: u8 = 1;
 /// that is this number less `SET_BITS` before it.
 const WORDS: u32 = 0;
 const SET_BITS: u32 = 1;
+
+/// The gaps that are skipped together if they lead to no wanted sample.
+const GAPS_AT_ONCE: usize = 16;
 
 /// The palettes and counts of a block.
 #[derive(Debug)]
@@ -40,6 +43,10 @@ struct Codes<'a> {
     words: Cursor<'a>,
     /// The start of each plane so far in the packed bytes.
     planes: Vec<usize>,
+    /// The samples whose codes are wanted, unless all are.
+    subset: Option<&'a SampleSubset>,
+    /// The list or the plane of all samples, from which those are taken.
+    whole: Vec<u8>,
 }
 
 impl Counts {
@@ -72,7 +79,12 @@ impl Counts {
     }
 
     /// Returns the packed genotypes of each variant; `page` is that of the codes, which a block lacks if all are 0.
-    pub(crate) fn with_codes(&self, page: Option<&mut Cursor<'_>>) -> Result<LargeBinaryArray, LayoutError> {
+    /// For a `subset`, the result is that of [`SampleSubset::put`].
+    pub(crate) fn with_codes(
+        &self,
+        page: Option<&mut Cursor<'_>>,
+        subset: Option<&SampleSubset>,
+    ) -> Result<LargeBinaryArray, LayoutError> {
         let mut streams = [Vec::new(), Vec::new(), Vec::new()];
         if let Some(page) = page {
             streams
@@ -81,7 +93,8 @@ impl Counts {
         }
         let [numbers, codes, words] = streams.each_ref().map(|stream| Cursor::new("genotypes", stream));
         let (numbers, codes) = (numbers.small_varints()?, codes.small_varints()?);
-        let mut streams = Codes { numbers: &numbers, codes: &codes, words, planes: Vec::new() };
+        let mut streams =
+            Codes { numbers: &numbers, codes: &codes, words, planes: Vec::new(), subset, whole: Vec::new() };
         let packed = self.packed(Some(&mut streams))?;
         if !streams.numbers.is_empty() || !streams.codes.is_empty() {
             return Err(invalid("numbers follow the end"));
@@ -107,10 +120,11 @@ impl Counts {
 
     fn packed(&self, mut codes: Option<&mut Codes<'_>>) -> Result<LargeBinaryArray, LayoutError> {
         let rows = self.palettes.rows();
+        let subset = codes.as_ref().and_then(|codes| codes.subset);
+        let kept = subset.map_or(self.samples, |subset| subset.positions().len());
         let mut bytes = 48 * rows + 4 * self.counts.len();
         if codes.is_some() {
-            let others: usize =
-                self.counts.iter().map(|count| (*count as usize * 8).min(self.samples / 4)).sum();
+            let others: usize = self.counts.iter().map(|count| (*count as usize * 8).min(kept / 4)).sum();
             bytes += others.min(COLUMN_BYTES_MAX / 16);
         }
         let (mut out, mut ends, mut left) =
@@ -129,7 +143,7 @@ impl Counts {
                 (_, LISTED) => CallsForm::List,
                 _ => CallsForm::Planes,
             };
-            Calls::put_head(self.samples, form, (palette, length), &mut out);
+            Calls::put_head(kept, form, (palette, length), &mut out);
             out.extend_from_slice(&(common as u32).to_le_bytes());
             counts.iter().for_each(|count| out.extend_from_slice(&count.to_le_bytes()));
             match &mut codes {
@@ -170,8 +184,23 @@ impl<'a> Codes<'a> {
         self.numbers.split_off(..count).ok_or_else(|| invalid("it is truncated"))
     }
 
-    #[inline(never)]
     fn list(
+        &mut self,
+        (samples, genotypes): (usize, usize),
+        count: usize,
+        out: &mut Vec<u8>,
+    ) -> Result<(), LayoutError> {
+        let Some(subset) = self.subset else { return self.whole_list((samples, genotypes), count, out) };
+        let mut whole = std::mem::take(&mut self.whole);
+        whole.clear();
+        self.whole_list((samples, genotypes), count, &mut whole)?;
+        subset.put_entries(whole.as_chunks().0, out);
+        self.whole = whole;
+        Ok(())
+    }
+
+    #[inline(never)]
+    fn whole_list(
         &mut self,
         (samples, genotypes): (usize, usize),
         count: usize,
@@ -203,9 +232,13 @@ impl<'a> Codes<'a> {
         let (start, bytes) = (out.len(), samples.div_ceil(64) * 8);
         let earlier = match self.number()? {
             WORDS => {
-                out.extend_from_slice(self.words.take(bytes)?);
+                let words = self.words.take(bytes)?;
+                match self.subset {
+                    Some(subset) => subset.put_plane(words.as_chunks().0, out),
+                    None => out.extend_from_slice(words),
+                }
                 self.planes.push(start);
-                let last = out.last_chunk().map_or(0, |last| u64::from_le_bytes(*last));
+                let last = words.last_chunk().map_or(0, |last| u64::from_le_bytes(*last));
                 return match samples.is_multiple_of(64) || last >> (samples % 64) == 0 {
                     true => Ok(()),
                     false => Err(invalid("a sample is beyond the last")),
@@ -218,9 +251,23 @@ impl<'a> Codes<'a> {
             }
         };
         self.planes.push(start);
-        out.resize(start + bytes, 0);
-        let ((before, plane), count) = (out.split_at_mut(start), self.number()?);
-        let end = set_bits(self.gaps(count as usize)?, plane.as_chunks_mut().0);
+        let count = self.number()?;
+        let gaps = self.gaps(count as usize)?;
+        let end = match self.subset {
+            None => set_bits(gaps, zeros(out, bytes).as_chunks_mut().0),
+            Some(subset) if subset.positions().len() * GAPS_AT_ONCE < gaps.len() => set_bits_among(
+                gaps,
+                subset.positions(),
+                zeros(out, subset.positions().len().div_ceil(64) * 8),
+            ),
+            Some(subset) => {
+                self.whole.clear();
+                let end = set_bits(gaps, zeros(&mut self.whole, bytes).as_chunks_mut().0);
+                subset.put_plane(self.whole.as_chunks().0, out);
+                end
+            }
+        };
+        let (before, plane) = out.split_at_mut(start);
         let earlier = earlier.and_then(|earlier| before.get(earlier..)).unwrap_or_default();
         plane.iter_mut().zip(earlier).for_each(|(byte, earlier)| *byte ^= earlier);
         check_end(end, samples)
@@ -239,4 +286,74 @@ fn set_bits(gaps: &[u32], plane: &mut [[u8; 8]]) -> usize {
         last = sample;
     }
     last.wrapping_add(1)
+}
+
+/// As [`set_bits`], for a plane that has only the samples at some ascending `positions`.
+#[multiversion::multiversion(targets("x86_64+avx2"))]
+fn set_bits_among(gaps: &[u32], positions: &[usize], plane: &mut [u8]) -> usize {
+    let (mut wanted, mut end) = (positions.iter().copied().enumerate().peekable(), 0);
+    for gaps in gaps.chunks(GAPS_AT_ONCE) {
+        // A gap has at most 28 bits.
+        let mut next = end;
+        end += gaps.len() + gaps.iter().fold(0_u32, |sum, gap| sum.wrapping_add(*gap)) as usize;
+        if wanted.peek().is_none_or(|(_, position)| *position >= end) {
+            continue;
+        }
+        for gap in gaps {
+            next += *gap as usize + 1;
+            while let Some((index, position)) = wanted.next_if(|(_, position)| *position < next) {
+                let bit = u8::from(position + 1 == next) << (index % 8);
+                plane.get_mut(index / 8).into_iter().for_each(|byte| *byte |= bit);
+            }
+        }
+    }
+    end
+}
+
+/// Appends so many zeros, and returns them.
+fn zeros(out: &mut Vec<u8>, count: usize) -> &mut [u8] {
+    let start = out.len();
+    out.resize(start + count, 0);
+    out.split_at_mut(start).1
+}
+
+#[cfg(test)]
+mod tests {
+    use genomdb_genome::variant::CallsBuilder;
+    use proptest::prelude::*;
+
+    use super::*;
+    use crate::page::strings::{Scratch, Strings};
+
+    const SAMPLES: usize = 3000;
+
+    proptest! {
+        #![proptest_config(ProptestConfig::with_cases(20))]
+
+        /// Each variant changes some calls of the one before, so that planes are stored in all three forms.
+        #[test]
+        fn a_subset_is_decoded_as_it_is_taken_from_all_samples(
+            changes in prop::collection::vec(prop::collection::vec((0..SAMPLES, 0..3_usize), 0..900), 1..6),
+            positions in prop_oneof![prop::collection::btree_set(0..SAMPLES, 1..9), prop::collection::btree_set(0..SAMPLES, 1..900)],
+        ) {
+            let (mut builder, mut rows, mut codes) = (CallsBuilder::default(), Strings::default(), [0; SAMPLES]);
+            for changes in changes {
+                changes.into_iter().for_each(|(sample, code)| codes[sample] = code);
+                (0..).zip(codes).for_each(|(sample, code)| builder.set(sample, [b"0/0", b"0/1", b"1/1"][code]));
+                builder.finish(SAMPLES, &mut rows.bytes);
+                rows.ends.push(rows.bytes.len());
+            }
+            let (mut counts, mut page) = (Vec::new(), Vec::new());
+            encode_counts(&rows, SAMPLES, &mut Scratch::default(), &mut counts);
+            encode_codes(&rows, true, &mut page);
+            let counts = Counts::decode(&mut Cursor::new("test", &counts), rows.ends.len()).unwrap();
+            let subset = SampleSubset::new(&Vec::from_iter(positions)).unwrap();
+            let decoded = counts.with_codes(Some(&mut Cursor::new("test", &page)), Some(&subset)).unwrap();
+            for (whole, decoded) in rows.iter().zip(&decoded) {
+                let mut expected = Vec::new();
+                subset.put(Calls::of(whole), &mut expected);
+                prop_assert_eq!(Some(&expected[..]), decoded);
+            }
+        }
+    }
 }

@@ -303,6 +303,12 @@ impl StringRows {
         Self { bytes: all.bytes, bounds: all.ends, numbers: Some(numbers) }
     }
 
+    /// Returns a row for each string of the dictionary, and the number of each row's string.
+    pub(crate) fn into_dictionary(mut self) -> (Self, Vec<u32>) {
+        let numbers = self.numbers.take().unwrap_or_else(|| (0..self.distinct() as u32).collect());
+        (self, numbers)
+    }
+
     /// Returns the number of the string of a row.
     #[inline]
     pub(crate) fn number(&self, row: usize) -> usize {
