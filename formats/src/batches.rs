@@ -45,6 +45,8 @@ pub struct BatchReader {
     batches: Batches,
     /// A Parquet file of which no batch is read yet.
     unread: Option<RowGroups>,
+    /// The rows that have been read, and those that a Parquet file is going to return.
+    rows: (u64, Option<u64>),
 }
 
 impl BatchReader {
@@ -132,7 +134,7 @@ impl BatchReader {
             &schema,
             indexes.iter().map(|index| Some(found.fields().get((*index)?)?.data_type().clone())),
         );
-        Ok(Self { file: name, format, schema, widened, indexes, batches, unread: None })
+        Ok(Self { file: name, format, schema, widened, indexes, batches, unread: None, rows: (0, None) })
     }
 
     /// Returns whether the file has a column of the batches.
@@ -209,11 +211,19 @@ impl BatchReader {
     /// If the file is damaged, or a value does not fit its column.
     pub fn next_batch(&mut self) -> Result<Option<RecordBatch>, FormatError> {
         if let Some(unread) = self.unread.take() {
+            self.rows.1 = Some(unread.rows());
             self.batches = unread.into_batches();
         }
         let Some(batch) = self.batches.next() else { return Ok(None) };
         let batch = batch.and_then(|batch| self.fitted(&batch));
+        self.rows.0 += batch.as_ref().map_or(0, RecordBatch::num_rows) as u64;
         batch.map(Some).map_err(|error| damaged(&self.file, self.format, &error))
+    }
+
+    /// Returns the share of the rows that has been read, from 0 to 1. It is 0 for a format that does not state its rows.
+    #[doc(hidden)]
+    pub fn share_read(&self) -> f64 {
+        self.rows.1.map_or(0.0, |all| (self.rows.0 as f64 / all.max(1) as f64).min(1.0))
     }
 
     /// Gives rows the columns and types of the table.

@@ -48,6 +48,13 @@ impl RowGroups {
         })
     }
 
+    /// Returns the number of rows in the row groups that are kept.
+    pub(super) fn rows(&self) -> u64 {
+        let rows =
+            self.kept.iter().map(|group| self.footer.metadata().row_group(*group).num_rows().unsigned_abs());
+        rows.fold(0, u64::saturating_add)
+    }
+
     /// Returns the mean size of the values that are read of a row.
     fn row_bytes(&self, group: usize) -> usize {
         let group = self.footer.metadata().row_group(group);

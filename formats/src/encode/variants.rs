@@ -52,15 +52,17 @@ impl VariantEncoder {
         (header, samples): (&[u8], &[String]),
         sources: impl Iterator<Item = (&'a str, &'a [String])>,
     ) -> Self {
-        let sources = sources.map(|(name, own)| (name.to_owned(), calls::Columns::new(own, samples)));
+        let samples = Samples::new(samples);
+        let sources =
+            sources.map(|(name, own)| (name.to_owned(), calls::Columns::new(own, &samples))).collect();
         let is_added = |id: &str| layout.added.iter().any(|added| added == id);
         let numbers = numbers(header).filter(|(section, id, _)| *section == Section::Info && is_added(id));
         Self {
             numbers: numbers.map(|(_, id, number)| (id.to_owned(), number)).collect(),
             layout,
             header: crate::variants::Version::parse(header),
-            sources: sources.collect(),
-            samples: Samples::new(samples),
+            sources,
+            samples,
         }
     }
 

@@ -1,7 +1,6 @@
 //! FORMAT and the sample columns of a VCF, of the map `genotypes`.
 
 use arrow_array::RecordBatch;
-use foldhash::HashMap;
 
 use super::{Field, packed::Packed, samples::Samples};
 use crate::packed_line;
@@ -13,21 +12,24 @@ use crate::{
 /// Where the lines of a source have the samples of the file.
 #[derive(Debug)]
 pub(super) struct Columns {
-    of_samples: Vec<Option<usize>>,
+    /// For each sample of the file that the source has: its index in the file, and its column in the source.
+    of_samples: Vec<[usize; 2]>,
     /// Whether the source has exactly the samples of the file, in their order.
     are_same: bool,
-    /// The number of samples of the source.
+    /// The number of samples of the source, and that of the file.
     count: usize,
+    file_count: usize,
 }
 
 impl Columns {
-    pub(super) fn new(own: &[String], samples: &[String]) -> Self {
-        let columns: HashMap<&String, usize> = own.iter().zip(0..).collect();
-        Self {
-            of_samples: samples.iter().map(|name| columns.get(name).copied()).collect(),
-            are_same: own == samples,
-            count: own.len(),
+    pub(super) fn new(own: &[String], samples: &Samples) -> Self {
+        let (are_same, mut of_samples) = (own == samples.names(), Vec::new());
+        for (column, name) in own.iter().enumerate() {
+            of_samples.extend(
+                if are_same { Some(column) } else { samples.index(name) }.map(|index| [index, column]),
+            );
         }
+        Self { of_samples, are_same, count: own.len(), file_count: samples.len() }
     }
 }
 
@@ -53,7 +55,11 @@ impl<'a> Spelled<'a> {
     pub(super) fn new((text, columns): (&'a [u8], &Columns)) -> Self {
         let mut strings = genomdb_kernels::split(text, b'\t');
         let (format, own) = (strings.next().unwrap_or_default(), strings.collect::<Vec<_>>());
-        Self { format, calls: columns.of_samples.iter().map(|column| own.get((*column)?).copied()).collect() }
+        let mut calls = vec![None; columns.file_count];
+        for [index, column] in &columns.of_samples {
+            calls.get_mut(*index).into_iter().for_each(|call| *call = own.get(*column).copied());
+        }
+        Self { format, calls }
     }
 
     pub(super) fn ids(&self) -> impl Iterator<Item = &'a [u8]> + use<'a> {

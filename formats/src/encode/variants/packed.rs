@@ -62,9 +62,12 @@ impl Packed {
             && let Some(subset) = positions.and_then(|own| own.subset.as_ref())
             && calls.genotypes().all(|(text, count)| count == 0 || !matches!(text, b"" | NO_VALUE))
         {
+            put_column(b"GT", out);
+            if calls.samples() == samples {
+                return packed_line::put(self.calls.value(row), out);
+            }
             let mut packed = Vec::with_capacity(self.calls.value(row).len());
             subset.put(calls, &mut packed);
-            put_column(b"GT", out);
             return packed_line::put(&packed, out);
         }
         let positions = positions.map_or(&[][..], |own| &own.of_samples);

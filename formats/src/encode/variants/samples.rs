@@ -44,6 +44,14 @@ impl Samples {
         self.names.is_empty()
     }
 
+    pub(super) fn names(&self) -> &[String] {
+        &self.names
+    }
+
+    pub(super) fn index(&self, name: &str) -> Option<usize> {
+        self.columns.get(name).copied()
+    }
+
     /// Returns for each sample of the file the index that comes with its name.
     pub(super) fn indexes<'a>(
         &self,
@@ -53,7 +61,7 @@ impl Samples {
         for (name, index) in named {
             // The names usually come in the order of the file.
             let is_next = self.names.get(next).is_some_and(|own| own == name);
-            let column = if is_next { Some(next) } else { self.columns.get(name).copied() };
+            let column = if is_next { Some(next) } else { self.index(name) };
             match column.and_then(|column| Some((column, indexes.get_mut(column)?.replace(index)))) {
                 Some((column, None)) => next = column + 1,
                 Some(_) => return Err(Fault::new("genotypes", format!("sample `{name}` occurs twice"))),
