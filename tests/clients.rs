@@ -150,6 +150,17 @@ fn generated_queries() {
 }
 
 #[test]
+fn generated_queries_that_spill() {
+    generate("tests/generated/main.py", &["--queries", sized("40", "500"), "--prefer", "memory"]);
+}
+
+#[test]
+#[ignore = "soak"]
+fn generated_queries_that_spill_on_three_nodes() {
+    generate("tests/generated/main.py", &["--queries", "200", "--prefer", "memory", "--nodes", "3"]);
+}
+
+#[test]
 #[ignore = "soak"]
 fn generated_queries_on_five_nodes() {
     generate("tests/generated/main.py", &["--queries", "100", "--nodes", "5"]);

@@ -21,7 +21,8 @@ use tokio::runtime::Runtime;
 
 pub use download::Download;
 pub use failure::Failure;
-pub(crate) use running::Phase;
+#[doc(hidden)]
+pub use running::Phase;
 pub use running::{Event, Progress, Running, Watcher};
 pub use target::{ConnectionArgs, ConnectionTarget, ConnectionTargetError, Settings};
 

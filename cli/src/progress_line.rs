@@ -5,7 +5,7 @@ use std::{
     time::{Duration, Instant},
 };
 
-use indicatif::{BinaryBytes, HumanCount, HumanDuration};
+use indicatif::{BinaryBytes, HumanCount};
 
 use crate::connection::{Phase, Progress, Running, Watcher};
 
@@ -80,12 +80,8 @@ fn words(progress: &Progress, elapsed: Duration) -> String {
     text
 }
 
-fn phase_words(Phase { name, percent, remaining }: &Phase, elapsed: Duration) -> String {
-    format!(
-        "{name}: {percent} %, about {} left, {} s so far; Ctrl-C cancels",
-        HumanDuration(*remaining),
-        elapsed.as_secs()
-    )
+fn phase_words(phase: &Phase, elapsed: Duration) -> String {
+    format!("{phase}, {} s so far; Ctrl-C cancels", elapsed.as_secs())
 }
 
 #[cfg(test)]

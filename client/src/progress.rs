@@ -35,6 +35,10 @@ pub struct QueryStatus {
     pub warnings: Vec<Warning>,
     /// Its current phase, if it has run for some seconds and the end of that phase is known.
     pub phase: Option<Phase>,
+    /// Its progress.
+    #[doc(hidden)]
+    #[serde(flatten)]
+    pub progress: Progress,
 }
 
 /// A phase of a running query.

@@ -317,6 +317,16 @@ pub(crate) fn packed_lines_of(
     genomdb_loader::packed_lines_of(table, source, block, rows).map_err(external)
 }
 
+/// As [`lines_of`], for an encoder that gets the genotypes in a column of their own.
+pub(crate) fn sites_of(
+    table: &TableEntry,
+    source: &SourceSummary,
+    block: &BlockReader,
+    rows: &RowRanges,
+) -> Result<StringArray> {
+    genomdb_loader::sites_of(table, source, block, rows).map_err(external)
+}
+
 /// A FASTA that is read in part.
 #[derive(Debug)]
 struct Fasta(FastaFile);
@@ -361,6 +371,10 @@ impl FileTable for DirectFiles {
 
     fn with_scanned_tags(&self, keys: &[genomdb_genome::alignment::tag::TagKey]) -> Option<Arc<TableEntry>> {
         self.0.with_scanned_tags(keys)
+    }
+
+    fn reporting(&self, on_bytes: genomdb_loader::OnBytes) -> Option<Arc<dyn FileTable>> {
+        Some(Arc::new(Self(Arc::new(self.0.reporting(on_bytes)), self.1.clone())))
     }
 
     fn access(&self, regions: Option<&RegionSet>) -> String {

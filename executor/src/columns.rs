@@ -29,6 +29,8 @@ pub(crate) enum View {
     Raw,
     /// The same for the plan of an export, where alignments also have the last column [`LONG_FIELDS`].
     Written,
+    /// The same for an export of variants that takes no calls from their lines.
+    Sites,
     /// A row for each call of a variant.
     Calls,
     /// The rows of a plain table, with the last column [`ROW_POSITION`].
@@ -104,7 +106,7 @@ const READ_GROUP: Field = Field::Tag(TagKey(*b"RG"));
 impl Columns {
     /// Returns the columns of a table.
     pub(crate) fn new(table: &TableEntry, view: View) -> Self {
-        let is_raw = matches!(view, View::Raw | View::Written);
+        let is_raw = matches!(view, View::Raw | View::Written | View::Sites);
         let with_last = |name: &str, data_type| {
             let mut schema = SchemaBuilder::from(&*table.columns(is_raw));
             schema.push(arrow::datatypes::Field::new(name, data_type, false));
@@ -138,7 +140,8 @@ impl Columns {
                     let names = stored_names(section, &fields(section));
                     names.into_iter().map(move |name| Field::Named(name, part))
                 };
-                let named = || of_section(Section::Info, Some(0)).chain(of_section(Section::Format, None));
+                let of_calls = || of_section(Section::Format, None).filter(|_| view != View::Sites);
+                let named = || of_section(Section::Info, Some(0)).chain(of_calls());
                 let of = |field: &FieldRef| match field.name().as_str() {
                     LINE => Origin::Line(line_fields(variant::STRING_COLUMNS, named())),
                     name => variant_origin(name, fields),
@@ -167,7 +170,7 @@ impl Columns {
             match origin {
                 Origin::Line(fields) => {
                     let last = fields.iter().rfind(|field| matches!(field, Field::Value(_))).copied();
-                    *fields = last.into_iter().collect();
+                    *fields = last.into_iter().chain((view == View::Sites).then_some(Field::SITE)).collect();
                 }
                 Origin::LongFields(fields) => *fields = &[Field::LONG],
                 _ => {}

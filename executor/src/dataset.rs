@@ -104,10 +104,11 @@ impl Dataset {
     }
 
     /// Returns the same records with the columns from which files are written again; `None` for calls.
-    pub(crate) fn with_lines(&self) -> Option<Self> {
+    pub(crate) fn with_lines(&self, needs_calls: bool) -> Option<Self> {
         (!self.has_calls()).then(|| {
-            let mut raw = self.seen_as(View::Written);
-            raw.store.lines = raw.store.packed_lines.unwrap_or(raw.store.lines);
+            let sites = self.store.sites.filter(|_| !needs_calls);
+            let mut raw = self.seen_as(if sites.is_some() { View::Sites } else { View::Written });
+            raw.store.lines = sites.or(raw.store.packed_lines).unwrap_or(raw.store.lines);
             raw
         })
     }

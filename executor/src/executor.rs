@@ -8,6 +8,7 @@ pub(crate) mod origin;
 pub(crate) mod parameters;
 pub(crate) mod planned;
 pub(crate) mod prepared;
+mod records;
 pub(crate) mod row_order;
 mod run;
 pub(crate) mod shared_view;
@@ -18,14 +19,13 @@ use std::{path::Path, sync::Arc};
 use arrow::datatypes::Schema;
 use datafusion::{
     common::{DataFusionError, Result},
-    datasource::source_as_provider,
     execution::{FunctionRegistry as _, SessionState},
     logical_expr::{ExplainFormat, ExplainOption, LogicalPlan, LogicalPlanBuilder},
 };
-use genomdb_layout::catalog::{Catalog, TableKind};
+use genomdb_layout::catalog::Catalog;
 use genomdb_planner::{
-    Bound, ColumnDefinition, Parameters, Purpose, Query, RecordPlan, TableMetadata, Warnings,
-    aggregate_in_table_order, bind_contigs, explain_call, needs_parameter_types, result_in_table_order,
+    Bound, ColumnDefinition, Parameters, Purpose, Query, TableMetadata, Warnings, aggregate_in_table_order,
+    bind_contigs, explain_call, needs_parameter_types, result_in_table_order,
 };
 use genomdb_storage::{Storage, ValueStore};
 use parking_lot::Mutex;
@@ -41,7 +41,6 @@ use crate::{
     relations::{
         files::{Files, ForbiddenFiles, NoFiles, QueryFiles},
         snapshot::Snapshot,
-        table::StoredTable,
     },
     resources::{memory::NodeMemory, reactor::off_the_reactor},
     session,
@@ -115,6 +114,7 @@ impl Executor {
                 cache,
                 lines: no_lines,
                 packed_lines: None,
+                sites: None,
                 linked: None,
             },
             config,
@@ -213,6 +213,17 @@ impl Executor {
         Self { store: Store { lines, ..self.store.clone() }, latest: Arc::default(), ..self.clone() }
     }
 
+    /// As [`Executor::with_packed_lines`], for lines whose genotypes the encoder gets in a column of their own.
+    #[doc(hidden)]
+    #[must_use]
+    pub fn with_sites(&self, sites: LinesOf) -> Self {
+        Self {
+            store: Store { sites: Some(sites), ..self.store.clone() },
+            latest: Arc::default(),
+            ..self.clone()
+        }
+    }
+
     /// As [`Executor::with_lines`], for the lines that only the encoder of a file sees.
     #[must_use]
     pub fn with_packed_lines(&self, lines: LinesOf) -> Self {
@@ -289,29 +300,6 @@ impl Executor {
     /// If the query cannot be lowered or planned: an unknown name, a wrong type, …
     pub fn plan(&self, catalog: &Arc<Catalog>, query: &Query, text: &str) -> Result<LogicalPlan> {
         Ok(self.bind_and_warn(catalog, query, text)?.plan)
-    }
-
-    /// Plans a query whose rows become a file with records of a `kind`. `fit` may rename and cast its columns.
-    ///
-    /// # Errors
-    ///
-    /// As [`Executor::plan`].
-    pub fn plan_records(
-        &self,
-        catalog: &Arc<Catalog>,
-        (query, text): (&Query, &str),
-        kind: TableKind,
-        fit: impl FnOnce(LogicalPlan) -> Result<LogicalPlan>,
-    ) -> Result<RecordPlan> {
-        let for_file =
-            |source: &_| source_as_provider(source).ok()?.downcast_ref::<StoredTable>()?.for_file(kind);
-        let mut bound = self.bind_and_warn(catalog, query, text)?;
-        bound.plan = fit(bound.plan)?;
-        if kind == TableKind::Variants {
-            RecordPlan::of_variants(bound, &for_file)
-        } else {
-            RecordPlan::new(bound, &for_file)
-        }
     }
 
     /// Returns the bytes of memory that all queries hold.

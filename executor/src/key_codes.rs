@@ -1,7 +1,7 @@
 //! Small numbers for the keys of a batch. Rows with equal codes have equal keys; equal keys may have several codes.
 
 use arrow::{
-    array::{Array, ArrayRef, AsArray as _, PrimitiveArray, StringArray, downcast_integer_array},
+    array::{Array, ArrayRef, AsArray as _, PrimitiveArray, StringArray, UInt8Array, downcast_integer_array},
     datatypes::{ArrowPrimitiveType, DataType},
 };
 
@@ -11,6 +11,10 @@ const CODES_MAX: u32 = 1 << 15;
 const ROWS_PER_CODE_MIN: usize = 3;
 /// The strings that are compared with their neighbours at once.
 const STRINGS_AT_ONCE: usize = 64;
+/// Strings are coded by their runs while these have so many rows on average.
+const ROWS_PER_RUN_MIN: usize = 16;
+/// The bits of a slot's index in the table of strings that do not form runs.
+const SLOT_BITS: u32 = 9;
 
 /// The codes of the last batch.
 #[derive(Default)]
@@ -81,7 +85,7 @@ fn codes(column: &dyn Array, out: &mut Vec<u32>) -> Option<u32> {
     let count = downcast_integer_array! {
         column => integer_codes(column, out)?,
         DataType::Dictionary(..) => return codes(column.as_any_dictionary().keys(), out),
-        DataType::Utf8 => run_codes(column.as_string(), out)?,
+        DataType::Utf8 => string_codes(column.as_string(), out)?,
         DataType::Boolean => {
             out.extend(column.as_boolean().values().iter().map(u32::from));
             2
@@ -106,6 +110,21 @@ where
     Some(span + 1)
 }
 
+fn string_codes(column: &StringArray, out: &mut Vec<u32>) -> Option<u32> {
+    match single_bytes(column) {
+        Some(bytes) => integer_codes(&bytes, out),
+        None => run_codes(column, out).or_else(|| slot_codes(column, out)),
+    }
+}
+
+/// Returns strings as numbers if each has one byte, as bases and strands do.
+fn single_bytes(column: &StringArray) -> Option<UInt8Array> {
+    let (offsets, start) = (column.offsets(), column.offsets().first() as usize);
+    let are_single = offsets.last() as usize - start == column.len()
+        && offsets.array_windows().fold(true, |all, [start, end]| all & (end - start == 1));
+    are_single.then(|| UInt8Array::new(column.values().slice_with_length(start, column.len()).into(), None))
+}
+
 /// Codes strings by the number of their run of equal ones.
 fn run_codes(column: &StringArray, out: &mut Vec<u32>) -> Option<u32> {
     let (offsets, data) = (column.value_offsets(), column.value_data());
@@ -127,11 +146,41 @@ fn run_codes(column: &StringArray, out: &mut Vec<u32>) -> Option<u32> {
             run += u32::from(bytes(before, start) != bytes(start, end));
             out.push(run);
         }
-        if run as usize * ROWS_PER_CODE_MIN > column.len() || run >= CODES_MAX {
+        if run as usize * ROWS_PER_RUN_MIN > out.len() + STRINGS_AT_ONCE || run >= CODES_MAX {
             return None;
         }
     }
     Some(run + 1)
+}
+
+/// Codes strings in any order. Each has one slot in a table, and gets a new code if another string has taken it.
+fn slot_codes(column: &StringArray, out: &mut Vec<u32>) -> Option<u32> {
+    #[derive(Clone, Copy, Default)]
+    struct Slot<'a> {
+        /// The last eight bytes of the string.
+        tail: u64,
+        string: Option<&'a [u8]>,
+        code: u32,
+    }
+    let (data, mut slots, mut count) = (column.value_data(), [Slot::default(); 1 << SLOT_BITS], 0);
+    out.clear();
+    for &[start, end] in column.value_offsets().array_windows() {
+        let string = data.get(start as usize..end as usize)?;
+        let tail = match data.get(..end as usize)?.last_chunk() {
+            Some(last) => u64::from_be_bytes(*last) & !u64::MAX.unbounded_shl(8 * string.len().min(8) as u32),
+            None => string.iter().fold(0, |tail, byte| tail << 8 | u64::from(*byte)),
+        };
+        let slot = slots.get_mut((tail.wrapping_mul(0x9e37_79b9_7f4a_7c15) >> (64 - SLOT_BITS)) as usize)?;
+        let is_same = |known: &[u8]| known.len() == string.len() && (known.len() <= 8 || known == string);
+        if slot.tail != tail || !slot.string.is_some_and(is_same) {
+            (*slot, count) = (Slot { tail, string: Some(string), code: count }, count + 1);
+            if count > 1 << SLOT_BITS {
+                return None;
+            }
+        }
+        out.push(slot.code);
+    }
+    Some(count)
 }
 
 #[cfg(test)]
@@ -174,6 +223,21 @@ mod tests {
                 prop_assert!(keys.iter().all(|key| *key.slice(row, 1) == *key.slice(first, 1)), "row {}", row);
             }
         }
+    }
+
+    #[test]
+    fn strings_in_any_order_have_codes() {
+        let texts = ["A", "", "C", "\0A", "first sample_1", "other sample_1", "sample_1"];
+        let others = ["A", "C"].repeat(20);
+        let all = [&texts[..], &others].concat().repeat(20);
+        let keys = [Arc::new(StringArray::from(all.clone())) as ArrayRef];
+        let mut codes = KeyCodes::default();
+        let firsts = codes.first_rows(&keys).unwrap();
+        let mut groups = Vec::from_iter(firsts.iter().map(|row| *row as usize));
+        codes.spread(&firsts, &mut groups);
+        assert_eq!(Vec::from_iter(groups.iter().map(|first| all[*first])), all);
+        let bases = [Arc::new(StringArray::from(["A", "C", "GT"].repeat(200))) as ArrayRef];
+        assert_eq!(codes.first_rows(&bases), Some(vec![0, 1, 2]));
     }
 
     #[test]

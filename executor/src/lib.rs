@@ -42,7 +42,7 @@ pub use relations::files::{Files, Sequences};
 pub use relations::system::{SYSTEM_DATASET, SystemTable};
 pub use relations::temporary::{TemporaryTable, TemporaryTables};
 pub use resources::memory::NodeBusy;
-pub use resources::phase::Phase;
+pub use resources::phase::{Phase, WorkCounts};
 pub use resources::sources_read::SourcesRead;
 pub use resources::usage::{Usage, Used};
 pub use rules::genome_order::GenomeOrderRule;

@@ -20,6 +20,7 @@ pub(crate) mod ranks;
 mod read_ahead;
 mod segments;
 pub(crate) mod whole_windows;
+mod window_totals;
 pub(crate) mod yielding;
 
 use std::sync::Arc;

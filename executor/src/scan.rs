@@ -60,11 +60,15 @@ use self::{
     selection::{Selection, Survey},
     spans::Dividing,
 };
-use crate::{columns::Origin, dataset::Dataset, resources::usage::Usage};
+use crate::{
+    columns::Origin,
+    dataset::Dataset,
+    resources::{phase::FILE_ROW_BYTES, usage::Usage},
+};
 
 pub(crate) use dynamic_regions::DynamicRegions;
 pub(crate) use indexing::indexed_values;
-pub(crate) use narrowing::{narrowed_below, plain_column, scan_below};
+pub(crate) use narrowing::{narrowed_below, origin_below, plain_column, scan_below};
 pub(crate) use read_columns::ReadColumns;
 pub(crate) use samples::{Counting, reading_less};
 pub(crate) use top::TopRowsRule;
@@ -95,6 +99,8 @@ pub struct TableScanExec {
     ordered: bool,
     /// `None` unless this is a part of another scan.
     part: Option<parts::Part>,
+    /// Whether the rows that are read count as progress of the query. Those of a search or a repeated read do not.
+    is_progress: bool,
     target_partitions: usize,
     /// The partitions that even a few blocks are divided into.
     partitions_min: usize,
@@ -133,6 +139,7 @@ impl TableScanExec {
             top: None,
             ordered: false,
             part: None,
+            is_progress: true,
             target_partitions: config.target_partitions(),
             partitions_min: if config.get_extension::<Dividing>().is_some() { 2 } else { 1 },
             dynamic: None,
@@ -279,7 +286,10 @@ impl TableScanExec {
 
     /// Adds the blocks to those that the query is going to read.
     pub(crate) fn announce_blocks(&self, context: &TaskContext) {
-        Usage::from_context(context).plan_blocks(self.block_count() as u64, self.survey.counts.blocks_known);
+        let usage = Usage::from_context(context);
+        usage.plan_blocks(self.block_count() as u64, self.survey.counts.blocks_known);
+        let of_files = || self.bytes().unwrap_or_default() / FILE_ROW_BYTES;
+        usage.phases.plan_rows(if self.dataset.files.is_some() { of_files() } else { self.rows() });
     }
 
     pub(crate) fn source_count(&self) -> usize {

@@ -40,6 +40,10 @@ pub type Stopped = Arc<dyn Fn() -> bool + Send + Sync>;
 /// Receives the warnings of a file that a query reads; the same one may come several times.
 pub type OnWarning = Arc<dyn Fn(String) + Send + Sync>;
 
+/// Receives the number of further bytes that a query has read of its files.
+#[doc(hidden)]
+pub type OnBytes = Arc<dyn Fn(u64) + Send + Sync>;
+
 /// The options for opening files as a table.
 #[derive(Clone, Default)]
 #[non_exhaustive]
@@ -62,7 +66,7 @@ impl FileOptions {
 }
 
 /// Files of one kind as a table.
-#[derive(Debug)]
+#[derive(derive_more::Debug)]
 pub struct FileTable {
     /// The table that a load of the files would make, with its tags unless these are alignments.
     entry: Arc<TableEntry>,
@@ -73,6 +77,8 @@ pub struct FileTable {
     searched: Vec<Arc<DataFile>>,
     /// The column that is added to those of tabular files.
     source: Option<FieldRef>,
+    #[debug(skip)]
+    on_bytes: OnBytes,
 }
 
 impl FileTable {
@@ -131,18 +137,28 @@ impl FileTable {
         if let Some(source) = &source {
             entry.schema = Arc::new(with_field(&entry.schema, source));
         }
-        Ok(Self { entry: Arc::new(entry), surveyed: OnceLock::new(), searched: files.clone(), files, source })
+        let (entry, on_bytes) = (Arc::new(entry), Arc::new(drop));
+        Ok(Self { entry, surveyed: OnceLock::new(), searched: files.clone(), files, source, on_bytes })
     }
 
     /// Returns the same table, but one that searches only the files at some positions for tags.
     #[must_use]
     pub fn searching(&self, sources: &[usize]) -> Self {
+        let searched = sources.iter().filter_map(|source| self.files.get(*source).cloned()).collect();
+        Self { surveyed: OnceLock::new(), searched, ..self.reporting(Arc::clone(&self.on_bytes)) }
+    }
+
+    /// Returns the same table, but one that reports the bytes which it reads.
+    #[doc(hidden)]
+    #[must_use]
+    pub fn reporting(&self, on_bytes: OnBytes) -> Self {
         Self {
             entry: Arc::clone(&self.entry),
-            surveyed: OnceLock::new(),
+            surveyed: self.surveyed.clone(),
             files: self.files.clone(),
-            searched: sources.iter().filter_map(|source| self.files.get(*source).cloned()).collect(),
+            searched: self.searched.clone(),
             source: self.source.clone(),
+            on_bytes,
         }
     }
 
@@ -254,9 +270,10 @@ impl FileTable {
         let files =
             sources.into_iter().filter_map(|source| Some((source, Arc::clone(self.files.get(source)?))));
         let (files, fields, regions) = (Vec::from_iter(files), fields.clone(), regions.cloned());
-        let (entry, column) = (Arc::clone(&self.entry), self.source.clone());
+        let (entry, column, reports) =
+            (Arc::clone(&self.entry), self.source.clone(), (warn, Arc::clone(&self.on_bytes)));
         let parts = files.into_iter().flat_map(move |(source, file)| {
-            let parts = parts::open(&file, &fields, (regions.as_ref(), keep.as_ref()), Arc::clone(&warn));
+            let parts = parts::open(&file, &fields, (regions.as_ref(), keep.as_ref()), reports.clone());
             let parts = parts.unwrap_or_else(|error| Box::new(std::iter::once(Err(error))));
             let named = column
                 .clone()

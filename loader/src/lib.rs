@@ -84,7 +84,7 @@ pub use catalog::{CatalogTransaction, Garbage};
 pub use config::Config;
 pub use direct::{
     Fetch, FileLocation, FileOptions, FilePart, FileParts, FileTable, FindFile, LinkRequest, Linked,
-    LinkedTable, OnWarning, RemoteFile, Stopped,
+    LinkedTable, OnBytes, OnWarning, RemoteFile, Stopped,
 };
 pub use erasures::{Erasures, lineages};
 pub use error::{ColumnMismatch, ContigMismatch, LoadError, OtherKind};
@@ -101,7 +101,7 @@ pub use pages::values_with_prefix;
 pub use read::SourceReader;
 pub use read::export::{
     Export, ExportError, Recipient, SourceForm, Written, indexed, lines_of, named_header,
-    named_header_within, packed_lines_of,
+    named_header_within, packed_lines_of, sites_of,
 };
 pub use references::PathCheck;
 pub use samples::DropSamples;

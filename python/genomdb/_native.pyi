@@ -6,6 +6,7 @@ import pyarrow as pa
 
 # Gets the rows and the bytes that were read, and all bytes if they are known.
 _Progress: TypeAlias = Callable[[int, int, int | None], None]
+_QueryProgress: TypeAlias = Callable[[int, int, int | None, tuple[str, int] | None], None]
 
 VERSION: str
 
@@ -29,7 +30,7 @@ class Table:
 
 @final
 class Rows:
-    def next(self, progress: _Progress) -> pa.Schema | pa.RecordBatch | str | None: ...
+    def next(self, progress: _QueryProgress) -> pa.Schema | pa.RecordBatch | str | None: ...
     def warnings(self) -> list[str]: ...
     def cancel(self) -> str | None: ...
 

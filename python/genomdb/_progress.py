@@ -27,7 +27,14 @@ class Progress:
             self._display.update({"text/plain": ""}, raw=True)
         self._due, self._display = float("inf"), None
 
-    def __call__(self, rows: int, bytes_read: int = 0, bytes_total: int | None = None) -> None:
+    def __call__(
+        self,
+        rows: int,
+        bytes_read: int = 0,
+        bytes_total: int | None = None,
+        phase: tuple[str, int] | None = None,
+    ) -> None:
+        """Takes the counts so far, and for a long query, the words and the percentage of its phase."""
         now = time.monotonic()
         if now < self._due:
             return
@@ -35,6 +42,8 @@ class Progress:
         figures = [(rows, f"{rows:,} rows"), (bytes_read, f"{bytes_read / 1e6:,.1f} MB read")]
         words = " · ".join([f"{now - self._began:.0f} s", *(text for value, text in figures if value)])
         share = f' max="{bytes_total}" value="{bytes_read}"' if bytes_total else ""
+        if phase:
+            words, share = f"{words} · {phase[0]}", f' max="100" value="{phase[1]}"'
         shown = {"text/plain": words, "text/html": f"<progress{share}></progress> {words}"}
         if self._display:
             self._display.update(shown, raw=True)

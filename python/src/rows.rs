@@ -57,8 +57,10 @@ impl Run {
 
     fn report_progress(&mut self, progress: &Bound<'_, PyAny>) -> PyResult<()> {
         let _entered = self.threads.handle.enter();
-        let known = self.watcher.get_or_insert_with(|| self.running.watch()).progress();
-        progress.call1((known.rows, known.bytes_read, None::<u64>)).map(drop)
+        let watcher = self.watcher.get_or_insert_with(|| self.running.watch());
+        let (known, phase) =
+            (watcher.progress(), watcher.phase().map(|phase| (phase.to_string(), phase.percent)));
+        progress.call1((known.rows, known.bytes_read, None::<u64>, phase)).map(drop)
     }
 }
 

@@ -429,3 +429,32 @@ fn changed_records_are_those_of_bcftools_and_bedtools() {
     write("wide.bed", "SELECT * REPLACE (start - 2 AS start, \"end\" + 2 AS \"end\") FROM '@a.bed'");
     assert_eq!(lines(&path("wide.bed"), ""), run("bedtools", "slop -b 2 -g sizes -i a.bed"));
 }
+
+#[test]
+fn variants_without_genotypes_are_the_sites_of_bcftools() {
+    if !has_program("bcftools") {
+        return;
+    }
+    let directory = tempfile::tempdir().unwrap();
+    let path = |name: &str| directory.path().join(name).display().to_string();
+    let run = |arguments: &str| tool("bcftools", directory.path(), &arguments.split(' ').collect::<Vec<_>>());
+    // One file has only GT, and the other has further fields and several ALTs.
+    for (name, file) in [("gt", "1000G.CYP2D6.vcf.gz"), ("fields", "variants/joint.vcf")] {
+        let file = Path::new(super::BAM).with_file_name(file);
+        run(&format!("view -o {name}.bcf {}", file.display()));
+        run(&format!("norm -m- -o split.bcf {name}.bcf"));
+        said(directory.path(), &["query", &format!("CREATE TABLE {name} AS FROM '{}'", file.display())]);
+        let direct = [file.display().to_string(), path(&format!("{name}.bcf"))];
+        for table in direct.map(|file| format!("'{file}'")).into_iter().chain([name.to_owned()]) {
+            for (rest, theirs) in [
+                (table.clone(), format!("{name}.bcf")),
+                (format!("split_multiallelic({table})"), "split.bcf".to_owned()),
+                (format!("{table} WHERE genotype_counts(genotypes).het >= 0"), format!("{name}.bcf")),
+            ] {
+                let query = format!("SELECT * EXCLUDE (genotypes) FROM {rest}");
+                said(directory.path(), &["query", "-o", &path("sites.vcf"), &query]);
+                assert_eq!(run("view -H sites.vcf"), run(&format!("view -H -G {theirs}")), "{query}");
+            }
+        }
+    }
+}

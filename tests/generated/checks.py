@@ -179,17 +179,13 @@ def _options(trial: Trial) -> None:
 
 
 def _memory(trial: Trial) -> None:
-    """Joins that change their sides or spill give the same result, unless the memory is too small for the query."""
-    settings: Settings = {
-        "query.max_memory": trial.rng.choice([1 << 14, 1 << 16, 1 << 18]),
-        "datafusion.optimizer.hash_join_single_partition_threshold_rows": 0,
-    }
-    try:
-        _settings(settings, trial)
-    except QueryError as error:
-        if "memory" not in str(error):
-            raise
-        raise NotApplicable from error
+    """Under a limit so small that sorts, groups and joins spill, a query gives the same result, and does not fail."""
+    settings: Settings = {"query.max_memory": trial.rng.choice([1 << 14, 1 << 16, 1 << 18])}
+    if trial.rng.percent(50):
+        settings["datafusion.optimizer.hash_join_single_partition_threshold_rows"] = 0
+    if trial.rng.percent(30):
+        settings |= _partitioning(trial)
+    _settings(settings, trial)
 
 
 def _limit(trial: Trial) -> None:

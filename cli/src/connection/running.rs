@@ -52,10 +52,12 @@ pub struct Progress {
 }
 
 /// A phase of a long query.
-#[derive(Clone, Debug)]
-pub(crate) struct Phase {
+#[derive(Clone, Debug, derive_more::Display)]
+#[display("{name}: {percent} %, about {} left", indicatif::HumanDuration(*remaining))]
+pub struct Phase {
     pub(crate) name: String,
-    pub(crate) percent: u8,
+    /// The share of the phase that is done.
+    pub percent: u8,
     pub(crate) remaining: Duration,
 }
 
@@ -214,9 +216,10 @@ impl QueryLocation {
                 Some((progress, phase))
             }
             Self::Server(client, id) => {
-                let progress = client.progress(*id).await.ok()??;
-                let genomdb_client::Progress { rows, bytes_read, blocks_read, blocks_pruned, .. } = progress;
-                let phase = client.status(*id).await.ok()??.phase.map(|own| Phase {
+                let status = client.status(*id).await.ok()??;
+                let genomdb_client::Progress { rows, bytes_read, blocks_read, blocks_pruned, .. } =
+                    status.progress;
+                let phase = status.phase.map(|own| Phase {
                     name: own.name,
                     percent: own.percent,
                     remaining: Duration::from_millis(own.remaining_ms),
@@ -247,7 +250,8 @@ impl Watcher {
     }
 
     /// Returns the latest known phase.
-    pub(crate) fn phase(&self) -> Option<Phase> {
+    #[doc(hidden)]
+    pub fn phase(&self) -> Option<Phase> {
         self.progress.borrow().1.clone()
     }
 }

@@ -4,7 +4,7 @@ use std::{collections::HashMap, io::Cursor, sync::Arc, time::Duration};
 
 use arrow::ipc::{reader::StreamReader, writer::StreamWriter};
 use datafusion::error::Result;
-use genomdb_executor::{Used, distributed};
+use genomdb_executor::{Usage, Used, WorkCounts, distributed};
 use genomdb_grammar::Span as TextSpan;
 use genomdb_planner::{Parameters, Warning, WarningCode};
 use prost::Message;
@@ -152,6 +152,8 @@ pub(crate) struct Progress {
     /// In the response to the announcement of the first row: whether no task has failed at a large value.
     #[prost(bool, optional, tag = "5")]
     pub(crate) goes_on: Option<bool>,
+    #[prost(uint64, repeated, tag = "6")]
+    work: Vec<u64>,
 }
 
 #[derive(Clone, Message)]
@@ -170,7 +172,7 @@ struct Finding {
 }
 
 impl Progress {
-    pub(crate) fn new(used: Used, warnings: Vec<Warning>) -> Self {
+    pub(crate) fn new(usage: &Usage) -> Self {
         let finding = |warning: Warning| Finding {
             code: warning.code.name().to_owned(),
             span: warning.span.iter().flat_map(|span| [span.start as u64, span.end as u64]).collect(),
@@ -178,9 +180,19 @@ impl Progress {
             hint: warning.hint,
             count: warning.count,
         };
-        let Used { blocks_read, blocks_planned, blocks_known, bytes_read, rows_read, memory, .. } = used;
+        let Used { blocks_read, blocks_planned, blocks_known, bytes_read, rows_read, memory, .. } =
+            usage.now();
         let used = vec![blocks_read, blocks_planned, blocks_known, bytes_read, rows_read, memory];
-        Self { used, warnings: warnings.into_iter().map(finding).collect(), ..Self::default() }
+        let WorkCounts { rows_planned, rows_read, spill_bytes_written, spill_bytes_read } = usage.work();
+        let work = vec![rows_planned, rows_read, spill_bytes_written, spill_bytes_read];
+        let warnings = usage.warnings().to_vec().into_iter().map(finding).collect();
+        Self { used, work, warnings, ..Self::default() }
+    }
+
+    pub(crate) fn work(&self) -> WorkCounts {
+        let [rows_planned, rows_read, spill_bytes_written, spill_bytes_read] =
+            self.work.as_slice().try_into().unwrap_or_default();
+        WorkCounts { rows_planned, rows_read, spill_bytes_written, spill_bytes_read }
     }
 
     pub(crate) fn used(&self) -> Used {

@@ -13,7 +13,7 @@ use futures::{
     future::join_all,
     stream::{self, FuturesUnordered},
 };
-use genomdb_executor::{Usage, Used, distributed::Restart};
+use genomdb_executor::{Usage, Used, WorkCounts, distributed::Restart};
 use tokio::{runtime::Handle, time::timeout};
 use tonic::{Code, Status, Streaming, codegen::http::uri::PathAndQuery};
 use tonic_prost::ProstCodec;
@@ -55,6 +55,7 @@ impl Run {
                     let counted = Counted {
                         usage: Arc::clone(usage),
                         last: Used::default(),
+                        last_work: WorkCounts::default(),
                         has_plan: run.requests.is_empty(),
                     };
                     run.requests.push(request);
@@ -167,11 +168,17 @@ async fn send(
 struct Counted {
     usage: Arc<Usage>,
     last: Used,
+    last_work: WorkCounts,
     /// Whether this worker counts the planned blocks: all have the same.
     has_plan: bool,
 }
 
 impl Counted {
+    fn update_work(&mut self, now: WorkCounts) {
+        let now = WorkCounts { rows_planned: if self.has_plan { now.rows_planned } else { 0 }, ..now };
+        self.usage.add_remote_work(&std::mem::replace(&mut self.last_work, now), &now);
+    }
+
     fn update(&mut self, mut now: Used) -> Result<()> {
         if !self.has_plan {
             (now.blocks_planned, now.blocks_known) = (0, 0);
@@ -197,6 +204,7 @@ async fn watch(
     loop {
         let progress = next(&mut reports).await.map_err(|status| lost(&status.message()))?;
         counted.update(progress.used())?;
+        counted.update_work(progress.work());
         for mut warning in progress.warnings() {
             // Each report has the node's counts so far.
             if let Some(count) = warning.count {

@@ -63,6 +63,10 @@ impl FileTable for Linked {
         Ok(self.entry().0)
     }
 
+    fn reporting(&self, on_bytes: genomdb_loader::OnBytes) -> Option<Arc<dyn FileTable>> {
+        Some(Arc::new(Self(self.0.reporting(on_bytes))))
+    }
+
     fn access(&self, regions: Option<&RegionSet>) -> String {
         if regions.is_some() { "indexes of linked files" } else { "whole linked files" }.to_owned()
     }

@@ -20,7 +20,7 @@ use crate::{
     Accounts, Config, OpenError,
     catalog::{CatalogStore, check_views},
     distributed::{Peers, check_nodes},
-    files::{DataFiles, lines_of, open_bucket, open_location, packed_lines_of},
+    files::{DataFiles, lines_of, open_bucket, open_location, packed_lines_of, sites_of},
     queries::{Queries, admission::Admission, quota::Ledger},
     runtime::heavy::HeavyThreads,
     temporary::Budget,
@@ -167,6 +167,7 @@ impl Node {
             .with_linked_files(files.linked_tables())
             .with_lines(lines_of)
             .with_packed_lines(packed_lines_of)
+            .with_sites(sites_of)
             .with_blocks(Arc::new(TieredStorage::clone(&scanned)));
         let executor = with_settings(executor, &config.settings)?;
         let users = config.users.iter().map(|(user, settings)| {

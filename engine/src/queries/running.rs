@@ -9,7 +9,7 @@ use std::{
     time::{Duration, Instant, SystemTime},
 };
 
-use genomdb_executor::{Phase, Priority, Usage, Used};
+use genomdb_executor::{Phase, Priority, Usage, Used, WorkCounts};
 use parking_lot::Mutex;
 use tokio::sync::watch;
 
@@ -211,6 +211,12 @@ impl RunningQuery {
     /// Returns what the query has read, and the memory that it holds.
     pub fn used(&self) -> Used {
         self.usage.now()
+    }
+
+    /// Returns the counters from which its phase follows.
+    #[doc(hidden)]
+    pub fn work(&self) -> WorkCounts {
+        self.usage.work()
     }
 
     /// Returns its current phase, if it has run for some seconds and the end of that phase is known.

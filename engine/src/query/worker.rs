@@ -191,7 +191,7 @@ async fn work(
             }
             () = tokio::time::sleep(REPORT_EVERY) => false,
         };
-        let mut progress = Progress::new(run.usage.now(), run.usage.warnings().to_vec());
+        let mut progress = Progress::new(&run.usage);
         (progress.is_ready, progress.is_last, progress.goes_on) = (pin.is_some(), is_last, goes_on.take());
         if reports.send(Ok(progress)).await.is_err() || is_last {
             return Ok(());

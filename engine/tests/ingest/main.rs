@@ -8,6 +8,7 @@ mod exporting;
 mod loading;
 mod node;
 mod parameters;
+mod progress;
 mod record_tables;
 mod references;
 mod rejected;

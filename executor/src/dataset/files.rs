@@ -53,6 +53,12 @@ pub trait FileTable: fmt::Debug + Send + Sync {
         None
     }
 
+    /// Returns the same table, but one that reports the bytes of its files as they are read, if it can.
+    #[doc(hidden)]
+    fn reporting(&self, _: Arc<dyn Fn(u64) + Send + Sync>) -> Option<Arc<dyn FileTable>> {
+        None
+    }
+
     /// Says how the files are read for rows in `regions`.
     fn access(&self, regions: Option<&RegionSet>) -> String;
 

@@ -19,6 +19,8 @@ pub(crate) struct Store {
     pub(crate) lines: LinesOf,
     /// Replaces `lines` where only the encoder of a file sees them.
     pub(crate) packed_lines: Option<LinesOf>,
+    /// Replaces `packed_lines` where the encoder takes no call from them.
+    pub(crate) sites: Option<LinesOf>,
     pub(crate) linked: Option<OpenLinked>,
 }
 

@@ -43,6 +43,7 @@ impl Executor {
         let bound = parameters.map(|parameters| prepared.bind(parameters)).transpose()?;
         let prepared = bound.as_ref().unwrap_or(prepared);
         let options = self.query_options();
+        self.store.cache.columns.begin_query();
         usage.warnings().adopt(&prepared.warnings, &options.warnings)?;
         let memory = Arc::new(QueryMemory::new(options.max_memory, Arc::clone(&self.memory)));
         let spills = SpillDirectory::new(&self.config.spill_folder, Arc::clone(&usage.phases));

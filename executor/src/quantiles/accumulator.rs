@@ -89,7 +89,15 @@ impl GroupsAccumulator for Groups {
         count: usize,
     ) -> Result<()> {
         self.groups.resize_with(count, Values::default);
-        floats(arguments, filter)?.iter().zip(groups).try_for_each(|(value, group)| match value {
+        let floats = floats(arguments, filter)?;
+        if let [first, ..] = groups
+            && floats.null_count() == 0
+            && groups.iter().fold(true, |all, group| all & (group == first))
+        {
+            return self.change(*first, |values, chunks| values.extend(floats.values(), chunks));
+        }
+        floats.iter().zip(groups).try_for_each(|(value, group)| match value {
+            Some(value) if self.groups.get_mut(*group).is_some_and(|own| own.push_in_place(value)) => Ok(()),
             Some(value) => self.change(*group, |values, chunks| values.push(value, chunks)),
             None => Ok(()),
         })

@@ -36,6 +36,8 @@ struct Older {
     counts: HashMap<u64, u64>,
     /// The numbers of the group's chunks.
     chunks: Vec<u64>,
+    /// Whether few of the values that were counted last were new.
+    is_repeating: bool,
 }
 
 impl Older {
@@ -63,7 +65,16 @@ impl Values {
         self.recent.capacity() * 8 + self.older.as_deref().map_or(0, older)
     }
 
+    /// Adds a value if that takes no further memory; returns whether it did.
     #[inline]
+    pub(super) fn push_in_place(&mut self, value: f64) -> bool {
+        let has_room = self.recent.len() + 1 < self.recent.capacity().min(RECENT_MAX);
+        if has_room {
+            self.recent.push(key(value));
+        }
+        has_room
+    }
+
     pub(super) fn push(&mut self, value: f64, chunks: &Chunks) -> Result<()> {
         self.recent.push(key(value));
         if self.recent.len() < RECENT_MAX { Ok(()) } else { self.compact(chunks) }
@@ -85,8 +96,11 @@ impl Values {
 
     fn compact(&mut self, chunks: &Chunks) -> Result<()> {
         let older = self.older.get_or_insert_default();
-        if repeat_often(&self.recent) {
-            return older.count(self.recent.drain(..).map(|key| [key, 1]), chunks);
+        if older.is_repeating || repeat_often(&self.recent) {
+            let before = older.counts.len();
+            older.count(self.recent.drain(..).map(|key| [key, 1]), chunks)?;
+            older.is_repeating = (before..before + RECENT_MAX / 8).contains(&older.counts.len());
+            return Ok(());
         }
         let chunk = Chunk::of_keys(self.recent.clone());
         self.recent.clear();
@@ -97,7 +111,7 @@ impl Values {
     /// Appends the state: a word with the number of counts in its upper half and that of chunks in its lower half, then
     /// each counted key with its count, the numbers of the chunks, and the recent keys. An empty state has no values.
     pub(super) fn write_state(self, words: &mut Vec<u64>) {
-        let Older { counts, chunks } = self.older.map(|older| *older).unwrap_or_default();
+        let Older { counts, chunks, .. } = self.older.map(|older| *older).unwrap_or_default();
         words.push((counts.len() as u64) << 32 | chunks.len() as u64);
         words.extend(counts.into_iter().flat_map(<[u64; 2]>::from));
         words.extend(chunks);

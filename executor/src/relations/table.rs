@@ -48,11 +48,12 @@ impl StoredTable {
         self.dataset.is_direct().then(|| (self.dataset.entry.name.as_str(), self))
     }
 
-    /// Returns the table as a file of its records needs it, if these are of a `kind`.
-    pub(crate) fn for_file(&self, kind: TableKind) -> Option<RecordTable> {
+    /// Returns the table as a file of its records needs it, if these are of a `kind`. Its lines may lack their calls
+    /// unless the file `needs_calls`.
+    pub(crate) fn for_file(&self, kind: TableKind, needs_calls: bool) -> Option<RecordTable> {
         let entry = Some(&self.dataset.entry).filter(|entry| entry.kind == kind)?;
         let dataset = if self.dataset.is_direct() { FILES } else { &entry.dataset };
-        let table = Self::new(Arc::new(self.dataset.with_lines()?), self.pushdown);
+        let table = Self::new(Arc::new(self.dataset.with_lines(needs_calls)?), self.pushdown);
         let name = TableName { dataset: dataset.to_owned(), name: entry.name.clone() };
         Some(RecordTable { name, source: provider_as_source(Arc::new(table)) })
     }

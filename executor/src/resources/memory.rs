@@ -2,7 +2,7 @@
 //! all queries of a node.
 
 use std::{
-    collections::BTreeMap,
+    collections::{BTreeMap, HashSet},
     num::NonZeroUsize,
     sync::{
         Arc,
@@ -31,6 +31,9 @@ pub(crate) struct NodeMemory {
 
 /// Memory that a query gets whatever the others hold.
 const LEAST_BYTES: usize = 128 << 20;
+
+/// Memory that an operator gets under any limit, for an empty hash table or a small batch. No spill would free it.
+const OPERATOR_BYTES_MIN: usize = 1 << 20;
 
 /// DataFusion's name for the part of a sort that collects rows, and spills them.
 const SORTER: &str = "ExternalSorter";
@@ -97,6 +100,8 @@ struct Held {
     spillable: usize,
     /// Bytes of all other operators.
     fixed: usize,
+    /// The ids of the operators that have been refused memory, and so have spilled.
+    spilled: HashSet<usize>,
     /// The bytes of each kind of operator, now and at their highest.
     kinds: BTreeMap<String, (usize, usize)>,
 }
@@ -130,6 +135,10 @@ impl Held {
         const SMALL: usize = 16;
         /// The first rows of an operator may take one part in this many.
         const FIRST: usize = 4;
+        let has_nothing_to_spill = !consumer.can_spill() || own == 0 || self.spilled.contains(&consumer.id());
+        if has_nothing_to_spill && own.saturating_add(more) <= OPERATOR_BYTES_MIN {
+            return true;
+        }
         // An operator without rows has nothing to spill, and scans may hold more than the limit for a while.
         if consumer.can_spill() && own == 0 && more <= bytes_max / FIRST {
             return true;
@@ -206,6 +215,7 @@ impl MemoryPool for QueryMemory {
         let mut held = self.held.lock();
         held.spillers -= usize::from(consumer.can_spill());
         held.sorts -= usize::from(kind(consumer.name()) == MERGE);
+        held.spilled.remove(&consumer.id());
     }
 
     fn grow(&self, reservation: &MemoryReservation, additional: usize) {
@@ -238,16 +248,11 @@ impl MemoryPool for QueryMemory {
                 });
             }
         } else if let Some(bytes_max) = own_max {
+            held.spilled.insert(consumer.id());
             let (max, name) = (ByteCount(bytes_max as u64), consumer.name());
             let (all, more) = (mebibytes(held.all()), mebibytes(additional));
-            // Only hash joins hold a whole side; joins that sort spill instead.
-            let join = if name.starts_with("HashJoin") {
-                ". NOT EXISTS needs less than NOT IN, and other joins after `SET datafusion.optimizer.prefer_hash_join = false`"
-            } else {
-                ""
-            };
             return resources_err!(
-                "{name} needs {more} MiB more, and the query holds {all} MiB of its {max}; `SET query.max_memory = '…'` gives it more{join}"
+                "{name} needs {more} MiB more, and the query holds {all} MiB of its {max}; `SET query.max_memory = '…'` gives it more"
             );
         }
         held.change(consumer, |bytes| bytes.saturating_add(additional));
@@ -260,7 +265,9 @@ impl MemoryPool for QueryMemory {
     }
 
     fn memory_limit(&self) -> MemoryLimit {
-        self.bytes_max.map_or(MemoryLimit::Infinite, |bytes| MemoryLimit::Finite(bytes.get()))
+        // Operators size their buffers by this limit, and no query gets more than its node has.
+        let least = self.bytes_max.into_iter().chain(self.node.bytes_max).min();
+        least.map_or(MemoryLimit::Infinite, |bytes| MemoryLimit::Finite(bytes.get()))
     }
 }
 
@@ -285,6 +292,8 @@ const fn mebibytes(bytes: usize) -> usize {
 mod tests {
     use super::*;
 
+    const MIB: usize = 1 << 20;
+
     fn pool(bytes: u64, node: &Arc<NodeMemory>) -> Arc<dyn MemoryPool> {
         Arc::new(QueryMemory::new(ByteCount(bytes), Arc::clone(node)))
     }
@@ -292,7 +301,6 @@ mod tests {
     /// One query that holds all does not keep others from what they need.
     #[test]
     fn queries_share_the_memory_of_a_node() {
-        const MIB: usize = 1 << 20;
         let node = Arc::new(NodeMemory::new(1000 * MIB));
         let pools = [2048, 2048, 0].map(|mebibytes| pool(mebibytes << 20, &node));
         let joins = pools.each_ref().map(|pool| MemoryConsumer::new("HashJoinInput").register(pool));
@@ -316,7 +324,6 @@ mod tests {
     /// Sorts end even if their query got much while there was memory.
     #[test]
     fn sorts_finish_when_the_node_has_no_memory_left() {
-        const MIB: usize = 1 << 20;
         let pool = pool(2048 << 20, &Arc::new(NodeMemory::new(500 * MIB)));
         let merge = MemoryConsumer::new("ExternalSorterMerge[0]").register(&pool);
         merge.try_grow(490 * MIB).unwrap();
@@ -335,43 +342,42 @@ mod tests {
 
     #[test]
     fn sorters_leave_room_for_what_cannot_spill() {
-        let pool = pool(1600, &Arc::new(NodeMemory::new(0)));
+        let pool = pool(1600 << 20, &Arc::new(NodeMemory::new(0)));
         let spiller = |name: &str| MemoryConsumer::new(name).with_can_spill(true).register(&pool);
         let (first, second) = (spiller("first"), spiller("second"));
-        first.try_grow(600).unwrap();
+        first.try_grow(600 * MIB).unwrap();
         // The first holds more than its share, and spills; the second gets its own.
-        assert!(first.try_grow(1).is_err());
-        second.try_grow(300).unwrap();
-        assert!(second.try_grow(1).is_err());
+        assert!(first.try_grow(MIB).is_err());
+        second.try_grow(300 * MIB).unwrap();
+        assert!(second.try_grow(MIB).is_err());
         let [merge, _other] = [MERGE; 2].map(|name| MemoryConsumer::new(name).register(&pool));
-        merge.try_grow(700).unwrap();
-        assert!(merge.try_grow(1).is_err());
+        merge.try_grow(700 * MIB).unwrap();
+        assert!(merge.try_grow(MIB).is_err());
         let join = MemoryConsumer::new("HashJoinInput").register(&pool);
-        join.try_grow(100).unwrap();
-        let refused = join.try_grow(1).unwrap_err().to_string();
+        join.try_grow(100 * MIB).unwrap();
+        let refused = join.try_grow(MIB).unwrap_err().to_string();
         assert!(refused.contains("HashJoinInput needs 1 MiB more"), "{refused}");
-        assert!(refused.contains("prefer_hash_join"), "{refused}");
-        assert_eq!(pool.reserved(), 1700);
+        assert_eq!(pool.reserved(), 1700 * MIB);
         merge.free();
-        join.try_grow(600).unwrap();
-        assert!(second.try_grow(1).is_err());
+        join.try_grow(600 * MIB).unwrap();
+        assert!(second.try_grow(MIB).is_err());
     }
 
     /// One stream runs ahead of the others, and another then takes all free memory for its spilled runs.
     #[test]
     fn a_sort_can_merge_the_rows_that_it_has_collected() {
         for streams in [2, 3, 16] {
-            let pool = pool(32_000, &Arc::new(NodeMemory::new(0)));
+            let pool = pool(32_000 << 20, &Arc::new(NodeMemory::new(0)));
             let register = |name: &str, can_spill| -> Vec<_> {
                 let consumers = (0..streams).map(|stream| MemoryConsumer::new(format!("{name}[{stream}]")));
                 consumers.map(|consumer| consumer.with_can_spill(can_spill).register(&pool)).collect()
             };
             let _inputs = register("RepartitionExec", true);
             let (sorters, merges) = (register(SORTER, true), register(MERGE, false));
-            while sorters[0].try_grow(10).is_ok() {}
+            while sorters[0].try_grow(10 * MIB).is_ok() {}
             let collected = sorters[0].free();
-            assert!(collected >= spillers_max(32_000) / streams);
-            while merges[1].try_grow(10).is_ok() {}
+            assert!(collected >= spillers_max(32_000 * MIB) / streams);
+            while merges[1].try_grow(10 * MIB).is_ok() {}
             merges[0].try_grow(collected + collected / 4).unwrap();
         }
     }
@@ -379,7 +385,6 @@ mod tests {
     /// A sorter that has spilled all of its rows gets room for the next ones, whatever scans hold.
     #[test]
     fn a_sorter_without_rows_begins() {
-        const MIB: usize = 1 << 20;
         let pool = pool(128 << 20, &Arc::new(NodeMemory::new(0)));
         let scan = MemoryConsumer::new("scan of reads").register(&pool);
         scan.grow(134 * MIB);
@@ -395,12 +400,25 @@ mod tests {
     /// The scan of one side of a join waits with its rows, while an aggregate of the other merges its files.
     #[test]
     fn an_operator_that_spills_gets_a_small_part_whatever_scans_hold() {
-        let pool = pool(1600, &Arc::new(NodeMemory::new(0)));
+        let pool = pool(1600 << 20, &Arc::new(NodeMemory::new(0)));
         let scan = MemoryConsumer::new("scan").register(&pool);
-        scan.grow(2000);
+        scan.grow(2000 * MIB);
         let groups = MemoryConsumer::new("groups").with_can_spill(true).register(&pool);
-        (0..10).for_each(|_| groups.try_grow(10).unwrap());
-        assert!(groups.try_grow(1).is_err());
+        (0..10).for_each(|_| groups.try_grow(10 * MIB).unwrap());
+        assert!(groups.try_grow(MIB).is_err());
+    }
+
+    #[test]
+    fn a_tiny_limit_makes_an_operator_spill_and_not_fail() {
+        let pool = pool(1000, &Arc::new(NodeMemory::new(0)));
+        let groups = MemoryConsumer::new("groups").with_can_spill(true).register(&pool);
+        groups.try_grow(5000).unwrap();
+        assert!(groups.try_resize(9000).is_err());
+        groups.try_resize(6000).unwrap();
+        assert!(groups.try_resize(MIB + 1).is_err());
+        let fixed = MemoryConsumer::new("fixed").register(&pool);
+        fixed.try_grow(MIB).unwrap();
+        assert!(fixed.try_grow(1).is_err());
     }
 
     #[test]

@@ -21,7 +21,7 @@ use genomdb_planner::Warnings;
 
 use super::{
     cpu_time::{CpuClock, timed},
-    phase::{Phase, Phases},
+    phase::{Phase, Phases, WorkCounts},
 };
 use crate::SourcesRead;
 
@@ -146,8 +146,19 @@ impl Usage {
 
     /// Returns the current phase of a long query; `None` if its end is unknown.
     pub fn phase(&self) -> Option<Phase> {
-        let Used { blocks_read, blocks_planned, .. } = self.now();
-        self.phases.current((blocks_read, blocks_planned), Instant::now())
+        self.phases.current(Instant::now())
+    }
+
+    /// Returns the work so far, for the node that coordinates the query.
+    #[doc(hidden)]
+    pub fn work(&self) -> WorkCounts {
+        self.phases.counts()
+    }
+
+    /// Adds the work that a task on another node has done since its last report.
+    #[doc(hidden)]
+    pub fn add_remote_work(&self, before: &WorkCounts, now: &WorkCounts) {
+        self.phases.add([before, now], Instant::now());
     }
 
     /// Notes how much memory the query holds; a peak between two looks is missed.
@@ -170,9 +181,6 @@ impl Usage {
     }
 
     pub(crate) fn read_blocks(&self, blocks: u64, rows: u64) {
-        if blocks > 0 {
-            self.phases.read_table(Instant::now());
-        }
         self.blocks_read.fetch_add(blocks, Ordering::Relaxed);
         self.rows_read.fetch_add(rows, Ordering::Relaxed);
     }

@@ -3,7 +3,8 @@
 use std::sync::Arc;
 
 use arrow::{
-    array::{RecordBatch, UInt32Array},
+    array::{Array as _, ArrayRef, RecordBatch, UInt32Array},
+    buffer::NullBuffer,
     compute::{concat_batches, take_record_batch},
 };
 use datafusion::{
@@ -12,11 +13,14 @@ use datafusion::{
         hash_utils::{QualityRandomState, create_hashes},
         utils::memory::RecordBatchMemoryCounter,
     },
-    execution::TaskContext,
+    execution::{SpillFile, TaskContext},
     physical_expr::PhysicalExpr,
     physical_plan::SpillManager,
 };
-use futures::{StreamExt as _, TryStreamExt as _, stream};
+use futures::{
+    StreamExt as _, TryStreamExt as _,
+    stream::{self, BoxStream},
+};
 
 use crate::{
     resources::{memory::limit_bytes, reactor::off_the_reactor},
@@ -35,13 +39,53 @@ const MEMORY_PARTS: usize = 32;
 /// The bytes to which the batches of a bucket are joined when they are read.
 const READ_BYTES: usize = 256 << 10;
 
-/// Returns the rows of each file. Rows that were divided before need another `seed`.
+/// The way in which rows are divided.
+#[derive(Clone, Copy)]
+pub(super) struct Division<'a> {
+    pub(super) keys: &'a [Arc<dyn PhysicalExpr>],
+    /// Rows that were divided before need another seed.
+    pub(super) seed: u64,
+    /// Whether the rows with a NULL key get the last bucket, and have it alone.
+    pub(super) sets_nulls_apart: bool,
+}
+
+/// Rows in a file, which can be read several times.
+#[derive(Clone)]
+pub(super) struct Bucket {
+    /// `None` if there are no rows.
+    file: Option<Arc<dyn SpillFile>>,
+    manager: SpillManager,
+    batch_bytes: usize,
+}
+
+impl Bucket {
+    /// Writes all rows to one file.
+    pub(super) async fn of(
+        mut rows: BoxStream<'_, Result<RecordBatch>>,
+        manager: SpillManager,
+    ) -> Result<Self> {
+        let mut file = manager.create_in_progress_file("bucket")?;
+        while let Some(batch) = rows.try_next().await? {
+            off_the_reactor(|| file.append_batch(&batch))?;
+            tokio::task::yield_now().await;
+        }
+        Ok(Self { file: file.finish()?, manager, batch_bytes: 0 })
+    }
+
+    pub(super) fn into_rows(self) -> Batches {
+        let Self { file, manager, batch_bytes } = self;
+        let opened = stream::iter(file).map(move |file| manager.read_spill_as_stream(file, None));
+        concatenated(opened.try_flatten().boxed(), batch_bytes)
+    }
+}
+
+/// Writes rows to the buckets of their keys.
 pub(super) async fn divide(
     rows: Batches,
-    (keys, seed): (&[Arc<dyn PhysicalExpr>], u64),
+    division: Division<'_>,
     manager: SpillManager,
     context: &TaskContext,
-) -> Result<Vec<Batches>> {
+) -> Result<Vec<Bucket>> {
     let partitions = context.session_config().target_partitions();
     let bytes_max = limit_bytes(context.memory_pool().as_ref()) / MEMORY_PARTS / partitions;
     let buckets = (bytes_max / WRITE_BYTES).min(ALL_BUCKETS_MAX / partitions).max(BUCKETS_MIN);
@@ -50,7 +94,7 @@ pub(super) async fn divide(
     let mut rows = concatenated(rows, bytes_max.min(buckets * WRITE_BYTES));
     while let Some(batch) = rows.try_next().await? {
         off_the_reactor(|| {
-            let buckets = files.iter_mut().zip(rows_by_bucket(&hashes(&batch, keys, seed)?, buckets));
+            let buckets = files.iter_mut().zip(division.rows_by_bucket(&batch, buckets)?);
             buckets.filter(|(_, rows)| !rows.is_empty()).try_for_each(|(file, rows)| {
                 file.append_batch(&take_record_batch(&batch, &UInt32Array::from(rows))?).map(drop)
             })
@@ -58,12 +102,11 @@ pub(super) async fn divide(
         // Rows that wait in memory never let other tasks of the thread run.
         tokio::task::yield_now().await;
     }
-    let rows = files.iter_mut().map(|file| {
-        let (file, manager) = (file.finish()?, manager.clone());
-        let opened = stream::iter(file).map(move |file| manager.read_spill_as_stream(file, None));
-        Ok(concatenated(opened.try_flatten().boxed(), READ_BYTES.min(bytes_max)))
-    });
-    rows.collect()
+    let batch_bytes = READ_BYTES.min(bytes_max);
+    files
+        .iter_mut()
+        .map(|file| Ok(Bucket { file: file.finish()?, manager: manager.clone(), batch_bytes }))
+        .collect()
 }
 
 /// Joins batches until they have so many bytes.
@@ -83,20 +126,34 @@ fn concatenated(rows: Batches, bytes_min: usize) -> Batches {
     batches.boxed()
 }
 
-fn rows_by_bucket(hashes: &[u64], count: usize) -> Vec<Vec<u32>> {
-    let mut buckets = Vec::from_iter((0..count).map(|_| Vec::with_capacity(hashes.len() / count * 5 / 4)));
-    for (row, hash) in (0..).zip(hashes) {
-        // This maps the high half of the hash to a bucket, without a division.
-        let bucket = ((hash >> 32) * count as u64) >> 32;
-        buckets.get_mut(bucket as usize).into_iter().for_each(|bucket| bucket.push(row));
+impl Division<'_> {
+    fn rows_by_bucket(&self, batch: &RecordBatch, count: usize) -> Result<Vec<Vec<u32>>> {
+        let keys = evaluate(self.keys, batch)?;
+        let nulls = keys.iter().filter(|_| self.sets_nulls_apart).map(|key| key.logical_nulls());
+        let nulls = nulls.fold(None, |all, own| NullBuffer::union(all.as_ref(), own.as_ref()));
+        let hashed = count - usize::from(self.sets_nulls_apart);
+        let capacity = batch.num_rows() / hashed * 5 / 4;
+        let mut buckets = Vec::from_iter((0..count).map(|_| Vec::with_capacity(capacity)));
+        for (row, hash) in hashes(&keys, batch.num_rows(), self.seed)?.into_iter().enumerate() {
+            let bucket = match &nulls {
+                Some(nulls) if nulls.is_null(row) => hashed,
+                // This maps the high half of the hash to a bucket, without a division.
+                _ => (((hash >> 32) * hashed as u64) >> 32) as usize,
+            };
+            buckets.get_mut(bucket).into_iter().for_each(|bucket| bucket.push(row as u32));
+        }
+        Ok(buckets)
     }
-    buckets
+}
+
+/// Returns the values of some expressions for the rows of a batch.
+pub(super) fn evaluate(keys: &[Arc<dyn PhysicalExpr>], batch: &RecordBatch) -> Result<Vec<ArrayRef>> {
+    keys.iter().map(|key| key.evaluate(batch)?.into_array(batch.num_rows())).collect()
 }
 
 /// Returns a hash of the keys of each row.
-pub(super) fn hashes(batch: &RecordBatch, keys: &[Arc<dyn PhysicalExpr>], seed: u64) -> Result<Vec<u64>> {
-    let keys = keys.iter().map(|key| key.evaluate(batch)?.into_array(batch.num_rows()));
-    let (keys, mut hashes) = (keys.collect::<Result<Vec<_>>>()?, vec![0; batch.num_rows()]);
-    create_hashes(&keys, &QualityRandomState::with_seed(seed), &mut hashes)?;
+pub(super) fn hashes(keys: &[ArrayRef], rows: usize, seed: u64) -> Result<Vec<u64>> {
+    let mut hashes = vec![0; rows];
+    create_hashes(keys, &QualityRandomState::with_seed(seed), &mut hashes)?;
     Ok(hashes)
 }

@@ -1,7 +1,7 @@
 //! Aggregates the batches in which few keys repeat, such as contigs, samples or flags, without a hash for each row.
 //!
 //! DataFusion's partial aggregate gets the other batches. The states of both go to the final aggregate, which merges them.
-//! The state of a quantile grows with its values, and collecting it would only copy them: each batch passes on its own.
+//! The state of a quantile grows with its values, so it is passed on whenever it has reached a certain size.
 
 use std::sync::Arc;
 
@@ -52,7 +52,7 @@ pub(crate) fn apply(plan: Arc<dyn ExecutionPlan>) -> Result<Arc<dyn ExecutionPla
             return Ok(Transformed::no(plan));
         };
         let (input, aggregate) = (aggregate.input(), Arc::new(aggregate.clone()));
-        if aggregate.aggr_expr().iter().any(|call| QUANTILES.contains(&call.fun().name())) {
+        if has_quantile(&aggregate) {
             let each = move |rows, context: &Arc<TaskContext>| states(rows, &aggregate, context);
             return Ok(Transformed::yes(replacing(
                 ("BatchStatesExec", plan.properties()),
@@ -70,6 +70,10 @@ pub(crate) fn apply(plan: Arc<dyn ExecutionPlan>) -> Result<Arc<dyn ExecutionPla
         bypassed(["FewGroupsExec", "FewGroupsStateExec"], (&plan, input), divide).map(Transformed::yes)
     })
     .data()
+}
+
+fn has_quantile(aggregate: &AggregateExec) -> bool {
+    aggregate.aggr_expr().iter().any(|call| QUANTILES.contains(&call.fun().name()))
 }
 
 fn is_suitable(aggregate: &AggregateExec) -> bool {
@@ -109,13 +113,20 @@ fn other_rows(rows: SendableRecordBatchStream, groups: Groups, finish: Finish) -
     others.boxed()
 }
 
-/// Returns the state of each batch.
+/// Returns the states of all rows, each of some batches.
 fn states(rows: SendableRecordBatchStream, aggregate: &Arc<AggregateExec>, context: &TaskContext) -> Batches {
-    let mut groups = match Groups::new(Arc::clone(aggregate), context) {
+    let groups = match Groups::new(Arc::clone(aggregate), context) {
         Ok(groups) => groups,
         Err(error) => return stream::iter([Err(error)]).boxed(),
     };
-    let states = rows.try_filter_map(move |batch| std::future::ready(groups.state_of(&batch)));
+    let states = stream::try_unfold((rows.fuse(), groups), |(mut rows, mut groups)| async {
+        while (groups.keys.is_empty() || groups.memory.size() <= groups.bytes_max)
+            && let Some(batch) = rows.try_next().await?
+        {
+            groups.add_any(&batch)?;
+        }
+        Ok(groups.state()?.map(|state| (state, (rows, groups))))
+    });
     states.boxed()
 }
 
@@ -173,13 +184,13 @@ impl Groups {
         let keys = self.keys_of(batch)?;
         let Some(firsts) = self.codes.first_rows(&keys) else { return Ok(false) };
         self.add_coded(batch, &keys, firsts)?;
-        self.memory.resize(self.keys.size() + self.accumulators.iter().map(|own| own.size()).sum::<usize>());
+        self.count_memory();
         self.misses = 0;
         Ok(true)
     }
 
-    /// Returns the state of a batch alone.
-    fn state_of(&mut self, batch: &RecordBatch) -> Result<Option<RecordBatch>> {
+    /// Adds the rows of a batch to their groups, however many it has.
+    fn add_any(&mut self, batch: &RecordBatch) -> Result<()> {
         let keys = self.keys_of(batch)?;
         if let Some(firsts) = self.codes.first_rows(&keys) {
             self.add_coded(batch, &keys, firsts)?;
@@ -187,9 +198,12 @@ impl Groups {
             self.keys.intern(&keys, &mut self.groups)?;
             self.add(&self.arguments(batch)?)?;
         }
-        let state = self.state();
-        (self.keys, self.accumulators) = Self::empty(&self.aggregate)?;
-        state
+        self.count_memory();
+        Ok(())
+    }
+
+    fn count_memory(&self) {
+        self.memory.resize(self.keys.size() + self.accumulators.iter().map(|own| own.size()).sum::<usize>());
     }
 
     fn keys_of(&self, batch: &RecordBatch) -> Result<Vec<ArrayRef>> {
@@ -223,7 +237,12 @@ impl Groups {
         let has_all_rows = |own: &Arguments| {
             own.filter.is_none() && own.values.iter().all(|values| values.logical_null_count() == 0)
         };
-        if firsts.len() * RUN_ROWS_MIN > rows || !arguments.iter().all(has_all_rows) || !self.codes.are_runs()
+        // The state of a quantile is no smaller than a run.
+        let has_quantile = has_quantile(&self.aggregate);
+        if firsts.len() * RUN_ROWS_MIN > rows
+            || has_quantile
+            || !arguments.iter().all(has_all_rows)
+            || !self.codes.are_runs()
         {
             self.codes.spread(firsts.values(), &mut self.groups);
             return self.add(&arguments);
@@ -260,6 +279,8 @@ impl Groups {
         for accumulator in &mut self.accumulators {
             columns.extend(accumulator.state(EmitTo::All)?);
         }
+        (self.keys, self.accumulators) = Self::empty(&self.aggregate)?;
+        self.memory.free();
         Ok(Some(RecordBatch::try_new(self.aggregate.schema(), columns)?))
     }
 }

@@ -35,7 +35,10 @@ use super::{
     join_names::skips_unmatched,
     yielding::{paced, unpaced},
 };
-use crate::scan::{narrowed_below, plain_column};
+use crate::{
+    columns::Origin,
+    scan::{TableScanExec, narrowed_below, origin_below, plain_column},
+};
 
 type Plan = Arc<dyn ExecutionPlan>;
 type Expr = Arc<dyn PhysicalExpr>;
@@ -63,16 +66,14 @@ fn bounded(join: &HashJoinExec) -> Result<Option<Plan>> {
     let comparisons = split_conjunction(filter.expression()).into_iter();
     let (mut left, mut right, mut is_bounded) = (Arc::clone(join.left()), unpaced(join.right())?, false);
     for comparison in comparisons.filter_map(|condition| Comparison::new(condition, filter)) {
-        let test = Mutex::new(None);
-        let narrowed = narrowed_below(&right, [comparison.column], plain_column, &|scan, [origin]| {
-            scan.with_filter(origin, |column| {
-                let own = Arc::new(DynamicFilterPhysicalExpr::new(vec![Arc::clone(&column)], lit(true)));
-                *test.lock() = Some((Arc::clone(&own), column));
-                own
-            })
-        })?;
-        if let Some((narrowed, test)) = narrowed.zip(test.into_inner()) {
-            (left, right, is_bounded) = (comparison.watching(left, test), narrowed, true);
+        let found = origin_below(&right, comparison.column).and_then(|(scan, origin)| scan.column_of(origin));
+        let Some(column) = found.cloned() else { continue };
+        let test = Arc::new(DynamicFilterPhysicalExpr::new(vec![Arc::clone(&column)], lit(true)));
+        let filtered = |scan: &TableScanExec, _: [&Origin; 1]| {
+            Some(scan.clone().with_safe_filter(Arc::clone(&test) as Expr))
+        };
+        if let Some(narrowed) = narrowed_below(&right, [comparison.column], plain_column, &filtered)? {
+            (left, right, is_bounded) = (comparison.watching(left, (test, column)), narrowed, true);
         }
     }
     is_bounded.then(|| join.builder().with_new_children(vec![left, paced(right)])?.build_exec()).transpose()

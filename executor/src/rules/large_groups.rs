@@ -23,7 +23,7 @@ use futures::{FutureExt as _, StreamExt as _, TryStreamExt as _, future::BoxFutu
 
 use super::{
     adapter::{Batches, Finish, bypassed, over},
-    buckets::{self, DIVISIONS_MAX},
+    buckets::{self, DIVISIONS_MAX, Division},
     memory_sort, needs,
     read_ahead::ReadAhead,
 };
@@ -118,8 +118,7 @@ impl Partition {
         let MemoryLimit::Finite(limit) = pool.memory_limit() else { return Ok((false, rows)) };
         let bytes_max = limit / self.limits.memory_parts / self.context.session_config().target_partitions();
         let memory = MemoryConsumer::new("LargeGroups").with_can_spill(true).register(pool);
-        let mut ahead = ReadAhead::new(rows, bytes_max, memory);
-        while !ahead.is_full && ahead.read().await? {}
+        let ahead = ReadAhead::new(rows, bytes_max, memory).fill().await?;
         let are_too_many = ahead.is_full && off_the_reactor(|| self.has_small_groups(&ahead))?;
         Ok((are_too_many, ahead.into_rows()))
     }
@@ -129,7 +128,8 @@ impl Partition {
         let (step, mut sample) = ((rows / SAMPLE_ROWS).next_power_of_two(), HashSet::default());
         for batch in ahead.batches() {
             // No division uses this seed, so the sample is even within a file.
-            let hashes = buckets::hashes(batch, &self.keys, DIVISIONS_MAX)?;
+            let hashes =
+                buckets::hashes(&buckets::evaluate(&self.keys, batch)?, batch.num_rows(), DIVISIONS_MAX)?;
             sample.extend(hashes.into_iter().filter(|hash| *hash as usize & (step - 1) == 0));
         }
         Ok(sample.len() * step * self.limits.group_rows_max >= rows)
@@ -138,10 +138,10 @@ impl Partition {
     /// Returns the groups of rows that have been divided so many times before.
     fn divided(self, rows: Batches, divisions: u64) -> BoxFuture<'static, Result<Batches>> {
         async move {
-            let files =
-                buckets::divide(rows, (&self.keys, divisions), self.files.clone(), &self.context).await?;
+            let division = Division { keys: &self.keys, seed: divisions, sets_nulls_apart: false };
+            let files = buckets::divide(rows, division, self.files.clone(), &self.context).await?;
             Ok(stream::iter(files)
-                .then(move |rows| self.clone().groups(rows, divisions + 1))
+                .then(move |file| self.clone().groups(file.into_rows(), divisions + 1))
                 .try_flatten()
                 .boxed())
         }

@@ -1,36 +1,48 @@
-//! A join on equal keys whose sides may both be large. Estimates of their sizes are often far off, so each partition
-//! reads until it knows which side to hold in memory. If neither fits, it divides both into files by their keys.
+//! Joins that do not rely on the planner's estimates of their sides, which are often far off. Each reads until it knows
+//! whether a side fits into memory, and spills if none does.
 
+mod partition;
 mod sides;
 
-use std::{fmt, sync::Arc};
+use std::{
+    fmt,
+    sync::{Arc, OnceLock},
+};
 
 use datafusion::{
     common::{
-        Result,
+        DataFusionError, JoinType, Result,
         tree_node::{Transformed, TransformedResult as _, TreeNode as _, TreeNodeRecursion},
     },
     execution::{SendableRecordBatchStream, TaskContext},
     physical_expr::PhysicalExpr,
     physical_plan::{
         DisplayAs, DisplayFormatType, ExecutionPlan, ExecutionPlanProperties as _, PlanProperties,
-        joins::{HashJoinExec, PartitionMode},
-        metrics::{ExecutionPlanMetricsSet, MetricsSet},
+        execute_stream,
+        execution_plan::{ChildrenPropertiesMode, ReplaceChildrenOptions},
+        joins::{CrossJoinExec, HashJoinExec, NestedLoopJoinExec, PartitionMode},
+        limit::LimitStream,
+        metrics::{BaselineMetrics, ExecutionPlanMetricsSet, MetricsSet},
+        sorts::sort::SortExec,
         stream::RecordBatchStreamAdapter,
     },
 };
-use futures::{FutureExt as _, StreamExt as _, TryStreamExt as _, future::BoxFuture, stream};
-use parking_lot::Mutex;
+use futures::{
+    FutureExt as _, StreamExt as _, TryStreamExt as _,
+    future::{BoxFuture, Shared},
+    stream,
+};
 
-use self::sides::Smaller;
+use self::partition::{Metrics, Partition};
 use super::{
     adapter::Batches,
-    buckets::{self, DIVISIONS_MAX},
-    yielding::{in_slices, unpaced},
+    needs::Needs,
+    yielding::{paced, unpaced},
 };
-use crate::resources::{begun::Begun, spill};
+use crate::resources::begun::Begun;
 
 type Plan = Arc<dyn ExecutionPlan>;
+type SharedPlan = Shared<BoxFuture<'static, Result<Plan, Arc<DataFusionError>>>>;
 
 /// The order in which a partition may read its sides.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -41,144 +53,165 @@ pub(crate) enum Reading {
     LeftFirst,
 }
 
-/// Returns a plan whose hash joins choose their side, where each partition is joined alone and in any order.
+/// Returns a plan whose hash joins and cross joins can spill.
 pub(crate) fn apply(plan: Plan, reading: Reading) -> Result<Plan> {
-    let is_free = |plan: &Plan, join: &HashJoinExec| {
-        let is_alone = *join.partition_mode() == PartitionMode::Partitioned
-            || plan.output_partitioning().partition_count() == 1;
-        is_alone && !join.null_aware && plan.fetch().is_none() && plan.output_ordering().is_none()
-    };
-    plan.transform_up(|plan| match plan.downcast_ref::<HashJoinExec>().filter(|join| is_free(&plan, join)) {
-        Some(join) => {
-            let inputs = vec![Arc::clone(join.left()), unpaced(join.right())?];
-            let join = Arc::new(join.builder().with_new_children(inputs)?.build()?);
-            Ok(Transformed::yes(Arc::new(LargeJoinExec { join, reading, metrics: Arc::default() }) as Plan))
+    plan.transform_up(|plan| match plan.children()[..] {
+        [left, right] if plan.is::<HashJoinExec>() || plan.is::<CrossJoinExec>() => {
+            let inputs = [Arc::clone(left), unpaced(right)?];
+            Ok(Transformed::yes(LargeJoinExec::plan(&plan, inputs.into(), reading)?))
         }
-        None => Ok(Transformed::no(plan)),
+        _ => Ok(Transformed::no(plan)),
     })
     .data()
 }
 
-/// The operator. It shows as the hash join that it runs.
-#[derive(Debug)]
+/// The operator. It shows as the join that it runs.
+#[derive(derive_more::Debug)]
+#[debug("LargeJoinExec({:?})", join.plan)]
 struct LargeJoinExec {
-    join: Arc<HashJoinExec>,
+    join: Join,
+    /// The plan of all partitions, if these share their left side.
+    shared: OnceLock<SharedPlan>,
+}
+
+#[derive(Clone)]
+struct Join {
+    /// The join as it was planned.
+    plan: Plan,
     reading: Reading,
     metrics: Arc<Metrics>,
 }
 
-#[derive(Debug, Default)]
-struct Metrics {
-    files: ExecutionPlanMetricsSet,
-    /// Those of the hash joins that have begun.
-    joins: Mutex<MetricsSet>,
-}
+impl LargeJoinExec {
+    fn plan(join: &Plan, inputs: Vec<Plan>, reading: Reading) -> Result<Plan> {
+        let join = Join { plan: with_inputs(join, inputs)?, reading, metrics: Arc::default() };
+        Ok(Arc::new(Self { join, shared: OnceLock::new() }))
+    }
 
-/// The work of one partition.
-#[derive(Clone)]
-struct Partition {
-    join: Arc<HashJoinExec>,
-    context: Arc<TaskContext>,
-    metrics: Arc<Metrics>,
-}
-
-impl Partition {
-    /// Joins the rows of the left and the right side, which have been divided so many times.
-    fn joined(
-        self,
-        sides: [Batches; 2],
-        reading: Reading,
-        divisions: u64,
-    ) -> BoxFuture<'static, Result<Batches>> {
-        async move {
-            let (smaller, sides) = sides::measure(sides, reading, &self.context).await?;
-            match smaller {
-                Smaller::Neither if divisions < DIVISIONS_MAX => self.divided(sides, divisions).await,
-                _ => self.hash_join(sides, smaller == Smaller::Right),
+    /// Returns the rows of a partition that joins the same partition of both sides.
+    fn alone(&self, join: &HashJoinExec, number: usize, context: Arc<TaskContext>) -> Result<Batches> {
+        let side = |input: &Plan| input.execute(number, Arc::clone(&context)).map(|rows| rows.boxed());
+        let (left, right) = (side(join.left())?, side(join.right())?);
+        let partition = Partition::new(join.builder().build()?, context, Arc::clone(&self.join.metrics));
+        let (own, schema) = (self.join.clone(), self.schema());
+        let rows = async move {
+            let Some(order) = own.plan.output_ordering() else {
+                return partition.joined([left, right], own.reading).await;
+            };
+            let (fits, left) = sides::read_left(left, &partition.context, sides::Share::Partition).await?;
+            if fits {
+                return partition.hash_join([left, right], sides::Side::Left);
             }
-        }
-        .boxed()
+            let context = Arc::clone(&partition.context);
+            let rows = partition.without_fetch()?.joined([left, right], own.reading).await?;
+            Ok(SortExec::new(order.clone(), Begun::plan(rows, schema)?).execute(0, context)?.boxed())
+        };
+        Ok(stream::once(rows).try_flatten().boxed())
     }
 
-    /// Writes both sides to files, and joins one pair of these after the other.
-    async fn divided(self, [left, right]: [Batches; 2], divisions: u64) -> Result<Batches> {
-        let (left_keys, right_keys): (Vec<_>, Vec<_>) = self.join.on().iter().cloned().unzip();
-        let files = |side: &Plan| spill::files(side.schema(), &self.metrics.files, &self.context);
-        let left =
-            buckets::divide(left, (&left_keys, divisions), files(self.join.left()), &self.context).await?;
-        let right =
-            buckets::divide(right, (&right_keys, divisions), files(self.join.right()), &self.context).await?;
-        let joined =
-            move |pair: (Batches, Batches)| self.clone().joined(pair.into(), Reading::Both, divisions + 1);
-        Ok(stream::iter(left.into_iter().zip(right)).then(joined).try_flatten().boxed())
+    /// Returns the rows of a partition that joins all of the left side.
+    fn with_all_of_left(&self, number: usize, context: Arc<TaskContext>) -> Batches {
+        let planned = || {
+            let plan = self.join.clone().of_all_partitions(Arc::clone(&context));
+            plan.map(|plan| plan.map_err(Arc::new)).boxed().shared()
+        };
+        let plan = self.shared.get_or_init(planned).clone();
+        let rows = async move { plan.await.map_err(DataFusionError::Shared)?.execute(number, context) };
+        stream::once(rows).try_flatten().boxed()
     }
+}
 
-    /// Joins in memory.
-    fn hash_join(&self, [mut left, mut right]: [Batches; 2], holds_right: bool) -> Result<Batches> {
-        if self.join.filter().is_some() {
-            let probe = if holds_right { &mut left } else { &mut right };
-            *probe = in_slices(std::mem::replace(probe, stream::empty().boxed()));
-        }
-        let inputs = vec![
-            Begun::plan(left, self.join.left().schema())?,
-            Begun::plan(right, self.join.right().schema())?,
-        ];
-        let mode = PartitionMode::Partitioned;
-        let join = self.join.builder().reset_state().with_partition_mode(mode);
-        let join = join.with_new_children(inputs)?.recompute_properties().build()?;
-        let plan = if holds_right { join.swap_inputs(mode)? } else { Arc::new(join) };
-        let rows = plan.execute(0, Arc::clone(&self.context))?;
-        plan.apply(|node| {
-            let own = node.metrics().filter(|_| node.is::<HashJoinExec>()).unwrap_or_default();
-            own.iter().for_each(|metric| self.metrics.joins.lock().push(Arc::clone(metric)));
-            Ok(TreeNodeRecursion::Continue)
-        })?;
-        Ok(rows.boxed())
+impl Join {
+    /// Reads the left side as far as it fits, and returns a plan with the partitions and the order of the join.
+    async fn of_all_partitions(self, context: Arc<TaskContext>) -> Result<Plan> {
+        let [left, right] = self.plan.children()[..] else {
+            return datafusion::common::internal_err!("a join has two inputs");
+        };
+        let rows = execute_stream(Arc::clone(left), Arc::clone(&context))?.boxed();
+        let (fits, rows) = sides::read_left(rows, &context, sides::Share::All).await?;
+        let (schema, right) = (left.schema(), Arc::clone(right));
+        let join = match (self.plan.downcast_ref::<HashJoinExec>(), fits) {
+            (Some(join), false) => join.builder().with_fetch(None).build()?,
+            (join, true) => {
+                let right =
+                    if join.is_some_and(|join| join.filter().is_some()) { paced(right) } else { right };
+                return with_inputs(&self.plan, vec![Begun::plan(rows, schema)?, right]);
+            }
+            (None, false) => {
+                let left = Begun::plan(rows, schema)?;
+                return Ok(Arc::new(NestedLoopJoinExec::try_new(left, right, None, &JoinType::Inner, None)?));
+            }
+        };
+        let sides = [rows, execute_stream(right, Arc::clone(&context))?.boxed()];
+        let rows = Partition::new(join, context, self.metrics).on_all_cores().joined(sides, self.reading);
+        let rows = Begun::plan(stream::once(rows).try_flatten().boxed(), self.plan.schema())?;
+        let rows = Needs::ALL.partitioned_like(&self.plan, rows)?;
+        Ok(match self.plan.output_ordering() {
+            Some(order) => Arc::new(SortExec::new(order.clone(), rows).with_preserve_partitioning(true)),
+            None => rows,
+        })
     }
+}
+
+/// Returns a join that has not run. Each round of a recursive query needs one.
+fn with_inputs(join: &Plan, inputs: Vec<Plan>) -> Result<Plan> {
+    let options = ReplaceChildrenOptions::new(ChildrenPropertiesMode::Recompute);
+    Arc::clone(join).replace_children(inputs, options)?.reset_state()
 }
 
 impl DisplayAs for LargeJoinExec {
     fn fmt_as(&self, format: DisplayFormatType, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        self.join.fmt_as(format, f)
+        self.join.plan.fmt_as(format, f)
     }
 }
 
 impl ExecutionPlan for LargeJoinExec {
     fn name(&self) -> &str {
-        self.join.name()
+        self.join.plan.name()
     }
 
     fn properties(&self) -> &Arc<PlanProperties> {
-        self.join.properties()
+        self.join.plan.properties()
     }
 
     fn children(&self) -> Vec<&Plan> {
-        self.join.children()
+        self.join.plan.children()
     }
 
     fn apply_expressions(
         &self,
         f: &mut dyn FnMut(&Arc<dyn PhysicalExpr>) -> Result<TreeNodeRecursion>,
     ) -> Result<TreeNodeRecursion> {
-        self.join.apply_expressions(f)
+        self.join.plan.apply_expressions(f)
     }
 
     fn with_new_children(self: Arc<Self>, children: Vec<Plan>) -> Result<Plan> {
-        let join = Arc::new(self.join.builder().with_new_children(children)?.build()?);
-        Ok(Arc::new(Self { join, reading: self.reading, metrics: Arc::default() }))
+        Self::plan(&self.join.plan, children, self.join.reading)
     }
 
     fn execute(&self, number: usize, context: Arc<TaskContext>) -> Result<SendableRecordBatchStream> {
-        let side = |input: &Plan| input.execute(number, Arc::clone(&context)).map(|rows| rows.boxed());
-        let sides = [side(self.join.left())?, side(self.join.right())?];
-        let (join, metrics) = (Arc::clone(&self.join), Arc::clone(&self.metrics));
-        let rows = Partition { join, context, metrics }.joined(sides, self.reading, 0);
-        Ok(Box::pin(RecordBatchStreamAdapter::new(self.schema(), stream::once(rows).try_flatten())))
+        let plan = &self.join.plan;
+        let is_alone = |join: &&HashJoinExec| {
+            *join.partition_mode() == PartitionMode::Partitioned
+                || plan.output_partitioning().partition_count() == 1 && plan.output_ordering().is_none()
+        };
+        let rows = match plan.downcast_ref().filter(is_alone) {
+            Some(join) => self.alone(join, number, context)?,
+            None => self.with_all_of_left(number, context),
+        };
+        let rows = Box::pin(RecordBatchStreamAdapter::new(self.schema(), rows));
+        if plan.fetch().is_none() {
+            return Ok(rows);
+        }
+        let unshown = BaselineMetrics::new(&ExecutionPlanMetricsSet::new(), number);
+        Ok(Box::pin(LimitStream::new(rows, 0, plan.fetch(), unshown)))
     }
 
     fn metrics(&self) -> Option<MetricsSet> {
-        let mut all = self.metrics.files.clone_inner();
-        self.metrics.joins.lock().iter().for_each(|metric| all.push(Arc::clone(metric)));
+        let mut all = self.join.metrics.all();
+        let shared = self.shared.get().and_then(|plan| plan.peek()?.as_ref().ok());
+        let own = shared.filter(|plan| plan.children().len() == 2).and_then(|join| join.metrics());
+        own.iter().flat_map(MetricsSet::iter).for_each(|metric| all.push(Arc::clone(metric)));
         Some(all)
     }
 }

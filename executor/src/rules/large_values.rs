@@ -1,4 +1,5 @@
-//! Bounds the bytes of batches in which a join, a window or UNNEST repeats a large value, such as a long read.
+//! Bounds the bytes of batches in which a join, a window or UNNEST repeats a large value, such as a long read, or in
+//! which a sort merges such values.
 //!
 //! DataFusion limits a batch by its rows. So the inputs of these operators are measured. If a batch full of one row would
 //! not fit the memory of the query, the query starts again with fewer rows in a batch, unless it has returned some.
@@ -19,6 +20,7 @@ use datafusion::{
         ExecutionPlan,
         filter::FilterExec,
         joins::{CrossJoinExec, HashJoinExec, NestedLoopJoinExec, SortMergeJoinExec},
+        sorts::sort::SortExec,
         stream::RecordBatchStreamAdapter,
         unnest::UnnestExec,
     },
@@ -26,7 +28,7 @@ use datafusion::{
 use futures::{StreamExt as _, TryStreamExt as _, future::BoxFuture, stream};
 
 use super::adapter::adapted;
-use crate::{IntervalJoinExec, QueryOptions, resources::row_bytes::largest_row};
+use crate::{IntervalJoinExec, QueryOptions, resources::row_bytes::largest_row, scan::narrowing::with_input};
 
 type Plan = Arc<dyn ExecutionPlan>;
 
@@ -70,6 +72,12 @@ impl Bounds {
             }
             if let Some(input) = windows::bounded_input(self, &node) {
                 return node.map_children(|_| Ok(Transformed::yes(Arc::clone(&input))));
+            }
+            if let Some(sort) = node.downcast_ref::<SortExec>().filter(|sort| sort.fetch().is_none())
+                && let columns @ [_, ..] = &repeated_columns(sort.input(), &[])[..]
+            {
+                let input = self.measured(Arc::clone(sort.input()), columns.to_vec(), Vec::new(), true);
+                return with_input(&node, input).map(Transformed::yes);
             }
             let lists: Vec<_> = match node.downcast_ref::<UnnestExec>() {
                 Some(unnest) => {

@@ -8,6 +8,7 @@ use datafusion::{
         Result,
         tree_node::{Transformed, TransformedResult as _, TreeNode as _},
     },
+    physical_expr::{PhysicalExpr, expressions::UnKnownColumn},
     physical_plan::{
         ExecutionPlan, ExecutionPlanProperties as _, InputOrderMode, Partitioning,
         aggregates::{AggregateExec, AggregateMode, order::GroupClusteringMode},
@@ -65,6 +66,8 @@ pub(super) fn transform(plan: Plan, replace: impl Fn(&Plan, Needs) -> Result<Opt
 }
 
 impl Needs {
+    pub(super) const ALL: Self = Self { partitions: Partitions::Exact, order: true };
+
     fn of_result(plan: &Plan) -> Self {
         Self { partitions: Partitions::Any, order: plan.output_partitioning().partition_count() == 1 }
     }
@@ -98,9 +101,13 @@ impl Needs {
 
     /// Returns `rows` in the partitions of the `original` plan, as far as those are needed.
     pub(super) fn partitioned_like(self, original: &Plan, rows: Plan) -> Result<Plan> {
+        // No operator can rely on keys that a projection has removed.
+        let are_known = |keys: &[Arc<dyn PhysicalExpr>]| !keys.iter().any(|key| key.is::<UnKnownColumn>());
         let partitioning = match original.output_partitioning() {
             own if own.partition_count() == 1 => return Ok(rows),
-            own @ Partitioning::Hash(..) if self.partitions != Partitions::Any => own.clone(),
+            own @ Partitioning::Hash(keys, _) if self.partitions != Partitions::Any && are_known(keys) => {
+                own.clone()
+            }
             own if own.partition_count() == rows.output_partitioning().partition_count() => return Ok(rows),
             own => Partitioning::RoundRobinBatch(own.partition_count()),
         };

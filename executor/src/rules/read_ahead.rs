@@ -40,17 +40,29 @@ impl ReadAhead {
         Ok(true)
     }
 
+    /// Reads until the memory is full or the input has ended.
+    pub(super) async fn fill(mut self) -> Result<Self> {
+        while !self.is_full && self.read().await? {}
+        Ok(self)
+    }
+
     pub(super) fn batches(&self) -> impl Iterator<Item = &RecordBatch> {
         self.batches.iter().map(|(batch, _)| batch)
     }
 
     /// Returns all rows. Their reader counts the memory of those that it keeps.
     pub(super) fn into_rows(self) -> Batches {
+        let (read, rest) = self.into_parts();
+        read.chain(rest).boxed()
+    }
+
+    /// Returns the rows that have been read, and the others.
+    pub(super) fn into_parts(self) -> (Batches, Batches) {
         let memory = self.memory;
         let read = self.batches.into_iter().map(move |(batch, bytes)| {
             memory.shrink(bytes.min(memory.size()));
             Ok(batch)
         });
-        stream::iter(read).chain(self.rest).boxed()
+        (stream::iter(read).boxed(), self.rest)
     }
 }

@@ -1,4 +1,4 @@
-//! A window function that needs whole partitions, such as `count(*) OVER (PARTITION BY qname)`. DataFusion's operator
+//! A window function that needs whole partitions, such as `ntile(4) OVER (PARTITION BY qname ORDER BY pos)`. DataFusion's operator
 //! holds all of its input, so here it gets a few partitions at a time.
 
 use std::sync::Arc;
@@ -14,7 +14,7 @@ use datafusion::{
 };
 use futures::StreamExt as _;
 
-use super::{adapter::replacing, segments::Segments};
+use super::{adapter::replacing, buckets::evaluate, segments::Segments, window_totals};
 use crate::{resources::begun::Begun, scan::narrowing::with_input};
 
 type Plan = Arc<dyn ExecutionPlan>;
@@ -23,6 +23,9 @@ type Plan = Arc<dyn ExecutionPlan>;
 pub(crate) fn apply(plan: Plan) -> Result<Plan> {
     plan.transform_up(|plan| {
         let Some(window) = plan.downcast_ref::<WindowAggExec>() else { return Ok(Transformed::no(plan)) };
+        if let Some(totals) = window_totals::plan(window) {
+            return Ok(Transformed::yes(totals));
+        }
         let keys: Arc<[_]> = window.window_expr().first().map_or(&[][..], |call| call.partition_by()).into();
         if keys.is_empty() {
             return Ok(Transformed::no(plan));
@@ -50,7 +53,6 @@ pub(crate) fn apply(plan: Plan) -> Result<Plan> {
 
 /// Returns the last row that begins a new partition.
 fn last_partition(batch: &RecordBatch, keys: &[Arc<dyn PhysicalExpr>]) -> Result<Option<usize>> {
-    let keys = keys.iter().map(|key| key.evaluate(batch)?.into_array(batch.num_rows()));
-    let last = partition(&keys.collect::<Result<Vec<_>>>()?)?.ranges().pop();
+    let last = partition(&evaluate(keys, batch)?)?.ranges().pop();
     Ok(last.map(|rows| rows.start).filter(|start| *start > 0))
 }

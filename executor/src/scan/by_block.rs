@@ -55,10 +55,11 @@ impl TableScanExec {
         &self.dataset.entry.contigs
     }
 
-    /// The same scan with only its first columns.
+    /// The same scan with only its first columns, for a search.
     pub(crate) fn with_first_columns(mut self, count: usize) -> Result<Self> {
         let schema = Arc::new(self.schema().project(&Vec::from_iter(0..count))?);
         self.output.truncate(count);
+        self.is_progress = false;
         self.properties = Arc::new(properties(EquivalenceProperties::new(schema), 1));
         Ok(self)
     }

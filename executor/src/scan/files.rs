@@ -1,7 +1,7 @@
 //! The scan of files that are outside of the store: one thread reads their records, others filter them, and the rows
 //! leave in the order of the files.
 
-use std::sync::Arc;
+use std::{sync::Arc, time::Instant};
 
 use arrow::{
     array::{Array, AsArray as _, UInt32Array},
@@ -27,7 +27,7 @@ use super::{
 };
 use crate::{
     dataset::files::{FilePart, FileParts, FileTable},
-    resources::usage::Usage,
+    resources::{phase::FILE_ROW_BYTES, usage::Usage},
 };
 
 /// The memory of a part while it is filtered: its records, and their columns.
@@ -55,10 +55,13 @@ pub(super) fn execute(
     let partitions = scan.properties.output_partitioning().partition_count();
     let depth = if scan.limit.is_some() { 1 } else { scan.target_partitions / partitions + 1 };
     let own = TableScanExec { selection: scan.selection.files_of(partition, partitions), ..scan.clone() };
-    let parts =
-        futures::stream::once(begin(own, Arc::clone(files), Usage::from_context(context).warnings().clone()))
-            .map_ok(parts)
-            .try_flatten();
+    let phases = Arc::clone(&metrics.usage.phases);
+    let reporting =
+        files.reporting(Arc::new(move |bytes| phases.read_rows(bytes / FILE_ROW_BYTES, Instant::now())));
+    let files = reporting.unwrap_or_else(|| Arc::clone(files));
+    let parts = futures::stream::once(begin(own, files, metrics.usage.warnings().clone()))
+        .map_ok(parts)
+        .try_flatten();
     let units = parts.map(move |part| {
         let (plan, metrics, memory) = (Arc::clone(&plan), metrics.clone(), memory.new_empty());
         async move {

@@ -32,47 +32,52 @@ pub(crate) fn narrowed_below<const N: usize>(
     column: fn(&Arc<dyn PhysicalExpr>) -> Option<usize>,
     narrow: &Narrow<'_, N>,
 ) -> Result<Option<Arc<dyn ExecutionPlan>>> {
-    // A limit counts rows before the join.
-    if plan.fetch().is_some() {
-        return Ok(None);
-    }
-    if let Some(scan) = plan.downcast_ref::<TableScanExec>() {
+    if let Some(scan) = plan.downcast_ref::<TableScanExec>().filter(|_| plan.fetch().is_none()) {
         let narrowed = all(columns.map(|index| scan.origin(index))).and_then(|origins| narrow(scan, origins));
         return Ok(narrowed.map(|scan| Arc::new(scan) as _));
     }
-    let below = if let Some(projection) = plan.downcast_ref::<ProjectionExec>() {
-        columns.map(|index| projection.expr().get(index).and_then(|expr| column(&expr.expr)))
-    } else if plan.is::<CooperativeExec>() || plan.is::<RepartitionExec>() {
-        columns.map(Some)
-    } else if let Some(filter) = plan.downcast_ref::<FilterExec>() {
-        columns.map(|index| {
-            filter.projection().as_ref().map_or(Some(index), |projection| projection.get(index).copied())
-        })
-    } else if let Some(window) = plan.downcast_ref::<BoundedWindowAggExec>().filter(|own| numbers_table(own))
-    {
-        columns.map(|index| (index < window.input().schema().fields().len()).then_some(index))
-    } else {
-        return Ok(None);
-    };
-    let inputs = plan.children();
-    let (Some(below), [input]) = (all(below), inputs.as_slice()) else { return Ok(None) };
+    let below = all(columns.map(|index| column_below(plan, index, column)));
+    let (Some(below), [input]) = (below, &plan.children()[..]) else { return Ok(None) };
     narrowed_below(input, below, column, narrow)?.map(|input| with_input(plan, input)).transpose()
 }
 
+/// Returns the scan from which a column of a plan comes unchanged, and the origin of the column there.
+pub(crate) fn origin_below(plan: &Arc<dyn ExecutionPlan>, index: usize) -> Option<(&TableScanExec, &Origin)> {
+    match plan.downcast_ref::<TableScanExec>().filter(|_| plan.fetch().is_none()) {
+        Some(scan) => Some((scan, scan.origin(index)?)),
+        None => origin_below(plan.children().first()?, column_below(plan, index, plain_column)?),
+    }
+}
+
+/// Returns the column of its input that an operator shows at an `index`, if the operator allows a narrower scan.
+fn column_below(
+    plan: &Arc<dyn ExecutionPlan>,
+    index: usize,
+    column: fn(&Arc<dyn PhysicalExpr>) -> Option<usize>,
+) -> Option<usize> {
+    // A limit counts rows before the join.
+    if plan.fetch().is_some() {
+        None
+    } else if let Some(projection) = plan.downcast_ref::<ProjectionExec>() {
+        column(&projection.expr().get(index)?.expr)
+    } else if let Some(filter) = plan.downcast_ref::<FilterExec>() {
+        filter.projection().as_ref().map_or(Some(index), |projection| projection.get(index).copied())
+    } else if let Some(window) = plan.downcast_ref::<BoundedWindowAggExec>() {
+        (numbers_table(window) && index < window.input().schema().fields().len()).then_some(index)
+    } else {
+        (plan.is::<CooperativeExec>() || plan.is::<RepartitionExec>()).then_some(index)
+    }
+}
+
 impl TableScanExec {
-    /// Returns a scan of a loaded table with a further filter on one column. The filter must not fail.
-    pub(crate) fn with_filter(
-        &self,
-        origin: &Origin,
-        filter: impl FnOnce(Arc<dyn PhysicalExpr>) -> Arc<dyn PhysicalExpr>,
-    ) -> Option<Self> {
+    /// Returns the expression of an output column, for a further filter; `None` unless the table is loaded.
+    pub(crate) fn column_of(&self, origin: &Origin) -> Option<&Arc<dyn PhysicalExpr>> {
         let output = (0..self.output.len()).find(|index| self.origin(*index) == Some(origin))?;
-        let column = &self.output.get(output).filter(|_| self.dataset.files.is_none())?.expr;
-        Some(self.clone().with_safe_filter(filter(Arc::clone(column))))
+        Some(&self.output.get(output).filter(|_| self.dataset.files.is_none())?.expr)
     }
 
     /// Adds a filter that cannot fail, before all others.
-    pub(super) fn with_safe_filter(mut self, filter: Arc<dyn PhysicalExpr>) -> Self {
+    pub(crate) fn with_safe_filter(mut self, filter: Arc<dyn PhysicalExpr>) -> Self {
         self.filters.insert(0, filter);
         self.safe_filters += 1;
         self

@@ -3,7 +3,7 @@
 use std::{collections::HashMap, sync::Arc};
 
 use arrow::array::{ArrayRef, BinaryArray, StringArray};
-use genomdb_genome::variant::{Calls, CallsBuilder, Roster, has_bit, set_bit};
+use genomdb_genome::variant::{Calls, CallsBuilder, Roster, SampleSubset, has_bit, set_bit};
 use genomdb_layout::block::Field;
 use genomdb_planner::{
     CountSamples,
@@ -17,7 +17,18 @@ use super::{
 };
 
 /// The rosters of the sources, by the index of the expression and that of the source.
-pub(crate) type Rosters = Mutex<HashMap<[usize; 2], Arc<(Roster, BinaryArray)>>>;
+pub(crate) type Rosters = Mutex<HashMap<[usize; 2], Arc<KeptSamples>>>;
+
+/// The samples of a source that are packed.
+#[derive(Debug)]
+pub(crate) struct KeptSamples {
+    /// Their names at their positions in the source.
+    roster: Roster,
+    /// The same without the positions of the other samples, if codes are packed.
+    subset: Option<(SampleSubset, Roster)>,
+    /// The roster of the packed genotypes.
+    bytes: BinaryArray,
+}
 
 /// Returns the stored field that is packed.
 pub(super) fn field(pack: &PackCalls) -> Field {
@@ -37,16 +48,23 @@ pub(super) fn roster(
     pack: &PackCalls,
     outer: &[ArrayRef],
     names: &[String],
-) -> Result<(Roster, BinaryArray), ColumnError> {
+) -> Result<KeptSamples, ColumnError> {
     let passed = on_names(pack, outer)
         .map(|condition| condition.passed(vec![Arc::new(StringArray::from_iter_values(names))], names.len()));
     let passed = passed.transpose()?;
-    let names = names.iter().enumerate().map(|(index, name)| {
+    let kept = names.iter().enumerate().map(|(index, name)| {
         passed.as_ref().is_none_or(|passed| passed.value(index)).then_some(name.as_str())
     });
-    let roster = pack.roster(names);
-    let bytes = BinaryArray::from_iter_values([roster.bytes()]);
-    Ok((roster, bytes))
+    let roster = pack.roster(kept);
+    let subset = (pack.has_codes() && !roster.is_whole()).then(|| {
+        let positions =
+            Vec::from_iter((0..names.len()).filter(|position| has_bit(roster.present(), *position)));
+        let kept = positions.iter().map(|position| names.get(*position).map(String::as_str));
+        Some((SampleSubset::new(&positions)?, kept.collect::<Roster>()))
+    });
+    let subset = subset.flatten();
+    let bytes = BinaryArray::from_iter_values([subset.as_ref().map_or(&roster, |(_, own)| own).bytes()]);
+    Ok(KeptSamples { roster, subset, bytes })
 }
 
 /// Packs the wanted rows of a block; `outer` are the values of the records that the condition reads.
@@ -54,14 +72,24 @@ pub(super) fn packed(
     (pack, counting): (&PackCalls, &Counting<'_>),
     outer: &[ArrayRef],
     block: BlockCalls<'_>,
-    (roster, rosters): &(Roster, BinaryArray),
+    KeptSamples { roster, subset, bytes: rosters }: &KeptSamples,
 ) -> Result<ArrayRef, ColumnError> {
     let BlockCalls { reader, names, rows, .. } = block;
+    let effect = pack.condition().filter(|_| on_names(pack, outer).is_none()).map(|(_, effect)| effect);
+    if let Some((subset, kept)) = subset.as_ref().filter(|_| effect.is_none())
+        && let Some(stored) = reader.calls_of_subset(names.len(), subset)?
+    {
+        let mut indexes = rows.iter();
+        let calls = PackedArray::rows(rows.len(), |_, out| {
+            Calls::of(indexes.next().map_or(&[], |index| stored.value(index))).put_among(kept, true, out);
+            true
+        });
+        return Ok(PackedArray::of_one_roster(rosters.clone(), calls).into_array(true)?);
+    }
     let stored = match field(pack) {
         Field::Alleles => reader.genotype_counts(names.len())?,
         _ => reader.calls(names.len())?.clone(),
     };
-    let effect = pack.condition().filter(|_| on_names(pack, outer).is_none()).map(|(_, effect)| effect);
     if effect.is_none() && roster.is_whole() && rows.is_all() {
         return Ok(PackedArray::of_one_roster(rosters.clone(), stored).into_array(pack.has_codes())?);
     }
@@ -78,6 +106,7 @@ pub(super) fn packed(
         })?;
     }
     let (mut builder, mut edited, mut indexes) = (CallsBuilder::default(), Vec::new(), rows.iter());
+    let mut selected = Vec::new();
     let calls = PackedArray::rows(rows.len(), |row, out| {
         let mut bytes = indexes.next().map_or(&[][..], |index| stored.value(index));
         let passing = passing.get(row * words..(row + 1) * words).unwrap_or_default();
@@ -89,6 +118,11 @@ pub(super) fn packed(
             bytes = &edited;
         }
         match (roster.is_whole(), pack.has_codes()) {
+            _ if let Some((subset, kept)) = subset => {
+                selected.clear();
+                subset.put(Calls::of(bytes), &mut selected);
+                Calls::of(&selected).put_among(kept, true, out);
+            }
             (true, true) => out.extend_from_slice(bytes),
             (true, false) => Calls::of(bytes).put_counts(out),
             (false, has_codes) => Calls::of(bytes).put_among(roster, has_codes, out),

@@ -3,11 +3,12 @@
 
 use std::{
     collections::{BTreeMap, HashMap},
+    future::ready,
     sync::Arc,
 };
 
 use datafusion::{
-    common::{Result, exec_datafusion_err, runtime::SpawnedTask},
+    common::Result,
     execution::{TaskContext, memory_pool::MemoryConsumer},
 };
 use futures::{StreamExt as _, TryStreamExt as _, stream::BoxStream};
@@ -42,33 +43,38 @@ impl TableScanExec {
         if self.is_listed() && self.dynamic.is_none() && self.selection.share.is_none() {
             return futures::stream::iter(self.survey.blocks.clone()).map(Ok).boxed();
         }
-        let memory = MemoryConsumer::new("scan").register(context.memory_pool());
-        let blocks = stream::streamed(BlockCursor::in_coordinate_order(self.running_selection()), memory);
-        blocks.map_ok(|blocks| futures::stream::iter(blocks).map(Ok)).try_flatten().boxed()
+        blocks_of(self.running_selection().0, context)
     }
 
-    /// Returns the selection within the regions that the running query has set.
-    pub(super) fn running_selection(&self) -> Selection {
+    /// Returns the selection within the regions that the running query has set, and those regions.
+    pub(super) fn running_selection(&self) -> (Selection, Option<RegionSet>) {
         let regions = self.dynamic.as_ref().and_then(|regions| regions.regions(self.contigs()));
-        regions.into_iter().fold(self.selection.clone(), Selection::within)
+        (regions.iter().cloned().fold(self.selection.clone(), Selection::within), regions)
     }
 
     /// Returns the contigs that are read, each with the rows of its blocks.
-    pub(crate) async fn rows_by_contig(&self) -> Result<Vec<(Option<ContigId>, u64)>> {
-        let count = |rows: &mut BTreeMap<_, u64>, block: BlockGet| {
+    pub(crate) async fn rows_by_contig(&self, context: &TaskContext) -> Result<Vec<(Option<ContigId>, u64)>> {
+        let (mut blocks, mut rows) = (self.blocks_by_position(context), BTreeMap::<_, u64>::new());
+        while let Some(block) = blocks.try_next().await? {
             *rows.entry(block.contig).or_default() += u64::from(block.records);
-        };
-        Ok(self.fold_blocks(self.selection.clone(), count).await?.into_iter().collect())
+        }
+        Ok(rows.into_iter().collect())
     }
 
     /// Returns the part on one contig, in coordinate order, which decodes on so many cores.
-    pub(crate) async fn of_contig(&self, contig: Option<ContigId>, cores: usize) -> Result<Self> {
+    pub(crate) async fn of_contig(
+        &self,
+        contig: Option<ContigId>,
+        cores: usize,
+        context: &TaskContext,
+    ) -> Result<Self> {
         let mut regions = RegionSet::from_iter(contig.map(|contig| (contig, Interval::ALL)));
         regions.unplaced = contig.is_none();
-        let keep = move |blocks: &mut Vec<_>, block: BlockGet| {
-            blocks.extend((block.contig == contig).then_some(block))
+        let blocks = match self.is_listed() {
+            true => self.blocks_by_position(context),
+            false => blocks_of(self.selection.clone().within(regions), context),
         };
-        let blocks = self.fold_blocks(self.selection.clone().within(regions), keep).await?;
+        let blocks = blocks.try_filter(|block| ready(block.contig == contig)).try_collect().await?;
         Ok(Self { ordered: true, target_partitions: cores, ..self.of_blocks(blocks) })
     }
 
@@ -102,25 +108,11 @@ impl TableScanExec {
         part.set_partitions();
         part
     }
+}
 
-    /// Visits the blocks of the scan in coordinate order. If they are not listed, it visits those of a `selection`.
-    async fn fold_blocks<T: Default + Send + 'static>(
-        &self,
-        selection: Selection,
-        add: impl Fn(&mut T, BlockGet) + Send + 'static,
-    ) -> Result<T> {
-        let mut result = T::default();
-        if self.is_listed() {
-            self.survey.blocks.iter().for_each(|block| add(&mut result, block.clone()));
-            return Ok(result);
-        }
-        let task = SpawnedTask::spawn_blocking(move || {
-            let mut cursor = BlockCursor::in_coordinate_order(selection);
-            while let Some(blocks) = cursor.next_blocks()? {
-                blocks.into_iter().for_each(|block| add(&mut result, block));
-            }
-            Ok(result)
-        });
-        task.await.map_err(|error| exec_datafusion_err!("{error}"))?
-    }
+/// Returns the blocks of a selection in the order of their first starts.
+fn blocks_of(selection: Selection, context: &TaskContext) -> BoxStream<'static, Result<BlockGet>> {
+    let memory = MemoryConsumer::new("scan").register(context.memory_pool());
+    let blocks = stream::streamed(BlockCursor::in_coordinate_order(selection), memory);
+    blocks.map_ok(|blocks| futures::stream::iter(blocks).map(Ok)).try_flatten().boxed()
 }

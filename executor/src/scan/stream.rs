@@ -3,7 +3,7 @@
 //! Blocks read ahead are bounded by bytes and counted in the query's memory. No task is detached: dropping
 //! the stream stops reads that have not begun, and a read that has begun ends with its few blocks.
 
-use std::{ops::Range, sync::Arc};
+use std::{ops::Range, sync::Arc, time::Instant};
 
 use arrow::{
     array::{Array as _, ArrayData, RecordBatch},
@@ -34,7 +34,7 @@ use super::{
     parts::Part,
     read::{BlockRows, ReadPlan},
     read_metrics::ReadMetrics,
-    selection::{BlockCursor, Selection},
+    selection::BlockCursor,
 };
 use crate::resources::usage::Usage;
 
@@ -94,6 +94,11 @@ pub(super) fn read(
     let unit_blocks = if scan.limit.is_some() { 1 } else { fitting.clamp(1, UNIT_BLOCKS_MAX) };
     let units =
         futures::stream::once(units(scan.clone(), partition, unit_blocks, memory.new_empty())).try_flatten();
+    let phases = scan.is_progress.then(|| Arc::clone(&metrics.usage.phases));
+    let units = units.inspect_ok(move |unit| {
+        let rows = unit.blocks.iter().map(|block| u64::from(block.records)).sum();
+        phases.iter().for_each(|phases| phases.read_rows(rows, Instant::now()));
+    });
     Ok(Reading { plan, metrics, memory: Arc::new(memory) }.read(units, depth).boxed())
 }
 
@@ -124,8 +129,7 @@ async fn units(
     memory: MemoryReservation,
 ) -> Result<impl Stream<Item = Result<Unit>> + Send> {
     let partitions = scan.properties().output_partitioning().partition_count();
-    let regions = scan.dynamic.as_ref().and_then(|regions| regions.regions(&scan.dataset.entry.contigs));
-    let mut selection = regions.iter().cloned().fold(scan.selection.clone(), Selection::within);
+    let (mut selection, regions) = scan.running_selection();
     for (column, names) in &scan.join_names {
         if let (column, Some(names)) = (column.clone(), names.get()) {
             let named = SpawnedTask::spawn_blocking(move || selection.named(&column, &names)).await;

@@ -1,7 +1,7 @@
 //! Reads a table of very many sources in short windows of the genome. An operator that needs the rows of all sources at
 //! a position would otherwise hold a whole block of each. The price is that a block is decoded for each of its windows.
 
-use std::{collections::HashMap, sync::Arc};
+use std::{collections::HashMap, ops::Range, sync::Arc, time::Instant};
 
 use arrow::array::RecordBatch;
 use datafusion::{
@@ -21,6 +21,7 @@ use genomdb_genome::{ContigId, Interval, RegionSet};
 use genomdb_planner::BlockGet;
 
 use super::TableScanExec;
+use crate::resources::usage::Usage;
 
 /// The fewest rows of a window for each source, which limits how often a block is decoded.
 const SOURCE_ROWS_MIN: usize = 64;
@@ -29,8 +30,13 @@ const SOURCE_BLOCKS_MAX: usize = 8;
 /// The bases that count for a record which reaches into an interval from before.
 const RECORD_BASES: u64 = 100;
 
-/// The blocks that reach into an interval, and that interval of starts.
-type Window = (Vec<BlockGet>, i64, i64);
+/// An interval of starts, and the blocks that reach into it.
+struct Window {
+    blocks: Vec<BlockGet>,
+    starts: Range<i64>,
+    /// An estimate of the rows that start there.
+    rows: u64,
+}
 
 impl TableScanExec {
     /// As [`TableScanExec::blocks_in_order`], but the rows over any position are about `rows_max` at most. That
@@ -42,11 +48,12 @@ impl TableScanExec {
     ) -> Result<BoxStream<'static, Result<(RecordBatch, i64)>>> {
         let (sources, block_rows) = (self.source_count(), self.rows() as usize / self.block_count().max(1));
         let rows_max = move || rows_max().max(SOURCE_ROWS_MIN * sources);
+        self.announce_blocks(context);
         if sources < 2 || sources.saturating_mul(block_rows) <= rows_max() {
             return self.blocks_in_order(context);
         }
         let blocks = self.blocks_by_position(context).fuse().boxed();
-        let regions = self.running_selection().pruning.regions.map(|regions| Wanted::by_contig(&regions));
+        let regions = self.running_selection().0.pruning.regions.map(|regions| Wanted::by_contig(&regions));
         let windows = Windows {
             blocks,
             read: Vec::new(),
@@ -57,7 +64,8 @@ impl TableScanExec {
         let windows = stream::try_unfold(windows, move |own| own.next(rows_max() as f64));
         let (scan, context) = (self.clone(), Arc::clone(context));
         let rows = windows.map(move |window| {
-            let (blocks, from, to) = window?;
+            let Window { blocks, starts: Range { start: from, end: to }, rows } = window?;
+            Usage::from_context(&context).phases.read_rows(rows, Instant::now());
             let rows = scan.of_window(blocks, from, to)?.blocks_in_order(&context)?;
             Result::<_>::Ok(rows.map_ok(move |(batch, start)| (batch, start.max(from))))
         });
@@ -74,7 +82,8 @@ impl TableScanExec {
         let compared = |operator, position| both(Arc::clone(&start.expr), operator, lit(position));
         let is_inside = both(compared(Operator::GtEq, from), Operator::And, compared(Operator::Lt, to));
         let (dynamic, target_partitions) = (self.dynamic.clone(), self.target_partitions);
-        let part = Self { ordered: true, dynamic, target_partitions, ..self.of_blocks(blocks) };
+        let part =
+            Self { ordered: true, is_progress: false, dynamic, target_partitions, ..self.of_blocks(blocks) };
         Ok(part.with_safe_filter(both(is_inside, Operator::IsDistinctFrom, lit(false))))
     }
 }
@@ -146,7 +155,11 @@ impl Windows {
             *(if self.rows_before(middle) <= rows_max { &mut to } else { &mut beyond }) = middle;
         }
         let blocks = self.read.iter().take_while(|block| block.contig == contig && block.start < to);
-        let window = (blocks.cloned().collect(), self.from, to);
+        let window = Window {
+            blocks: blocks.cloned().collect(),
+            starts: self.from..to,
+            rows: self.rows_before(to) as u64,
+        };
         self.read.retain(|block| block.contig != contig || to < i64::MAX && block.end >= to);
         // A window that ends before its contig does leaves a block of that contig.
         self.from = if self.read.first().is_some_and(|first| first.contig == contig) { to } else { i64::MIN };

@@ -61,13 +61,91 @@ async fn every_kind_of_join_spills_or_changes_sides_and_keeps_its_rows() {
     }
 }
 
-#[tokio::test(flavor = "multi_thread")]
-async fn one_key_that_is_too_large_on_both_sides_names_the_limit() {
-    let store = Store::empty();
-    let side = "(SELECT value / 1000000 AS k, value || repeat('x', 1000) AS v FROM generate_series(1, 6000))";
-    let text = format!("SELECT max(a.v || b.v) FROM {side} a JOIN {side} b USING (k)");
-    let refused = store.joined(&store.with_memory("4MiB", "2"), &text, false).await.unwrap_err();
+/// Checks that a query gives its usual rows under a limit that its join exceeds without our rules.
+async fn check_spilling(store: &Store, executor: &Executor, text: &str) {
+    let expected = store.rows(text, false).await.unwrap_or_else(|error| panic!("{text}: {error}"));
+    let rows = store.joined(executor, text, false).await.unwrap_or_else(|error| panic!("{text}: {error}"));
+    assert_eq!(rows, expected.concat(), "{text}");
+    let plain = executor.with_setting("genomdb.pushdown", "false").unwrap();
+    let refused = store.joined(&plain, text, false).await.expect_err(text);
     assert!(refused.to_string().contains("query.max_memory"), "{refused}");
+}
+
+/// Returns a side of 3 MB whose keys are an expression of `value`.
+fn wide_side(key: &str) -> String {
+    format!(
+        "(SELECT value AS v, {key} AS k, rpad(value::TEXT, 10000, 'x') AS text FROM generate_series(1, 300))"
+    )
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn sides_with_few_keys_are_joined_in_chunks() {
+    let store = Store::empty();
+    let small = store.with_memory("1MiB", "1").with_setting("datafusion.execution.batch_size", "16").unwrap();
+    let both = "count(*), count(a.text), count(b.text), sum(a.v * 7 + b.v)";
+    for (values, kind) in [(both, ""), (both, "RIGHT"), (both, "FULL"), ("count(a.text), sum(a.v)", "ANTI")] {
+        for key in ["value // 1000", "nullif(value // 290, 0)"] {
+            let (side, on) =
+                (wide_side(key), "a.k = b.k AND a.v = b.v + 3 + (a.text < b.text)::INT + b.v % 2 - a.v % 2");
+            check_spilling(
+                &store,
+                &small,
+                &format!("SELECT {values} FROM {side} a {kind} JOIN {side} b ON {on}"),
+            )
+            .await;
+        }
+    }
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn a_side_that_was_expected_to_be_small_spills() {
+    let store = Store::empty();
+    let mut small = store.with_memory("1MiB", "3");
+    for (name, value) in [
+        ("optimizer.hash_join_single_partition_threshold", "1000000000"),
+        ("optimizer.hash_join_single_partition_threshold_rows", "1000000000"),
+        ("optimizer.join_reordering", "false"),
+        ("execution.batch_size", "16"),
+    ] {
+        small = small.with_setting(&format!("datafusion.{name}"), value).unwrap();
+    }
+    let (a, b) =
+        (wide_side("value * 7 % 101"), "(SELECT value AS v, value % 150 AS k FROM generate_series(1, 900))");
+    let groups = format!("(SELECT k, min(v) AS v FROM {b} GROUP BY 1)");
+    for text in [
+        format!("SELECT count(*), count(a.text), sum(a.v * b.v) FROM {a} a FULL JOIN {b} b USING (k)"),
+        // These rely on the order or on the partitions of the right side.
+        format!("SELECT b.v, length(a.text) + b.k FROM {a} a RIGHT JOIN {b} b USING (k) ORDER BY b.v"),
+        format!("SELECT b.v, length(a.text) + b.k FROM {a} a JOIN {b} b USING (k) ORDER BY b.v LIMIT 50"),
+        format!("SELECT b.k, count(a.text) FROM {a} a JOIN {groups} b ON a.v = b.v GROUP BY b.k ORDER BY 1"),
+        format!("SELECT count(*), sum(length(a.text) + b.v) FROM {a} a, generate_series(1, 3) b (v)"),
+    ] {
+        check_spilling(&store, &small, &text).await;
+    }
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn not_in_spills_and_keeps_the_meaning_of_null() {
+    let store = Store::empty();
+    let small = store.with_memory("1MiB", "2").with_setting("datafusion.execution.batch_size", "16").unwrap();
+    let side = |factor: usize, null: usize| {
+        format!(
+            "(SELECT value AS v, value % 3 AS g, rpad(nullif(value * {factor} % 701, {null})::TEXT, 10000, 'x') AS k \
+             FROM generate_series(1, 300))"
+        )
+    };
+    // The first side has one NULL. The second has none, or one in the group of 1.
+    for (a, b) in [(side(2, 8), side(3, 999)), (side(2, 8), side(3, 12))] {
+        for condition in [
+            format!("k NOT IN (SELECT k FROM {b})"),
+            format!("k NOT IN (SELECT k FROM {b} b WHERE b.g = a.g)"),
+            format!("(k, g) NOT IN (SELECT k, g FROM {b})"),
+            format!("(k NOT IN (SELECT k FROM {b})) IS NULL OR v = 3"),
+        ] {
+            check_spilling(&store, &small, &format!("SELECT count(*), sum(v) FROM {a} a WHERE {condition}"))
+                .await;
+        }
+    }
 }
 
 #[tokio::test]

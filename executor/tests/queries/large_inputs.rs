@@ -1,7 +1,10 @@
 //! Aggregates, windows and joins of many rows: by position in the order of the table, and by other keys in files.
 
+use std::sync::Arc;
+
+use arrow::{array::AsArray as _, datatypes::Int64Type};
 use futures::TryStreamExt as _;
-use genomdb_executor::{Executor, ExplainRequest};
+use genomdb_executor::{Executor, ExplainRequest, Usage};
 use rand::{SeedableRng as _, rngs::StdRng};
 
 use crate::store::{Read, Store};
@@ -171,9 +174,10 @@ async fn windows_that_exceed_the_memory_are_divided() {
     let executor = store.executor.with_setting("query.max_memory", "8MiB").unwrap();
     let rows = "(SELECT value, 'read ' || (value % 60000) AS name,
                      row_number() OVER (PARTITION BY 'read ' || (value % 60000) ORDER BY value DESC) AS n,
-                     count(*) OVER (PARTITION BY 'read ' || (value % 60000)) AS size
+                     count(*) OVER (PARTITION BY 'read ' || (value % 60000)) AS size,
+                     ntile(2) OVER (PARTITION BY 'read ' || (value % 60000) ORDER BY value DESC) AS half
                  FROM range(100000) t (value))";
-    let text = format!("SELECT n, size, count(*), sum(value) FROM {rows} GROUP BY ALL");
+    let text = format!("SELECT n, size, count(*), sum(value) FROM {rows} WHERE half = n GROUP BY ALL");
     let (sums, plan) = analyzed(&store, &executor, &text).await;
     assert_eq!(sums, ["1 1 20000 999990000", "1 2 40000 3199980000", "2 2 40000 799980000"]);
     assert!(
@@ -185,4 +189,47 @@ async fn windows_that_exceed_the_memory_are_divided() {
     let text = "SELECT name, row_number() OVER (PARTITION BY name ORDER BY value)
                 FROM (SELECT value, 100000 + value % 60000 AS name FROM range(200000) t (value)) ORDER BY name, value";
     assert!(analyzed(&store, &executor, text).await.0.is_sorted());
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn aggregates_of_whole_partitions_equal_those_of_datafusion() {
+    let store = Store::random(3, 2, 700, 50);
+    let calls = "count(*) OVER w, sum(mapq) FILTER (WHERE flag % 3 = 0) OVER w, max(qname) OVER w, median(pos) OVER w";
+    for partitions in ["", "PARTITION BY chrom", "PARTITION BY qname", "PARTITION BY chrom, pos // 100"] {
+        for batch_rows in ["1", "50"] {
+            let text = format!("SELECT qname, flag, {calls} FROM reads WINDOW w AS ({partitions})");
+            assert!(checked(&store, &text, batch_rows).await.contains("WindowTotalsExec"), "{text}");
+        }
+    }
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn a_partition_of_a_window_waits_in_a_file() {
+    let store = Store::empty();
+    let executor = store.executor.with_setting("query.max_memory", "2MiB").unwrap();
+    let text = "SELECT count(*), sum(value), min(total), max(total)
+                FROM (SELECT value, sum(value) OVER () AS total FROM range(1000000) t (value))";
+    let usage = Arc::<Usage>::default();
+    let prepared = executor.prepare(&store.catalog, &crate::query(text), text).unwrap();
+    let rows = executor.physical(&prepared, None, Arc::clone(&usage)).await.unwrap().start().unwrap().stream;
+    let batches: Vec<_> = rows.try_collect().await.unwrap();
+    assert_eq!(crate::row_strings(&batches[0]), ["1000000 499999500000 499999500000 499999500000"]);
+    let work = usage.work();
+    assert!(
+        work.spill_bytes_written >= 8_000_000 && work.spill_bytes_read == work.spill_bytes_written,
+        "{work:?}"
+    );
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn a_sort_of_wide_rows_merges_a_few_at_a_time() {
+    let store = Store::empty();
+    let executor = store.executor.with_setting("query.max_memory", "32MiB").unwrap();
+    let executor = executor.with_setting("datafusion.execution.target_partitions", "1").unwrap();
+    let text = "SELECT value, text FROM (SELECT value, unnest([rpad('x', 50000, 'x')]) AS text FROM range(1500) t (value)) ORDER BY value * 7 % 1500";
+    let prepared = executor.prepare(&store.catalog, &crate::query(text), text).unwrap();
+    let batches: Vec<_> = executor.run(&prepared, None).await.unwrap().stream.try_collect().await.unwrap();
+    let values =
+        batches.iter().flat_map(|batch| batch.column(0).as_primitive::<Int64Type>().values().to_vec());
+    assert!(values.map(|value| value * 7 % 1500).eq(0..1500));
 }

@@ -259,7 +259,7 @@ impl DataFile {
         matches!(now, Ok(SidecarIndex::Index(index)) if stale != Some((index.changed(), index.size())))
     }
 
-    fn bytes(&self) -> u64 {
+    pub(super) fn bytes(&self) -> u64 {
         self.location.size()
     }
 

@@ -8,7 +8,7 @@ use genomdb_layout::{
     catalog::{Attachment, TableEntry},
 };
 
-use super::{FileLocation, FileOptions, FileParts, OnWarning, Stopped, data_file::DataFile, parts};
+use super::{FileLocation, FileOptions, FileParts, OnBytes, OnWarning, Stopped, data_file::DataFile, parts};
 use crate::{Config, Database, LoadError, redacted, stored::source_link};
 
 /// Finds the file of an address.
@@ -22,6 +22,7 @@ pub struct LinkedTable {
     database: Database,
     config: Config,
     find: FindFile,
+    on_bytes: OnBytes,
 }
 
 /// Returns the text by which a change of a file is noticed; `None` if there is none.
@@ -51,7 +52,14 @@ impl LinkedTable {
         (database, config): (Database, Config),
         find: FindFile,
     ) -> Self {
-        Self { entry, database, config, find }
+        Self { entry, database, config, find, on_bytes: Arc::new(drop) }
+    }
+
+    /// Returns the same table, but one that reports the bytes which it reads.
+    #[doc(hidden)]
+    #[must_use]
+    pub fn reporting(&self, on_bytes: OnBytes) -> Self {
+        Self { on_bytes, ..self.clone() }
     }
 
     /// Returns its entry in the catalog.
@@ -70,8 +78,8 @@ impl LinkedTable {
     ) -> FileParts {
         let (table, fields, regions) = (self.clone(), fields.clone(), regions.cloned());
         Box::new(sources.into_iter().flat_map(move |source| {
-            let read =
-                |file| parts::open(&Arc::new(file), &fields, (regions.as_ref(), None), Arc::clone(&warn));
+            let reports = (Arc::clone(&warn), Arc::clone(&table.on_bytes));
+            let read = |file| parts::open(&Arc::new(file), &fields, (regions.as_ref(), None), reports);
             let parts = table.file(source, has_all_tags).and_then(read);
             let parts = parts.unwrap_or_else(|error| Box::new(std::iter::once(Err(error))));
             parts.map(move |part| Ok((source, part?)))

@@ -15,7 +15,7 @@ use genomdb_layout::{
 use parking_lot::Mutex;
 
 use super::{
-    OnWarning, Stopped,
+    OnBytes, OnWarning, Stopped,
     data_file::{DataFile, DirectKind},
     tags::Collector,
 };
@@ -45,27 +45,33 @@ pub(super) fn open(
     file: &Arc<DataFile>,
     fields: &BTreeSet<Field>,
     (regions, keep): (Option<&RegionSet>, Option<&KeepBlocks>),
-    warn: OnWarning,
+    (warn, on_bytes): (OnWarning, OnBytes),
 ) -> Result<Parts, LoadError> {
-    let warn = WarningReporter { file: file.name(), is_whole: regions.is_none(), warn };
-    warn.report(&file.field_warnings);
+    let reporter = Reporter { file: file.name(), is_whole: regions.is_none(), warn, on_bytes, bytes_read: 0 };
+    reporter.report(&file.field_warnings);
     match file.kind() {
-        TableKind::Alignments => record_parts::<AlignmentCodec>(file, fields, regions, warn),
-        TableKind::Variants => record_parts::<VariantCodec>(file, fields, regions, warn),
-        TableKind::Features => record_parts::<FeatureCodec>(file, fields, regions, warn),
-        TableKind::Sequences | TableKind::Rows => row_parts(file, fields, keep, warn),
+        TableKind::Alignments => record_parts::<AlignmentCodec>(file, fields, regions, reporter),
+        TableKind::Variants => record_parts::<VariantCodec>(file, fields, regions, reporter),
+        TableKind::Features => record_parts::<FeatureCodec>(file, fields, regions, reporter),
+        TableKind::Sequences | TableKind::Rows => row_parts(file, fields, keep, reporter),
     }
 }
 
-/// Words the warnings of one file.
-struct WarningReporter {
+/// Reports the warnings of one file, and how far it has been read.
+struct Reporter {
     file: String,
     /// Whether the file is read from its start, so that the numbers of records and lines are right.
     is_whole: bool,
     warn: OnWarning,
+    on_bytes: OnBytes,
+    bytes_read: u64,
 }
 
-impl WarningReporter {
+impl Reporter {
+    fn reach(&mut self, bytes_read: u64) {
+        (self.on_bytes)(bytes_read.saturating_sub(std::mem::replace(&mut self.bytes_read, bytes_read)));
+    }
+
     fn report(&self, warnings: &[FormatWarning]) {
         for FormatWarning { first, reason, .. } in warnings {
             let location = if self.is_whole { format!("{first}: ") } else { String::new() };
@@ -78,9 +84,9 @@ fn row_parts(
     file: &DataFile,
     fields: &BTreeSet<Field>,
     keep: Option<&KeepBlocks>,
-    warn: WarningReporter,
+    mut reporter: Reporter,
 ) -> Result<Parts, LoadError> {
-    let mut rows = Some(file.rows()?);
+    let (mut rows, size) = (Some(file.rows()?), file.bytes());
     let is_read =
         |index: usize| u16::try_from(index).is_ok_and(|index| fields.contains(&Field::Value(index)));
     if let Some(Rows::Tabular(reader)) = &mut rows {
@@ -99,7 +105,8 @@ fn row_parts(
     }
     Ok(Box::new(std::iter::from_fn(move || {
         let batch = rows.as_mut()?.next_batch().transpose();
-        warn.report(rows.as_ref()?.warnings());
+        reporter.report(rows.as_ref()?.warnings());
+        reporter.reach(rows.as_ref()?.bytes_of(size));
         if !matches!(batch, Some(Ok(_))) {
             rows = None;
         }
@@ -112,7 +119,7 @@ fn record_parts<K>(
     file: &Arc<DataFile>,
     fields: &BTreeSet<Field>,
     regions: Option<&RegionSet>,
-    warn: WarningReporter,
+    mut reporter: Reporter,
 ) -> Result<Parts, LoadError>
 where
     K: DirectKind + Send + 'static,
@@ -136,12 +143,13 @@ where
     Ok(Box::new(std::iter::from_fn(move || {
         let mut records = maker.pool.take();
         let is_more = reader.as_mut()?.read_batch(&mut records, maker.file.settings.config.batch_bytes);
-        warn.report(reader.as_ref()?.warnings());
+        reporter.report(reader.as_ref()?.warnings());
+        reporter.reach(reader.as_ref()?.bytes_read());
         let checked = |tags: &mut Collector| {
             K::add_tags(&records, tags);
-            let refused = |reason| LoadError::refused(format!("{}: {reason}", warn.file));
+            let refused = |reason| LoadError::refused(format!("{}: {reason}", reporter.file));
             let warnings = maker.file.tags.check(&maker.fields, tags).map_err(refused)?;
-            warnings.iter().for_each(|reason| (warn.warn)(format!("{}: {reason}", warn.file)));
+            warnings.iter().for_each(|reason| (reporter.warn)(format!("{}: {reason}", reporter.file)));
             Ok(())
         };
         let is_more = is_more.map_err(LoadError::from);
@@ -234,6 +242,8 @@ pub(super) fn narrow_variants(reader: &mut genomdb_formats::VariantReader, field
             |section, id| selection.has(genomdb_layout::block::Column::Named(NamedColumn::of(section, id))),
             has_calls,
         );
+    } else if fields.contains(&Field::SITE) && !has_calls {
+        reader.read_only(|section, _| section == Section::Info, false);
     }
 }
 

@@ -149,6 +149,14 @@ impl Rows {
             Self::Batches(_) => (0, None),
         }
     }
+
+    /// Estimates how many bytes have been read of a file of this `size`.
+    pub(crate) fn bytes_of(&self, size: u64) -> u64 {
+        match self {
+            Self::Batches(reader) => (reader.share_read() * size as f64) as u64,
+            _ => self.bytes().0,
+        }
+    }
 }
 
 /// Loads a file of rows into a table, which is made if there is none.

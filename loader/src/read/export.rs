@@ -6,7 +6,7 @@ mod sequences;
 mod variants;
 
 pub(crate) use lines::variant_decoder;
-pub use lines::{indexed, lines_of, packed_lines_of};
+pub use lines::{indexed, lines_of, packed_lines_of, sites_of};
 
 use std::{
     borrow::Cow,

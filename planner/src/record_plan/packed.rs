@@ -23,6 +23,17 @@ use crate::{
 };
 
 impl RecordPlan {
+    /// Whether the writer takes anything from the calls of a line. It does not if it writes no calls, or gets GT,
+    /// their only field, packed.
+    #[doc(hidden)]
+    pub fn needs_calls_of_lines(&self) -> bool {
+        let Some((_, genotypes)) = self.schema().column_with_name("genotypes") else { return false };
+        let calls = calls_of(genotypes.data_type());
+        let has_only_gt =
+            matches!(calls.map(|calls| calls.data_type()), Some(DataType::Struct(own)) if own.len() == 1);
+        !(self.is_packed && self.changes("genotypes") && has_only_gt)
+    }
+
     /// Gives the writer packed genotypes, if the calls are those of the scan at the end of a `path`.
     pub(super) fn pack_genotypes(&mut self, path: &[usize]) -> Result<()> {
         let Some((column, field)) = self.schema().column_with_name("genotypes") else { return Ok(()) };

@@ -80,9 +80,9 @@ fn a_node_without_memory_says_so() {
     config.executor.memory_bytes_max = 1;
     let served = Served::start_with(&config);
     assert_eq!(served.post("SELECT 1 AS one", &[]).status, 200);
-    // NOT IN of values that may be NULL cannot spill.
-    let side = format!("SELECT nullif(n || repeat('x', 300), '') AS x FROM ({}) AS numbers", numbers(6));
-    let reply = served.post(&format!("SELECT count(*) FROM ({side}) AS a WHERE x NOT IN ({side})"), &[]);
+    // The state of one group cannot spill.
+    let strings = format!("SELECT array_agg(n || repeat('x', 300)) AS x FROM ({}) AS numbers", numbers(6));
+    let reply = served.post(&format!("SELECT x[1] FROM ({strings}) AS strings"), &[]);
     assert_eq!((reply.status, &reply.json()["code"]), (429, &json!("busy")), "{reply:?}");
     assert!(reply.header("retry-after").is_some());
 }

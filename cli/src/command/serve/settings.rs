@@ -260,11 +260,12 @@ fn merge(arguments: &Serve, mut file: File) -> Result<Settings, SettingsError> {
         let (key, value) = pair.ok_or_else(|| SettingsError::Label(label.clone()))?;
         node.labels.insert(key.to_owned(), value.to_owned());
     }
+    let mut server = queries::config(&file.queries, file.settings, file.users);
+    node.storage.cache_bytes = server.storage.cache_bytes;
     file.storage.apply(&mut node);
     node.placement.replicas = arguments.replicas.or(file.replicas).unwrap_or(node.placement.replicas);
     file.placement.apply(&mut node);
     check_placement(&node)?;
-    let mut server = queries::config(&file.queries, file.settings, file.users);
     let directories = arguments.allow_load_from.iter().filter(|directory| !directory.as_os_str().is_empty());
     server.load_folders = directories.cloned().collect();
     if server.load_folders.is_empty() {

@@ -22,7 +22,7 @@ use crate::{
         needs::{merges_partitions, uses_order},
         segments::Segments,
     },
-    scan::{TableScanExec, narrowed_below, plain_column},
+    scan::{origin_below, plain_column},
 };
 
 /// Returns the step of an aggregate that takes the rows, if `plan` is the step that returns its results.
@@ -47,23 +47,17 @@ fn first_step(plan: &Plan) -> Option<&AggregateExec> {
 /// Returns the groups of an aggregate as one stream; `None` if it is no aggregate by position.
 pub(super) fn by_segment(plan: &Plan, rows_min: usize) -> Result<Option<Plan>> {
     let Some(first) = first_step(plan) else { return Ok(None) };
-    let key_from = |origins: &[Origin]| -> Result<Option<usize>> {
-        let test = |scan: &TableScanExec, [origin]: [&Origin; 1]| {
-            (origins.contains(origin) && scan.is_worth_ordering(rows_min)).then(|| scan.clone())
+    let key_from = |origins: &[Origin]| {
+        let is_suitable = |key: &usize| {
+            let found = origin_below(first.input(), *key);
+            found.is_some_and(|(scan, origin)| origins.contains(origin) && scan.is_worth_ordering(rows_min))
         };
-        for key in first.group_expr().expr().iter().filter_map(|(key, _)| plain_column(key)) {
-            if narrowed_below(first.input(), [key], plain_column, &test)?.is_some() {
-                return Ok(Some(key));
-            }
-        }
-        Ok(None)
+        first.group_expr().expr().iter().filter_map(|(key, _)| plain_column(key)).find(is_suitable)
     };
-    let Some(start) = key_from(&STARTS)? else {
+    let (Some(contig), Some(start)) = (key_from(&[Origin::Contig]), key_from(&STARTS)) else {
         return Ok(None);
     };
-    let (Some(contig), Some(input)) = (key_from(&[Origin::Contig])?, ordered(first.input())?) else {
-        return Ok(None);
-    };
+    let Some(input) = ordered(first.input())? else { return Ok(None) };
     let (keys, calls, filters) =
         (first.group_expr().clone(), first.aggr_expr().to_vec(), first.filter_expr().to_vec());
     let aggregate: Plan = Arc::new(AggregateExec::try_new(

@@ -100,13 +100,12 @@ impl Join {
             }
             _ => JoinSide::Left,
         };
-        let mut equal = Vec::new();
-        for (left, right) in join.on() {
-            let (left, right) = (inputs[0].origin(left)?, inputs[1].origin(right)?);
-            equal.extend(left.filter(|left| Some(left) == right.as_ref()));
-        }
-        let is_by_position =
-            equal.contains(&Origin::Contig) && STARTS.iter().any(|start| equal.contains(start));
+        let is_equal = |origin: &Origin| {
+            let mut keys =
+                join.on().iter().map(|(left, right)| [inputs[0].origin(left), inputs[1].origin(right)]);
+            keys.any(|both| both == [Some(origin); 2])
+        };
+        let is_by_position = is_equal(&Origin::Contig) && STARTS.iter().any(is_equal);
         if !is_by_position || join.null_aware || join.null_equality() != NullEquality::NullEqualsNothing {
             return Ok(None);
         }

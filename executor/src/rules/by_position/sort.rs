@@ -38,8 +38,8 @@ pub(super) fn by_contig(plan: &Plan, needs: Needs, rows_min: usize) -> Result<Op
     };
     let [contig, start, ..] = &sort.expr()[..] else { return Ok(None) };
     let Some(input) = TableRows::new(sort.input(), rows_min)? else { return Ok(None) };
-    let is_by_position = input.origin(&contig.expr)? == Some(Origin::Contig)
-        && input.origin(&start.expr)?.is_some_and(|origin| STARTS.contains(&origin))
+    let is_by_position = input.origin(&contig.expr) == Some(&Origin::Contig)
+        && input.origin(&start.expr).is_some_and(|origin| STARTS.contains(origin))
         && !start.options.descending
         && input.scan.contigs().len() <= CONTIGS_MAX;
     let (true, Some(contigs), Some(starts)) =
@@ -83,7 +83,7 @@ impl Sorter {
         partition: usize,
         context: Arc<TaskContext>,
     ) -> Result<Batches> {
-        let mut contigs = share(input.scan.rows_by_contig().await?, partition, self.partitions);
+        let mut contigs = share(input.scan.rows_by_contig(&context).await?, partition, self.partitions);
         let SortOptions { descending, nulls_first } = self.options[0];
         let name = |contig: &Option<ContigId>| Some(&input.scan.contigs().get((*contig)?)?.name);
         contigs.sort_by(|one, other| match (name(one), name(other)) {
@@ -102,8 +102,9 @@ impl Sorter {
         context: Arc<TaskContext>,
     ) -> Result<Batches> {
         let cores = context.session_config().target_partitions().div_ceil(self.partitions);
-        let rows =
-            input.over(input.scan.of_contig(contig, cores).await?)?.execute(0, Arc::clone(&context))?;
+        let rows = input
+            .over(input.scan.of_contig(contig, cores, &context).await?)?
+            .execute(0, Arc::clone(&context))?;
         let Self { sort, columns, options: [_, SortOptions { nulls_first, .. }], .. } = self;
         // Rows without a start are stored first. If they belong last, the whole contig is sorted.
         let cut = move |earlier: &[RecordBatch], batch: &RecordBatch| {

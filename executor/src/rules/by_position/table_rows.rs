@@ -26,7 +26,7 @@ use crate::{
         adapter::Batches,
         needs::{merges_partitions, takes_rows_alone},
     },
-    scan::{TableScanExec, narrowed_below, narrowing::with_input, plain_column},
+    scan::{TableScanExec, narrowing::with_input, origin_below, plain_column},
 };
 
 /// The scan of a loaded table, below operators that take each row alone.
@@ -56,13 +56,8 @@ impl TableRows {
     }
 
     /// Returns the origin of a key that is a column of the table.
-    pub(super) fn origin(&self, key: &Arc<dyn PhysicalExpr>) -> Result<Option<Origin>> {
-        let (Some(column), found) = (plain_column(key), std::cell::Cell::new(None)) else { return Ok(None) };
-        narrowed_below(&self.plan, [column], plain_column, &|_, [origin]| {
-            found.set(Some(origin.clone()));
-            None
-        })?;
-        Ok(found.take())
+    pub(super) fn origin(&self, key: &Arc<dyn PhysicalExpr>) -> Option<&Origin> {
+        Some(origin_below(&self.plan, plain_column(key)?)?.1)
     }
 
     /// Whether a condition leaves out rows.

@@ -2,14 +2,14 @@
 
 use datafusion::{
     common::Result,
-    execution::{
-        TaskContext,
-        memory_pool::{MemoryConsumer, MemoryLimit},
-    },
+    execution::{TaskContext, memory_pool::MemoryConsumer},
 };
 
 use super::Reading;
-use crate::rules::{adapter::Batches, read_ahead::ReadAhead};
+use crate::{
+    resources::memory::limit_bytes,
+    rules::{adapter::Batches, read_ahead::ReadAhead},
+};
 
 /// The most bytes of the left side that are read before the right side begins, whose scan may use the names of a small one.
 const HEAD_START_BYTES: usize = 16 << 20;
@@ -18,39 +18,63 @@ const LEFT_PACE: usize = 4;
 /// The left sides of all partitions take one part in so many of the query's memory, and the right sides half of that.
 const MEMORY_PARTS: usize = 3;
 
-/// The side to hold in memory.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub(super) enum Smaller {
+pub(super) enum Side {
     Left,
     Right,
-    Neither,
 }
 
-/// Reads until a side has ended, or both are too large. Returns all rows of both.
+/// The memory that a side may take: that of one partition, or that of all.
+#[derive(Clone, Copy)]
+pub(super) enum Share {
+    Partition,
+    All,
+}
+
+impl Share {
+    fn bytes(self, context: &TaskContext) -> usize {
+        let all = limit_bytes(context.memory_pool().as_ref()) / MEMORY_PARTS;
+        match self {
+            Self::Partition => all / context.session_config().target_partitions(),
+            Self::All => all,
+        }
+    }
+}
+
+fn side(rows: Batches, bytes_max: usize, context: &TaskContext) -> ReadAhead {
+    ReadAhead::new(rows, bytes_max, MemoryConsumer::new("HashJoinInput").register(context.memory_pool()))
+}
+
+/// Reads as many rows as fit into a share of the memory.
+pub(super) async fn read_some(rows: Batches, context: &TaskContext, share: Share) -> Result<ReadAhead> {
+    side(rows, share.bytes(context), context).fill().await
+}
+
+/// Returns whether the left side fits into a share of the memory, and all its rows.
+pub(super) async fn read_left(rows: Batches, context: &TaskContext, share: Share) -> Result<(bool, Batches)> {
+    let left = read_some(rows, context, share).await?;
+    Ok((!left.is_full, left.into_rows()))
+}
+
+/// Reads until a side has ended, or both are too large. Returns the side that fits, and all rows of both.
 pub(super) async fn measure(
     [left, right]: [Batches; 2],
     reading: Reading,
     context: &TaskContext,
-) -> Result<(Smaller, [Batches; 2])> {
-    let bytes_max = match context.memory_pool().memory_limit() {
-        MemoryLimit::Finite(bytes) => bytes / MEMORY_PARTS / context.session_config().target_partitions(),
-        _ => usize::MAX,
-    };
-    let side = |rows, bytes_max| {
-        ReadAhead::new(rows, bytes_max, MemoryConsumer::new("HashJoinInput").register(context.memory_pool()))
-    };
-    let (mut left, mut right) = (side(left, bytes_max), side(right, bytes_max / 2));
+) -> Result<(Option<Side>, [Batches; 2])> {
+    let bytes_max = Share::Partition.bytes(context);
+    let (mut left, mut right) = (side(left, bytes_max, context), side(right, bytes_max / 2, context));
     // An aggregate or a sort below the right side may need most of the memory for its first rows.
     let head_start = HEAD_START_BYTES.min(bytes_max / 8);
     let smaller = loop {
         let is_ahead = left.bytes.saturating_sub(head_start) / LEFT_PACE > right.bytes;
         let (side, name) = match (left.is_full, right.is_full || reading == Reading::LeftFirst) {
-            (true, true) => break Smaller::Neither,
-            (false, is_full) if is_full || !is_ahead => (&mut left, Smaller::Left),
-            _ => (&mut right, Smaller::Right),
+            (true, true) => break None,
+            (false, is_full) if is_full || !is_ahead => (&mut left, Side::Left),
+            _ => (&mut right, Side::Right),
         };
         if !side.read().await? {
-            break name;
+            break Some(name);
         }
     };
     Ok((smaller, [left.into_rows(), right.into_rows()]))

@@ -115,7 +115,7 @@ impl ReadPlan {
         }
         let total = block.rows.total();
         block.rows = if block.rows.is_all() {
-            RowRanges::from_ranges(total, mask.values().set_slices().map(|(from, to)| from..to))
+            RowRanges::from_bits(mask.values())
         } else {
             let kept =
                 block.rows.iter().zip(mask.values()).filter(|(_, kept)| *kept).map(|(row, _)| row..row + 1);

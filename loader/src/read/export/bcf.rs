@@ -10,7 +10,7 @@ use genomdb_genome::{
 };
 use genomdb_layout::block::{BlockReader, IntegerLists, RowRanges};
 
-use super::variants::{Fields, Site, Sites, pages_of};
+use super::variants::{Fields, Shortcut, Site, Sites, pages_of};
 use crate::LoadError;
 
 /// The first byte of an item: a record follows, or the reason why BCF cannot hold it.
@@ -32,7 +32,7 @@ pub(super) fn put_records(
     mut encoder: BcfEncoder,
     items: &mut Lines,
 ) -> Result<(), LoadError> {
-    let sites = Sites::read((block, rows), contigs, samples)?;
+    let sites = Sites::read((block, rows), contigs, (samples, Shortcut::None))?;
     let fields = Fields::read(sites.formats(), Section::Format, |id| {
         let integers = if encoder.takes_integers(id) { integers(block, id, samples)? } else { None };
         let strings = || sites.strings(Section::Format, id, samples).map(Values::Strings);

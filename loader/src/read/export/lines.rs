@@ -122,6 +122,21 @@ pub fn packed_lines_of(
     strings(table, (source, Shortcut::PackedLine), (block, rows))
 }
 
+/// As [`lines_of`], but a variant may end with its FORMAT.
+///
+/// # Errors
+///
+/// If the block is damaged.
+#[doc(hidden)]
+pub fn sites_of(
+    table: &TableEntry,
+    source: &SourceSummary,
+    block: &BlockReader,
+    rows: &RowRanges,
+) -> Result<StringArray, LoadError> {
+    strings(table, (source, Shortcut::Site), (block, rows))
+}
+
 fn strings(
     table: &TableEntry,
     source: (&SourceSummary, Shortcut),

@@ -22,7 +22,7 @@ pub(super) struct Sites<'a> {
     name: &'a str,
     fixed: [StringArray; STRING_COLUMNS],
     bounds: [Int64Array; 2],
-    /// The packed genotypes of all variants of the block, if a FORMAT begins with GT.
+    /// The packed genotypes of all variants of the block, if a line needs them.
     genotypes: Option<&'a LargeBinaryArray>,
 }
 
@@ -51,12 +51,13 @@ impl<'a> Sites<'a> {
     pub(super) fn read(
         (block, rows): (&'a BlockReader, &'a RowRanges),
         contigs: &'a Contigs,
-        samples: usize,
+        (samples, shortcut): (usize, Shortcut),
     ) -> Result<Self, LoadError> {
         let fixed = fixed_strings(block, rows)?;
         let name = block.entry().contig.and_then(|id| contigs.get(id)).map_or("", |contig| &*contig.name);
         let [.., formats, _] = &fixed;
-        let has_genotypes = formats.iter().flatten().any(|format| format.split(':').next() == Some("GT"));
+        let has_genotypes = shortcut != Shortcut::Site
+            && formats.iter().flatten().any(|format| format == "GT" || format.starts_with("GT:"));
         let genotypes = has_genotypes.then(|| block.calls(samples)).transpose()?;
         Ok(Self { block, rows, name, fixed, bounds: [block.start(rows)?, block.end(rows)?], genotypes })
     }
@@ -135,6 +136,8 @@ pub(super) enum Shortcut {
     PackedLine,
     /// That of [`PlinkEncoder::encode`], or else a packed line.
     Plink,
+    /// The line up to FORMAT, which any variant may take, for a writer that does not need its calls.
+    Site,
 }
 
 /// Appends variants of a source with so many `samples`.
@@ -144,7 +147,13 @@ pub(super) fn put_variants(
     (samples, shortcut): (usize, Shortcut),
     lines: &mut Lines,
 ) -> Result<(), LoadError> {
-    let (sites, parts) = (Sites::read((block, rows), contigs, samples)?, block.parts(samples));
+    let (sites, parts) = (Sites::read((block, rows), contigs, (samples, shortcut))?, block.parts(samples));
+    if shortcut == Shortcut::Site {
+        return sites.each((lines, 0), |site, lines| {
+            lines.push(&site.line);
+            lines.extend_last(|out| (site.put)(out));
+        });
+    }
     let calls =
         Fields::read(sites.formats(), Section::Format, |id| sites.strings(Section::Format, id, samples))?;
     let is_packed = shortcut != Shortcut::None && samples >= packed_line::SAMPLES_MIN;

@@ -14,7 +14,7 @@ pub(super) struct Queries {
     queued_max: Option<usize>,
     queue_timeout_s: Option<u64>,
     light_bytes_max: Option<u64>,
-    /// Memory of all queries together; 0 is no limit.
+    /// Memory of all queries and caches together; 0 is no limit.
     memory_bytes_max: Option<u64>,
 }
 
@@ -59,24 +59,49 @@ pub(super) fn config(
         queue_timeout: queries.queue_timeout_s.map_or(usual.queue_timeout, Duration::from_secs),
         light_bytes_max: queries.light_bytes_max.unwrap_or(usual.light_bytes_max),
     };
-    let memory = queries.memory_bytes_max.or_else(half_of_memory).unwrap_or(0);
-    let embedded = Config::default().executor;
-    let executor = ExecutorConfig {
-        // Many queries share the memory of a server, so that of one does not grow with the machine.
-        query_memory_bytes_max: embedded
-            .query_memory_bytes_max
-            .min(ExecutorConfig::default().query_memory_bytes_max),
-        memory_bytes_max: usize::try_from(memory).unwrap_or(usize::MAX),
-        ..embedded
-    };
+    let mut config = Config::default();
+    // Many queries share the memory of a server, so that of one does not grow with the machine.
+    let of_query = &mut config.executor.query_memory_bytes_max;
+    *of_query = (*of_query).min(ExecutorConfig::default().query_memory_bytes_max);
+    if let Some(bytes @ 1..) = queries.memory_bytes_max.or_else(half_of_memory) {
+        share_memory(usize::try_from(bytes).unwrap_or(usize::MAX), &mut config);
+    }
     let to_strings = |settings: SessionSettings| {
         settings.into_iter().map(|(name, value)| (name, value.into())).collect::<BTreeMap<String, String>>()
     };
     Config {
         admission,
-        executor,
         settings: to_strings(settings),
         users: users.into_iter().map(|(user, settings)| (user, to_strings(settings))).collect(),
-        ..Config::default()
+        ..config
+    }
+}
+
+/// Gives each of the three caches at most a sixteenth of so many bytes, and the queries the rest.
+fn share_memory(bytes: usize, Config { storage, executor, .. }: &mut Config) {
+    const CACHE_BYTES_MIN: usize = 1 << 20;
+    let of_cache = (bytes / 16).max(CACHE_BYTES_MIN);
+    storage.cache_bytes = storage.cache_bytes.min(of_cache as u64);
+    executor.index_cache_bytes_max = executor.index_cache_bytes_max.min(of_cache);
+    executor.column_cache_bytes_max = executor.column_cache_bytes_max.min(of_cache);
+    let caches =
+        storage.cache_bytes as usize + executor.index_cache_bytes_max + executor.column_cache_bytes_max;
+    // A limit of 0 would be none.
+    executor.memory_bytes_max = bytes.saturating_sub(caches).max(1);
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn the_caches_and_the_queries_share_the_memory_of_a_server() {
+        for bytes in [512 << 20, 64 << 30] {
+            let queries = Queries { memory_bytes_max: Some(bytes), ..Queries::default() };
+            let Config { storage, executor, .. } = config(&queries, BTreeMap::new(), BTreeMap::new());
+            let caches = executor.index_cache_bytes_max + executor.column_cache_bytes_max;
+            assert_eq!(storage.cache_bytes + (caches + executor.memory_bytes_max) as u64, bytes);
+            assert!(executor.memory_bytes_max as u64 >= bytes / 16 * 13);
+        }
     }
 }

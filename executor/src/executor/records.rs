@@ -1,0 +1,39 @@
+//! Plans the query of an export, whose rows become the records of a file.
+
+use std::sync::Arc;
+
+use datafusion::{common::Result, datasource::source_as_provider, logical_expr::LogicalPlan};
+use genomdb_layout::catalog::{Catalog, TableKind};
+use genomdb_planner::{Query, RecordPlan};
+
+use crate::{Executor, relations::table::StoredTable};
+
+impl Executor {
+    /// Plans a query whose rows become a file with records of a `kind`. `fit` may rename and cast its columns.
+    ///
+    /// # Errors
+    ///
+    /// As [`Executor::plan`].
+    pub fn plan_records(
+        &self,
+        catalog: &Arc<Catalog>,
+        (query, text): (&Query, &str),
+        kind: TableKind,
+        fit: impl FnOnce(LogicalPlan) -> Result<LogicalPlan>,
+    ) -> Result<RecordPlan> {
+        let for_file = |source: &_, needs_calls| {
+            source_as_provider(source).ok()?.downcast_ref::<StoredTable>()?.for_file(kind, needs_calls)
+        };
+        let mut bound = self.bind_and_warn(catalog, query, text)?;
+        bound.plan = fit(bound.plan)?;
+        if kind != TableKind::Variants {
+            return RecordPlan::new(bound, &|source| for_file(source, true));
+        }
+        let plan = RecordPlan::of_variants(bound.clone(), &|source| for_file(source, true))?;
+        if plan.needs_calls_of_lines() {
+            Ok(plan)
+        } else {
+            RecordPlan::of_variants(bound, &|source| for_file(source, false))
+        }
+    }
+}
