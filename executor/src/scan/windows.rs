@@ -24,7 +24,7 @@ use super::TableScanExec;
 use crate::resources::usage::Usage;
 
 /// The fewest rows of a window for each source, which limits how often a block is decoded.
-const SOURCE_ROWS_MIN: usize = 64;
+const SOURCE_ROWS_MIN: usize = 16;
 /// The most blocks of a window for each source, whose index entries are kept meanwhile.
 const SOURCE_BLOCKS_MAX: usize = 8;
 /// The bases that count for a record which reaches into an interval from before.

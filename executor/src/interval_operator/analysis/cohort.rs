@@ -9,6 +9,7 @@ mod parts;
 mod ploidy;
 mod rows;
 mod sites;
+mod small_batches;
 mod spans;
 mod walk;
 
@@ -40,8 +41,8 @@ use crate::{
     scan::pieces::Pieces,
 };
 
-/// The memory that is assumed for a record until some have been read.
-const RECORD_BYTES: usize = 400;
+/// The memory that is assumed for a record until some have been read: that of a gVCF's record with all its fields.
+const RECORD_BYTES: usize = 700;
 /// The query's memory for each job that runs at a time, which is several times what a job takes.
 const JOB_BYTES: usize = 128 << 20;
 /// The records of a job take one part in so many of that memory.

@@ -13,7 +13,7 @@ use datafusion::{common::Result, execution::TaskContext};
 use futures::{StreamExt as _, TryStreamExt as _, stream::BoxStream};
 use genomdb_genome::variant::Inheritance;
 
-use super::{Cohort, ploidy::Ploidies};
+use super::{Cohort, ploidy::Ploidies, small_batches};
 use crate::{
     interval_operator::{IntervalColumns, merge_intervals},
     resources::memory::limit_bytes,
@@ -69,9 +69,11 @@ impl Input {
             Some(scan) => {
                 let bytes_max = limit_bytes(context.memory_pool().as_ref()) / MEMORY_PARTS;
                 let rows_max = move || bytes_max / row_bytes.load(Ordering::Relaxed).max(1);
-                scan.windows_in_order(rows_max, context)?
-                    .map_ok(|(batch, start)| (batch, Some(start)))
-                    .boxed()
+                let batches = scan.windows_in_order(rows_max, context)?;
+                // Without calls there are few arrays, and neighbouring reference blocks of a source become one record.
+                let has_calls = cohort.schema.index_of("genotypes").is_ok();
+                let batches = if has_calls { small_batches::merged(batches) } else { batches };
+                batches.map_ok(|(batch, start)| (batch, Some(start))).fuse().boxed()
             }
             None => {
                 cohort.input.execute(0, Arc::clone(context))?.map_ok(|batch| (batch, None)).fuse().boxed()

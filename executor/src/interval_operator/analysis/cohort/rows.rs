@@ -30,7 +30,7 @@ use super::{
 
 /// The most sites of a batch, and the most calls of one that has a value for each.
 const SITES_MAX: usize = 4096;
-const CALLS_MAX: usize = 1 << 17;
+const CALLS_MAX: usize = 1 << 16;
 /// The fewest sites of a job, whose start costs as much as a few sites.
 const JOB_SITES_MIN: usize = 8;
 /// The most bytes of packed genotypes in a batch.
