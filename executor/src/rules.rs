@@ -1,4 +1,4 @@
-//! Rules that rewrite a physical plan; `session.rs` and `executor/planned.rs` apply them.
+//! Rules that rewrite an optimized or a physical plan; `session.rs` and `executor/planned.rs` apply them.
 
 pub(crate) mod adapter;
 mod buckets;
@@ -18,6 +18,7 @@ pub(crate) mod nulls_first;
 pub(crate) mod projection_pushdown;
 pub(crate) mod ranks;
 mod read_ahead;
+pub(crate) mod relative_ranks;
 mod segments;
 pub(crate) mod whole_windows;
 mod window_totals;

@@ -32,7 +32,7 @@ use crate::{
         by_position, for_stage, join_bounds, large_groups,
         large_join::{self, Reading},
         large_values::Bounds,
-        nulls_first, whole_windows, with_shortcuts,
+        nulls_first, relative_ranks, whole_windows, with_shortcuts,
     },
     settings::pushdown,
 };
@@ -197,6 +197,8 @@ pub(crate) async fn operators(
         None => None,
     };
     let optimized = bounded.as_ref().unwrap_or(optimized);
+    let ranked = if pushdown(state.config().options()) { relative_ranks::apply(optimized)? } else { None };
+    let optimized = ranked.as_ref().unwrap_or(optimized);
     // `SessionState::create_physical_plan` would optimize it again.
     let plan = awaited_off_the_reactor(state.query_planner().create_physical_plan(optimized, state)).await?;
     #[cfg(feature = "distributed")]

@@ -1,5 +1,5 @@
-//! A window function that needs whole partitions, such as `ntile(4) OVER (PARTITION BY qname ORDER BY pos)`. DataFusion's operator
-//! holds all of its input, so here it gets a few partitions at a time.
+//! A window function that needs whole partitions, such as `count(DISTINCT pos) OVER (PARTITION BY qname)`. DataFusion's
+//! operator holds all of its input, so here it gets a few partitions at a time.
 
 use std::sync::Arc;
 
