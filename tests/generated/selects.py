@@ -110,8 +110,13 @@ def window(rng: Choices, scope: Scope) -> Query:
         Item(f"{function.sql} OVER ({over}{rng.choice(_PEER_FRAMES)})", function.type),
         Item(differences.signed(rng.choice(_ROW_WINDOWS).format(window=over, key=key)), "int"),
         Item(differences.signed(f"{rng.choice(['rank', 'dense_rank'])}() OVER ({over})"), "int"),
+        Item(f"{rng.choice(['percent_rank', 'cume_dist'])}() OVER ({over})", "float"),
     ]
-    query = Query([*partition, Item(key, "int"), *rng.choices(values, [3, 2, 1])], scope)
+    values = rng.choices(values, [3, 2, 1, 1])
+    if rng.percent(30):
+        peers = ", ".join([*(part.sql for part in partition), key])
+        values.append(Item(f"count(*) OVER (PARTITION BY {peers})", "int"))
+    query = Query([*partition, Item(key, "int"), *values], scope)
     return replace(query, suffix=f" QUALIFY rank() OVER ({over}) <= 3") if rng.percent(20) else query
 
 

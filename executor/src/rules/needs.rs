@@ -78,10 +78,8 @@ impl Needs {
         let (partitions, order) = if let Some(analyze) = plan.downcast_ref::<AnalyzeExec>() {
             return Ok(Self::of_result(analyze.input()));
         } else if merges_partitions(plan) {
-            (
-                Partitions::Any,
-                self.order && plan.output_ordering().is_some() || plan.is::<SortPreservingMergeExec>(),
-            )
+            // A merge keeps the rows of a window's partition together only if all its inputs are sorted.
+            (Partitions::Any, plan.output_ordering().is_some() || plan.is::<SortPreservingMergeExec>())
         } else if let Some(sort) = plan.downcast_ref::<SortExec>() {
             // A sort uses the order of its input, as far as that agrees with its keys.
             let first = [sort.expr().first().clone()];

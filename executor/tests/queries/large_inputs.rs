@@ -175,9 +175,10 @@ async fn windows_that_exceed_the_memory_are_divided() {
     let rows = "(SELECT value, 'read ' || (value % 60000) AS name,
                      row_number() OVER (PARTITION BY 'read ' || (value % 60000) ORDER BY value DESC) AS n,
                      count(*) OVER (PARTITION BY 'read ' || (value % 60000)) AS size,
-                     ntile(2) OVER (PARTITION BY 'read ' || (value % 60000) ORDER BY value DESC) AS half
+                     max(value) OVER (PARTITION BY 'read ' || (value % 60000) ORDER BY value DESC
+                                      ROWS BETWEEN CURRENT ROW AND UNBOUNDED FOLLOWING) AS rest
                  FROM range(100000) t (value))";
-    let text = format!("SELECT n, size, count(*), sum(value) FROM {rows} WHERE half = n GROUP BY ALL");
+    let text = format!("SELECT n, size, count(*), sum(value) FROM {rows} WHERE rest = value GROUP BY ALL");
     let (sums, plan) = analyzed(&store, &executor, &text).await;
     assert_eq!(sums, ["1 1 20000 999990000", "1 2 40000 3199980000", "2 2 40000 799980000"]);
     assert!(
@@ -192,6 +193,17 @@ async fn windows_that_exceed_the_memory_are_divided() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
+async fn a_window_relies_on_the_sort_of_one_with_more_keys() {
+    let store = Store::empty();
+    let executor = store.executor.with_setting("query.max_memory", "8MiB").unwrap();
+    let executor = executor.with_setting("datafusion.execution.target_partitions", "2").unwrap();
+    let rows = "(SELECT i % 1000 AS p, i * 7919 % 997 AS v FROM range(300000) t (i))";
+    let windows = "count(*) OVER (PARTITION BY p) AS size, count(*) OVER (PARTITION BY p, v) AS peers";
+    let text = format!("SELECT min(size), max(size), sum(peers) FROM (SELECT {windows} FROM {rows})");
+    assert_eq!(analyzed(&store, &executor, &text).await.0, ["300 300 300000"]);
+}
+
+#[tokio::test(flavor = "multi_thread")]
 async fn aggregates_of_whole_partitions_equal_those_of_datafusion() {
     let store = Store::random(3, 2, 700, 50);
     let calls = "count(*) OVER w, sum(mapq) FILTER (WHERE flag % 3 = 0) OVER w, max(qname) OVER w, median(pos) OVER w";
@@ -199,6 +211,25 @@ async fn aggregates_of_whole_partitions_equal_those_of_datafusion() {
         for batch_rows in ["1", "50"] {
             let text = format!("SELECT qname, flag, {calls} FROM reads WINDOW w AS ({partitions})");
             assert!(checked(&store, &text, batch_rows).await.contains("WindowTotalsExec"), "{text}");
+        }
+    }
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn relative_ranks_equal_those_of_datafusion() {
+    let store = Store::random(3, 2, 700, 50);
+    let tiles = "ntile(1) OVER w, ntile(7) OVER w AS tile, ntile(5000) OVER w, row_number() OVER w";
+    for partitions in ["", "PARTITION BY chrom", "PARTITION BY qname", "PARTITION BY pos // 100"] {
+        for (calls, order) in [
+            (tiles, "ORDER BY qname DESC, flag, pos, chrom, mapq"),
+            ("percent_rank() OVER w, cume_dist() OVER w", "ORDER BY mapq / 7 DESC NULLS FIRST"),
+            ("percent_rank() OVER w, cume_dist() OVER w", "ORDER BY chrom, pos"),
+            ("cume_dist() OVER w, percent_rank() OVER w", ""),
+        ] {
+            let rows = format!("SELECT qname, flag, {calls} FROM reads WINDOW w AS ({partitions} {order})");
+            let text = format!("SELECT *, count(*) FROM ({rows}) GROUP BY ALL");
+            let plan = checked(&store, &text, "50").await;
+            assert!(plan.contains("WindowTotalsExec") && !plan.contains("BySegment"), "{text}\n{plan}");
         }
     }
 }
