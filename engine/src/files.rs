@@ -317,7 +317,7 @@ pub(crate) fn packed_lines_of(
     genomdb_loader::packed_lines_of(table, source, block, rows).map_err(external)
 }
 
-/// As [`lines_of`], for an encoder that gets the genotypes in a column of their own.
+/// As [`lines_of`], for an encoder that takes no calls from the lines.
 pub(crate) fn sites_of(
     table: &TableEntry,
     source: &SourceSummary,

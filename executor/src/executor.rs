@@ -213,7 +213,7 @@ impl Executor {
         Self { store: Store { lines, ..self.store.clone() }, latest: Arc::default(), ..self.clone() }
     }
 
-    /// As [`Executor::with_packed_lines`], for lines whose genotypes the encoder gets in a column of their own.
+    /// As [`Executor::with_packed_lines`], for lines from which the encoder takes no calls.
     #[doc(hidden)]
     #[must_use]
     pub fn with_sites(&self, sites: LinesOf) -> Self {
