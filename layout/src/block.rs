@@ -16,7 +16,7 @@ mod decode_tags;
 mod directory;
 mod entry;
 mod field_page;
-mod gather;
+pub(crate) mod gather;
 mod genotypes;
 mod long_fields;
 mod part_rows;

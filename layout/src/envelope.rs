@@ -30,6 +30,9 @@ pub(crate) const WITH_SAMPLE_IDS: u16 = 18;
 /// The first version whose blocks are cut into pieces between their pages.
 pub(crate) const WITH_PIECES_BY_PAGES: u16 = 19;
 
+/// The first version whose plain tables have typed pages.
+pub(crate) const WITH_TYPED_PAGES: u16 = 20;
+
 /// Frames a payload.
 pub(crate) fn seal(payload: &[u8]) -> Vec<u8> {
     seal_as(SHARED, payload)

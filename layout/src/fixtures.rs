@@ -36,6 +36,7 @@ mod pieces;
 mod publication;
 mod qualities;
 mod sequences;
+mod typed_rows;
 mod variants;
 
 type Values = BTreeMap<Vec<u8>, Bytes>;
@@ -175,13 +176,14 @@ fn write() -> Values {
         .zip(cut(root.into()))
         .for_each(|(key, value)| put(key, value));
     summary.entry_keys(table.id).into_iter().zip(cut(entry.into())).for_each(|(key, value)| put(key, value));
-    write_rows(&mut catalog, &mut put);
+    write_rows((&mut catalog, "samples"), |block, _| block, index_to_bytes, &mut put);
     write_features(&mut catalog, &mut put);
     variants::write(&mut catalog, &mut put);
     sequences::write(&mut catalog, &mut put);
     qualities::write(&mut catalog, &mut put);
     modelled::write(&mut catalog, &mut put);
     pieces::write(&mut catalog, &mut put);
+    typed_rows::write(&mut catalog, &mut put);
     access::write(&mut catalog, &mut values);
     lifecycle::write(&mut catalog, &mut values);
     publication::write(&mut values);
@@ -214,17 +216,22 @@ fn rows() -> [RecordBatch; 2] {
 }
 
 /// Writes a table of rows as an ingest would.
-fn write_rows(catalog: &mut Catalog, put: &mut dyn FnMut(Key, Bytes)) {
+fn write_rows(
+    (catalog, name): (&mut Catalog, &str),
+    finish: fn(EncodedBlock, &RecordBatch) -> EncodedBlock,
+    index_to_bytes: fn(&IndexPage) -> Vec<u8>,
+    put: &mut dyn FnMut(Key, Bytes),
+) {
     let source = catalog.take_source_id();
-    let table = catalog.add_table("main", "samples", TableKind::Rows);
-    let [first, second] = rows();
-    let blocks = (0..).zip([&first, &second]).map(|(number, batch)| encode_rows(batch, number).unwrap());
-    let blocks: Vec<_> = blocks.collect();
+    let table = catalog.add_table("main", name, TableKind::Rows);
+    let blocks =
+        (0..).zip(rows()).map(|(number, batch)| finish(encode_rows(&batch, number).unwrap(), &batch));
+    let blocks = Vec::from_iter(blocks);
     let bytes = blocks.iter().map(EncodedBlock::byte_count).sum();
     for block in &blocks {
         block.values(table.id, source).for_each(|(key, value)| put(key, value));
     }
-    table.schema = first.schema();
+    table.schema = rows()[0].schema();
     let (entries, zones): (_, Vec<_>) = blocks.into_iter().map(|block| (block.entry, block.zones)).unzip();
     let stored = index_to_bytes(&IndexPage::new(entries).with_zones(&zones));
     let summary = summary(source, 450, bytes, stored.len(), 0);
@@ -234,9 +241,9 @@ fn write_rows(catalog: &mut Catalog, put: &mut dyn FnMut(Key, Bytes)) {
 }
 
 /// Reads the rows back, from the catalog on.
-fn read_rows(values: &Values) -> Vec<RecordBatch> {
+fn read_rows(values: &Values, name: &str) -> Vec<RecordBatch> {
     let catalog = catalog(values);
-    let table = catalog.table("main", "samples").unwrap();
+    let table = catalog.table("main", name).unwrap();
     let summary = &table.sources[0];
     let index = index_from_bytes(&get(values, summary.index_root_keys(table.id))).unwrap();
     assert_eq!(index.rows(), summary.records);
@@ -395,7 +402,7 @@ fn a_table_comes_back() {
     let (found, expected) = (read(&values, None), records());
     assert!(found.iter().eq(expected.iter()));
     assert!(values.keys().is_sorted());
-    assert_eq!(read_rows(&values), rows());
+    assert_eq!(read_rows(&values, "samples"), rows());
     assert_eq!(read_features(&values), features());
     variants::check(&values, FORMAT_VERSION);
     sequences::check(&values);
@@ -421,7 +428,7 @@ fn every_version_stays_readable() {
         let values = parse(&fs::read(path(version)).unwrap());
         assert!(read(&values, None).iter().eq(expected.iter()), "version {version}");
         if version >= 2 {
-            assert_eq!(read_rows(&values), rows(), "version {version}");
+            assert_eq!(read_rows(&values, "samples"), rows(), "version {version}");
         }
         if version >= 5 {
             assert_eq!(read_features(&values), features(), "version {version}");
@@ -459,6 +466,9 @@ fn every_version_stays_readable() {
         }
         if version >= 19 {
             pieces::check(&values);
+        }
+        if version >= 20 {
+            typed_rows::check(&values);
         }
     }
 }

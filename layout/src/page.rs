@@ -73,11 +73,13 @@ pub(crate) enum Encoding {
     GenotypeCodes = 9,
     /// [`ranked`].
     Ranked = 10,
+    /// Integers or repeated strings of a table of rows: `rows/typed.rs`.
+    Typed = 11,
 }
 
 impl Encoding {
     fn from_code(code: u8) -> Option<Self> {
-        const ALL: [Encoding; 10] = [
+        const ALL: [Encoding; 11] = [
             Encoding::Integers,
             Encoding::Strings,
             Encoding::Bases,
@@ -88,6 +90,7 @@ impl Encoding {
             Encoding::GenotypeCounts,
             Encoding::GenotypeCodes,
             Encoding::Ranked,
+            Encoding::Typed,
         ];
         ALL.into_iter().find(|encoding| *encoding as u8 == code)
     }

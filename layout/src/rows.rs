@@ -9,12 +9,13 @@ mod encode;
 mod index;
 mod schema;
 mod size;
+pub(crate) mod typed;
 mod types;
 mod zones;
 
 pub(crate) use array::decode as decode_array;
-pub use encode::{CHUNK_BYTES_MAX, CHUNK_ROWS_MAX, encode_rows};
-pub use index::{index_from_bytes, index_to_bytes};
+pub use encode::{CHUNK_BYTES_MAX, CHUNK_ROWS_MAX, encode_rows, with_typed_pages};
+pub use index::{index_from_bytes, index_to_bytes, index_to_bytes_of_layout_20};
 pub use schema::check_schema;
 pub(crate) use schema::{put_schema, read_schema};
 pub use size::rows_bytes;

@@ -23,6 +23,7 @@
 /// | 17 | publications and source files; attached datasets in the catalog; linked sources |
 /// | 18 | the ids and former names of samples in the catalog; the owners of publications; revoked tokens |
 /// | 19 | blocks whose pieces end between pages |
+/// | 20 | typed pages of plain tables |
 ///
 /// Any change of stored bytes raises the version, changes `docs/internals/on-disk-format.md`, and adds a fixture.
-pub const FORMAT_VERSION: u16 = 19;
+pub const FORMAT_VERSION: u16 = 20;

@@ -1,5 +1,6 @@
 //! Writes record batches into a table of rows: all of them at once, or nothing.
 
+mod blocks;
 pub(crate) mod columns;
 mod compact;
 mod conversion;
@@ -13,18 +14,14 @@ mod small;
 
 use arrow_array::RecordBatch;
 use arrow_schema::SchemaRef;
-use bytes::Bytes;
 use genomdb_layout::{
-    block::{self, BlockEntry, EncodedBlock},
     catalog::{Catalog, TableEntry, TableKind},
-    index::IndexPage,
-    key::{Key, SourceId, TableId},
-    rows::{Zone, check_schema, index_to_bytes},
+    key::{SourceId, TableId},
+    rows::check_schema,
 };
 use genomdb_storage::{Transaction, WriteBatch};
-use xxhash_rust::xxh3::xxh3_128;
 
-use self::{columns::check_columns, cut::RowCutter, keys::Keys};
+use self::{blocks::BlockWriter, columns::check_columns, cut::RowCutter, keys::Keys};
 use crate::{
     CancelToken, Config, Database, Garbage, LoadError, OtherKind,
     catalog::policy::StorageQuota,
@@ -340,7 +337,7 @@ impl<'a> Job<'a> {
         next: &mut NextRows<'_>,
         cancel: &CancelToken,
     ) -> Result<Written, LoadError> {
-        let mut writer = BlockWriter::new(&self.reservation, writer);
+        let mut writer = BlockWriter::new(self.database, &self.reservation, writer);
         let mut cutter =
             RowCutter::new(self.schema.clone(), self.request.config.clone().bounded().chunk_bytes);
         let mut keys = Keys::new(&self.request.table, &self.schema)?;
@@ -349,56 +346,13 @@ impl<'a> Job<'a> {
             let fitting = crate::ingest::columns::fit(&batch, &self.schema);
             let fitting = fitting.map_err(|mismatch| self.request.columns(mismatch))?;
             keys.add(&fitting)?;
-            cutter.push(fitting, &mut |block| writer.push(block))?;
+            cutter.push(fitting, &mut |block, rows| writer.push(block, rows))?;
             if writer.writer.has_failed() {
                 // The writer that failed has set the error.
                 return Ok(Written::default());
             }
         }
-        cutter.finish(&mut |block| writer.push(block))?;
+        cutter.finish(&mut |block, rows| writer.push(block, rows))?;
         Ok(Written { keys, ..writer.finish() })
-    }
-}
-
-/// Packs blocks, and then their index, into writes.
-struct BlockWriter<'a> {
-    table: TableId,
-    source: SourceId,
-    writer: JournaledWriter<'a>,
-    entries: Vec<BlockEntry>,
-    zones: Vec<Vec<Zone>>,
-    checksum: u128,
-}
-
-impl<'a> BlockWriter<'a> {
-    fn new(to: &Reservation, writer: JournaledWriter<'a>) -> Self {
-        let Reservation { table, source, .. } = *to;
-        Self { table, source, writer, entries: Vec::new(), zones: Vec::new(), checksum: 0 }
-    }
-
-    fn push(&mut self, block: EncodedBlock) {
-        for (_, value) in block.values(self.table, self.source) {
-            let sums = [self.checksum.to_le_bytes(), xxh3_128(&value).to_le_bytes()];
-            self.checksum = xxh3_128(&sums.concat());
-        }
-        self.writer.put_block(&block);
-        self.entries.push(block.entry);
-        self.zones.push(block.zones);
-    }
-
-    /// Writes the index; without rows there is none.
-    fn finish(mut self) -> Written {
-        let (table, source) = (self.table, self.source);
-        let bytes = self.entries.iter().map(|entry| entry.directory.total_bytes()).sum();
-        let index = IndexPage::new(self.entries).with_zones(&self.zones);
-        let stored = if index.is_empty() { Vec::new() } else { index_to_bytes(&index) };
-        let index_bytes = stored.len();
-        let pieces = (0..).zip(block::cut(Bytes::from(stored)));
-        self.writer.put_pieces(pieces.map(|(piece, value)| (Key::IndexRoot { table, source, piece }, value)));
-        let (_, journal_parts) = self.writer.finish();
-        // Blocks are numbered by a u32.
-        let blocks = index.len() as u32;
-        let (rows, checksum, pending) = (index.rows(), self.checksum, WriteBatch::new());
-        Written { rows, blocks, bytes, checksum, index_bytes, journal_parts, pending, keys: Keys::default() }
     }
 }

@@ -17,12 +17,7 @@ pub(super) fn gather(values: &ArrayRef, numbers: Vec<u32>) -> Result<ArrayRef, A
             .filter(|own| own.null_count() > 0)
     };
     Ok(match values.data_type() {
-        DataType::Utf8 => {
-            let strings = values.as_string::<i32>();
-            let offsets = offsets_of(strings.value_offsets(), &numbers)?;
-            let bytes = bytes_of(strings, &numbers, &offsets);
-            Arc::new(StringArray::try_new(offsets, bytes.into(), nulls())?)
-        }
+        DataType::Utf8 => Arc::new(strings(values.as_string(), &numbers, nulls())?),
         DataType::List(item) => {
             let (lists, nulls) = (values.as_list::<i32>(), nulls());
             let known = lists.value_offsets();
@@ -37,6 +32,17 @@ pub(super) fn gather(values: &ArrayRef, numbers: Vec<u32>) -> Result<ArrayRef, A
         }
         _ => arrow_select::take::take(values, &UInt32Array::from(numbers), None)?,
     })
+}
+
+/// Returns the string of each number, with these `nulls`.
+pub(crate) fn strings(
+    values: &StringArray,
+    numbers: &[u32],
+    nulls: Option<NullBuffer>,
+) -> Result<StringArray, ArrowError> {
+    let offsets = offsets_of(values.value_offsets(), numbers)?;
+    let bytes = bytes_of(values, numbers, &offsets);
+    StringArray::try_new(offsets, bytes.into(), nulls)
 }
 
 #[inline]
@@ -62,7 +68,7 @@ fn offsets_of(offsets: &[i32], numbers: &[u32]) -> Result<OffsetBuffer<i32>, Arr
 /// Returns the bytes of the gathered strings, which have these `offsets`.
 fn bytes_of(strings: &StringArray, numbers: &[u32], offsets: &OffsetBuffer<i32>) -> Vec<u8> {
     /// The bytes that are copied for any string. The next one overwrites those that are too many.
-    const HEAD: usize = 8;
+    const HEAD: usize = 16;
     let head = |number| {
         let mut head = [0; HEAD];
         head.iter_mut().zip(strings.value(number).as_bytes()).for_each(|(byte, own)| *byte = *own);

@@ -11,7 +11,7 @@ use crate::{
     LayoutError,
     cursor::Cursor,
     page::{Encoding, blob},
-    rows::{CHUNK_BYTES_MAX, decode_array},
+    rows::{CHUNK_BYTES_MAX, decode_array, typed},
 };
 
 impl BlockReader {
@@ -43,19 +43,20 @@ impl BlockReader {
     /// If a piece is missing or damaged.
     pub fn value(&self, index: u16, field: &Field, rows: &RowRanges) -> Result<ArrayRef, LayoutError> {
         let (column, total) = (Column::Value(index), self.rows());
-        let array = self.decode_column(column, |encoding, cursor| {
-            if encoding != Encoding::Array {
-                return Err(cursor.corrupt("its encoding is not that of an array"));
+        let array = self.decode_column(column, |encoding, cursor| match encoding {
+            Encoding::Typed => typed::decode(cursor, field.data_type(), rows),
+            Encoding::Array => {
+                let plain = blob::decode(cursor, CHUNK_BYTES_MAX)?;
+                decode_array(Cursor::new("array", &plain), field.data_type(), total)
             }
-            let plain = blob::decode(cursor, CHUNK_BYTES_MAX)?;
-            decode_array(Cursor::new("array", &plain), field.data_type(), total)
+            _ => Err(cursor.corrupt("its encoding is not that of an array")),
         })?;
         if !field.is_nullable() && array.null_count() > 0 {
             return Err(
                 self.corrupt(column, format_args!("`{}` has a NULL, and may have none", field.name()))
             );
         }
-        if rows.is_all() {
+        if array.len() == rows.len() {
             return Ok(array);
         }
         let mut mask = BooleanBufferBuilder::new(total);

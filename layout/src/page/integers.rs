@@ -149,6 +149,7 @@ macro_rules! whole {
     )*};
 }
 
+whole!(i8: i8::MAX as i64, i32: i32::MAX as i64);
 whole!(i16: i16::MAX as i64, u8: u8::MAX as i64, u16: u16::MAX as i64, u32: u32::MAX as i64, u64: i64::MAX, i64: i64::MAX);
 
 /// Reads `count` values, each of which must fit `T`.

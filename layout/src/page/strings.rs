@@ -107,13 +107,25 @@ pub(crate) struct Scratch {
 
 /// Appends byte strings, compressed at `level`.
 pub(crate) fn encode(strings: &Strings, level: i32, scratch: &mut Scratch, out: &mut Vec<u8>) {
-    if number_rows(strings, scratch) {
+    if !encode_repeated(strings, level, scratch, out) {
+        put_plain(strings, level, scratch, out);
+    }
+}
+
+/// Appends byte strings if they repeat so often that a dictionary pays, and returns whether they do.
+pub(crate) fn encode_repeated(
+    strings: &Strings,
+    level: i32,
+    scratch: &mut Scratch,
+    out: &mut Vec<u8>,
+) -> bool {
+    let repeat = number_rows(strings, scratch);
+    if repeat {
         out.push(DICTIONARY);
         put_dictionary(strings, level, scratch, out);
         integers::encode(&scratch.numbers, Order::None, out);
-    } else {
-        put_plain(strings, level, scratch, out);
     }
+    repeat
 }
 
 /// Appends byte strings that are quality scores.

@@ -2,7 +2,7 @@
 
 use arrow_array::RecordBatch;
 
-use super::{array, zones::zone};
+use super::{array, typed, zones::zone};
 use crate::{
     LayoutError,
     block::{self, BlockEntry, Column, ColumnGroup, EncodedBlock, PageDirectory},
@@ -52,4 +52,30 @@ pub fn encode_rows(batch: &RecordBatch, number: u32) -> Result<EncodedBlock, Lay
         fields_seen: Vec::new(),
         zones,
     })
+}
+
+/// Returns a block of [`encode_rows`] with a typed page for each column of its `batch` that suits one. Its index needs
+/// layout 20.
+#[doc(hidden)]
+pub fn with_typed_pages(block: &EncodedBlock, batch: &RecordBatch) -> EncodedBlock {
+    let arrays =
+        Vec::from_iter(block.groups.iter().flat_map(|(_, pieces)| pieces).map(|piece| &piece[..])).concat();
+    let (rows, mut out, mut directory) = (batch.num_rows(), Vec::new(), PageDirectory::default());
+    for (array, column) in block.entry.directory.pages().iter().zip(batch.columns()) {
+        let (start, length, mut suits) = (out.len(), array.length as usize, false);
+        page::write(&mut out, Encoding::Typed, rows, |out| suits = typed::encode(column, ZSTD_LEVEL, out));
+        // Only zstd finds a long sequence of values that repeats. A quick read is worth two bits for each row.
+        if !suits || out.len() - start > length + rows / 4 {
+            out.truncate(start);
+            out.extend_from_slice(
+                arrays.get(array.offset as usize..).and_then(|rest| rest.get(..length)).unwrap_or_default(),
+            );
+        }
+        directory.push(array.column, ColumnGroup::CHUNK, (out.len() - start) as u32);
+    }
+    EncodedBlock {
+        entry: BlockEntry::of_rows(block.entry.number, rows as u32, directory),
+        groups: vec![(ColumnGroup::CHUNK, block::cut(out.into()))],
+        ..block.clone()
+    }
 }

@@ -19,6 +19,16 @@ const WHAT: &str = "chunk index";
 /// Returns the stored bytes of the index of a source of rows, which is one page; [`crate::block::cut`] makes
 /// values of them.
 pub fn index_to_bytes(index: &IndexPage) -> Vec<u8> {
+    envelope::seal_released(&payload(index))
+}
+
+/// As [`index_to_bytes`], for blocks [with typed pages](super::with_typed_pages).
+#[doc(hidden)]
+pub fn index_to_bytes_of_layout_20(index: &IndexPage) -> Vec<u8> {
+    envelope::seal_as(envelope::WITH_TYPED_PAGES, &payload(index))
+}
+
+fn payload(index: &IndexPage) -> Vec<u8> {
     let mut out = Vec::new();
     put_varint(&mut out, index.len() as u64);
     put_varint(&mut out, index.directories().first().map_or(0, |block| block.pages().len()) as u64);
@@ -27,7 +37,7 @@ pub fn index_to_bytes(index: &IndexPage) -> Vec<u8> {
         block.pages().iter().for_each(|page| put_varint(&mut out, page.length.into()));
     }
     put_zones(&mut out, index.zones());
-    envelope::seal_released(&out)
+    out
 }
 
 /// Reads the index of a source of rows back.

@@ -28,11 +28,17 @@ use crate::{
 
 fn round_trip(batch: &RecordBatch) -> RecordBatch {
     let block = encode_rows(batch, 0).unwrap();
+    let decoded = decoded(batch, &block);
+    assert_eq!(self::decoded(batch, &with_typed_pages(&block, batch)), decoded);
+    decoded
+}
+
+fn decoded(batch: &RecordBatch, block: &EncodedBlock) -> RecordBatch {
     let rows = RowRanges::all(batch.num_rows());
-    let whole = reader(&block, block.entry.directory.all_pieces());
+    let whole = reader(block, block.entry.directory.all_pieces());
     let columns = (0..).zip(batch.schema_ref().fields()).map(|(index, field)| {
         // Only the pieces that the index names for a column are needed for it.
-        let alone = reader(&block, block.entry.pieces([Field::Value(index)]));
+        let alone = reader(block, block.entry.pieces([Field::Value(index)]));
         let column = whole.value(index, field, &rows).unwrap();
         assert_eq!(&alone.value(index, field, &rows).unwrap(), &column);
         column

@@ -24,8 +24,8 @@ pub(super) struct RowCutter {
     blocks: u32,
 }
 
-/// The function that takes finished blocks.
-type Sink<'a> = dyn FnMut(EncodedBlock) + 'a;
+/// The function that takes finished blocks, each with its rows.
+type Sink<'a> = dyn FnMut(EncodedBlock, &RecordBatch) + 'a;
 
 impl RowCutter {
     pub(super) fn new(schema: SchemaRef, chunk_bytes: usize) -> Self {
@@ -84,7 +84,7 @@ impl RowCutter {
         let rows = batch.num_rows();
         match encode_rows(batch, self.blocks) {
             Ok(block) => {
-                sink(block);
+                sink(block, batch);
                 self.rows += rows as u64;
                 // 4 billion blocks have more rows than a disk holds.
                 self.blocks += 1;

@@ -70,7 +70,7 @@ impl Layout {
             return Ok(Self::Version8);
         }
         Ok(match upgrade::shared_layout(database) {
-            19.. => Self::Current,
+            20.. => Self::Current,
             15.. => Self::Version15,
             _ => Self::Version13,
         })

@@ -89,6 +89,10 @@ pub fn adopt(
     }
     let files = paths.iter().map(|path| SourceFile::open(database, path)).collect::<Result<Vec<_>, _>>()?;
     let first = &files.first().ok_or_else(|| LoadError::refused("no file is given"))?.table;
+    // The pages of a plain table are copied as they are, and may be typed.
+    if first.kind == TableKind::Rows && layout < Layout::Current {
+        return Err(upgrade::refusal("source files of plain tables"));
+    }
     let (name, catalog) = (table.unwrap_or(&first.name).to_owned(), read_catalog(database)?);
     let mut planned = catalog
         .table(dataset, &name)

@@ -14,7 +14,7 @@ use genomdb_layout::{
     block::{BlockReader, RowRanges},
     catalog::TableKind,
     key::Key,
-    rows::{CHUNK_ROWS_MAX, index_from_bytes},
+    rows::{CHUNK_ROWS_MAX, encode_rows, index_from_bytes},
 };
 use genomdb_loader::{
     CancelToken, Database, IngestMode, IngestReport, IngestRequest, LoadError, Rewrite, Rewritten,
@@ -29,6 +29,7 @@ use genomdb_storage::{
     Transaction, WriteBatch,
     testing::{Fault, SimulatedDisk},
 };
+use xxhash_rust::xxh3::xxh3_128;
 
 use crate::fixture::{Order, keys, load_text, open, request as load_request, sam, shown, tiny};
 
@@ -376,4 +377,21 @@ fn a_full_disk_in_the_middle_of_an_ingest() {
     let stored = ingest_all(&database, &[rows(0..40_000)], IngestMode::Append).unwrap().bytes;
     assert!(stored > capacity, "{stored} bytes may fit into {capacity}, once a checkpoint has freed the log");
     check_rows(&database, &[0..60, 0..40_000]);
+}
+
+/// A file that an earlier release has loaded or erased is recognised by this checksum.
+#[test]
+fn typed_pages_leave_the_checksum_of_a_source_as_releases_computed_it() {
+    let (database, batch) = (open(&SimulatedDisk::new()), rows(0..2000));
+    let mut request = request(batch.schema(), IngestMode::Create);
+    request.config.chunk_bytes = 1 << 20;
+    let mut batches = [batch.clone()].into_iter();
+    let report = ingest(&database, &request, &mut || Ok(batches.next()), &CancelToken::new()).unwrap();
+    let untyped = encode_rows(&batch, 0).unwrap();
+    assert!(report.bytes < untyped.byte_count());
+    let checksum = untyped.values(report.table, report.source_id).fold(0_u128, |sum, (_, value)| {
+        xxh3_128(&[sum.to_le_bytes(), xxh3_128(&value).to_le_bytes()].concat())
+    });
+    let catalog = read_catalog(&database).unwrap();
+    assert_eq!(catalog.table("main", "samples").unwrap().sources[0].checksum, checksum);
 }

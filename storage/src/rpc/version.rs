@@ -20,7 +20,7 @@ pub(crate) struct Version {
 
 impl Version {
     /// The newest layout of tables that this program reads.
-    pub(crate) const LAYOUT: u16 = 19;
+    pub(crate) const LAYOUT: u16 = 20;
 
     /// Returns the version of a node that does not know the request.
     pub(crate) fn unnumbered() -> Self {
