@@ -23,6 +23,7 @@ mod rules;
 mod scan;
 mod session;
 mod settings;
+mod sort;
 #[cfg(feature = "distributed")]
 mod stages;
 

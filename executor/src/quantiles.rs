@@ -15,13 +15,10 @@ use std::{
 
 use arrow::datatypes::{DataType, Field, FieldRef};
 use datafusion::{
-    common::{
-        DFSchema, Result, ScalarValue,
-        tree_node::{Transformed, TransformedResult as _, TreeNodeRecursion},
-    },
+    common::{DFSchema, Result, ScalarValue},
     execution::memory_pool::MemoryPool,
     logical_expr::{
-        Accumulator, AggregateUDF, AggregateUDFImpl, Expr, ExprSchemable as _, GroupsAccumulator,
+        Accumulator, Aggregate, AggregateUDF, AggregateUDFImpl, Expr, ExprSchemable as _, GroupsAccumulator,
         LogicalPlan, Signature, Volatility,
         expr::AggregateFunction,
         function::{AccumulatorArgs, StateFieldsArgs},
@@ -37,43 +34,31 @@ use crate::resources::spill::SpillDirectory;
 
 pub(crate) const NAME: &str = "bounded_quantile";
 
-/// Returns the plan with this aggregate instead of `median` and `quantile_cont`; `None` if it has no call to replace.
-pub(crate) fn apply(
-    plan: &LogicalPlan,
-    memory: &Arc<dyn MemoryPool>,
-    directory: Arc<SpillDirectory>,
-) -> Result<Option<LogicalPlan>> {
-    let search = plan.apply_with_subqueries(|node| match node {
-        LogicalPlan::Aggregate(aggregate)
-            if aggregate
-                .aggr_expr
-                .iter()
-                .any(|call| quantile_call(call, aggregate.input.schema()).is_some()) =>
-        {
-            Ok(TreeNodeRecursion::Stop)
-        }
-        _ => Ok(TreeNodeRecursion::Continue),
-    })?;
-    if search != TreeNodeRecursion::Stop {
-        return Ok(None);
+/// The memory and the files that the quantiles of one query share.
+pub(crate) struct Quantiles(Arc<Chunks>);
+
+impl Quantiles {
+    pub(crate) fn new(memory: &Arc<dyn MemoryPool>, directory: Arc<SpillDirectory>) -> Self {
+        Self(Arc::new(Chunks::new(Arc::clone(memory), directory)))
     }
-    let chunks = Arc::new(Chunks::new(Arc::clone(memory), directory));
-    let replace = |node| {
-        let LogicalPlan::Aggregate(mut aggregate) = node else { return Ok(Transformed::no(node)) };
-        for expr in &mut aggregate.aggr_expr {
+
+    /// Returns an aggregate with this function instead of `median` and `quantile_cont`; `None` if it has no such call.
+    pub(crate) fn replaced(&self, aggregate: &Aggregate) -> Result<Option<LogicalPlan>> {
+        let mut replaced = None;
+        for (index, expr) in aggregate.aggr_expr.iter().enumerate() {
             let Some((call, value, fraction)) = quantile_call(expr, aggregate.input.schema()) else {
                 continue;
             };
             let signature = Signature::any(1, Volatility::Immutable);
             let function =
-                Arc::new(AggregateUDF::from(Quantile { fraction, signature, chunks: Arc::clone(&chunks) }));
+                Arc::new(AggregateUDF::from(Quantile { fraction, signature, chunks: Arc::clone(&self.0) }));
             let (arguments, filter) = (vec![value.clone()], call.params.filter.clone());
             let call = AggregateFunction::new_udf(function, arguments, false, filter, Vec::new(), None);
-            *expr = Expr::AggregateFunction(call).alias(expr.name_for_alias()?);
+            let call = Expr::AggregateFunction(call).alias(expr.name_for_alias()?);
+            replaced.get_or_insert_with(|| aggregate.clone()).aggr_expr.splice(index..=index, [call]);
         }
-        Ok(Transformed::yes(LogicalPlan::Aggregate(aggregate)))
-    };
-    plan.clone().transform_up_with_subqueries(replace).data().map(Some)
+        Ok(replaced.map(LogicalPlan::Aggregate))
+    }
 }
 
 /// Returns a call for a constant quantile of floats, with its value and its fraction. Integers are cast to floats by now.

@@ -3,6 +3,7 @@
 pub(crate) mod begun;
 pub(crate) mod bounded_functions;
 pub(crate) mod cpu_time;
+mod freed_memory;
 pub(crate) mod memory;
 pub(crate) mod phase;
 pub(crate) mod reactor;

@@ -3,7 +3,7 @@
 pub(crate) mod adapter;
 mod buckets;
 pub(crate) mod by_position;
-mod few_groups;
+pub(crate) mod few_groups;
 pub(crate) mod genome_order;
 pub(crate) mod join_bounds;
 pub(crate) mod join_names;
@@ -11,8 +11,8 @@ pub(crate) mod lambda_variables;
 pub(crate) mod large_groups;
 pub(crate) mod large_join;
 pub(crate) mod large_limit;
+pub(crate) mod large_sort;
 pub(crate) mod large_values;
-mod memory_sort;
 mod needs;
 pub(crate) mod nulls_first;
 pub(crate) mod projection_pushdown;
@@ -28,13 +28,8 @@ use std::sync::Arc;
 
 use datafusion::{common::Result, physical_plan::ExecutionPlan};
 
-/// Returns a plan that is about to run, with the shortcuts around DataFusion's aggregates and sorts.
-pub(crate) fn with_shortcuts(plan: Arc<dyn ExecutionPlan>) -> Result<Arc<dyn ExecutionPlan>> {
-    memory_sort::apply(few_groups::apply(plan)?)
-}
-
-/// As [`with_shortcuts`] for a plan whose inputs may come from other nodes, with the operators that bound its memory.
+/// Returns a plan that is about to run and whose inputs may come from other nodes, with GenomDB's own operators.
 pub(crate) fn for_stage(plan: Arc<dyn ExecutionPlan>) -> Result<Arc<dyn ExecutionPlan>> {
-    let plan = whole_windows::apply(with_shortcuts(large_groups::apply(plan)?)?)?;
-    large_join::apply(plan, large_join::Reading::LeftFirst)
+    let plan = whole_windows::apply(few_groups::apply(large_groups::apply(plan)?)?)?;
+    large_sort::apply(large_join::apply(plan, large_join::Reading::LeftFirst)?)
 }

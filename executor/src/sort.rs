@@ -1,139 +1,172 @@
-//! Sorts the rows of a partition at once, if they fit in memory. DataFusion sorts each batch and merges hundreds of them,
-//! which takes several times as long. It gets the rows that do not fit, and spills them.
+//! Sorts a stream: as many rows at once as fit into memory. If there are more, each such *run* goes to a file, and
+//! DataFusion merges the files.
+//!
+//! DataFusion's own sort merges hundreds of sorted batches for each run, which takes several times as long. It also asks
+//! for more memory after it has sorted, and fails if that is refused.
 
 mod order;
 
 use std::sync::Arc;
 
 use arrow::{
-    array::{Array, ArrayRef, AsArray as _, BinaryArray, RecordBatch, make_array},
+    array::{Array, ArrayRef, AsArray as _, RecordBatch, make_array},
     compute::interleave,
+    datatypes::{Schema, SchemaRef},
     error::ArrowError,
-    row::{RowConverter, SortField},
+    row::{RowConverter, Rows, SortField},
 };
 use datafusion::{
-    common::{
-        Result, exec_datafusion_err,
-        runtime::SpawnedTask,
-        tree_node::{Transformed, TransformedResult as _, TreeNode as _},
-        utils::memory::get_record_batch_memory_size,
-    },
+    common::{Result, exec_datafusion_err, runtime::SpawnedTask, utils::memory::RecordBatchMemoryCounter},
     execution::{
-        SendableRecordBatchStream, TaskContext,
+        TaskContext,
         memory_pool::{MemoryConsumer, MemoryReservation},
     },
     physical_expr::{LexOrdering, PhysicalSortExpr},
-    physical_plan::{ExecutionPlan, sorts::sort::SortExec},
+    physical_expr_common::utils::evaluate_expressions_to_arrays,
+    physical_plan::{
+        ExecutionPlan as _, SpillManager,
+        metrics::{BaselineMetrics, ExecutionPlanMetricsSet, RecordOutput as _, Time},
+        sorts::{
+            sort::SortExec,
+            streaming_merge::{SortedSpillFile, StreamingMergeBuilder},
+        },
+    },
 };
-use futures::{StreamExt as _, TryStreamExt as _, stream};
+use futures::{
+    StreamExt as _, TryStreamExt as _,
+    stream::{self, BoxStream},
+};
 
 use self::order::Entry;
-use super::adapter::{Batches, Finish, bypassed};
+use crate::resources::{begun::Begun, memory::MERGE, reactor::off_the_reactor, spill};
 
-/// Returns a plan whose sorts take this shortcut.
-pub(super) fn apply(plan: Arc<dyn ExecutionPlan>) -> Result<Arc<dyn ExecutionPlan>> {
-    plan.transform_up(|plan| {
-        let sort = plan.downcast_ref::<SortExec>().filter(|sort| sort.fetch().is_none());
-        let Some((sort, converter)) = sort.and_then(|sort| Some((sort, converter(sort)?))) else {
-            return Ok(Transformed::no(plan));
-        };
-        let keys = Arc::new((sort.expr().clone(), converter));
-        let divide = move |rows, context: &Arc<TaskContext>, finish| {
-            let memory =
-                MemoryConsumer::new("MemorySort").with_can_spill(true).register(context.memory_pool());
-            let held = Held { batches: Vec::new(), keys: Vec::new(), memory };
-            let batch_rows = context.session_config().batch_size();
-            stream::once(held.other_rows(rows, Arc::clone(&keys), batch_rows, finish)).try_flatten().boxed()
-        };
-        bypassed(["MemorySortExec", "MemorySortedExec"], (&plan, sort.input()), divide).map(Transformed::yes)
-    })
-    .data()
+type Batches = BoxStream<'static, Result<RecordBatch>>;
+
+/// The fewest batches of a run. The merge holds a few batches of each run that it reads.
+const RUN_BATCHES_MIN: usize = 128;
+
+/// The sort of one stream.
+pub(crate) struct Sort {
+    pub(crate) order: LexOrdering,
+    pub(crate) metrics: ExecutionPlanMetricsSet,
 }
 
-/// Returns the converter of a sort's keys to bytes that compare as they do, if there is one.
-fn converter(sort: &SortExec) -> Option<RowConverter> {
-    let schema = sort.input().schema();
-    let field = |key: &PhysicalSortExpr| {
-        Some(SortField::new_with_options(key.expr.data_type(&schema).ok()?, key.options))
-    };
-    RowConverter::new(sort.expr().iter().map(field).collect::<Option<_>>()?).ok()
-}
-
-/// The rows of one partition.
-struct Held {
-    batches: Vec<RecordBatch>,
-    /// The keys of each batch.
-    keys: Vec<BinaryArray>,
-    memory: MemoryReservation,
-}
-
-impl Held {
-    /// Passes all rows to `finish` in their order and returns none, or else returns all as they came.
-    async fn other_rows(
-        mut self,
-        mut rows: SendableRecordBatchStream,
-        keys: Arc<(LexOrdering, RowConverter)>,
-        batch_rows: usize,
-        finish: Finish,
-    ) -> Result<Batches> {
-        while let Some(batch) = rows.try_next().await? {
-            if !self.add(&batch, &keys)? {
-                return Ok(stream::iter(self.into_batches())
-                    .chain(stream::iter([Ok(batch)]))
-                    .chain(rows)
-                    .boxed());
-            }
-        }
-        if self.batches.len() < 2 {
-            return Ok(stream::iter(self.into_batches()).boxed());
-        }
-        let keys = std::mem::take(&mut self.keys);
-        let key_bytes = keys.iter().map(Array::get_buffer_memory_size).sum();
-        let order = SpawnedTask::spawn_blocking(move || order::of(&keys)).await;
-        let order = order.map_err(|error| exec_datafusion_err!("{error}"))?;
-        self.memory.shrink(key_bytes);
-        finish(match order.is_sorted_by_key(Entry::position) {
-            true => stream::iter(self.into_batches()).boxed(),
-            // Other tasks of the thread get their turn, such as the one that cancels the query.
-            false => stream::iter(self.into_order(order, batch_rows)).then(after_yield).boxed(),
-        });
-        Ok(stream::empty().boxed())
+impl Sort {
+    /// Returns a sort whose metrics nobody reads.
+    pub(crate) fn by(order: LexOrdering) -> Self {
+        Self { order, metrics: ExecutionPlanMetricsSet::new() }
     }
 
-    /// Adds a batch, unless there is no memory for it.
-    fn add(&mut self, batch: &RecordBatch, (order, converter): &(LexOrdering, RowConverter)) -> Result<bool> {
+    /// Returns the rows in their order.
+    pub(crate) fn of(self, rows: Batches, schema: SchemaRef, context: Arc<TaskContext>) -> Batches {
+        stream::once(self.sorted(rows, schema, context)).try_flatten().boxed()
+    }
+
+    async fn sorted(self, rows: Batches, schema: SchemaRef, context: Arc<TaskContext>) -> Result<Batches> {
+        let Some(converter) = self.converter(&schema) else {
+            return Ok(SortExec::new(self.order, Begun::plan(rows, schema)?).execute(0, context)?.boxed());
+        };
+        let (pool, batch_rows) = (context.memory_pool(), context.session_config().batch_size());
+        let (metrics, mut rows) = (BaselineMetrics::new(&self.metrics, 0), rows.fuse());
+        let memory = MemoryConsumer::new("Sort").with_can_spill(true).register(pool);
+        let (files, mut runs) = (spill::files(Arc::clone(&schema), &self.metrics, &context), Vec::new());
+        while !rows.is_done() {
+            let mut run = Run::new(memory.new_empty(), metrics.elapsed_compute().clone());
+            while let Some(batch) = rows.try_next().await?
+                && run.add(batch, &self.order, &converter)?
+            {}
+            if rows.is_done() && runs.is_empty() {
+                let sorted = run.sorted(batch_rows).await?;
+                return Ok(sorted.map_ok(move |batch| batch.record_output(&metrics)).boxed());
+            }
+            runs.extend(run.spilled(batch_rows, &files).await?);
+        }
+        let merge = StreamingMergeBuilder::new()
+            .with_sorted_spill_files(runs)
+            .with_spill_manager(files)
+            .with_schema(schema)
+            .with_expressions(&self.order)
+            .with_metrics(metrics)
+            .with_batch_size(batch_rows)
+            .with_reservation(MemoryConsumer::new(MERGE).register(pool));
+        Ok(merge.build()?.boxed())
+    }
+
+    /// Returns the converter of the keys to bytes that compare as they do, if there is one.
+    fn converter(&self, schema: &Schema) -> Option<RowConverter> {
+        let field = |key: &PhysicalSortExpr| {
+            Some(SortField::new_with_options(key.expr.data_type(schema).ok()?, key.options))
+        };
+        RowConverter::new(self.order.iter().map(field).collect::<Option<_>>()?).ok()
+    }
+}
+
+/// Rows that are sorted at once.
+struct Run {
+    batches: Vec<RecordBatch>,
+    /// The keys of each batch.
+    keys: Vec<Rows>,
+    counter: RecordBatchMemoryCounter,
+    memory: MemoryReservation,
+    time: Time,
+}
+
+impl Run {
+    fn new(memory: MemoryReservation, time: Time) -> Self {
+        Self {
+            batches: Vec::new(),
+            keys: Vec::new(),
+            counter: RecordBatchMemoryCounter::default(),
+            memory,
+            time,
+        }
+    }
+
+    /// Adds a batch, and returns whether there is memory for more.
+    fn add(&mut self, batch: RecordBatch, order: &LexOrdering, converter: &RowConverter) -> Result<bool> {
         if batch.num_rows() == 0 {
             return Ok(true);
         }
-        let keys = order.iter().map(|key| key.expr.evaluate(batch)?.into_array(batch.num_rows()));
-        let keys = converter.convert_columns(&keys.collect::<Result<Vec<_>>>()?)?;
-        let Ok(keys) = keys.try_into_binary() else { return Ok(false) };
+        let _timer = self.time.timer();
+        let keys = evaluate_expressions_to_arrays(order.iter().map(|key| &key.expr), &batch)?;
+        let keys = converter.convert_columns(&keys)?;
         // The sort of the entries needs room for as many again.
         let entries = 2 * size_of::<Entry>() * batch.num_rows();
-        let bytes = get_record_batch_memory_size(batch) + keys.get_buffer_memory_size() + entries;
-        if self.memory.try_grow(bytes).is_err() {
-            return Ok(false);
+        let bytes = self.counter.count_batch(&batch) + keys.size() + entries;
+        let fits = self.memory.try_grow(bytes).is_ok();
+        if !fits {
+            self.memory.grow(bytes);
         }
-        self.batches.push(batch.clone());
+        self.batches.push(batch);
         self.keys.push(keys);
-        Ok(true)
+        Ok(fits)
     }
 
-    /// Returns the batches as they came, and gives back the memory of each before it leaves.
-    fn into_batches(self) -> impl Iterator<Item = Result<RecordBatch>> {
-        let Self { batches, memory, .. } = self;
-        memory.resize(batches.iter().map(get_record_batch_memory_size).sum());
-        // The operator that takes the last batch no longer shares its memory with this one.
-        let (mut memory, mut left) = (Some(memory), batches.len());
-        batches.into_iter().map(move |batch| {
-            left -= 1;
-            memory.iter().for_each(|memory| memory.shrink(get_record_batch_memory_size(&batch)));
-            memory.take_if(|_| left == 0);
-            Ok(batch)
-        })
+    /// Returns the rows in their order, in batches of at most so many rows.
+    async fn sorted(mut self, batch_rows: usize) -> Result<Batches> {
+        let (keys, time) = (std::mem::take(&mut self.keys), self.time.clone());
+        let key_bytes = keys.iter().map(Rows::size).sum();
+        let order = SpawnedTask::spawn_blocking(move || {
+            let _timer = time.timer();
+            order::of(&keys)
+        });
+        let order = order.await.map_err(|error| exec_datafusion_err!("{error}"))?;
+        self.memory.shrink(key_bytes);
+        // Other tasks of the thread get their turn, such as the one that cancels the query.
+        Ok(stream::iter(self.into_order(order, batch_rows)).then(after_yield).boxed())
     }
 
-    /// Returns the rows in an order, in batches of at most so many rows.
+    /// Writes the rows to a file in their order; `None` if there are none.
+    async fn spilled(self, batch_rows: usize, files: &SpillManager) -> Result<Option<SortedSpillFile>> {
+        let rows: usize = self.batches.iter().map(RecordBatch::num_rows).sum();
+        let mut sorted = self.sorted((rows / RUN_BATCHES_MIN).clamp(1, batch_rows)).await?;
+        let (mut file, mut largest) = (files.create_in_progress_file("run")?, 0);
+        while let Some(batch) = sorted.try_next().await? {
+            largest = largest.max(off_the_reactor(|| file.append_batch(&batch))?);
+        }
+        Ok(file.finish()?.map(|file| SortedSpillFile { file, max_record_batch_memory: largest }))
+    }
+
     fn into_order(
         self,
         order: Vec<Entry>,
@@ -155,6 +188,7 @@ impl Held {
     }
 
     fn take(&self, entries: &[Entry]) -> Result<RecordBatch, ArrowError> {
+        let _timer = self.time.timer();
         // Some kernels take time for each array that they are given.
         let (mut used, mut indexes) = (Vec::new(), vec![None; self.batches.len()]);
         let positions = entries.iter().map(Entry::position).filter_map(|(batch, row)| {
@@ -202,12 +236,15 @@ mod tests {
         datatypes::DataType,
     };
     use datafusion::{
-        datasource::memory::MemorySourceConfig, physical_expr::expressions::col, physical_plan::collect,
+        datasource::memory::MemorySourceConfig,
+        physical_expr::expressions::col,
+        physical_plan::{ExecutionPlan, collect},
         prelude::SessionConfig,
     };
     use proptest::prelude::*;
 
     use super::*;
+    use crate::rules::large_sort::apply;
 
     type Row = (Option<String>, Option<i64>, Option<f64>, Option<i32>);
 
@@ -275,11 +312,13 @@ mod tests {
     }
 
     #[test]
-    fn rows_that_do_not_fit_go_to_datafusion() {
+    fn rows_that_do_not_fit_are_merged_from_files() {
         let rows = Vec::from_iter((0..20_000_i64).map(|row| (None, Some(row * 7919 % 1000), None, None)));
         let [ours, theirs] = plans(&rows, &[("b", true, false)]);
-        let sorted = run(Arc::clone(&ours), Some(1 << 20));
-        assert_eq!(ours.children()[0].metrics().unwrap().output_rows(), Some(rows.len()));
+        let sorted = run(Arc::clone(&ours), Some(100_000));
+        let metrics = ours.metrics().unwrap();
+        assert_eq!(metrics.output_rows(), Some(rows.len()));
+        assert!(metrics.spilled_rows() >= Some(rows.len()), "{metrics}");
         assert_eq!(sorted, run(theirs, None));
     }
 }

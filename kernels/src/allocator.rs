@@ -1,6 +1,6 @@
-//! A setting of mimalloc, the allocator of the programs. It is here because its interface is `unsafe`.
+//! Controls mimalloc, the allocator of the programs. This is here because its interface is `unsafe`.
 
-use libmimalloc_sys::{mi_option_get, mi_option_purge_delay, mi_option_set};
+use libmimalloc_sys::{mi_collect, mi_option_get, mi_option_purge_delay, mi_option_set};
 
 /// The default of `mi_option_purge_delay`, in milliseconds.
 const DEFAULT_MS: std::ffi::c_long = 1000;
@@ -16,6 +16,13 @@ pub fn keep_freed_memory() -> bool {
         }
         is_default
     }
+}
+
+/// Makes mimalloc return freed memory to the system now. It has no effect in a program with another allocator.
+#[doc(hidden)]
+pub fn release_freed_memory() {
+    // SAFETY: any thread may call this function at any time, and it touches no memory that is in use.
+    unsafe { mi_collect(true) }
 }
 
 #[cfg(test)]

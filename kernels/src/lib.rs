@@ -12,7 +12,7 @@ pub mod rans;
 mod search;
 mod varints;
 
-pub use allocator::keep_freed_memory;
+pub use allocator::{keep_freed_memory, release_freed_memory};
 pub use bases::{count_gc, pack_bases, unpack_bases, unpack_two_bits};
 pub use bits::extract_bits;
 pub use check::compare_with_references;

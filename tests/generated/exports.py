@@ -95,6 +95,9 @@ def _htsget(export: Export) -> None:
 
 ENTRY_POINTS: dict[str, Callable[[Export], object]] = {
     "COPY": lambda it: it.run("genomdb", "query", f"COPY ({it.query}) TO '{it.path}'"),
+    "spilling": lambda it: it.run(
+        "genomdb", "query", f"SET query.max_memory = '256KiB'; COPY ({it.query}) TO '{it.path}'"
+    ),
     "--output": lambda it: it.run("genomdb", "query", "--output", it.path, it.query),
     "--host": lambda it: it.run("gql", "--output", it.path, "-c", it.query, remote=True),
     "export": lambda it: (

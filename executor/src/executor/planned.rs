@@ -6,7 +6,7 @@ use datafusion::{
     common::{
         Result,
         config::ConfigNonZeroUsize,
-        tree_node::{Transformed, TransformedResult as _},
+        tree_node::{Transformed, TransformedResult as _, TreeNodeRecursion},
     },
     execution::{SendableRecordBatchStream, SessionState, TaskContext, runtime_env::RuntimeEnv},
     logical_expr::{ExplainFormat, LogicalPlan},
@@ -26,13 +26,15 @@ use genomdb_planner::{WarningCode, Warnings};
 
 use super::explain;
 use crate::{
-    QueryOptions, TableScanExec, Usage, quantiles,
+    QueryOptions, TableScanExec, Usage,
+    quantiles::Quantiles,
     resources::{memory::QueryMemory, reactor::awaited_off_the_reactor},
     rules::{
-        by_position, for_stage, join_bounds, large_groups,
+        by_position, few_groups, for_stage, join_bounds, large_groups,
         large_join::{self, Reading},
+        large_sort,
         large_values::Bounds,
-        nulls_first, relative_ranks, whole_windows, with_shortcuts,
+        nulls_first, relative_ranks, whole_windows,
     },
     settings::pushdown,
 };
@@ -120,8 +122,11 @@ impl Planned {
         if large_groups::applies_to(&plan)? && self.may_spill() {
             plan = large_groups::apply(plan)?;
         }
-        let Transformed { data, transformed, .. } = bounded(with_shortcuts(plan)?)?;
-        Ok(Transformed::new_transformed(whole_windows::apply(data)?, transformed || has_runs))
+        let Transformed { data, transformed, .. } = bounded(few_groups::apply(plan)?)?;
+        Ok(Transformed::new_transformed(
+            large_sort::apply(whole_windows::apply(data)?)?,
+            transformed || has_runs,
+        ))
     }
 
     fn execute(mut self) -> Result<Running> {
@@ -192,13 +197,11 @@ pub(crate) async fn operators(
     state: &SessionState,
     runtime: &RuntimeEnv,
 ) -> Result<Arc<dyn ExecutionPlan>> {
-    let bounded = match state.config().get_extension().filter(|_| pushdown(state.config().options())) {
-        Some(spills) => quantiles::apply(optimized, &runtime.memory_pool, spills)?,
+    let replaced = match state.config().get_extension().filter(|_| pushdown(state.config().options())) {
+        Some(spills) => with_bounded_functions(optimized, &Quantiles::new(&runtime.memory_pool, spills))?,
         None => None,
     };
-    let optimized = bounded.as_ref().unwrap_or(optimized);
-    let ranked = if pushdown(state.config().options()) { relative_ranks::apply(optimized)? } else { None };
-    let optimized = ranked.as_ref().unwrap_or(optimized);
+    let optimized = replaced.as_ref().unwrap_or(optimized);
     // `SessionState::create_physical_plan` would optimize it again.
     let plan = awaited_off_the_reactor(state.query_planner().create_physical_plan(optimized, state)).await?;
     #[cfg(feature = "distributed")]
@@ -206,6 +209,22 @@ pub(crate) async fn operators(
         return share.apply(&plan);
     }
     Ok(plan)
+}
+
+/// Returns the plan without the quantiles and ranks that hold all their rows; `None` if it has none, and needs no copy.
+fn with_bounded_functions(plan: &LogicalPlan, quantiles: &Quantiles) -> Result<Option<LogicalPlan>> {
+    let replacement = |node: &LogicalPlan| match node {
+        LogicalPlan::Aggregate(aggregate) => quantiles.replaced(aggregate),
+        LogicalPlan::Window(window) => relative_ranks::replaced(window),
+        _ => Ok(None),
+    };
+    let search = plan.apply_with_subqueries(|node| {
+        Ok(replacement(node)?.map_or(TreeNodeRecursion::Continue, |_| TreeNodeRecursion::Stop))
+    })?;
+    let replace = |node| Ok(replacement(&node)?.map_or(Transformed::no(node), Transformed::yes));
+    (search == TreeNodeRecursion::Stop)
+        .then(|| plan.clone().transform_up_with_subqueries(replace).data())
+        .transpose()
 }
 
 pub(crate) fn task_context(

@@ -16,6 +16,7 @@ use datafusion::{
 };
 use parking_lot::Mutex;
 
+use super::freed_memory::FreedMemory;
 use crate::ByteCount;
 
 /// The memory of all queries of a node.
@@ -27,6 +28,7 @@ pub(crate) struct NodeMemory {
     /// The limit; `None` for as much as there is.
     bytes_max: Option<NonZeroUsize>,
     held: AtomicUsize,
+    freed: FreedMemory,
 }
 
 /// Memory that a query gets whatever the others hold.
@@ -38,12 +40,12 @@ const OPERATOR_BYTES_MIN: usize = 1 << 20;
 /// DataFusion's name for the part of a sort that collects rows, and spills them.
 const SORTER: &str = "ExternalSorter";
 /// DataFusion's name for the part of a sort that merges the collected rows, and later the spilled runs.
-const MERGE: &str = "ExternalSorterMerge";
+pub(crate) const MERGE: &str = "ExternalSorterMerge";
 
 impl NodeMemory {
     /// Grants `bytes` in all; 0 is no limit.
     pub(crate) fn new(bytes: usize) -> Self {
-        Self { bytes_max: NonZeroUsize::new(bytes), held: AtomicUsize::new(0) }
+        Self { bytes_max: NonZeroUsize::new(bytes), held: AtomicUsize::new(0), freed: FreedMemory::default() }
     }
 
     pub(crate) fn held(&self) -> usize {
@@ -55,8 +57,10 @@ impl NodeMemory {
         self.bytes_max.is_some_and(|bytes_max| held().saturating_add(more) > bytes_max.get())
     }
 
-    fn grow(&self, bytes: usize) {
+    /// Grants `bytes` to a query that has a `limit`.
+    fn grow(&self, bytes: usize, limit: usize) {
         self.held.fetch_add(bytes, Ordering::Relaxed);
+        self.freed.after_grant(bytes, limit);
     }
 
     fn shrink(&self, bytes: usize) {
@@ -220,7 +224,7 @@ impl MemoryPool for QueryMemory {
 
     fn grow(&self, reservation: &MemoryReservation, additional: usize) {
         self.held.lock().change(reservation.consumer(), |bytes| bytes.saturating_add(additional));
-        self.node.grow(additional);
+        self.node.grow(additional, limit_bytes(self));
     }
 
     fn shrink(&self, reservation: &MemoryReservation, shrink: usize) {
@@ -249,14 +253,15 @@ impl MemoryPool for QueryMemory {
             }
         } else if let Some(bytes_max) = own_max {
             held.spilled.insert(consumer.id());
-            let (max, name) = (ByteCount(bytes_max as u64), consumer.name());
+            let (max, name) = (ByteCount(bytes_max as u64), kind(consumer.name()));
             let (all, more) = (mebibytes(held.all()), mebibytes(additional));
             return resources_err!(
-                "{name} needs {more} MiB more, and the query holds {all} MiB of its {max}; `SET query.max_memory = '…'` gives it more"
+                "{name} needs {more} MiB more, but the query holds {all} MiB and its limit is {max}; `SET query.max_memory = '…'` gives it more"
             );
         }
         held.change(consumer, |bytes| bytes.saturating_add(additional));
-        self.node.grow(additional);
+        drop(held);
+        self.node.grow(additional, limit_bytes(self));
         Ok(())
     }
 

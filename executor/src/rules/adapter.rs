@@ -8,7 +8,9 @@ use datafusion::{
     execution::{SendableRecordBatchStream, TaskContext},
     physical_expr::PhysicalExpr,
     physical_plan::{
-        DisplayAs, DisplayFormatType, ExecutionPlan, PlanProperties, statistics::StatisticsArgs,
+        DisplayAs, DisplayFormatType, ExecutionPlan, PlanProperties,
+        metrics::{ExecutionPlanMetricsSet, MetricsSet},
+        statistics::StatisticsArgs,
         stream::RecordBatchStreamAdapter,
     },
 };
@@ -29,8 +31,10 @@ pub(crate) struct AdapterExec {
     name: &'static str,
     input: Arc<dyn ExecutionPlan>,
     adapt: Arc<Adapt>,
-    /// Those of the operator that this stands for, if it adds columns.
+    /// Those of the operator that this stands for, if it changes the columns or their order.
     properties: Option<Arc<PlanProperties>>,
+    /// The operator that a printed plan shows instead, and the metrics beside it.
+    shown: Option<(Arc<dyn ExecutionPlan>, ExecutionPlanMetricsSet)>,
 }
 
 /// Returns a plan whose streams pass through `adapt`, which keeps their columns and their order.
@@ -76,7 +80,7 @@ fn adapted_by_partition(
     input: Arc<dyn ExecutionPlan>,
     adapt: impl Fn(SendableRecordBatchStream, usize, &Arc<TaskContext>) -> Batches + Send + Sync + 'static,
 ) -> Arc<dyn ExecutionPlan> {
-    Arc::new(AdapterExec { name, input, adapt: Arc::new(adapt), properties: None })
+    Arc::new(AdapterExec { name, input, adapt: Arc::new(adapt), properties: None, shown: None })
 }
 
 /// As [`adapted`], instead of an operator that adds columns and has these `properties`.
@@ -86,7 +90,23 @@ pub(crate) fn replacing(
     adapt: impl Fn(SendableRecordBatchStream, &Arc<TaskContext>) -> Batches + Send + Sync + 'static,
 ) -> Arc<dyn ExecutionPlan> {
     let adapt = move |rows, _, context: &Arc<TaskContext>| adapt(rows, context);
-    Arc::new(AdapterExec { name, input, adapt: Arc::new(adapt), properties: Some(Arc::clone(properties)) })
+    let properties = Some(Arc::clone(properties));
+    Arc::new(AdapterExec { name, input, adapt: Arc::new(adapt), properties, shown: None })
+}
+
+/// As [`replacing`], for a function that does the work of an `operator` and keeps its metrics.
+pub(super) fn shown_as(
+    operator: &Arc<dyn ExecutionPlan>,
+    input: Arc<dyn ExecutionPlan>,
+    adapt: impl Fn(SendableRecordBatchStream, &ExecutionPlanMetricsSet, &Arc<TaskContext>) -> Batches
+    + Send
+    + Sync
+    + 'static,
+) -> Arc<dyn ExecutionPlan> {
+    let (metrics, properties) = (ExecutionPlanMetricsSet::new(), Some(Arc::clone(operator.properties())));
+    let shown = Some((Arc::clone(operator), metrics.clone()));
+    let adapt = move |rows, _, context: &Arc<TaskContext>| adapt(rows, &metrics, context);
+    Arc::new(AdapterExec { name: "AdapterExec", input, adapt: Arc::new(adapt), properties, shown })
 }
 
 /// Returns an operator that has one input, with `rows` as that input.
@@ -96,14 +116,21 @@ pub(super) fn over(operator: &Arc<dyn ExecutionPlan>, rows: Batches) -> Result<A
 }
 
 impl DisplayAs for AdapterExec {
-    fn fmt_as(&self, _: DisplayFormatType, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        f.write_str(self.name())
+    fn fmt_as(&self, format: DisplayFormatType, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        match &self.shown {
+            Some((operator, _)) => operator.fmt_as(format, f),
+            None => f.write_str(self.name),
+        }
     }
 }
 
 impl ExecutionPlan for AdapterExec {
     fn name(&self) -> &str {
-        self.name
+        self.shown.as_ref().map_or(self.name, |(operator, _)| operator.name())
+    }
+
+    fn metrics(&self) -> Option<MetricsSet> {
+        self.shown.as_ref().map(|(_, metrics)| metrics.clone_inner())
     }
 
     fn properties(&self) -> &Arc<PlanProperties> {

@@ -15,6 +15,7 @@ use datafusion::{
     },
     execution::{SpillFile, TaskContext},
     physical_expr::PhysicalExpr,
+    physical_expr_common::utils::evaluate_expressions_to_arrays,
     physical_plan::SpillManager,
 };
 use futures::{
@@ -128,7 +129,7 @@ fn concatenated(rows: Batches, bytes_min: usize) -> Batches {
 
 impl Division<'_> {
     fn rows_by_bucket(&self, batch: &RecordBatch, count: usize) -> Result<Vec<Vec<u32>>> {
-        let keys = evaluate(self.keys, batch)?;
+        let keys = evaluate_expressions_to_arrays(self.keys, batch)?;
         let nulls = keys.iter().filter(|_| self.sets_nulls_apart).map(|key| key.logical_nulls());
         let nulls = nulls.fold(None, |all, own| NullBuffer::union(all.as_ref(), own.as_ref()));
         let hashed = count - usize::from(self.sets_nulls_apart);
@@ -144,11 +145,6 @@ impl Division<'_> {
         }
         Ok(buckets)
     }
-}
-
-/// Returns the values of some expressions for the rows of a batch.
-pub(super) fn evaluate(keys: &[Arc<dyn PhysicalExpr>], batch: &RecordBatch) -> Result<Vec<ArrayRef>> {
-    keys.iter().map(|key| key.evaluate(batch)?.into_array(batch.num_rows())).collect()
 }
 
 /// Returns a hash of the keys of each row.

@@ -20,7 +20,7 @@ use datafusion::{
     },
     logical_expr::{EmitTo, GroupsAccumulator},
     physical_expr::PhysicalExpr,
-    physical_expr_common::physical_expr::is_volatile,
+    physical_expr_common::{physical_expr::is_volatile, utils::evaluate_expressions_to_arrays},
     physical_plan::{
         ExecutionPlan,
         aggregates::{
@@ -207,8 +207,7 @@ impl Groups {
     }
 
     fn keys_of(&self, batch: &RecordBatch) -> Result<Vec<ArrayRef>> {
-        let keys = self.aggregate.group_expr().expr().iter();
-        keys.map(|(key, _)| key.evaluate(batch)?.into_array(batch.num_rows())).collect()
+        evaluate_expressions_to_arrays(self.aggregate.group_expr().expr().iter().map(|(key, _)| key), batch)
     }
 
     fn arguments(&self, batch: &RecordBatch) -> Result<Vec<Arguments>> {

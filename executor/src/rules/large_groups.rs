@@ -11,6 +11,7 @@ use datafusion::{
         memory_pool::{MemoryConsumer, MemoryLimit},
     },
     physical_expr::PhysicalExpr,
+    physical_expr_common::utils::evaluate_expressions_to_arrays,
     physical_plan::{
         ExecutionPlan, ExecutionPlanProperties as _, Partitioning, SpillManager,
         aggregates::{AggregateExec, AggregateMode, order::GroupClusteringMode},
@@ -24,7 +25,7 @@ use futures::{FutureExt as _, StreamExt as _, TryStreamExt as _, future::BoxFutu
 use super::{
     adapter::{Batches, Finish, bypassed, over},
     buckets::{self, DIVISIONS_MAX, Division},
-    memory_sort, needs,
+    large_sort, needs,
     read_ahead::ReadAhead,
 };
 use crate::resources::{reactor::off_the_reactor, spill};
@@ -128,8 +129,8 @@ impl Partition {
         let (step, mut sample) = ((rows / SAMPLE_ROWS).next_power_of_two(), HashSet::default());
         for batch in ahead.batches() {
             // No division uses this seed, so the sample is even within a file.
-            let hashes =
-                buckets::hashes(&buckets::evaluate(&self.keys, batch)?, batch.num_rows(), DIVISIONS_MAX)?;
+            let keys = evaluate_expressions_to_arrays(&*self.keys, batch)?;
+            let hashes = buckets::hashes(&keys, batch.num_rows(), DIVISIONS_MAX)?;
             sample.extend(hashes.into_iter().filter(|hash| *hash as usize & (step - 1) == 0));
         }
         Ok(sample.len() * step * self.limits.group_rows_max >= rows)
@@ -154,7 +155,7 @@ impl Partition {
         if are_too_many {
             self.divided(rows, divisions).await
         } else {
-            let plan = memory_sort::apply(over(&self.operator, rows)?)?;
+            let plan = large_sort::apply(over(&self.operator, rows)?)?;
             Ok(plan.execute(0, self.context)?.boxed())
         }
     }

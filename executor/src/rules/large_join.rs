@@ -2,6 +2,7 @@
 //! whether a side fits into memory, and spills if none does.
 
 mod partition;
+mod repeats;
 mod sides;
 
 use std::{
@@ -33,13 +34,17 @@ use futures::{
     stream,
 };
 
-use self::partition::{Metrics, Partition};
+use self::{
+    partition::{Metrics, Partition},
+    sides::Side,
+};
 use super::{
     adapter::Batches,
+    large_sort,
     needs::Needs,
     yielding::{paced, unpaced},
 };
-use crate::resources::begun::Begun;
+use crate::{resources::begun::Begun, sort::Sort};
 
 type Plan = Arc<dyn ExecutionPlan>;
 type SharedPlan = Shared<BoxFuture<'static, Result<Plan, Arc<DataFusionError>>>>;
@@ -100,11 +105,11 @@ impl LargeJoinExec {
             };
             let (fits, left) = sides::read_left(left, &partition.context, sides::Share::Partition).await?;
             if fits {
-                return partition.hash_join([left, right], sides::Side::Left);
+                return partition.hash_join(partition.without_repeats([left, right]), Side::Left);
             }
             let context = Arc::clone(&partition.context);
             let rows = partition.without_fetch()?.joined([left, right], own.reading).await?;
-            Ok(SortExec::new(order.clone(), Begun::plan(rows, schema)?).execute(0, context)?.boxed())
+            Ok(Sort::by(order.clone()).of(rows, schema, context))
         };
         Ok(stream::once(rows).try_flatten().boxed())
     }
@@ -133,8 +138,13 @@ impl Join {
         let join = match (self.plan.downcast_ref::<HashJoinExec>(), fits) {
             (Some(join), false) => join.builder().with_fetch(None).build()?,
             (join, true) => {
-                let right =
-                    if join.is_some_and(|join| join.filter().is_some()) { paced(right) } else { right };
+                let (rows, right) = match join {
+                    Some(join) if join.filter().is_some() => (rows, paced(right)),
+                    Some(join) => {
+                        (repeats::dropped(join, Side::Left, rows, &context), repeats::on_right(join))
+                    }
+                    None => (rows, right),
+                };
                 return with_inputs(&self.plan, vec![Begun::plan(rows, schema)?, right]);
             }
             (None, false) => {
@@ -146,10 +156,8 @@ impl Join {
         let rows = Partition::new(join, context, self.metrics).on_all_cores().joined(sides, self.reading);
         let rows = Begun::plan(stream::once(rows).try_flatten().boxed(), self.plan.schema())?;
         let rows = Needs::ALL.partitioned_like(&self.plan, rows)?;
-        Ok(match self.plan.output_ordering() {
-            Some(order) => Arc::new(SortExec::new(order.clone(), rows).with_preserve_partitioning(true)),
-            None => rows,
-        })
+        let Some(order) = self.plan.output_ordering() else { return Ok(rows) };
+        large_sort::apply(Arc::new(SortExec::new(order.clone(), rows).with_preserve_partitioning(true)))
     }
 }
 

@@ -18,6 +18,7 @@ use datafusion::{
         PhysicalExpr,
         window::{StandardWindowExpr, StandardWindowFunctionExpr as _},
     },
+    physical_expr_common::utils::evaluate_expressions_to_arrays,
     physical_optimizer::PhysicalOptimizerRule,
     physical_plan::{
         ExecutionPlan, InputOrderMode,
@@ -115,8 +116,7 @@ impl Keys {
         let Some((first, others)) = changes.split_first_mut().filter(|_| !self.exprs.is_empty()) else {
             return Ok(changes);
         };
-        let columns =
-            self.exprs.iter().map(|key| key.evaluate(batch)?.into_array(rows)).collect::<Result<Vec<_>>>()?;
+        let columns = evaluate_expressions_to_arrays(&self.exprs, batch)?;
         let pairs = self.last.iter().zip(&columns).map(|(last, own)| concat(&[last, &own.slice(0, 1)]));
         *first = self.last.is_empty() || partition(&pairs.collect::<Result<Vec<_>, _>>()?)?.len() > 1;
         for range in partition(&columns)?.ranges() {

@@ -7,10 +7,7 @@ use std::sync::Arc;
 
 use arrow::datatypes::DataType;
 use datafusion::{
-    common::{
-        Result,
-        tree_node::{Transformed, TransformedResult as _, TreeNodeRecursion},
-    },
+    common::Result,
     functions_aggregate::count::count_udaf,
     functions_window::{rank::rank_udwf, row_number::row_number_udwf},
     logical_expr::{Expr, LogicalPlan, Projection, Window, cast, expr::WindowFunction, ident, lit, when},
@@ -26,23 +23,6 @@ enum Function {
     Ntile { tiles: u64 },
     PercentRank,
     CumeDist,
-}
-
-/// Returns the plan without these functions; `None` if it has no call to replace.
-pub(crate) fn apply(plan: &LogicalPlan) -> Result<Option<LogicalPlan>> {
-    let has_call = |window: &Window| window.window_expr.iter().any(|call| relative(call).is_some());
-    let search = plan.apply_with_subqueries(|node| match node {
-        LogicalPlan::Window(window) if has_call(window) => Ok(TreeNodeRecursion::Stop),
-        _ => Ok(TreeNodeRecursion::Continue),
-    })?;
-    if search != TreeNodeRecursion::Stop {
-        return Ok(None);
-    }
-    let replace = |node| {
-        let replaced = if let LogicalPlan::Window(window) = &node { replaced(window)? } else { None };
-        Ok(replaced.map_or(Transformed::no(node), Transformed::yes))
-    };
-    plan.clone().transform_up_with_subqueries(replace).data().map(Some)
 }
 
 fn relative(expr: &Expr) -> Option<(Function, &WindowFunction)> {
@@ -64,7 +44,8 @@ fn relative(expr: &Expr) -> Option<(Function, &WindowFunction)> {
     Some((function, call))
 }
 
-fn replaced(window: &Window) -> Result<Option<LogicalPlan>> {
+/// Returns a plan for a window without these functions; `None` if it has no such call.
+pub(crate) fn replaced(window: &Window) -> Result<Option<LogicalPlan>> {
     // The calls of one node have the same keys.
     let Some((_, first)) = window.window_expr.iter().find_map(relative) else { return Ok(None) };
     let (partition, order) = (&first.params.partition_by, &first.params.order_by);

@@ -10,11 +10,12 @@ use datafusion::{
         tree_node::{Transformed, TransformedResult as _, TreeNode as _},
     },
     physical_expr::PhysicalExpr,
+    physical_expr_common::utils::evaluate_expressions_to_arrays,
     physical_plan::{ExecutionPlan, ExecutionPlanProperties as _, windows::WindowAggExec},
 };
 use futures::StreamExt as _;
 
-use super::{adapter::replacing, buckets::evaluate, segments::Segments, window_totals};
+use super::{adapter::replacing, segments::Segments, window_totals};
 use crate::{resources::begun::Begun, scan::narrowing::with_input};
 
 type Plan = Arc<dyn ExecutionPlan>;
@@ -53,6 +54,6 @@ pub(crate) fn apply(plan: Plan) -> Result<Plan> {
 
 /// Returns the last row that begins a new partition.
 fn last_partition(batch: &RecordBatch, keys: &[Arc<dyn PhysicalExpr>]) -> Result<Option<usize>> {
-    let last = partition(&evaluate(keys, batch)?)?.ranges().pop();
+    let last = partition(&evaluate_expressions_to_arrays(keys, batch)?)?.ranges().pop();
     Ok(last.map(|rows| rows.start).filter(|start| *start > 0))
 }

@@ -22,13 +22,14 @@ use datafusion::{
         aggregate::AggregateFunctionExpr,
         window::{AggregateWindowExpr as _, PlainAggregateWindowExpr, WindowExpr},
     },
+    physical_expr_common::utils::evaluate_expressions_to_arrays as evaluate,
     physical_plan::{ExecutionPlan, SpillManager, metrics::ExecutionPlanMetricsSet, windows::WindowAggExec},
 };
 use futures::{StreamExt as _, TryStreamExt as _, stream};
 
 use super::{
     adapter::{Batches, replacing},
-    buckets::{Bucket, evaluate},
+    buckets::Bucket,
 };
 use crate::resources::spill;
 

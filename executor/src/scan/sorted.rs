@@ -10,12 +10,12 @@ use datafusion::{
     common::{Result, internal_datafusion_err},
     execution::{SendableRecordBatchStream, TaskContext, memory_pool::MemoryReservation},
     physical_expr::{LexOrdering, PhysicalSortExpr, expressions::Column},
-    physical_plan::{ExecutionPlan as _, sorts::sort::SortExec, stream::RecordBatchStreamAdapter},
+    physical_plan::stream::RecordBatchStreamAdapter,
 };
 use futures::{StreamExt as _, TryStreamExt as _, stream::BoxStream};
 use genomdb_genome::ContigId;
 
-use crate::resources::begun::Begun;
+use crate::sort::Sort;
 
 /// The columns by which rows are sorted; they follow the rows' own columns.
 const KEYS: [(&str, DataType); 4] = [
@@ -48,13 +48,12 @@ pub(super) fn sorted(
         Arc::new(Schema::new(schema.fields().iter().cloned().chain(keys).collect::<Vec<_>>()));
     let (with_keys, mut number) = (Arc::clone(&keyed), 0);
     let rows = rows.map(move |rows| rows.and_then(|rows| with_key_columns(rows, &with_keys, &mut number)));
-    let input = Begun::plan(rows.boxed(), keyed)?;
     let by = KEYS
         .iter()
         .enumerate()
         .map(|(place, (name, _))| PhysicalSortExpr::new_default(Arc::new(Column::new(name, width + place))));
     let order = LexOrdering::new(by).ok_or_else(|| internal_datafusion_err!("no key to sort by"))?;
-    let sorted = SortExec::new(order, input).execute(0, context)?;
+    let sorted = Sort::by(order).of(rows.boxed(), keyed, context);
     let columns: Vec<usize> = (0..width).collect();
     let rows = sorted.and_then(move |batch| std::future::ready(batch.project(&columns).map_err(Into::into)));
     Ok(Box::pin(RecordBatchStreamAdapter::new(Arc::clone(schema), rows)))

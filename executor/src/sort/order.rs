@@ -1,6 +1,6 @@
 //! The order of keys in Arrow's row format: by eight bytes at a time, from the first in which some of them differ.
 
-use arrow::array::{Array as _, BinaryArray};
+use arrow::row::Rows;
 
 /// So few keys are compared as a whole.
 const COMPARED_MAX: usize = 12;
@@ -25,10 +25,10 @@ impl Entry {
 /// Returns the rows of some batches in the order of their `keys`; equal ones stay in their order.
 ///
 /// No key of the row format begins with another whole key, so the zeros after its end decide nothing.
-pub(super) fn of(keys: &[BinaryArray]) -> Vec<Entry> {
-    let mut all = Vec::with_capacity(keys.iter().map(BinaryArray::len).sum());
+pub(super) fn of(keys: &[Rows]) -> Vec<Entry> {
+    let mut all = Vec::with_capacity(keys.iter().map(Rows::num_rows).sum());
     for (batch, keys) in (0..).zip(keys) {
-        all.extend((0..keys.len() as u32).map(|row| Entry { digit: 0, batch, row }));
+        all.extend((0..keys.num_rows() as u32).map(|row| Entry { digit: 0, batch, row }));
     }
     // Each range has keys whose first bytes, as many as its depth, are equal.
     let mut open = vec![(0..all.len(), 0)];
@@ -54,9 +54,9 @@ pub(super) fn of(keys: &[BinaryArray]) -> Vec<Entry> {
 
 /// Returns the key of a row from a depth on.
 #[inline]
-fn rest<'k>(entry: &Entry, keys: &'k [BinaryArray], depth: usize) -> &'k [u8] {
+fn rest<'k>(entry: &Entry, keys: &'k [Rows], depth: usize) -> &'k [u8] {
     let (batch, row) = entry.position();
-    keys.get(batch).and_then(|keys| keys.value(row).get(depth..)).unwrap_or_default()
+    keys.get(batch).and_then(|keys| keys.row(row).data().get(depth..)).unwrap_or_default()
 }
 
 /// Returns the first eight bytes as a number.
@@ -71,7 +71,7 @@ fn digit(bytes: &[u8]) -> u64 {
 }
 
 /// Returns the offset of the first byte in which some keys differ, which is at least `depth`; `None` if all are equal.
-fn first_difference(entries: &[Entry], keys: &[BinaryArray], depth: usize) -> Option<usize> {
+fn first_difference(entries: &[Entry], keys: &[Rows], depth: usize) -> Option<usize> {
     let first = rest(entries.first()?, keys, depth);
     let mut common = first;
     for entry in entries {

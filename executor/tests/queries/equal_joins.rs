@@ -206,3 +206,33 @@ async fn a_scan_leaves_out_the_rows_beyond_the_limits_of_a_small_side() {
         );
     }
 }
+
+#[tokio::test(flavor = "multi_thread")]
+async fn a_key_that_is_frequent_in_a_subquery_is_compared_once() {
+    let store = Store::empty();
+    // A tenth of the rows have the key 0.0 or -0.0, and the others have keys of their own.
+    let side = |rows: usize, step: usize| {
+        format!(
+            "(SELECT CASE value % 20 WHEN 0 THEN -0.0::DOUBLE WHEN 10 THEN 0.0::DOUBLE ELSE value * {step} END AS k \
+             FROM generate_series(1, {rows}))"
+        )
+    };
+    for (outer, inner) in [(3000, 2000), (2000, 3000)] {
+        let (a, b) = (side(outer, 1), side(inner, 3));
+        for condition in ["k IN (FROM {})", "k NOT IN (FROM {})", "k = 1 OR k IN (FROM {})"] {
+            let text = format!("SELECT count(*), sum(k) FROM {a} a WHERE {}", condition.replace("{}", &b));
+            let expected = store.rows(&text, false).await.unwrap().concat();
+            for partitions in ["1", "2"] {
+                let executor = store.with_memory("1GiB", partitions);
+                assert_eq!(store.joined(&executor, &text, false).await.unwrap(), expected, "{text}");
+            }
+            let join = store.joined(&store.with_memory("1GiB", "1"), &text, true).await.unwrap();
+            let rows = |before: &str| {
+                let value = join.rsplit_once(before).unwrap().1.split_once(" K").unwrap().0;
+                (value.parse::<f64>().unwrap() * 1000.0).round() as usize
+            };
+            // The last metric is the rate of hits, whose denominator is the number of rows that were looked up.
+            assert_eq!(rows(" build_input_rows=") + rows("/"), outer + inner / 10 * 9, "{join}");
+        }
+    }
+}

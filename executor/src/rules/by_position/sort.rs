@@ -18,14 +18,13 @@ use super::{
 };
 use crate::{
     columns::Origin,
-    resources::begun::Begun,
     rules::{
         adapter::Batches,
-        memory_sort,
         needs::{Needs, Partitions},
         segments::Segments,
     },
     scan::plain_column,
+    sort::Sort,
 };
 
 /// The most contigs of a table. Each needs a search of the index.
@@ -116,8 +115,7 @@ impl Sorter {
             if !std::mem::take(&mut is_first) && sort.expr().len() == columns.len() {
                 return Ok(rows);
             }
-            let sort = SortExec::new(sort.expr().clone(), Begun::plan(rows, sort.input().schema())?);
-            Ok(memory_sort::apply(Arc::new(sort))?.execute(0, Arc::clone(&context))?.boxed())
+            Ok(Sort::by(sort.expr().clone()).of(rows, sort.input().schema(), Arc::clone(&context)))
         }))
     }
 }

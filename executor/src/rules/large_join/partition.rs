@@ -22,7 +22,7 @@ use futures::{FutureExt as _, StreamExt as _, TryStreamExt as _, future::BoxFutu
 use parking_lot::Mutex;
 
 use super::{
-    Plan, Reading,
+    Plan, Reading, repeats,
     sides::{self, Share, Side},
 };
 use crate::{
@@ -92,10 +92,16 @@ impl Partition {
         Ok(Self { join: Arc::new(join.build()?), ..self.clone() })
     }
 
+    pub(super) fn without_repeats(&self, [left, right]: [Batches; 2]) -> [Batches; 2] {
+        [(Side::Left, left), (Side::Right, right)]
+            .map(|(side, rows)| repeats::dropped(&self.join, side, rows, &self.context))
+    }
+
     /// Joins the rows of the left and the right side.
     pub(super) fn joined(self, sides: [Batches; 2], reading: Reading) -> BoxFuture<'static, Result<Batches>> {
         async move {
-            let (smaller, sides) = sides::measure(sides, reading, &self.context).await?;
+            let (smaller, sides) =
+                sides::measure(self.without_repeats(sides), reading, &self.context).await?;
             // DataFusion has no such join that marks the rows of its right side.
             let can_swap = !(self.join.null_aware && *self.join.join_type() == JoinType::LeftMark);
             match smaller {

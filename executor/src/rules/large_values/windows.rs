@@ -14,6 +14,7 @@ use datafusion::{
         PhysicalExpr,
         window::{PlainAggregateWindowExpr, SlidingAggregateWindowExpr, StandardWindowExpr, WindowExpr},
     },
+    physical_expr_common::utils::evaluate_expressions_to_arrays,
     physical_plan::windows::{BoundedWindowAggExec, WindowAggExec, WindowUDFExpr},
 };
 use futures::{StreamExt as _, TryStreamExt as _, stream};
@@ -142,10 +143,9 @@ impl Meter {
     /// Takes the next rows; returns the most bytes that the values of one of them may have.
     fn add(&mut self, batch: &RecordBatch) -> Result<usize> {
         let Some(last) = batch.num_rows().checked_sub(1) else { return Ok(0) };
-        let evaluate = |expr: &Arc<dyn PhysicalExpr>| expr.evaluate(batch)?.into_array(last + 1);
-        let keys = self.keys.iter().map(evaluate).collect::<Result<Vec<_>>>()?;
+        let keys = evaluate_expressions_to_arrays(&self.keys, batch)?;
         let arguments =
-            self.functions.iter().map(|own| evaluate(&own.argument)).collect::<Result<Vec<_>>>()?;
+            evaluate_expressions_to_arrays(self.functions.iter().map(|own| &own.argument), batch)?;
         let key =
             |row| keys.iter().map(|key| ScalarValue::try_from_array(key, row)).collect::<Result<Vec<_>>>();
         let goes_on = key(0)? == std::mem::replace(&mut self.present, key(last)?);

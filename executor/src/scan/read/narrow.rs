@@ -8,7 +8,9 @@ use arrow::{
     compute::{and, filter, prep_null_mask_filter},
     datatypes::Int64Type,
 };
-use datafusion::{common::Result, logical_expr::ColumnarValue};
+use datafusion::{
+    common::Result, logical_expr::ColumnarValue, physical_expr_common::utils::evaluate_expressions_to_arrays,
+};
 use genomdb_genome::{Interval, RegionSet};
 use genomdb_layout::{
     LayoutError,
@@ -66,9 +68,9 @@ impl ReadPlan {
     pub(super) fn keep_top(&self, block: &mut Block<'_>) -> Result<()> {
         let Some((top, keys)) = self.top.as_ref().filter(|_| !block.rows.is_empty()) else { return Ok(()) };
         let batch = self.batch(block, &keys.columns)?;
-        let keys = keys.exprs.iter().map(|expr| expr.evaluate(&batch)?.into_array(batch.num_rows()));
+        let keys = evaluate_expressions_to_arrays(&keys.exprs, &batch)?;
         let id = (block.get.source, block.entry.number, block.get.part);
-        let mask = top.add_candidates(&keys.collect::<Result<Vec<_>>>()?, id, &block.rows)?;
+        let mask = top.add_candidates(&keys, id, &block.rows)?;
         self.narrow(block, &mask)
     }
 

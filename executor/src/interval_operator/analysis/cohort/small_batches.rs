@@ -25,13 +25,12 @@ pub(super) fn merged(batches: BoxStream<'static, Result<Batch>>) -> BoxStream<'s
     let batches = batches.try_filter(|(batch, _)| std::future::ready(batch.num_rows() > 0)).fuse();
     let groups = stream::try_unfold((batches, None), async |(mut batches, mut next)| {
         let (mut group, mut rows, mut bytes) = (Vec::<RecordBatch>::new(), 0, 0);
-        let mut complete = i64::MIN;
+        let (mut complete, mut first_contig) = (i64::MIN, None);
         while rows < ROWS_MAX && bytes < BYTES_MAX {
             let batch = if next.is_some() { next.take() } else { batches.try_next().await? };
             let Some((batch, start)) = batch else { break };
-            if let Some(first) = group.first()
-                && contig(first)? != contig(&batch)?
-            {
+            let own = contig(&batch)?;
+            if *first_contig.get_or_insert_with(|| own.clone()) != own {
                 next = Some((batch, start));
                 break;
             }
