@@ -16,6 +16,7 @@ pub(crate) mod large_values;
 mod needs;
 pub(crate) mod nulls_first;
 pub(crate) mod projection_pushdown;
+pub(crate) mod range_frames;
 pub(crate) mod ranks;
 mod read_ahead;
 pub(crate) mod relative_ranks;
@@ -30,6 +31,7 @@ use datafusion::{common::Result, physical_plan::ExecutionPlan};
 
 /// Returns a plan that is about to run and whose inputs may come from other nodes, with GenomDB's own operators.
 pub(crate) fn for_stage(plan: Arc<dyn ExecutionPlan>) -> Result<Arc<dyn ExecutionPlan>> {
-    let plan = whole_windows::apply(few_groups::apply(large_groups::apply(plan)?)?)?;
+    let plan = few_groups::apply(large_groups::apply(plan)?)?;
+    let plan = whole_windows::apply(range_frames::apply(plan)?)?;
     large_sort::apply(large_join::apply(plan, large_join::Reading::LeftFirst)?)
 }

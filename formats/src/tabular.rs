@@ -302,6 +302,12 @@ fn meanings(
                     };
                     findings.warnings.note("thousands", reason);
                 }
+                if let Some(value) = column.long_integer() {
+                    let reason = || {
+                        format!("{}: `{value}` has more than 18 digits, so it is read as a string", name())
+                    };
+                    findings.warnings.note("long integers", reason);
+                }
                 Meaning::Text
             }
             Ok(Meaning::Decimal)

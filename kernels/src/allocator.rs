@@ -1,6 +1,8 @@
 //! Controls mimalloc, the allocator of the programs. This is here because its interface is `unsafe`.
 
-use libmimalloc_sys::{mi_collect, mi_option_get, mi_option_purge_delay, mi_option_set};
+use libmimalloc_sys::{
+    mi_collect, mi_option_arena_purge_min_size, mi_option_get, mi_option_purge_delay, mi_option_set,
+};
 
 /// The default of `mi_option_purge_delay`, in milliseconds.
 const DEFAULT_MS: std::ffi::c_long = 1000;
@@ -21,8 +23,13 @@ pub fn keep_freed_memory() -> bool {
 /// Makes mimalloc return freed memory to the system now. It has no effect in a program with another allocator.
 #[doc(hidden)]
 pub fn release_freed_memory() {
-    // SAFETY: any thread may call this function at any time, and it touches no memory that is in use.
-    unsafe { mi_collect(true) }
+    /// By default, only whole huge pages are returned, which leaves hundreds of megabytes between those in use.
+    const LEAST_KIB: std::ffi::c_long = 64;
+    // SAFETY: any thread may call these functions at any time, and they touch no memory that is in use.
+    unsafe {
+        mi_option_set(mi_option_arena_purge_min_size, LEAST_KIB);
+        mi_collect(true);
+    }
 }
 
 #[cfg(test)]

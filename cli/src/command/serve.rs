@@ -65,6 +65,7 @@ fn serve(arguments: &ServeArgs) -> Result<ExitCode, ExitCode> {
     }
     check_data_directory(&settings.node.folder).map_err(exit::failing(exit::UNREACHABLE))?;
     small_pages::ensure();
+    genomdb_kernels::keep_freed_memory();
     raise_open_files_limit();
     let _spills = memory::prepare(&mut settings.node).map_err(exit::failing(exit::UNREACHABLE))?;
     add_keys(&mut settings.node.storage).map_err(exit::failing(exit::UNREACHABLE))?;

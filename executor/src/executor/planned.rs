@@ -34,7 +34,7 @@ use crate::{
         large_join::{self, Reading},
         large_sort,
         large_values::Bounds,
-        nulls_first, relative_ranks, whole_windows,
+        nulls_first, range_frames, relative_ranks, whole_windows,
     },
     settings::pushdown,
 };
@@ -109,7 +109,7 @@ impl Planned {
             // The metrics of a task are assigned to the operators that were planned.
             (true, true) if !plan.is::<AnalyzeExec>() => return for_stage(plan).map(Transformed::no),
             (true, _) => return Ok(Transformed::no(plan)),
-            (false, false) => return bounds.apply(plan),
+            (false, false) => return bounds.apply(range_frames::apply(plan)?),
             (false, true) => {}
         }
         let own = Arc::clone(bounds);
@@ -122,7 +122,7 @@ impl Planned {
         if large_groups::applies_to(&plan)? && self.may_spill() {
             plan = large_groups::apply(plan)?;
         }
-        let Transformed { data, transformed, .. } = bounded(few_groups::apply(plan)?)?;
+        let Transformed { data, transformed, .. } = bounded(range_frames::apply(few_groups::apply(plan)?)?)?;
         Ok(Transformed::new_transformed(
             large_sort::apply(whole_windows::apply(data)?)?,
             transformed || has_runs,

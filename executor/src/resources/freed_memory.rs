@@ -7,24 +7,26 @@ use std::sync::atomic::{AtomicUsize, Ordering};
 
 use parking_lot::Mutex;
 
-/// The process is measured whenever operators have been granted so many more bytes.
+/// The process is measured whenever operators have taken or given back so many more bytes.
 const INTERVAL_BYTES: usize = 8 << 20;
-/// The bytes that the process may have beyond the limit, or beyond what it had after the last release.
+/// The bytes that the process may have beyond the limit.
 const SLACK_BYTES: usize = 128 << 20;
+/// The bytes by which it must grow between two releases.
+const GROWTH_BYTES: usize = 32 << 20;
 
 /// Decides when the allocator returns freed memory to the system.
 #[derive(Debug, Default)]
 pub(super) struct FreedMemory {
-    /// The sum of all grants. It may wrap.
-    granted: AtomicUsize,
+    /// The sum of all changes. It may wrap.
+    changed: AtomicUsize,
     /// The least resident bytes since the last release. Caches and the program around GenomDB may exceed any limit.
     in_use: Mutex<usize>,
 }
 
 impl FreedMemory {
-    /// Takes note that an operator has been granted `bytes` under a limit.
-    pub(super) fn after_grant(&self, bytes: usize, limit: usize) {
-        let before = self.granted.fetch_add(bytes, Ordering::Relaxed);
+    /// Takes note that an operator has taken or given back `bytes` under a limit.
+    pub(super) fn after_change(&self, bytes: usize, limit: usize) {
+        let before = self.changed.fetch_add(bytes, Ordering::Relaxed);
         if (before % INTERVAL_BYTES).saturating_add(bytes) >= INTERVAL_BYTES {
             self.check(limit, resident_bytes, genomdb_kernels::release_freed_memory);
         }
@@ -33,7 +35,7 @@ impl FreedMemory {
     fn check(&self, limit: usize, resident: impl Fn() -> Option<usize>, release: impl FnOnce()) {
         let Some((mut in_use, bytes)) = self.in_use.try_lock().zip(resident()) else { return };
         *in_use = bytes.min(*in_use);
-        if bytes > limit.max(*in_use).saturating_add(SLACK_BYTES) {
+        if bytes > limit.saturating_add(SLACK_BYTES).max(*in_use + GROWTH_BYTES) {
             release();
             *in_use = resident().unwrap_or(bytes);
         }

@@ -60,11 +60,12 @@ impl NodeMemory {
     /// Grants `bytes` to a query that has a `limit`.
     fn grow(&self, bytes: usize, limit: usize) {
         self.held.fetch_add(bytes, Ordering::Relaxed);
-        self.freed.after_grant(bytes, limit);
+        self.freed.after_change(bytes, limit);
     }
 
-    fn shrink(&self, bytes: usize) {
+    fn shrink(&self, bytes: usize, limit: usize) {
         self.held.fetch_sub(bytes, Ordering::Relaxed);
+        self.freed.after_change(bytes, limit);
     }
 }
 
@@ -229,7 +230,7 @@ impl MemoryPool for QueryMemory {
 
     fn shrink(&self, reservation: &MemoryReservation, shrink: usize) {
         self.held.lock().change(reservation.consumer(), |bytes| bytes.saturating_sub(shrink));
-        self.node.shrink(shrink);
+        self.node.shrink(shrink, limit_bytes(self));
     }
 
     fn try_grow(&self, reservation: &MemoryReservation, additional: usize) -> Result<()> {

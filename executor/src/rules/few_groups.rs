@@ -3,6 +3,8 @@
 //! DataFusion's partial aggregate gets the other batches. The states of both go to the final aggregate, which merges them.
 //! The state of a quantile grows with its values, so it is passed on whenever it has reached a certain size.
 
+mod small_integers;
+
 use std::sync::Arc;
 
 use arrow::{
@@ -32,16 +34,19 @@ use datafusion::{
 };
 use futures::{StreamExt as _, TryStreamExt as _, stream};
 
+use self::small_integers::SmallIntegers;
 use super::adapter::{Batches, Finish, bypassed, replacing};
-use crate::key_codes::KeyCodes;
+use crate::{key_codes::KeyCodes, resources::memory::limit_bytes};
 
 /// The functions whose state of a group has a fixed size, if their arguments are numbers.
 const FUNCTIONS: [&str; 9] = ["count", "sum", "avg", "min", "max", "stddev", "stddev_pop", "var", "var_pop"];
 const QUANTILES: [&str; 3] = ["median", "percentile_cont", crate::quantiles::NAME];
 /// A run of equal keys is aggregated as a whole if the runs of its batch have so many rows on average.
 const RUN_ROWS_MIN: usize = 1024;
-/// The bytes of groups, for each row of a batch, beyond which a partition leaves all rows to DataFusion, which can spill.
+/// The bytes, for each row of a batch, at which the state of quantiles is passed on.
 const BYTES_PER_BATCH_ROW: usize = 256;
+/// Other groups may take one part in so many of the query's memory. Further rows go to DataFusion, which can spill.
+const MEMORY_PARTS: usize = 16;
 /// After so many batches in a row with too many keys, a partition looks at only one batch in so many.
 const MISSES_MAX: usize = 8;
 
@@ -64,7 +69,7 @@ pub(crate) fn apply(plan: Arc<dyn ExecutionPlan>) -> Result<Arc<dyn ExecutionPla
             Arc::clone(&aggregate),
             context,
         ) {
-            Ok(groups) => other_rows(rows, groups, finish),
+            Ok(groups) => other_rows(rows, groups, context.session_config().batch_size(), finish),
             Err(error) => stream::iter([Err(error)]).boxed(),
         };
         bypassed(["FewGroupsExec", "FewGroupsStateExec"], (&plan, input), divide).map(Transformed::yes)
@@ -98,18 +103,21 @@ fn is_suitable(aggregate: &AggregateExec) -> bool {
 }
 
 /// Returns the batches that `groups` do not take, and then passes their state to `finish`.
-fn other_rows(rows: SendableRecordBatchStream, groups: Groups, finish: Finish) -> Batches {
-    let others = stream::try_unfold((rows, groups, finish), |(mut rows, mut groups, finish)| async {
-        while let Some(batch) = rows.try_next().await? {
-            if !groups.take(&batch)? {
-                return Ok(Some((batch, (rows, groups, finish))));
+fn other_rows(rows: SendableRecordBatchStream, groups: Groups, batch_rows: usize, finish: Finish) -> Batches {
+    let others =
+        stream::try_unfold((rows, groups, finish), move |(mut rows, mut groups, finish)| async move {
+            while let Some(batch) = rows.try_next().await? {
+                if !groups.take(&batch)? {
+                    return Ok(Some((batch, (rows, groups, finish))));
+                }
             }
-        }
-        if let Some(state) = groups.state()? {
-            finish(stream::iter([Ok(state)]).boxed());
-        }
-        Ok(None)
-    });
+            if let Some(state) = groups.state()? {
+                let all = state.num_rows();
+                let starts = stream::iter((0..all).step_by(batch_rows));
+                finish(starts.map(move |start| Ok(state.slice(start, batch_rows.min(all - start)))).boxed());
+            }
+            Ok(None)
+        });
     others.boxed()
 }
 
@@ -140,6 +148,8 @@ struct Groups {
     /// The batches since the last one that was taken.
     misses: usize,
     codes: KeyCodes,
+    /// Present after a batch whose keys were one integer in no order.
+    integers: Option<SmallIntegers>,
     /// The group of each row of a batch.
     groups: Vec<usize>,
 }
@@ -161,13 +171,19 @@ impl Groups {
 
     fn new(aggregate: Arc<AggregateExec>, context: &TaskContext) -> Result<Self> {
         let (keys, accumulators) = Self::empty(&aggregate)?;
+        let (config, limit) = (context.session_config(), limit_bytes(context.memory_pool().as_ref()));
+        let bytes_max = match has_quantile(&aggregate) {
+            true => config.batch_size() * BYTES_PER_BATCH_ROW,
+            false => limit / MEMORY_PARTS / config.target_partitions(),
+        };
         Ok(Self {
             keys,
             accumulators,
             memory: MemoryConsumer::new("FewGroups").register(context.memory_pool()),
-            bytes_max: context.session_config().batch_size() * BYTES_PER_BATCH_ROW,
+            bytes_max,
             misses: 0,
             codes: KeyCodes::default(),
+            integers: None,
             groups: Vec::new(),
             aggregate,
         })
@@ -182,8 +198,9 @@ impl Groups {
             return Ok(false);
         }
         let keys = self.keys_of(batch)?;
-        let Some(firsts) = self.codes.first_rows(&keys) else { return Ok(false) };
-        self.add_coded(batch, &keys, firsts)?;
+        if !self.add_few(batch, &keys)? {
+            return Ok(false);
+        }
         self.count_memory();
         self.misses = 0;
         Ok(true)
@@ -192,14 +209,26 @@ impl Groups {
     /// Adds the rows of a batch to their groups, however many it has.
     fn add_any(&mut self, batch: &RecordBatch) -> Result<()> {
         let keys = self.keys_of(batch)?;
-        if let Some(firsts) = self.codes.first_rows(&keys) {
-            self.add_coded(batch, &keys, firsts)?;
-        } else {
+        if !self.add_few(batch, &keys)? {
             self.keys.intern(&keys, &mut self.groups)?;
             self.add(&self.arguments(batch)?)?;
         }
         self.count_memory();
         Ok(())
+    }
+
+    /// Adds the rows of a batch unless that needs a hash of each; returns whether it did.
+    fn add_few(&mut self, batch: &RecordBatch, keys: &[ArrayRef]) -> Result<bool> {
+        if let Some(integers) = &mut self.integers
+            && integers.intern(keys, &mut *self.keys, &mut self.groups)?
+        {
+            return self.add(&self.arguments(batch)?).map(|()| true);
+        }
+        let Some(firsts) = self.codes.first_rows(keys) else { return Ok(false) };
+        if matches!(keys, [key] if key.data_type().is_integer()) && !self.codes.are_runs() {
+            self.integers.get_or_insert_with(SmallIntegers::new);
+        }
+        self.add_coded(batch, keys, firsts).map(|()| true)
     }
 
     fn count_memory(&self) {
@@ -279,6 +308,7 @@ impl Groups {
             columns.extend(accumulator.state(EmitTo::All)?);
         }
         (self.keys, self.accumulators) = Self::empty(&self.aggregate)?;
+        self.integers = None;
         self.memory.free();
         Ok(Some(RecordBatch::try_new(self.aggregate.schema(), columns)?))
     }

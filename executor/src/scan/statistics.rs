@@ -1,9 +1,11 @@
 //! The estimates of a scan by which joins choose the side that they hold in memory.
 
+use arrow::datatypes::DataType;
 use datafusion::{
     common::{Statistics, stats::Precision},
     physical_plan::ExecutionPlan as _,
 };
+use genomdb_layout::block::{Column, Field};
 use genomdb_planner::{BlockGet, Pruning};
 
 use super::{ReadColumns, TableScanExec};
@@ -24,7 +26,11 @@ impl TableScanExec {
             None => self.stored_rows(is_one_partition),
         };
         for (index, column) in statistics.column_statistics.iter_mut().enumerate() {
-            let count = self.origin(index).and_then(|origin| self.distinct_values(origin));
+            let is_string = *self.schema().field(index).data_type() == DataType::Utf8;
+            let count = self.origin(index).and_then(|origin| match origin {
+                Origin::Stored(Field::Value(column)) if is_string => self.repeated_strings(*column),
+                _ => self.distinct_values(origin),
+            });
             column.distinct_count =
                 count.filter(|count| *count > 0).map_or(Precision::Absent, Precision::Inexact);
         }
@@ -53,6 +59,23 @@ impl TableScanExec {
         } else {
             Precision::Inexact(rows / partitions)
         }
+    }
+
+    /// Estimates the distinct strings of a column from its stored bytes; `None` unless they are few.
+    fn repeated_strings(&self, column: u16) -> Option<usize> {
+        /// The number of blocks from which the bytes of a row are estimated.
+        const SAMPLED: usize = 16;
+        /// A further distinct string takes at least about so many stored bytes.
+        const STRING_BYTES: u64 = 4;
+        /// Strings are few if each has so many rows on average.
+        const ROWS_MIN: u64 = 256;
+        let (blocks, mut rows, mut bytes) = (&self.survey.blocks, 0, 0);
+        for block in blocks.iter().step_by(blocks.len().div_ceil(SAMPLED).max(1)) {
+            let page = block.page.directories().get(block.index)?.page(Column::Value(column))?;
+            (rows, bytes) = (rows + u64::from(block.records), bytes + u64::from(page.length));
+        }
+        let rows_of_string = (rows * STRING_BYTES).checked_div(bytes).filter(|rows| *rows >= ROWS_MIN)?;
+        usize::try_from(self.survey.counts.records / rows_of_string).ok()
     }
 
     /// Returns the number of values in a column that has only names of the catalog.

@@ -38,6 +38,9 @@ const MEANINGS: [Meaning; 5] =
 /// Strings that stand for no value in a column that has none but numbers, dates or truth values otherwise.
 const MISSING: [&str; 11] = ["NA", "N/A", "n/a", "#N/A", "NaN", "nan", "NULL", "null", "None", ".", "-"];
 
+/// An integer with so many digits may exceed 64 bits.
+const LONG_DIGITS: usize = 19;
+
 /// Tells whether a text may stand for no value.
 pub(super) fn is_missing(cell: &str) -> bool {
     !cell.as_bytes().last().is_some_and(u8::is_ascii_digit) && MISSING.contains(&cell)
@@ -82,7 +85,7 @@ fn is_number(cell: &str, mark: Option<char>) -> bool {
     is_plain
         && fraction.is_none_or(digits)
         // A number that no 64 bits hold is the number of an account, or of a sample.
-        && (fraction.is_some() || exponent.is_some() || whole.len() < 19)
+        && (fraction.is_some() || exponent.is_some() || whole.len() < LONG_DIGITS)
         && exponent.is_none_or(|exponent| {
             digits(exponent.trim_start_matches(['+', '-'])) && (has_sign(exponent) || fraction.is_some())
         })
@@ -151,6 +154,8 @@ pub(super) struct Column {
     pub(super) has_value: bool,
     /// The first number with leading zeros.
     pub(super) padded: Option<String>,
+    /// The first integer that is too long to be read as a number.
+    long: Option<String>,
     /// Whether a comma appeared where it can only begin a fraction.
     has_fraction: bool,
     /// Whether a point appeared where it can only begin a fraction.
@@ -191,6 +196,7 @@ impl Default for Column {
             fits: [true; MEANINGS.len()],
             has_value: false,
             padded: None,
+            long: None,
             has_fraction: false,
             has_decimal_point: false,
             missing: None,
@@ -233,6 +239,7 @@ impl Column {
             self.thousands = (later.thousands.0, self.thousands.1.take().or(later.thousands.1));
         }
         self.padded = self.padded.take().or(later.padded);
+        self.long = self.long.take().or(later.long);
         self.missing = self.missing.take().or(later.missing);
         self.out_of_range = self.out_of_range.take().or(later.out_of_range);
         self.shapes.extend(later.shapes);
@@ -336,7 +343,10 @@ impl Column {
         if self.out_of_range.is_none() && self.fits.contains(&true) && is_out_of_range(cell) {
             self.out_of_range = Some(cell.to_owned());
         }
-        if let (is_numeric @ true, first) = &mut self.thousands
+        let number = cell.strip_prefix('-').unwrap_or(cell).as_bytes();
+        if number.len() >= LONG_DIGITS && number.iter().all(u8::is_ascii_digit) {
+            self.long.get_or_insert_with(|| cell.to_owned());
+        } else if let (is_numeric @ true, first) = &mut self.thousands
             && !cell.bytes().all(|byte| byte.is_ascii_digit())
         {
             if has_thousands(cell) {
@@ -362,6 +372,11 @@ impl Column {
     /// Returns a value with separators of thousands, if all values are numbers.
     pub(super) fn with_thousands(&self) -> Option<&str> {
         self.thousands.1.as_deref().filter(|_| self.thousands.0)
+    }
+
+    /// Returns an integer that is too long, if all other values are numbers without leading zeros.
+    pub(super) fn long_integer(&self) -> Option<&str> {
+        self.long.as_deref().filter(|_| self.thousands.0 && self.padded.is_none())
     }
 
     /// Whether the values are numbers, some with a point that cannot separate thousands.
@@ -395,7 +410,7 @@ impl Column {
 /// Whether digits are an integer without leading zeros that 64 bits hold.
 #[inline]
 fn is_plain(digits: &[u8]) -> bool {
-    matches!(digits, [b'0'] | [b'1'..=b'9', ..]) && digits.len() < 19
+    matches!(digits, [b'0'] | [b'1'..=b'9', ..]) && digits.len() < LONG_DIGITS
 }
 
 /// Returns the shape of a text: `Aa9` for `Sample12`.

@@ -275,6 +275,13 @@ fn numbers_that_do_not_fit_get_a_warning() {
         "line 1: n: `1,234,567` has thousands separators, so it is read as a string",
     ];
     assert_eq!(warnings, expected);
+    let (table, warnings) =
+        read(b"n\tid\n-1000000000000000000\t1000000000000000000\n5\tx\n", &Requested::default()).unwrap();
+    assert!(table.starts_with("n:Utf8 id:Utf8;"), "{table}");
+    assert_eq!(
+        warnings,
+        ["line 1: n: `-1000000000000000000` has more than 18 digits, so it is read as a string"]
+    );
 }
 
 #[test]

@@ -185,8 +185,9 @@ impl BlockReader {
     pub(super) fn tlens(&self) -> Result<Vec<i64>, LayoutError> {
         let mut tlens: Vec<i64> = self.integers(Column::Tlen)?;
         let distances: Vec<i64> = self.integers(Column::MateStart)?;
-        for ((tlen, contig), distance) in tlens.iter_mut().zip(self.mate_contigs()?).zip(distances) {
-            *tlen = tlen.wrapping_add(if *contig == 1 { distance } else { 0 });
+        let contigs: Vec<u32> = self.integers(Column::MateContig)?;
+        for ((tlen, contig), distance) in tlens.iter_mut().zip(contigs).zip(distances) {
+            *tlen = tlen.wrapping_add(if contig == 1 { distance } else { 0 });
         }
         Ok(tlens)
     }

@@ -2,6 +2,7 @@
 
 use arrow_array::RecordBatch;
 use bytes::Bytes;
+use genomdb_formats::Workers;
 use genomdb_layout::{
     block::{self, BlockEntry, EncodedBlock},
     index::IndexPage,
@@ -32,6 +33,8 @@ pub(super) struct BlockWriter<'a> {
     checksum: u128,
     /// Whether all nodes read typed pages; `None` until a block is large enough for them.
     is_typed: Option<bool>,
+    /// The blocks that are getting typed pages, while the next ones are made.
+    pending: Workers<EncodedBlock>,
 }
 
 impl<'a> BlockWriter<'a> {
@@ -46,10 +49,11 @@ impl<'a> BlockWriter<'a> {
             zones: Vec::new(),
             checksum: 0,
             is_typed: None,
+            pending: Workers::new(2),
         }
     }
 
-    pub(super) fn push(&mut self, mut block: EncodedBlock, rows: &RecordBatch) {
+    pub(super) fn push(&mut self, block: EncodedBlock, rows: &RecordBatch) {
         // The checksum recognises a file that any release has loaded or erased, so it is that of the untyped pages.
         for (_, value) in block.values(self.table, self.source) {
             let sums = [self.checksum.to_le_bytes(), xxh3_128(&value).to_le_bytes()];
@@ -58,8 +62,25 @@ impl<'a> BlockWriter<'a> {
         if rows.num_rows() >= TYPED_ROWS_MIN
             && *self.is_typed.get_or_insert_with(|| upgrade::shared_layout(self.database) >= 20)
         {
-            block = with_typed_pages(&block, rows);
+            let rows = rows.clone();
+            self.pending.push(move || with_typed_pages(&block, &rows));
+            self.put_pending(|pending| !pending.has_room());
+        } else {
+            self.put_pending(|_| true);
+            self.put(block);
         }
+    }
+
+    /// Waits for pending blocks and writes them, as long as they are due.
+    fn put_pending(&mut self, is_due: impl Fn(&Workers<EncodedBlock>) -> bool) {
+        while is_due(&self.pending)
+            && let Some(block) = self.pending.pop()
+        {
+            self.put(block);
+        }
+    }
+
+    fn put(&mut self, block: EncodedBlock) {
         self.writer.put_block(&block);
         self.entries.push(block.entry);
         self.zones.push(block.zones);
@@ -67,6 +88,7 @@ impl<'a> BlockWriter<'a> {
 
     /// Writes the index; without rows there is none.
     pub(super) fn finish(mut self) -> Written {
+        self.put_pending(|_| true);
         let (table, source) = (self.table, self.source);
         let bytes = self.entries.iter().map(|entry| entry.directory.total_bytes()).sum();
         let index = IndexPage::new(self.entries).with_zones(&self.zones);

@@ -24,7 +24,7 @@ use crate::{
 const AHEAD_BYTES_MAX: usize = 128 << 20;
 
 /// The records over one position take one part in so many of the query's memory. Those before them take as much again.
-const MEMORY_PARTS: usize = 4;
+const MEMORY_PARTS: usize = 6;
 
 /// Batches, each in genome order. If one comes with a position, the later ones may start there, before its last row.
 type Rows = BoxStream<'static, Result<(RecordBatch, Option<i64>)>>;
