@@ -6,6 +6,7 @@
 mod cell;
 mod cells;
 mod dialect;
+mod gene_dates;
 mod lines;
 mod parts;
 mod reader;

@@ -96,11 +96,12 @@ async fn no_row_is_lost_by_zones() {
 #[tokio::test(flavor = "multi_thread")]
 async fn a_table_that_is_joined_with_its_few_groups_is_read_within_their_limits() {
     let test = TestNode::with(&Config::default());
-    let rows = "SELECT 'lane ' || value // 50000 AS lane, value % 1000 AS n FROM range(200000) s (value)";
+    let rows = "SELECT 'lane ' || (value // 50000) AS lane, value % 1000 AS n FROM range(200000) s (value)";
     test.query(&format!("CREATE TABLE t AS {rows}")).await.unwrap();
-    let query = "SELECT count(*) FROM t JOIN (SELECT lane, avg(n) AS mean FROM t GROUP BY 1) USING (lane) \
+    let query = "SELECT count(*) FROM t JOIN (SELECT lane, avg(n) AS mean FROM t GROUP BY 1) s USING (lane) \
                  WHERE n > 1.9 * mean";
-    assert_eq!(test.query(query).await.unwrap().lines().last(), Some("10000"));
+    let count = test.query(query).await.unwrap();
+    assert!(count.contains("| 10000 "), "{count}");
     let plan = test.query(&format!("EXPLAIN ANALYZE {query}")).await.unwrap();
     assert!(plan.contains("JoinBoundExec"), "{plan}");
 }

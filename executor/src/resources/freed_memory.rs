@@ -8,7 +8,7 @@ use std::sync::atomic::{AtomicUsize, Ordering};
 use parking_lot::Mutex;
 
 /// The process is measured whenever operators have taken or given back so many more bytes.
-const INTERVAL_BYTES: usize = 8 << 20;
+const INTERVAL_BYTES: usize = 16 << 20;
 /// The bytes that the process may have beyond the limit.
 const SLACK_BYTES: usize = 128 << 20;
 /// The bytes by which it must grow between two releases.
@@ -60,7 +60,7 @@ mod tests {
         let freed = FreedMemory::default();
         // The mebibytes of the process, those in use, and whether the rest is released under a limit of 500.
         let steps =
-            [(600, 100, false), (700, 400, true), (1000, 900, true), (1020, 900, false), (1100, 900, true)];
+            [(600, 100, false), (700, 400, true), (1000, 900, true), (920, 900, false), (1100, 900, true)];
         for (mebibytes, in_use, is_released) in steps.into_iter().chain([(300, 200, false), (700, 200, true)])
         {
             let resident = Cell::new(mebibytes);

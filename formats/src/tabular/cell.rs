@@ -126,22 +126,6 @@ fn is_date(cell: &str) -> bool {
     is_shaped && Date32Type::parse(cell).is_some()
 }
 
-/// Tells whether a spreadsheet may have made a date of a gene's name, as `1-Mar` of MARCH1 and `2-Sep` of SEPT2.
-#[inline]
-pub(super) fn is_gene_made_date(cell: &str) -> bool {
-    matches!(
-        cell.as_bytes(),
-        [_, b'-', _, _, _] | [_, _, b'-', _, _, _] | [_, _, _, b'-', _] | [_, _, _, b'-', _, _]
-    ) && is_day_and_month(cell)
-}
-
-fn is_day_and_month(cell: &str) -> bool {
-    let Some((day, month)) = cell.split_once('-') else { return false };
-    let is_day = |text: &str| matches!(text.parse::<u8>(), Ok(1..=31)) && text.len() <= 2;
-    let is_month = |text: &str| matches!(text, "Mar" | "Sep" | "Dec" | "Oct" | "Apr" | "Feb" | "Nov");
-    (is_day(day) && is_month(month)) || (is_month(day) && is_day(month))
-}
-
 /// The most shapes that are kept of a column.
 const SHAPES_MAX: usize = 256;
 
@@ -490,15 +474,6 @@ mod tests {
                 let shown = |own: &Column| format!("{:?}", Column { shapes: HashSet::new(), ..own.clone() });
                 proptest::prop_assert_eq!((shown(&quick), &quick.shapes), (shown(&thorough), &thorough.shapes));
             }
-        }
-    }
-
-    #[test]
-    fn genes_that_became_dates_are_seen() {
-        for (cell, expected) in
-            [("1-Mar", true), ("Sep-02", true), ("MARCH1", false), ("HLA-A", false), ("40-Mar", false)]
-        {
-            assert_eq!(is_gene_made_date(cell), expected, "{cell}");
         }
     }
 }

@@ -1,6 +1,6 @@
 //! The cells of some rows, in one text.
 
-use super::{Dialect, cell::is_gene_made_date, rows::Row};
+use super::{Dialect, gene_dates::is_gene_made_date, rows::Row};
 
 /// Rows with a cell for each column.
 #[derive(Debug, Default)]

@@ -2,7 +2,7 @@
 
 use std::sync::Arc;
 
-use super::{cell::is_gene_made_date, cells::Cells, text::TextRows, workbook::Workbook};
+use super::{cells::Cells, gene_dates::is_gene_made_date, text::TextRows, workbook::Workbook};
 use crate::{Fault, FormatError, RecordLocation, RejectedRecord, warning::Warnings};
 
 /// A row, with a cell for each column.

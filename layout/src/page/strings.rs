@@ -107,12 +107,15 @@ pub(crate) struct Scratch {
 
 /// Appends byte strings, compressed at `level`.
 pub(crate) fn encode(strings: &Strings, level: i32, scratch: &mut Scratch, out: &mut Vec<u8>) {
-    if !encode_repeated(strings, level, scratch, out) {
+    if number_rows(strings, scratch) {
+        put_numbered(strings, (level, Order::None), scratch, out);
+    } else {
         put_plain(strings, level, scratch, out);
     }
 }
 
-/// Appends byte strings if they repeat so often that a dictionary pays, and returns whether they do.
+/// Appends byte strings if they repeat so often that a dictionary pays, and returns whether they do. Runs of equal
+/// ones, as in a sorted column, take next to nothing.
 pub(crate) fn encode_repeated(
     strings: &Strings,
     level: i32,
@@ -121,11 +124,17 @@ pub(crate) fn encode_repeated(
 ) -> bool {
     let repeat = number_rows(strings, scratch);
     if repeat {
-        out.push(DICTIONARY);
-        put_dictionary(strings, level, scratch, out);
-        integers::encode(&scratch.numbers, Order::None, out);
+        let order = if scratch.numbers.is_sorted() { Order::Delta } else { Order::None };
+        put_numbered(strings, (level, order), scratch, out);
     }
     repeat
+}
+
+/// Appends the dictionary, and the number of each row's string.
+fn put_numbered(strings: &Strings, (level, order): (i32, Order), scratch: &Scratch, out: &mut Vec<u8>) {
+    out.push(DICTIONARY);
+    put_dictionary(strings, level, scratch, out);
+    integers::encode(&scratch.numbers, order, out);
 }
 
 /// Appends byte strings that are quality scores.
@@ -151,9 +160,7 @@ pub(crate) fn encode_sparse(strings: &Strings, level: i32, scratch: &mut Scratch
     let common = (0_i64..).zip(&counts).max_by_key(|(_, count)| **count).map_or(0, |(number, _)| number);
     let others = strings.len() - counts.get(common as usize).copied().unwrap_or(0);
     if others > strings.len() / 4 {
-        out.push(DICTIONARY);
-        put_dictionary(strings, level, scratch, out);
-        return integers::encode(&scratch.numbers, Order::None, out);
+        return put_numbered(strings, (level, Order::None), scratch, out);
     }
     out.push(SPARSE);
     put_dictionary(strings, level, scratch, out);

@@ -20,7 +20,8 @@ use crate::{
 
 /// Returns the bytes of a value, if the type is stored as integers.
 fn integer_width(data_type: &DataType) -> Option<usize> {
-    data_type.primitive_width().filter(|width| *width <= 8 && !data_type.is_floating())
+    let is_one_integer = !data_type.is_floating() && !matches!(data_type, DataType::Interval(_));
+    data_type.primitive_width().filter(|width| *width <= 8 && is_one_integer)
 }
 
 /// Appends a column, and returns whether this encoding suits it.
