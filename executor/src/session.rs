@@ -171,7 +171,7 @@ fn analyzer_rules() -> Vec<Arc<dyn AnalyzerRule + Send + Sync>> {
         Arc::new(Optional(OverlapCountRule)),
         Arc::new(DecorrelateRule),
         Arc::new(ContigNumberRule),
-        Arc::new(RangeFrameRule),
+        Arc::new(RangeFrameRule::sparing_positions(StoredTable::has_coordinates)),
     ];
     // These rules run last: only then is `||` known to join text.
     let last: [Arc<dyn AnalyzerRule + Send + Sync>; 6] = [

@@ -32,15 +32,10 @@ use datafusion::{
         },
     },
 };
-use futures::{
-    StreamExt as _, TryStreamExt as _,
-    stream::{self, BoxStream},
-};
+use futures::{StreamExt as _, TryStreamExt as _, stream};
 
 use self::order::Entry;
-use crate::resources::{begun::Begun, memory::MERGE, reactor::off_the_reactor, spill};
-
-type Batches = BoxStream<'static, Result<RecordBatch>>;
+use crate::resources::{Batches, begun::Begun, memory::MERGE, reactor::off_the_reactor, slices, spill};
 
 /// The fewest batches of a run. The merge holds a few batches of each run that it reads.
 const RUN_BATCHES_MIN: usize = 128;
@@ -152,6 +147,9 @@ impl Run {
         });
         let order = order.await.map_err(|error| exec_datafusion_err!("{error}"))?;
         self.memory.shrink(key_bytes);
+        if order.is_sorted_by_key(Entry::position) {
+            return Ok(self.as_it_is(batch_rows));
+        }
         // Other tasks of the thread get their turn, such as the one that cancels the query.
         Ok(stream::iter(self.into_order(order, batch_rows)).then(after_yield).boxed())
     }
@@ -165,6 +163,14 @@ impl Run {
             largest = largest.max(off_the_reactor(|| file.append_batch(&batch))?);
         }
         Ok(file.finish()?.map(|file| SortedSpillFile { file, max_record_batch_memory: largest }))
+    }
+
+    /// Returns rows that are in order already. Each batch gives its share of the memory back when it leaves.
+    fn as_it_is(self, batch_rows: usize) -> Batches {
+        let Self { batches, memory, .. } = self;
+        let share = memory.size() / batches.len().max(1);
+        let batches = batches.into_iter().inspect(move |_| memory.shrink(share));
+        stream::iter(batches.flat_map(move |batch| slices(batch, batch_rows))).then(after_yield).boxed()
     }
 
     fn into_order(

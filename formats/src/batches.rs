@@ -189,6 +189,14 @@ impl BatchReader {
         unread.kept = kept.collect();
     }
 
+    /// Asks, just before a row group of a Parquet file is read, whether it is needed. The function gets its number.
+    #[doc(hidden)]
+    pub fn ask_before_row_groups(&mut self, is_needed: impl Fn(usize) -> bool + Send + 'static) {
+        if let Some(unread) = &mut self.unread {
+            unread.is_needed = Box::new(is_needed);
+        }
+    }
+
     /// Reads only some columns of a Parquet file, by their indexes; the others get the type Null. It has no effect
     /// once a batch is read.
     pub fn read_only(&mut self, is_read: impl Fn(usize) -> bool) {

@@ -220,6 +220,8 @@ struct From {
     left: Vec<DFSchemaRef>,
     /// The keys of the joins with USING or NATURAL.
     merged_keys: Vec<merged_key::MergedKey>,
+    /// The planned subqueries without an alias.
+    unnamed: Vec<sql::TableFactor>,
     /// The tabular files that were given the column `source`.
     with_source: Vec<String>,
 }

@@ -1,6 +1,8 @@
 //! `ORDER BY … LIMIT` returns the first rows of the whole sort.
 
-use genomdb_engine::{Config, Node};
+use std::sync::Arc;
+
+use genomdb_engine::{Config, Node, Observer, Principal, Silent, Statement};
 
 use crate::regions::{files, load, rows};
 
@@ -41,5 +43,29 @@ async fn the_first_rows_are_those_of_the_whole_sort() {
         }
         let plan = rows(&node, "EXPLAIN SELECT seq FROM reads ORDER BY tlen DESC LIMIT 10").await.concat();
         assert!(plan.contains("top=10"), "{plan}");
+    }
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn the_zones_of_plain_tables_and_parquet_files_lose_no_first_row() {
+    let directory = tempfile::tempdir().unwrap();
+    let node = Node::open(&directory.path().join("data"), &Config::default()).unwrap();
+    // The wide column makes many blocks and row groups. The keys tie across them, and the last ones have the NULLs.
+    let file = directory.path().join("t.parquet").display().to_string();
+    let query = "SELECT n, nullif(n // 9000, 4) AS k, 'k' || nullif((n // 7000) % 3, 2) AS s, repeat('x', 2000) AS wide \
+        FROM range(40000) AS numbers (n)";
+    let copy = format!("COPY ({query}) TO '{file}'");
+    let (session, observer) = (node.session(Principal::local()), Arc::new(Silent) as Arc<dyn Observer>);
+    node.query(&session, &Statement::parse(&copy).unwrap(), &observer).await.unwrap();
+    load(&node, file.as_ref(), "t").await;
+    for table in ["t".to_owned(), format!("'{file}'")] {
+        for keys in
+            ["k, n DESC", "k DESC NULLS LAST, n DESC", "k NULLS FIRST, n DESC", "s DESC NULLS LAST, -n", "n"]
+        {
+            let query = format!("SELECT n, k, s FROM {table} WHERE n % 5 > 0 ORDER BY {keys}");
+            let first = format!("{query} LIMIT 20");
+            assert_eq!(rows(&node, &first).await, rows(&node, &query).await[..20], "{first}");
+            assert!(rows(&node, &format!("EXPLAIN {first}")).await.concat().contains("top=20"), "{first}");
+        }
     }
 }

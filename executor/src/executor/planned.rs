@@ -1,6 +1,6 @@
 //! A query from its physical plan on: its estimated work, and its stream of record batches.
 
-use std::sync::Arc;
+use std::{borrow::Cow, cell::LazyCell, sync::Arc};
 
 use datafusion::{
     common::{
@@ -21,6 +21,7 @@ use datafusion::{
         sorts::sort::SortExec,
         streaming::StreamingTableExec,
     },
+    prelude::SessionConfig,
 };
 use genomdb_planner::{WarningCode, Warnings};
 
@@ -34,7 +35,7 @@ use crate::{
         large_join::{self, Reading},
         large_sort,
         large_values::Bounds,
-        nulls_first, range_frames, relative_ranks, whole_windows,
+        nulls_first, relative_ranks, whole_windows,
     },
     settings::pushdown,
 };
@@ -109,7 +110,7 @@ impl Planned {
             // The metrics of a task are assigned to the operators that were planned.
             (true, true) if !plan.is::<AnalyzeExec>() => return for_stage(plan).map(Transformed::no),
             (true, _) => return Ok(Transformed::no(plan)),
-            (false, false) => return bounds.apply(range_frames::apply(plan)?),
+            (false, false) => return bounds.apply(plan),
             (false, true) => {}
         }
         let own = Arc::clone(bounds);
@@ -122,7 +123,7 @@ impl Planned {
         if large_groups::applies_to(&plan)? && self.may_spill() {
             plan = large_groups::apply(plan)?;
         }
-        let Transformed { data, transformed, .. } = bounded(range_frames::apply(few_groups::apply(plan)?)?)?;
+        let Transformed { data, transformed, .. } = bounded(few_groups::apply(plan)?)?;
         Ok(Transformed::new_transformed(
             large_sort::apply(whole_windows::apply(data)?)?,
             transformed || has_runs,
@@ -197,11 +198,7 @@ pub(crate) async fn operators(
     state: &SessionState,
     runtime: &RuntimeEnv,
 ) -> Result<Arc<dyn ExecutionPlan>> {
-    let replaced = match state.config().get_extension().filter(|_| pushdown(state.config().options())) {
-        Some(spills) => with_bounded_functions(optimized, &Quantiles::new(&runtime.memory_pool, spills))?,
-        None => None,
-    };
-    let optimized = replaced.as_ref().unwrap_or(optimized);
+    let optimized = &*with_bounded_functions(optimized, state.config(), runtime)?;
     // `SessionState::create_physical_plan` would optimize it again.
     let plan = awaited_off_the_reactor(state.query_planner().create_physical_plan(optimized, state)).await?;
     #[cfg(feature = "distributed")]
@@ -211,20 +208,31 @@ pub(crate) async fn operators(
     Ok(plan)
 }
 
-/// Returns the plan without the quantiles and ranks that hold all their rows; `None` if it has none, and needs no copy.
-fn with_bounded_functions(plan: &LogicalPlan, quantiles: &Quantiles) -> Result<Option<LogicalPlan>> {
-    let replacement = |node: &LogicalPlan| match node {
-        LogicalPlan::Aggregate(aggregate) => quantiles.replaced(aggregate),
-        LogicalPlan::Window(window) => relative_ranks::replaced(window),
-        _ => Ok(None),
-    };
+/// Returns the plan without the quantiles and ranks that hold all their rows.
+fn with_bounded_functions<'p>(
+    plan: &'p LogicalPlan,
+    config: &SessionConfig,
+    runtime: &RuntimeEnv,
+) -> Result<Cow<'p, LogicalPlan>> {
     let search = plan.apply_with_subqueries(|node| {
-        Ok(replacement(node)?.map_or(TreeNodeRecursion::Continue, |_| TreeNodeRecursion::Stop))
+        Ok(match node {
+            LogicalPlan::Aggregate(_) | LogicalPlan::Window(_) => TreeNodeRecursion::Stop,
+            _ => TreeNodeRecursion::Continue,
+        })
     })?;
-    let replace = |node| Ok(replacement(&node)?.map_or(Transformed::no(node), Transformed::yes));
-    (search == TreeNodeRecursion::Stop)
-        .then(|| plan.clone().transform_up_with_subqueries(replace).data())
-        .transpose()
+    if search != TreeNodeRecursion::Stop || !pushdown(config.options()) {
+        return Ok(Cow::Borrowed(plan));
+    }
+    let quantiles = LazyCell::new(|| Some(Quantiles::new(&runtime.memory_pool, config.get_extension()?)));
+    let replaced = plan.clone().transform_up_with_subqueries(|node| {
+        let replacement = match &node {
+            LogicalPlan::Aggregate(aggregate) if let Some(own) = &*quantiles => own.replaced(aggregate)?,
+            LogicalPlan::Window(window) => relative_ranks::replaced(window)?,
+            _ => None,
+        };
+        Ok(replacement.map_or(Transformed::no(node), Transformed::yes))
+    });
+    replaced.data().map(Cow::Owned)
 }
 
 pub(crate) fn task_context(

@@ -14,6 +14,7 @@ use futures::{
 };
 
 use super::pileup::Pileup;
+use crate::resources::slices;
 
 /// The rows that are finished.
 pub(crate) type Finished = Box<dyn Iterator<Item = Result<RecordBatch>> + Send>;
@@ -143,10 +144,4 @@ fn one_by_one(
         run_blocking(metrics.clone(), move || each.rows(&batch?))
     });
     tasks.buffered(at_once)
-}
-
-/// Cuts a batch into several; none if it is empty.
-fn slices(batch: RecordBatch, rows_max: usize) -> impl Iterator<Item = Result<RecordBatch>> {
-    let rows = batch.num_rows();
-    (0..rows).step_by(rows_max.max(1)).map(move |from| Ok(batch.slice(from, rows_max.min(rows - from))))
 }

@@ -86,6 +86,12 @@ impl StoredTable {
         Some(provider_as_source(Arc::new(Self::new(Arc::new(dataset.seen_as(View::Calls)), *pushdown))))
     }
 
+    /// Whether a table or file has alignments, variants or features.
+    pub(crate) fn has_coordinates(table: &Arc<dyn TableSource>) -> bool {
+        source_as_provider(table)
+            .is_ok_and(|own| own.downcast_ref().is_some_and(|table: &Self| table.dataset.has_coordinates()))
+    }
+
     pub(crate) fn metadata(&self) -> TableMetadata {
         Arc::clone(self.dataset.metadata())
     }

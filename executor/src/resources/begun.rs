@@ -2,7 +2,7 @@
 
 use std::sync::Arc;
 
-use arrow::{array::RecordBatch, datatypes::SchemaRef};
+use arrow::datatypes::SchemaRef;
 use datafusion::{
     common::{Result, internal_err},
     execution::{SendableRecordBatchStream, TaskContext},
@@ -12,13 +12,10 @@ use datafusion::{
         streaming::{PartitionStream, StreamingTableExec},
     },
 };
-use futures::{
-    StreamExt as _,
-    stream::{self, BoxStream},
-};
+use futures::{StreamExt as _, stream};
 use parking_lot::Mutex;
 
-type Batches = BoxStream<'static, Result<RecordBatch>>;
+use super::Batches;
 
 /// The rows of an input that has begun to run.
 #[derive(derive_more::Debug)]

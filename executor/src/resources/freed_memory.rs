@@ -33,7 +33,8 @@ impl FreedMemory {
     }
 
     fn check(&self, limit: usize, resident: impl Fn() -> Option<usize>, release: impl FnOnce()) {
-        let Some((mut in_use, bytes)) = self.in_use.try_lock().zip(resident()) else { return };
+        let Some(mut in_use) = self.in_use.try_lock().filter(|_| limit < usize::MAX) else { return };
+        let Some(bytes) = resident() else { return };
         *in_use = bytes.min(*in_use);
         if bytes > limit.saturating_add(SLACK_BYTES).max(*in_use + GROWTH_BYTES) {
             release();

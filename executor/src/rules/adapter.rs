@@ -2,7 +2,6 @@
 
 use std::{collections::HashMap, fmt, sync::Arc};
 
-use arrow::array::RecordBatch;
 use datafusion::{
     common::{Result, Statistics, internal_err, tree_node::TreeNodeRecursion},
     execution::{SendableRecordBatchStream, TaskContext},
@@ -14,15 +13,14 @@ use datafusion::{
         stream::RecordBatchStreamAdapter,
     },
 };
-use futures::{
-    StreamExt as _,
-    stream::{self, BoxStream},
-};
+use futures::{StreamExt as _, stream};
 use parking_lot::Mutex;
 
-use crate::{resources::begun::Begun, scan::narrowing::with_input};
+use crate::{
+    resources::{Batches, begun::Begun},
+    scan::narrowing::with_input,
+};
 
-pub(crate) type Batches = BoxStream<'static, Result<RecordBatch>>;
 type Adapt = dyn Fn(SendableRecordBatchStream, usize, &Arc<TaskContext>) -> Batches + Send + Sync;
 
 #[derive(Clone, derive_more::Debug)]

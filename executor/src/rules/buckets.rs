@@ -23,10 +23,7 @@ use futures::{
     stream::{self, BoxStream},
 };
 
-use crate::{
-    resources::{memory::limit_bytes, reactor::off_the_reactor},
-    rules::adapter::Batches,
-};
+use crate::resources::{Batches, memory::limit_bytes, reactor::off_the_reactor};
 
 /// The most times that rows are divided. What is still too large then has few keys.
 pub(super) const DIVISIONS_MAX: u64 = 3;

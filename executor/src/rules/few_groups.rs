@@ -35,8 +35,11 @@ use datafusion::{
 use futures::{StreamExt as _, TryStreamExt as _, stream};
 
 use self::small_integers::SmallIntegers;
-use super::adapter::{Batches, Finish, bypassed, replacing};
-use crate::{key_codes::KeyCodes, resources::memory::limit_bytes};
+use super::adapter::{Finish, bypassed, replacing};
+use crate::{
+    key_codes::KeyCodes,
+    resources::{Batches, memory::limit_bytes, slices},
+};
 
 /// The functions whose state of a group has a fixed size, if their arguments are numbers.
 const FUNCTIONS: [&str; 9] = ["count", "sum", "avg", "min", "max", "stddev", "stddev_pop", "var", "var_pop"];
@@ -112,9 +115,7 @@ fn other_rows(rows: SendableRecordBatchStream, groups: Groups, batch_rows: usize
                 }
             }
             if let Some(state) = groups.state()? {
-                let all = state.num_rows();
-                let starts = stream::iter((0..all).step_by(batch_rows));
-                finish(starts.map(move |start| Ok(state.slice(start, batch_rows.min(all - start)))).boxed());
+                finish(stream::iter(slices(state, batch_rows)).boxed());
             }
             Ok(None)
         });

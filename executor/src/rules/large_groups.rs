@@ -23,12 +23,12 @@ use foldhash::HashSet;
 use futures::{FutureExt as _, StreamExt as _, TryStreamExt as _, future::BoxFuture, stream};
 
 use super::{
-    adapter::{Batches, Finish, bypassed, over},
+    adapter::{Finish, bypassed, over},
     buckets::{self, DIVISIONS_MAX, Division},
     large_sort, needs,
     read_ahead::ReadAhead,
 };
-use crate::resources::{reactor::off_the_reactor, spill};
+use crate::resources::{Batches, reactor::off_the_reactor, spill};
 
 type Plan = Arc<dyn ExecutionPlan>;
 type Keys = Arc<[Arc<dyn PhysicalExpr>]>;

@@ -39,12 +39,14 @@ use self::{
     sides::Side,
 };
 use super::{
-    adapter::Batches,
     large_sort,
     needs::Needs,
     yielding::{paced, unpaced},
 };
-use crate::{resources::begun::Begun, sort::Sort};
+use crate::{
+    resources::{Batches, begun::Begun},
+    sort::Sort,
+};
 
 type Plan = Arc<dyn ExecutionPlan>;
 type SharedPlan = Shared<BoxFuture<'static, Result<Plan, Arc<DataFusionError>>>>;

@@ -27,7 +27,7 @@ use datafusion::{
 };
 use futures::StreamExt as _;
 
-use super::adapter::replacing;
+use super::{adapter::replacing, first_of_groups::with_early_filter};
 
 pub(super) const NAME: &str = "RankWindowAggExec";
 const FUNCTIONS: [&str; 3] = ["row_number", "rank", "dense_rank"];
@@ -42,9 +42,13 @@ impl PhysicalOptimizerRule for RanksRule {
         plan: Arc<dyn ExecutionPlan>,
         config: &ConfigOptions,
     ) -> Result<Arc<dyn ExecutionPlan>> {
-        plan.transform_up(|plan| {
-            let ranks = plan.downcast_ref().filter(|_| crate::settings::pushdown(config)).and_then(ranks);
-            Ok(ranks.map_or(Transformed::no(plan), Transformed::yes))
+        if !crate::settings::pushdown(config) {
+            return Ok(plan);
+        }
+        plan.transform_down(|plan| {
+            let replaced =
+                with_early_filter(&plan).transpose()?.or_else(|| plan.downcast_ref().and_then(ranks));
+            Ok(replaced.map_or(Transformed::no(plan), Transformed::yes))
         })
         .data()
     }

@@ -7,7 +7,7 @@ use datafusion::{
 };
 use futures::{StreamExt as _, TryStreamExt as _, stream};
 
-use super::adapter::Batches;
+use crate::resources::Batches;
 
 /// The bytes that a hash table takes for a row.
 const ROW_BYTES: usize = 32;

@@ -13,8 +13,7 @@ use datafusion::{
 };
 use futures::{StreamExt as _, TryStreamExt as _, stream};
 
-use super::adapter::Batches;
-use crate::resources::memory::limit_bytes;
+use crate::resources::{Batches, memory::limit_bytes};
 
 /// The rows of a segment, in batches of the session's size. Its hash table should fit into the cache of a core.
 pub(super) const SEGMENT_BATCHES: usize = 4;

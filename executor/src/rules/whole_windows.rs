@@ -15,14 +15,17 @@ use datafusion::{
 };
 use futures::StreamExt as _;
 
-use super::{adapter::replacing, segments::Segments, window_totals};
+use super::{adapter::replacing, segments::Segments, sliding_frames, window_totals};
 use crate::{resources::begun::Begun, scan::narrowing::with_input};
 
 type Plan = Arc<dyn ExecutionPlan>;
 
-/// Returns a plan whose windows with PARTITION BY work in segments.
+/// Returns a plan whose windows have GenomDB's own operators, or work in segments if they have PARTITION BY.
 pub(crate) fn apply(plan: Plan) -> Result<Plan> {
     plan.transform_up(|plan| {
+        if let Some(frames) = plan.downcast_ref().and_then(sliding_frames::plan) {
+            return Ok(Transformed::yes(frames));
+        }
         let Some(window) = plan.downcast_ref::<WindowAggExec>() else { return Ok(Transformed::no(plan)) };
         if let Some(totals) = window_totals::plan(window) {
             return Ok(Transformed::yes(totals));

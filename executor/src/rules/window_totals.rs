@@ -27,11 +27,8 @@ use datafusion::{
 };
 use futures::{StreamExt as _, TryStreamExt as _, stream};
 
-use super::{
-    adapter::{Batches, replacing},
-    buckets::Bucket,
-};
-use crate::resources::spill;
+use super::{adapter::replacing, buckets::Bucket};
+use crate::resources::{Batches, spill};
 
 type Exprs = Vec<Arc<dyn PhysicalExpr>>;
 

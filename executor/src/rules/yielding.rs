@@ -25,8 +25,8 @@ use datafusion::{
 };
 use futures::{StreamExt as _, TryStreamExt as _, stream};
 
-use super::adapter::{AdapterExec, Batches, adapted};
-use crate::scan::narrowing::with_input;
+use super::adapter::{AdapterExec, adapted};
+use crate::{resources::Batches, scan::narrowing::with_input};
 
 const PACED: &str = "PacedExec";
 

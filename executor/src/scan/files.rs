@@ -97,6 +97,10 @@ async fn begin(scan: TableScanExec, files: Arc<dyn FileTable>, warnings: Warning
     let filters =
         scan.filters.get(..scan.safe_filters).filter(|_| !scan.has_coordinates()).unwrap_or_default();
     let keep = keep_blocks(&scan.dataset.columns.schema, filters)?;
+    let keep = match &scan.top {
+        Some(top) => top.with_row_groups(keep),
+        None => keep,
+    };
     let parts = SpawnedTask::spawn_blocking(move || {
         let mut known = scan.join_names.iter().filter_map(|(column, names)| Some((column, names.get()?)));
         let selection =

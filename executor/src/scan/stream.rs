@@ -36,7 +36,7 @@ use super::{
     read_metrics::ReadMetrics,
     selection::BlockCursor,
 };
-use crate::resources::usage::Usage;
+use crate::resources::{slices, usage::Usage};
 
 /// The most blocks of a unit of work.
 const UNIT_BLOCKS_MAX: usize = 16;
@@ -244,7 +244,10 @@ pub(super) fn joined(
 ) -> impl Stream<Item = Result<RecordBatch>> + Send {
     let batches = units.map_ok(move |UnitRows { blocks, memory }| {
         let batches = join(blocks).into_iter().flat_map(move |batch| match batch {
-            Ok(batch) => slices(&batch, rows_max),
+            Ok(batch) if batch.num_rows() > rows_max.max(JOINED_ROWS_MAX) => {
+                slices(batch, rows_max).collect()
+            }
+            Ok(batch) => vec![Ok(batch)],
             Err(error) => vec![Err(error)],
         });
         futures::stream::iter(batches.inspect(move |_| {
@@ -252,16 +255,6 @@ pub(super) fn joined(
         }))
     });
     batches.try_flatten()
-}
-
-/// Cuts a batch that is much larger than operators like.
-fn slices(batch: &RecordBatch, rows_max: usize) -> Vec<Result<RecordBatch>> {
-    let rows = batch.num_rows();
-    if rows <= rows_max.max(JOINED_ROWS_MAX) {
-        return vec![Ok(batch.clone())];
-    }
-    let starts = (0..rows).step_by(rows_max.max(1));
-    starts.map(|start| Ok(batch.slice(start, rows_max.min(rows - start)))).collect()
 }
 
 /// Joins batches where most rows were filtered out: operators work better on full ones.

@@ -6,7 +6,7 @@
 use std::{collections::BTreeSet, sync::Arc};
 
 use arrow::{
-    array::{Array as _, ArrayRef, BooleanArray, BooleanBufferBuilder, Scalar, UInt32Array},
+    array::{Array as _, ArrayRef, BooleanArray, BooleanBufferBuilder, Datum, Scalar, UInt32Array},
     compute::{SortOptions, kernels::cmp, take_arrays},
     row::{RowConverter, SortField},
 };
@@ -22,12 +22,15 @@ use datafusion::{
     physical_plan::{ExecutionPlan, sorts::sort::SortExec},
     scalar::ScalarValue,
 };
-use genomdb_layout::block::{Field, RowRanges};
+use genomdb_layout::{
+    block::{Field, RowRanges},
+    rows::{ColumnZones, KeepBlocks},
+};
 use genomdb_planner::BlockGet;
 use parking_lot::Mutex;
 
 use super::{ReadColumns, TableScanExec, narrowing::with_input, selection::bounds};
-use crate::settings::pushdown;
+use crate::{columns::Origin, settings::pushdown};
 
 /// With more rows, most blocks have one of them.
 const ROWS_MAX: usize = 4096;
@@ -44,6 +47,8 @@ pub(super) struct Top {
     first_order: SortOptions,
     /// The field of the first key, if its zones tell which blocks have no row among the first.
     zoned: Option<Field>,
+    /// The same for a column of a plain table or a tabular file.
+    zoned_column: Option<u16>,
     converter: RowConverter,
     /// The keys, the block and the row of each. A row that is offered twice is here once.
     best: Mutex<BTreeSet<(Vec<u8>, BlockId, usize)>>,
@@ -103,7 +108,36 @@ impl Top {
                 block.page.directories().get(block.index).is_none_or(|block| test.may_hold(block))
             });
         }
+        if self.zoned_column.is_some() {
+            blocks.retain(|block| self.may_have_first(block.page.zones(), block.index));
+        }
         Ok(())
+    }
+
+    /// Returns a test for the row groups of files that asks another one too. Its answers change as rows are found.
+    pub(super) fn with_row_groups(self: &Arc<Self>, other: Option<KeepBlocks>) -> Option<KeepBlocks> {
+        if self.zoned_column.is_none() {
+            return other;
+        }
+        let top = Arc::clone(self);
+        Some(Arc::new(move |zones, rows| {
+            let kept = other.as_ref().map_or_else(|| vec![true; rows.len()], |keep| keep(zones, rows));
+            (0..).zip(kept).map(|(index, is_kept)| is_kept && top.may_have_first(zones, index)).collect()
+        }))
+    }
+
+    /// Whether the block with an index in some zones may have a row among the first.
+    fn may_have_first(&self, zones: &[ColumnZones], index: usize) -> bool {
+        let SortOptions { descending, nulls_first } = self.first_order;
+        let is_after = || {
+            let own = zones.iter().find(|own| Some(own.column) == self.zoned_column)?;
+            let has_first_nulls = nulls_first && *own.nulls.get(index)? > 0;
+            let (best, compare): (_, fn(&dyn Datum, &dyn Datum) -> _) =
+                if descending { (&own.largest, cmp::lt) } else { (&own.smallest, cmp::gt) };
+            let best = (index < best.len() && best.is_valid(index)).then(|| best.slice(index, 1))?;
+            Some(!has_first_nulls && compare(&best, &self.bound().ok()??).ok()?.value(0))
+        };
+        is_after() != Some(true)
     }
 
     /// Returns the rows that one comparison of their first key cannot rule out.
@@ -121,7 +155,7 @@ impl Top {
 }
 
 impl TableScanExec {
-    /// Returns the scan for a sort that keeps few rows, if it has columns that only these need.
+    /// Returns the scan for a sort that keeps few rows, if it has columns or blocks that it may then skip.
     fn below(&self, sort: &SortExec) -> Result<Option<Self>> {
         let count = sort.fetch().filter(|count| (1..=ROWS_MAX).contains(count));
         let Some(count) = count.filter(|_| self.limit.is_none() && !self.is_dynamic()) else {
@@ -135,15 +169,28 @@ impl TableScanExec {
             .map(|key| Ok(SortField::new_with_options(key.expr.data_type(&self.schema())?, key.options)));
         let fields = fields.collect::<Result<Vec<_>>>()?;
         let tested = ReadColumns::from_exprs(self.filters.iter().chain(&keys), &self.dataset.columns)?;
-        if self.read_columns()?.fields.is_subset(&tested.fields) || !RowConverter::supports_fields(&fields) {
+        let zoned_column = keys.first().and_then(|key| self.zoned_column(key));
+        let saves_nothing = zoned_column.is_none() && self.read_columns()?.fields.is_subset(&tested.fields);
+        if saves_nothing || !RowConverter::supports_fields(&fields) {
             return Ok(None);
         }
         let (first_order, converter) = (sort.expr().first().options, RowConverter::new(fields)?);
         // A zone does not tell whether there are NULLs; TLEN has none.
         let zoned = keys.first().and_then(|key| bounds::zoned_field(key, &self.dataset.columns));
         let zoned = zoned.filter(|field| !first_order.nulls_first || *field == Field::Tlen);
-        let top = Top { keys, count, first_order, zoned, converter, best: Mutex::default() };
+        let top = Top { keys, count, first_order, zoned, zoned_column, converter, best: Mutex::default() };
         Ok(Some(Self { top: Some(Arc::new(top)), ..self.fresh() }))
+    }
+
+    /// Returns the column of a plain table or a tabular file that a key is, if its zones have the order of a sort.
+    fn zoned_column(&self, key: &Arc<dyn PhysicalExpr>) -> Option<u16> {
+        let columns = &self.dataset.columns;
+        // The zones of floats leave out NaN.
+        key.data_type(&columns.schema).ok().filter(|own| own.is_integer() || own.is_string())?;
+        match columns.origin(key.downcast_ref::<Column>()?.index())? {
+            Origin::Stored(Field::Value(column)) if !self.has_coordinates() => Some(*column),
+            _ => None,
+        }
     }
 
     /// Returns the expression over the table of a key that is an output column, or is computed from such.

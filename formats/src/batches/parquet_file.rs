@@ -34,6 +34,8 @@ pub(super) struct RowGroups {
     file: ParquetFile,
     pub(super) footer: ArrowReaderMetadata,
     pub(super) kept: VecDeque<usize>,
+    /// Whether one of these is still needed when its turn comes.
+    pub(super) is_needed: Box<dyn Fn(usize) -> bool + Send>,
     pub(super) columns: ProjectionMask,
 }
 
@@ -44,6 +46,7 @@ impl RowGroups {
             file,
             kept: (0..footer.metadata().num_row_groups()).collect(),
             footer,
+            is_needed: Box::new(|_| true),
             columns: ProjectionMask::all(),
         })
     }
@@ -77,6 +80,9 @@ impl RowGroups {
                 while workers.has_room()
                     && let Some(group) = self.kept.pop_front()
                 {
+                    if !(self.is_needed)(group) {
+                        continue;
+                    }
                     let bytes = self.row_bytes(group);
                     let rows = (BATCH_BYTES / bytes)
                         .clamp(ROWS_MIN, BATCH_ROWS)

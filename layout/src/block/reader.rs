@@ -154,10 +154,7 @@ impl BlockReader {
     pub(super) fn mate_contigs(&self) -> Result<&[i64], LayoutError> {
         get_or_try(&self.mate_contigs, || {
             let contigs: Vec<i64> = self.integers(Column::MateContig)?;
-            let (least, most) = contigs
-                .iter()
-                .fold((0, 0), |(least, most): (i64, i64), &contig| (least.min(contig), most.max(contig)));
-            let known = 0 <= least && most <= i64::from(u32::MAX) + 1;
+            let known = u32::try_from(contigs.iter().fold(0, |bits, contig| bits | contig)).is_ok();
             let impossible = self.entry.contig.is_none() && contigs.contains(&1);
             if known && !impossible {
                 Ok(contigs)
@@ -185,9 +182,8 @@ impl BlockReader {
     pub(super) fn tlens(&self) -> Result<Vec<i64>, LayoutError> {
         let mut tlens: Vec<i64> = self.integers(Column::Tlen)?;
         let distances: Vec<i64> = self.integers(Column::MateStart)?;
-        let contigs: Vec<u32> = self.integers(Column::MateContig)?;
-        for ((tlen, contig), distance) in tlens.iter_mut().zip(contigs).zip(distances) {
-            *tlen = tlen.wrapping_add(if contig == 1 { distance } else { 0 });
+        for ((tlen, contig), distance) in tlens.iter_mut().zip(self.mate_contigs()?).zip(distances) {
+            *tlen = tlen.wrapping_add(if *contig == 1 { distance } else { 0 });
         }
         Ok(tlens)
     }

@@ -26,6 +26,9 @@ pub(crate) fn is_held_back_now(database: &Database) -> Result<bool, LoadError> {
     Ok(database.admin().is_some() && is_held_back(database, &read(database)?))
 }
 
+/// The first layout in which plain tables have typed pages.
+pub(crate) const TYPED_PAGES: u16 = 20;
+
 /// Returns the newest layout that all nodes report to read; 0 if one is silent or reports none. Blocks.
 pub(crate) fn shared_layout(database: &Database) -> u16 {
     database.admin().map_or(u16::MAX, |admin| admin.shared_layout().unwrap_or(0))

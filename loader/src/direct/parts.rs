@@ -98,8 +98,16 @@ fn row_parts(
                 let (smallest, largest, nulls) = reader.bounds(column.into())?;
                 Some(ColumnZones { column, smallest, largest, nulls })
             });
-            let zones: Vec<_> = zones.collect();
-            reader.keep_row_groups(|rows| keep(&zones, rows));
+            let (zones, keep, mut sizes) = (Vec::from_iter(zones), Arc::clone(keep), Vec::new());
+            reader.keep_row_groups(|rows| {
+                sizes = rows.to_vec();
+                keep(&zones, rows)
+            });
+            // A query of the top rows needs fewer row groups as it goes on.
+            reader.ask_before_row_groups(move |group| {
+                let own = Option::<Vec<_>>::from_iter(zones.iter().map(|own| zones_of_group(own, group)));
+                own.zip(sizes.get(group..=group)).is_none_or(|(zones, rows)| keep(&zones, rows) != [false])
+            });
         }
         reader.read_only(is_read);
     }
@@ -113,6 +121,12 @@ fn row_parts(
         let part = |batch| Box::new(move || Ok(PartRows::Batch(batch))) as FilePart;
         batch.map(|batch| batch.map(part).map_err(LoadError::Rows))
     })))
+}
+
+fn zones_of_group(zones: &ColumnZones, group: usize) -> Option<ColumnZones> {
+    let nulls = vec![*zones.nulls.get(group)?];
+    let [smallest, largest] = [&zones.smallest, &zones.largest].map(|own| own.slice(group, 1));
+    Some(ColumnZones { column: zones.column, smallest, largest, nulls })
 }
 
 fn record_parts<K>(

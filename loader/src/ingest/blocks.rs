@@ -60,7 +60,9 @@ impl<'a> BlockWriter<'a> {
             self.checksum = xxh3_128(&sums.concat());
         }
         if rows.num_rows() >= TYPED_ROWS_MIN
-            && *self.is_typed.get_or_insert_with(|| upgrade::shared_layout(self.database) >= 20)
+            && *self
+                .is_typed
+                .get_or_insert_with(|| upgrade::shared_layout(self.database) >= upgrade::TYPED_PAGES)
         {
             let rows = rows.clone();
             self.pending.push(move || with_typed_pages(&block, &rows));

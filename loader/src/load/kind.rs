@@ -70,7 +70,7 @@ impl Layout {
             return Ok(Self::Version8);
         }
         Ok(match upgrade::shared_layout(database) {
-            20.. => Self::Current,
+            upgrade::TYPED_PAGES.. => Self::Current,
             15.. => Self::Version15,
             _ => Self::Version13,
         })

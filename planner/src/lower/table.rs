@@ -36,7 +36,11 @@ impl Lower<'_> {
             // A NATURAL JOIN would take the column `source` for one of its keys.
             let takes_source =
                 !table.joins.iter().any(|join| matches!(join.constraint, JoinConstraint::Natural));
-            lowered.push(self.joined(table, takes_source)?);
+            let mut right = self.joined(table, takes_source)?;
+            for left in &mut lowered {
+                self.name_if_needed([&mut left.relation, &mut right.relation], table.table.at.0)?;
+            }
+            lowered.push(right);
         }
         Ok(lowered)
     }
@@ -53,7 +57,8 @@ impl Lower<'_> {
         join: &Join,
         takes_source: bool,
     ) -> Result<sql::TableWithJoins> {
-        left.joins.push(self.join(join, Some(&left), takes_source)?);
+        let right = self.join(join, Some(&mut left), takes_source)?;
+        left.joins.push(right);
         if is_nearest(&join.table) {
             // The function is planned together with the tables before it.
             left = alone(sql::TableFactor::NestedJoin { table_with_joins: Box::new(left), alias: None });
@@ -70,6 +75,24 @@ impl Lower<'_> {
         Ok(())
     }
 
+    /// The columns of a subquery without an alias keep the names of their tables. If the other table of a join has one
+    /// of these columns too, the subquery gets a name.
+    fn name_if_needed(&self, tables: [&mut sql::TableFactor; 2], span: Span) -> Result<()> {
+        let Some(scope) = &self.scope else { return Ok(()) };
+        let [Some(left), Some(right)] = tables.each_ref().map(|own| scope.binder().plan_of(own)) else {
+            return Ok(());
+        };
+        let number =
+            |table: &sql::TableFactor| self.from.borrow().unnamed.iter().position(|own| own == table);
+        if let Some((number, table)) = tables.into_iter().rev().find_map(|own| Some((number(own)?, own)))
+            && left.schema().join(right.schema()).is_err()
+        {
+            let alias = self.alias_of(&format!("unnamed_subquery{}", number + 1), span);
+            *table = self.planned(alone(with_alias(table.clone(), Some(alias))), span)?.relation;
+        }
+        Ok(())
+    }
+
     /// Lowers and plans one table of a FROM clause.
     fn table(&self, factor: &TableFactor, takes_source: bool) -> Result<sql::TableFactor> {
         let span = factor.at.0;
@@ -78,7 +101,14 @@ impl Lower<'_> {
             if takes_source {
                 self.add_source(&mut table, span)?;
             }
-            if is_nearest(factor) { Ok(table) } else { Ok(self.planned(alone(table), span)?.relation) }
+            if is_nearest(factor) {
+                return Ok(table);
+            }
+            let table = self.planned(alone(table), span)?.relation;
+            if matches!(factor.kind, TableKind::Query(_)) && factor.alias.is_none() && self.scope.is_some() {
+                self.from.borrow_mut().unnamed.push(table.clone());
+            }
+            Ok(table)
         };
         if !factor.lateral && !matches!(factor.kind, TableKind::Unnest(..)) {
             return lower();
@@ -91,7 +121,7 @@ impl Lower<'_> {
     pub(super) fn join(
         &self,
         join: &Join,
-        left: Option<&sql::TableWithJoins>,
+        mut left: Option<&mut sql::TableWithJoins>,
         takes_source: bool,
     ) -> Result<sql::Join> {
         use JoinKind::{Full, Right, RightAnti, RightOuter, RightSemi};
@@ -102,9 +132,13 @@ impl Lower<'_> {
         if may_be_alone && join.table.lateral && self.scope.is_some() {
             return Err(LowerError::unsupported("LATERAL in a RIGHT or FULL JOIN", span));
         }
-        self.enter_right_of(left.filter(|_| !may_be_alone), span)?;
+        self.enter_right_of(left.as_deref().filter(|_| !may_be_alone), span)?;
         let mut relation = self.table(&join.table, takes_source)?;
         self.from.borrow_mut().left.truncate(visible);
+        if let Some(left) = &mut left {
+            self.name_if_needed([&mut left.relation, &mut relation], span)?;
+        }
+        let left = left.as_deref();
         let constraint = match &join.constraint {
             JoinConstraint::None => sql::JoinConstraint::None,
             JoinConstraint::On(expr) => {

@@ -24,7 +24,8 @@ use super::{
 use crate::{
     IntervalJoinExec,
     columns::Origin,
-    rules::{adapter::Batches, needs, yielding::unpaced},
+    resources::Batches,
+    rules::{needs, yielding::unpaced},
 };
 
 /// The rows of a run, in batches of the session's size, and the most blocks that it takes to reach them.

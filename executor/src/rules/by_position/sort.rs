@@ -18,8 +18,8 @@ use super::{
 };
 use crate::{
     columns::Origin,
+    resources::Batches,
     rules::{
-        adapter::Batches,
         needs::{Needs, Partitions},
         segments::Segments,
     },

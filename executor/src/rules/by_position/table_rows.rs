@@ -22,10 +22,8 @@ use futures::TryStreamExt as _;
 use super::Plan;
 use crate::{
     columns::Origin,
-    rules::{
-        adapter::Batches,
-        needs::{merges_partitions, takes_rows_alone},
-    },
+    resources::Batches,
+    rules::needs::{merges_partitions, takes_rows_alone},
     scan::{TableScanExec, narrowing::with_input, origin_below, plain_column},
 };
 

@@ -26,9 +26,8 @@ use super::{
     sides::{self, Share, Side},
 };
 use crate::{
-    resources::{begun::Begun, spill},
+    resources::{Batches, begun::Begun, spill},
     rules::{
-        adapter::Batches,
         buckets::{self, Bucket, DIVISIONS_MAX, Division},
         yielding::in_slices,
     },

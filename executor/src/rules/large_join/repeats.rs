@@ -31,8 +31,8 @@ use futures::StreamExt as _;
 
 use super::{Plan, sides::Side};
 use crate::{
-    resources::memory::limit_bytes,
-    rules::adapter::{Batches, adapted},
+    resources::{Batches, memory::limit_bytes},
+    rules::adapter::adapted,
 };
 
 /// A key is frequent when it has been seen so many times.

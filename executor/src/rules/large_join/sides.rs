@@ -7,8 +7,8 @@ use datafusion::{
 
 use super::Reading;
 use crate::{
-    resources::memory::limit_bytes,
-    rules::{adapter::Batches, read_ahead::ReadAhead},
+    resources::{Batches, memory::limit_bytes},
+    rules::read_ahead::ReadAhead,
 };
 
 /// The most bytes of the left side that are read before the right side begins, whose scan may use the names of a small one.
