@@ -148,7 +148,7 @@ impl Run {
         let order = order.await.map_err(|error| exec_datafusion_err!("{error}"))?;
         self.memory.shrink(key_bytes);
         if order.is_sorted_by_key(Entry::position) {
-            return Ok(self.as_it_is(batch_rows));
+            return Ok(self.into_batches(batch_rows));
         }
         // Other tasks of the thread get their turn, such as the one that cancels the query.
         Ok(stream::iter(self.into_order(order, batch_rows)).then(after_yield).boxed())
@@ -166,7 +166,7 @@ impl Run {
     }
 
     /// Returns rows that are in order already. Each batch gives its share of the memory back when it leaves.
-    fn as_it_is(self, batch_rows: usize) -> Batches {
+    fn into_batches(self, batch_rows: usize) -> Batches {
         let Self { batches, memory, .. } = self;
         let share = memory.size() / batches.len().max(1);
         let batches = batches.into_iter().inspect(move |_| memory.shrink(share));

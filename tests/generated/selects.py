@@ -20,6 +20,7 @@ _WINDOW_AGGREGATES = {
     "min({text})": "text",
     "avg({int})": "inexact",
     "avg({float})": "inexact",
+    "stddev({int})": "inexact",
 }
 _AGGREGATES = _WINDOW_AGGREGATES | {
     "count(DISTINCT {text})": "int",

@@ -125,7 +125,8 @@ impl Best {
     /// Returns the rows of a batch that may be among the first of their partition.
     fn candidates(&mut self, batch: RecordBatch) -> Result<RecordBatch> {
         let Some(groups) = &mut self.groups else { return Ok(batch) };
-        let (partitions, Some(keys)) = (self.keys[0].of(&batch)?, self.keys[1].of(&batch)?) else {
+        let [partition, order] = &*self.keys;
+        let (partitions, Some(keys)) = (partition.of(&batch)?, order.of(&batch)?) else {
             return Ok(batch);
         };
         let partition_of = |row| partitions.as_ref().map_or(&[][..], |own| own.row(row).data());

@@ -288,7 +288,7 @@ mod tests {
             let column = |index: usize| Arc::new(Int64Array::from_iter(rows.iter().map(|row| row[index]))) as ArrayRef;
             let table = RecordBatch::try_from_iter([("p", column(0)), ("k", column(1)), ("v", column(2))]).unwrap();
             let [a, b, c] = frames.map(|frame| format!("OVER ({partition} ORDER BY k {order} RANGE BETWEEN {frame})"));
-            let query = format!("SELECT *, sum(v) {a}, max(v) {b}, count(*) FILTER (v > 5) {c} FROM t ORDER BY p, k, v");
+            let query = format!("SELECT *, sum(v) {a}, max(v) {b}, count(*) FILTER (WHERE v > 5) {c} FROM t ORDER BY p, k, v");
             let tasks = tokio::runtime::Builder::new_current_thread().build().unwrap();
             let [ours, theirs] = [Some(batch_rows), None].map(|rows| tasks.block_on(rows_of(&table, &query, rows)));
             prop_assert_eq!(ours, theirs);

@@ -84,10 +84,12 @@ impl Lower<'_> {
         };
         let number =
             |table: &sql::TableFactor| self.from.borrow().unnamed.iter().position(|own| own == table);
-        if let Some((number, table)) = tables.into_iter().rev().find_map(|own| Some((number(own)?, own)))
+        // `*` shows the key of USING in the table whose name sorts first, which should be the left one.
+        let mut sides = tables.into_iter().zip(['!', '~']).rev();
+        if let Some((number, table, sign)) = sides.find_map(|(own, sign)| Some((number(own)?, own, sign)))
             && left.schema().join(right.schema()).is_err()
         {
-            let alias = self.alias_of(&format!("unnamed_subquery{}", number + 1), span);
+            let alias = self.alias_of(&format!("{sign}subquery{}", number + 1), span);
             *table = self.planned(alone(with_alias(table.clone(), Some(alias))), span)?.relation;
         }
         Ok(())

@@ -4,6 +4,7 @@
 
 mod floats;
 mod range;
+mod sliding;
 mod sum;
 
 use std::sync::Arc;
@@ -27,8 +28,8 @@ use crate::{
 pub use floats::FloatGuard;
 pub use range::RangeFrameRule;
 
-/// Replaces integer operators and `sum` by checked ones, guards comparisons against NaN, and sorts time intervals by
-/// their lengths.
+/// Replaces integer operators and `sum` by checked ones, guards comparisons against NaN, keeps rounding errors out of
+/// sliding frames, and sorts time intervals by their lengths.
 ///
 /// The rule runs after type coercion. Its functions print as what they replace, so columns keep their names.
 #[derive(Debug, Default)]
@@ -72,6 +73,7 @@ fn rewrite(mut expr: Expr, schema: &DFSchema) -> Transformed<Expr> {
         Expr::WindowFunction(call) if !call.params.distinct => match &mut call.fun {
             WindowFunctionDefinition::AggregateUDF(function) => {
                 aggregate(function, &mut call.params.args, schema)
+                    | sliding::replace(function, &call.params.window_frame)
             }
             WindowFunctionDefinition::WindowUDF(_) => false,
         },
