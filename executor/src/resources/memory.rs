@@ -140,8 +140,10 @@ impl Held {
         const SMALL: usize = 16;
         /// The first rows of an operator may take one part in this many.
         const FIRST: usize = 4;
-        let has_nothing_to_spill = !consumer.can_spill() || own == 0 || self.spilled.contains(&consumer.id());
-        if has_nothing_to_spill && own.saturating_add(more) <= OPERATOR_BYTES_MIN {
+        /// An aggregate may ask for this much after an empty batch, and fails if it must spill without groups.
+        const EMPTY_BATCH_BYTES: usize = 1024;
+        let may_be_empty = own == 0 || more <= EMPTY_BATCH_BYTES || self.spilled.contains(&consumer.id());
+        if (may_be_empty || !consumer.can_spill()) && own.saturating_add(more) <= OPERATOR_BYTES_MIN {
             return true;
         }
         // An operator without rows has nothing to spill, and scans may hold more than the limit for a while.

@@ -106,6 +106,13 @@ async fn what_sorts_and_groups_spills() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
+async fn an_aggregate_without_rows_does_not_spill() {
+    let text = "SELECT a.n % 3, approx_quantile(b.n, 0.25)
+                FROM range(5) a (n) JOIN range(5) b (n) ON a.n + b.n > 99 GROUP BY 1";
+    assert_eq!(Store::empty().within("16KiB", text).await.unwrap(), [""; 0]);
+}
+
+#[tokio::test(flavor = "multi_thread")]
 async fn a_join_counts_its_rows_however_few_bytes_they_take() {
     let store = Store::random(7, 2, 400, 50);
     let bytes = async |text| {
