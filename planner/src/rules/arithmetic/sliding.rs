@@ -43,7 +43,11 @@ fn formula(function: &str) -> Option<Formula> {
         "stddev_pop" => |all| Some((all.squares[0] / all.rows).sqrt()),
         "covar_samp" => |all| all.of_sample(all.products),
         "covar_pop" => |all| Some(all.products / all.rows),
-        "corr" => Moments::correlation,
+        // As in DataFusion, a NaN gives NULL unless both arguments have one.
+        "corr" => |all| match all.means.map(f64::is_nan) {
+            [false, false] => all.correlation(),
+            [first, second] => (first && second).then_some(f64::NAN),
+        },
         "regr_r2" => |all| all.correlation().map(|own| own * own),
         "regr_slope" => Moments::slope,
         "regr_intercept" => |all| all.slope().map(|slope| all.means[0] - slope * all.means[1]),
