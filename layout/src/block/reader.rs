@@ -154,7 +154,9 @@ impl BlockReader {
     pub(super) fn mate_contigs(&self) -> Result<&[i64], LayoutError> {
         get_or_try(&self.mate_contigs, || {
             let contigs: Vec<i64> = self.integers(Column::MateContig)?;
-            let known = u32::try_from(contigs.iter().fold(0, |bits, contig| bits | contig)).is_ok();
+            // The first test is faster, and nearly always decides.
+            let known = u32::try_from(contigs.iter().fold(0, |bits, contig| bits | contig)).is_ok()
+                || contigs.iter().all(|contig| (0..=1 << 32).contains(contig));
             let impossible = self.entry.contig.is_none() && contigs.contains(&1);
             if known && !impossible {
                 Ok(contigs)
