@@ -100,20 +100,30 @@ fn count_bits(plane: &[[u8; 8]]) -> usize {
 
 /// Finds the plane from which the fewest bits differ, unless these are more than `differing_max`. It may miss one whose
 /// differences are mostly in the probes.
-#[multiversion::multiversion(targets("x86_64+popcnt"))]
+#[multiversion::multiversion(targets("x86_64+avx2+popcnt"))]
 fn nearest<'a>(own: &Summary<'a>, earlier: &[Summary<'a>], differing_max: usize) -> Option<Nearest<'a>> {
     let count = |one: u64, other: u64| (one ^ other).count_ones() as usize;
-    let mut best = (own.bits <= differing_max).then_some((&[][..], 0, own.bits));
-    let mut limit = own.bits.min(differing_max);
-    for (other, back) in earlier.iter().rev().zip(1..=COMPARED_MAX) {
+    let may_be_nearer = |other: &Summary<'_>, limit: usize| {
         let probed: usize = own.probes.iter().zip(other.probes).map(|(own, other)| count(*own, other)).sum();
         // The probes may have a quarter more than their share, and two bits.
-        let is_unlike = 4 * probed.saturating_sub(2) * own.plane.len() > 5 * PROBES * limit;
-        if is_unlike | (own.bits.abs_diff(other.bits) >= limit) {
+        let is_alike = 4 * probed * own.plane.len() <= 5 * PROBES * limit + 8 * own.plane.len();
+        is_alike & (own.bits.abs_diff(other.bits) < limit)
+    };
+    let mut best = (own.bits <= differing_max).then_some((&[][..], 0, own.bits));
+    let mut limit = own.bits.min(differing_max);
+    // The candidates are found without a branch, which a processor could not predict.
+    let (mut candidates, mut found) = ([0_u8; COMPARED_MAX], 0);
+    for (other, back) in earlier.iter().rev().take(COMPARED_MAX).zip(1..) {
+        candidates.get_mut(found).into_iter().for_each(|candidate| *candidate = back);
+        found += usize::from(may_be_nearer(other, limit));
+    }
+    for back in candidates.iter().take(found).map(|back| usize::from(*back)) {
+        let Some(other) = earlier.iter().nth_back(back - 1).filter(|other| may_be_nearer(other, limit))
+        else {
             continue;
-        }
+        };
         let mut differing = 0;
-        for (own, other) in own.plane.chunks(32).zip(other.plane.chunks(32)) {
+        for (own, other) in own.plane.chunks(64).zip(other.plane.chunks(64)) {
             for (own, other) in own.iter().zip(other) {
                 differing += count(u64::from_le_bytes(*own), u64::from_le_bytes(*other));
             }
