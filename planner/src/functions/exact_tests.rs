@@ -64,6 +64,7 @@ pub(super) const FUNCTIONS: &[Function] = &[Function {
 /// The time of a test grows with the square root of its counts.
 const COUNT_MAX: i64 = 10_000_000_000;
 
+#[multiversion::multiversion(targets("x86_64+avx2"))]
 fn hardy_weinberg([none, one, two]: [f64; 3]) -> f64 {
     // Two heterozygotes replace one homozygote of each kind.
     let more = |step: f64| {
@@ -81,20 +82,27 @@ fn fisher([a, b, c, d]: [f64; 4]) -> f64 {
     two_sided(more, fewer)
 }
 
+/// Returns a p-value from the ratios of the probabilities of neighbouring tables, on both sides of the observed one.
+/// A ratio is 0 after the last table.
+#[inline(always)]
 fn two_sided(up: impl Fn(f64) -> f64, down: impl Fn(f64) -> f64) -> f64 {
+    #[inline(always)]
     fn add(ratio: impl Fn(f64) -> f64, (mut tail, mut likelier): (f64, f64)) -> (f64, f64) {
         /// Equal probabilities may differ by their rounding.
         const TIE: f64 = 1.0 + 1e-10;
-        let (mut relative, mut step) = (1.0_f64, 0.0);
-        while relative > f64::EPSILON / 1024.0 && relative < f64::INFINITY {
-            relative *= ratio(step);
-            step += 1.0;
-            if relative > TIE { likelier += relative } else { tail += relative }
+        // Four divisions take one instruction. The tail is at least 1, so smaller terms would not change it.
+        let (mut relative, mut steps) = (1.0_f64, [0.0, 1.0, 2.0, 3.0]);
+        while relative > f64::EPSILON / 4.0 && likelier.is_finite() {
+            for ratio in steps.map(&ratio) {
+                relative *= ratio;
+                if relative <= TIE { tail += relative } else { likelier += relative }
+            }
+            steps = steps.map(|step| step + 4.0);
         }
         (tail, likelier)
     }
     let (tail, likelier) = add(down, add(up, (1.0, 0.0)));
-    tail / (tail + likelier)
+    if likelier.is_finite() { tail / (tail + likelier) } else { 0.0 }
 }
 
 #[cfg(test)]
@@ -111,6 +119,14 @@ mod tests {
         assert!(is_near(hardy_weinberg([0.0, 9.0, 0.0]), 512.0 / 48_620.0));
         assert_eq!(hardy_weinberg([100.0, 0.0, 0.0]), 1.0);
         assert_eq!(hardy_weinberg([50_000.0, 0.0, 50_000.0]), 0.0);
+    }
+
+    /// The probabilities rise up to the last table, and overflow at each of the steps before it.
+    #[test]
+    fn a_p_value_below_the_smallest_float_is_zero() {
+        let tests = Vec::from_iter((1..2000).map(|count| fisher([0.0, f64::from(count), 1e6, 0.0])));
+        assert!(tests.is_sorted_by(|one, next| one >= next) && tests.ends_with(&[0.0]));
+        assert!((1..2000).all(|count| fisher([f64::from(count), 0.0, 0.0, 1e6]) >= 0.0));
     }
 
     #[test]
