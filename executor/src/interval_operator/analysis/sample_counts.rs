@@ -20,6 +20,8 @@ pub(super) struct SampleCounts {
 /// How often each sample had one class where most had another.
 struct Counter {
     counts: Vec<u32>,
+    /// Further counts, of listed samples. With one byte each, those of a biobank fit the processor's cache.
+    listed: Vec<u8>,
     /// Carry-save adders: at each level, a plane of sums and perhaps one that waits, with bits of twice the weight before.
     levels: Vec<[Vec<u64>; 2]>,
 }
@@ -50,17 +52,14 @@ impl SampleCounts {
             let own = (count > 0).then(|| class(text)).transpose()?.filter(|own| *own != usual);
             self.of_codes.push(own.and_then(|own| grown(others, own)).map(|index| {
                 *index.get_or_insert_with(|| {
-                    self.counters.push(Counter { counts: vec![0; calls.samples()], levels: Vec::new() });
+                    self.counters.push(Counter::new(calls.samples()));
                     self.counters.len() - 1
                 })
             }));
         }
         for (sample, code) in calls.list() {
             let counter = self.of_codes.get(code).and_then(|index| self.counters.get_mut((*index)?));
-            counter
-                .and_then(|counter| counter.counts.get_mut(sample))
-                .into_iter()
-                .for_each(|count| *count += 1);
+            counter.into_iter().for_each(|counter| counter.add_one(sample));
         }
         for (code, index) in self.of_codes.iter().enumerate().filter(|_| calls.form() == CallsForm::Planes) {
             if let Some(counter) = index.and_then(|index| self.counters.get_mut(index)) {
@@ -99,6 +98,19 @@ impl SampleCounts {
 }
 
 impl Counter {
+    fn new(samples: usize) -> Self {
+        Self { counts: vec![0; samples], listed: vec![0; samples], levels: Vec::new() }
+    }
+
+    #[inline]
+    fn add_one(&mut self, sample: usize) {
+        let Some(listed) = self.listed.get_mut(sample) else { return };
+        *listed = listed.wrapping_add(1);
+        if *listed == 0 {
+            self.counts.get_mut(sample).into_iter().for_each(|count| *count += 1 << u8::BITS);
+        }
+    }
+
     /// Counts the samples of a plane, which it leaves with any content.
     fn add(&mut self, words: &mut Vec<u64>) {
         for [sums, waiting] in &mut self.levels {
@@ -112,6 +124,10 @@ impl Counter {
     }
 
     fn finish(&mut self) -> &[u32] {
+        self.counts
+            .iter_mut()
+            .zip(self.listed.drain(..))
+            .for_each(|(count, listed)| *count += u32::from(listed));
         for (planes, level) in self.levels.drain(..).zip(0..32) {
             planes.iter().for_each(|plane| add_bits(&mut self.counts, plane, level));
         }
@@ -144,6 +160,17 @@ mod tests {
     use proptest::prelude::*;
 
     use super::*;
+
+    #[test]
+    fn a_count_may_exceed_a_byte() {
+        let mut counter = Counter::new(3);
+        [[0; 256], [2; 256], [2; 256]]
+            .as_flattened()
+            .iter()
+            .chain(&[1, 2])
+            .for_each(|sample| counter.add_one(*sample));
+        assert_eq!(counter.finish(), [256, 1, 513]);
+    }
 
     proptest! {
         #[test]
