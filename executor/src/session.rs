@@ -22,8 +22,8 @@ use datafusion::{
 };
 use genomdb_planner::{
     ArithmeticRule, ContigNumberRule, DecorrelateRule, DistinctTuplesRule, ExistenceRule, FilterPushdownRule,
-    GuardRule, LateralUnnestRule, LeafPushdownRule, NestedSubqueryRule, OverlapCountRule, RangeFrameRule,
-    SameTextRule, SampleRule, SingleDistinctRule, TagViewPlanner, WholeNumberRule, functions,
+    GuardRule, LateralUnnestRule, LeafPushdownRule, NestedSubqueryRule, OverlapCountRule, SameTextRule,
+    SampleRule, SingleDistinctRule, TagViewPlanner, WholeNumberRule, WideKeysRule, functions,
     genotypes::{CallCountsRule, PackRule},
 };
 
@@ -171,7 +171,7 @@ fn analyzer_rules() -> Vec<Arc<dyn AnalyzerRule + Send + Sync>> {
         Arc::new(Optional(OverlapCountRule)),
         Arc::new(DecorrelateRule),
         Arc::new(ContigNumberRule),
-        Arc::new(RangeFrameRule::sparing_positions(StoredTable::has_coordinates)),
+        Arc::new(WideKeysRule(StoredTable::has_coordinates)),
     ];
     // These rules run last: only then is `||` known to join text.
     let last: [Arc<dyn AnalyzerRule + Send + Sync>; 6] = [

@@ -58,7 +58,7 @@ impl Sort {
     }
 
     async fn sorted(self, rows: Batches, schema: SchemaRef, context: Arc<TaskContext>) -> Result<Batches> {
-        let Some(converter) = self.converter(&schema) else {
+        let Some(converter) = key_converter(&self.order, &schema) else {
             return Ok(SortExec::new(self.order, Begun::plan(rows, schema)?).execute(0, context)?.boxed());
         };
         let (pool, batch_rows) = (context.memory_pool(), context.session_config().batch_size());
@@ -86,14 +86,14 @@ impl Sort {
             .with_reservation(MemoryConsumer::new(MERGE).register(pool));
         Ok(merge.build()?.boxed())
     }
+}
 
-    /// Returns the converter of the keys to bytes that compare as they do, if there is one.
-    fn converter(&self, schema: &Schema) -> Option<RowConverter> {
-        let field = |key: &PhysicalSortExpr| {
-            Some(SortField::new_with_options(key.expr.data_type(schema).ok()?, key.options))
-        };
-        RowConverter::new(self.order.iter().map(field).collect::<Option<_>>()?).ok()
-    }
+/// Returns the converter of sort keys to bytes that compare as they do, if there is one.
+pub(crate) fn key_converter(keys: &[PhysicalSortExpr], schema: &Schema) -> Option<RowConverter> {
+    let field = |key: &PhysicalSortExpr| {
+        Some(SortField::new_with_options(key.expr.data_type(schema).ok()?, key.options))
+    };
+    RowConverter::new(keys.iter().map(field).collect::<Option<_>>()?).ok()
 }
 
 /// Rows that are sorted at once.

@@ -3,12 +3,17 @@
 pub(crate) mod definitions;
 pub(crate) mod operations;
 
-use datafusion::{common::Result, logical_expr::LogicalPlan, sql::sqlparser::ast as sql};
+use datafusion::{
+    common::{Result, config::ConfigOptions},
+    logical_expr::LogicalPlan,
+    optimizer::AnalyzerRule,
+    sql::sqlparser::ast as sql,
+};
 use genomdb_genome::variant::{FieldRule, Number, Section};
 use genomdb_grammar::ast::{Expr, Query};
 
 use crate::{
-    TableContigs, TableName, Warnings,
+    TableContigs, TableName, Warnings, WideKeysRule,
     functions::CONTIG_RANK,
     interval_node::{
         analysis::FieldDefinitions,
@@ -30,6 +35,20 @@ pub const PLACE_OF_CONTIG: &str = CONTIG_RANK;
 /// The former name of `SortedIntervals`.
 #[deprecated(note = "renamed to `SortedIntervals`")]
 pub type Stretches = SortedIntervals;
+
+/// Widens the keys of RANGE frames with an offset. The rule runs before type coercion, which converts the offsets.
+#[derive(Debug, Default)]
+pub struct RangeFrameRule;
+
+impl AnalyzerRule for RangeFrameRule {
+    fn name(&self) -> &str {
+        "range_frames"
+    }
+
+    fn analyze(&self, plan: LogicalPlan, config: &ConfigOptions) -> Result<LogicalPlan> {
+        WideKeysRule(|_| false).analyze(plan, config)
+    }
+}
 
 /// The former name of `bind_contigs`.
 #[deprecated(note = "renamed to `bind_contigs`")]

@@ -49,7 +49,7 @@ pub use call_errors::accepted_types::usage_of;
 pub use call_errors::wrong_call::explain_call;
 pub use column_metadata::{ColumnMetadata, TableMetadata, stored_metadata};
 #[expect(deprecated)]
-pub use compat::{Place, distinguish, know_contigs, know_contigs_and_warn, written};
+pub use compat::{Place, RangeFrameRule, distinguish, know_contigs, know_contigs_and_warn, written};
 #[doc(hidden)]
 pub use conditions::guard::safe_and_guarded;
 pub use conditions::guard::{GuardRule, can_fail};
@@ -86,7 +86,7 @@ pub use record_plan::{
     Arrangement, PARTITION, RecordPlan, RecordTable, of_source, value_of_track, with_score,
 };
 pub use relation::Relation;
-pub use rules::arithmetic::{ArithmeticRule, FloatGuard, RangeFrameRule};
+pub use rules::arithmetic::{ArithmeticRule, FloatGuard, WideKeysRule};
 pub use rules::contig_numbers::ContigNumberRule;
 pub use rules::decorrelate::DecorrelateRule;
 pub use rules::dictionary_equality::SameTextRule;

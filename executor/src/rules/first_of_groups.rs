@@ -11,7 +11,7 @@ use std::{
 use arrow::{
     array::{BooleanArray, RecordBatch},
     compute::filter_record_batch,
-    row::{RowConverter, Rows, SortField},
+    row::{RowConverter, Rows},
 };
 use datafusion::{
     common::{Result, ScalarValue},
@@ -21,7 +21,7 @@ use datafusion::{
         PhysicalExpr, PhysicalSortExpr,
         expressions::{BinaryExpr, Column, Literal},
         split_conjunction,
-        window::StandardWindowExpr,
+        window::{StandardWindowExpr, WindowExpr},
     },
     physical_expr_common::{physical_expr::is_volatile, utils::evaluate_expressions_to_arrays},
     physical_plan::{
@@ -35,7 +35,7 @@ use datafusion::{
 use futures::StreamExt as _;
 
 use super::adapter::adapted;
-use crate::scan::narrowing::with_input;
+use crate::{scan::narrowing::with_input, sort::key_converter};
 
 type Plan = Arc<dyn ExecutionPlan>;
 
@@ -49,9 +49,8 @@ pub(super) fn with_early_filter(plan: &Plan) -> Option<Result<Plan>> {
     let window = filter.input().downcast_ref::<BoundedWindowAggExec>()?;
     let sort = window.input().downcast_ref::<SortExec>().filter(|sort| sort.fetch().is_none())?;
     let [call] = window.window_expr() else { return None };
-    let function = call.as_any().downcast_ref::<StandardWindowExpr>()?.get_standard_func_expr();
     let (key, schema) = (call.order_by().first()?.clone(), sort.schema());
-    let is_ranked = match function.as_any().downcast_ref::<WindowUDFExpr>()?.fun().name() {
+    let is_ranked = match window_function(call)?.fun().name() {
         "row_number" => true,
         // The two zeros of floats, also within a list, may have one rank.
         "rank" => key.expr.data_type(&schema).is_ok_and(|own| !own.is_floating() && !own.is_nested()),
@@ -64,10 +63,7 @@ pub(super) fn with_early_filter(plan: &Plan) -> Option<Result<Plan>> {
     let ranks = split_conjunction(filter.predicate()).into_iter();
     let count = ranks.filter_map(|condition| last_rank(condition, schema.fields().len())).min()?;
     let keys = |exprs: Vec<PhysicalSortExpr>| {
-        let field = |own: &PhysicalSortExpr| {
-            Some(SortField::new_with_options(own.expr.data_type(&schema).ok()?, own.options))
-        };
-        let converter = RowConverter::new(exprs.iter().map(field).collect::<Option<_>>()?).ok()?;
+        let converter = key_converter(&exprs, &schema)?;
         Some(Keys { exprs: exprs.into_iter().map(|own| own.expr).collect(), converter })
     };
     let keys = Arc::new([keys(partition)?, keys(vec![key])?]);
@@ -81,6 +77,11 @@ pub(super) fn with_early_filter(plan: &Plan) -> Option<Result<Plan>> {
         rows.map(move |batch| best.candidates(batch?)).boxed()
     });
     Some(above.into_iter().rev().try_fold(input, |input, operator| with_input(operator, input)))
+}
+
+/// Returns the function of a call over a window, unless that is an aggregate.
+pub(super) fn window_function(call: &Arc<dyn WindowExpr>) -> Option<&WindowUDFExpr> {
+    call.as_any().downcast_ref::<StandardWindowExpr>()?.get_standard_func_expr().as_any().downcast_ref()
 }
 
 /// Returns the highest value of a column that a condition lets pass, if it is at least 1.

@@ -14,10 +14,7 @@ use datafusion::{
         config::ConfigOptions,
         tree_node::{Transformed, TransformedResult as _, TreeNode as _},
     },
-    physical_expr::{
-        PhysicalExpr,
-        window::{StandardWindowExpr, StandardWindowFunctionExpr as _},
-    },
+    physical_expr::{PhysicalExpr, window::StandardWindowFunctionExpr as _},
     physical_expr_common::utils::evaluate_expressions_to_arrays,
     physical_optimizer::PhysicalOptimizerRule,
     physical_plan::{
@@ -27,7 +24,10 @@ use datafusion::{
 };
 use futures::StreamExt as _;
 
-use super::{adapter::replacing, first_of_groups::with_early_filter};
+use super::{
+    adapter::replacing,
+    first_of_groups::{window_function, with_early_filter},
+};
 
 pub(super) const NAME: &str = "RankWindowAggExec";
 const FUNCTIONS: [&str; 3] = ["row_number", "rank", "dense_rank"];
@@ -71,8 +71,7 @@ fn ranks(window: &BoundedWindowAggExec) -> Option<Arc<dyn ExecutionPlan>> {
     };
     let keys = |exprs: Vec<_>| exprs.iter().all(is_plain).then(|| Keys { exprs, last: Vec::new() });
     let counters = window.window_expr().iter().map(|expr| {
-        let function = expr.as_any().downcast_ref::<StandardWindowExpr>()?.get_standard_func_expr();
-        let call = function.as_any().downcast_ref::<WindowUDFExpr>()?;
+        let call = window_function(expr)?;
         let lag = Lag::from_call(call);
         let function =
             if lag.is_some() { 0 } else { FUNCTIONS.iter().position(|known| *known == call.fun().name())? };

@@ -1,6 +1,6 @@
 //! Aggregates of RANGE frames over a numeric key, such as `avg(mapq) OVER (ORDER BY pos RANGE 500 PRECEDING)`.
 //!
-//! The accumulators are DataFusion's. Its operator finds each frame with several allocations, which take most of its time.
+//! DataFusion's operator finds each frame with several allocations, which take most of its time.
 
 use std::{ops::Range, sync::Arc};
 
@@ -10,7 +10,7 @@ use arrow::{
     datatypes::{DataType, Decimal128Type, SchemaRef},
 };
 use datafusion::{
-    common::{Result, ScalarValue},
+    common::{Result, ScalarValue, internal_err},
     logical_expr::{Accumulator, WindowFrameBound, WindowFrameUnits},
     physical_expr::{
         PhysicalExpr, PhysicalSortExpr,
@@ -62,7 +62,7 @@ pub(super) fn plan(window: &BoundedWindowAggExec) -> Option<Arc<dyn ExecutionPla
 
 #[derive(Clone)]
 struct Call {
-    aggregate: Arc<dyn AggregateWindowExpr>,
+    expr: Arc<dyn WindowExpr>,
     /// The numbers that are added to a key for the bounds of its frame. Without a start, the partition's counts.
     start: Option<i128>,
     end: i128,
@@ -86,28 +86,27 @@ impl Call {
             let Ok(ScalarValue::Decimal128(Some(offset), ..)) = offset.cast_to(&KEY) else { return None };
             Some(sign * offset)
         };
-        let (partition_by, order_by, own) = (call.partition_by(), call.order_by(), Arc::clone(frame));
-        let (aggregate, start): (Arc<dyn AggregateWindowExpr>, _) = if let Some(plain) =
-            call.as_any().downcast_ref::<PlainAggregateWindowExpr>()
-        {
-            let (aggregate, filter) = (plain.get_aggregate_expr().clone(), plain.filter_expr().cloned());
-            let plain = PlainAggregateWindowExpr::new(aggregate.into(), partition_by, order_by, own, filter);
-            (Arc::new(plain), frame.start_bound.is_unbounded().then_some(None)?)
-        } else {
-            let sliding = call.as_any().downcast_ref::<SlidingAggregateWindowExpr>()?;
-            let (aggregate, filter) = (sliding.get_aggregate_expr().clone(), sliding.filter_expr().cloned());
-            let sliding =
-                SlidingAggregateWindowExpr::new(aggregate.into(), partition_by, order_by, own, filter);
-            (Arc::new(sliding), Some(offset(&frame.start_bound)?))
+        let start = match call.as_any().is::<PlainAggregateWindowExpr>() {
+            true => frame.start_bound.is_unbounded().then_some(None)?,
+            false => Some(offset(&frame.start_bound)?),
         };
-        Some(Self { aggregate, start, end: offset(&frame.end_bound)? })
+        let own = Self { expr: Arc::clone(call), start, end: offset(&frame.end_bound)? };
+        own.aggregate().is_some().then_some(own)
+    }
+
+    fn aggregate(&self) -> Option<&dyn AggregateWindowExpr> {
+        match self.expr.as_any().downcast_ref::<PlainAggregateWindowExpr>() {
+            Some(plain) => Some(plain),
+            None => Some(self.expr.as_any().downcast_ref::<SlidingAggregateWindowExpr>()?),
+        }
     }
 
     /// Returns the values of some rows, the first of which follows that of the `last` frame.
     fn values(&self, input: &Input, wanted: &Range<usize>, last: &mut Option<Frame>) -> Result<ArrayRef> {
         let Input { rows, keys, partitions } = input;
-        let arguments = self.aggregate.evaluate_args(rows)?;
-        let filter = evaluate_expressions_to_arrays(self.aggregate.filter_expr(), rows)?;
+        let Some(aggregate) = self.aggregate() else { return internal_err!("the call is no aggregate") };
+        let arguments = aggregate.evaluate_args(rows)?;
+        let filter = evaluate_expressions_to_arrays(aggregate.filter_expr(), rows)?;
         let filter = filter.first().map(|own| own.as_boolean());
         let (mut values, mut indexes) = (Vec::new(), Vec::with_capacity(wanted.len()));
         for partition in partitions {
@@ -117,7 +116,7 @@ impl Call {
             }
             let mut frame = match last.take() {
                 Some(frame) if own.start > partition.start => frame,
-                _ => Frame { rows: own.start..own.start, accumulator: self.aggregate.get_accumulator()? },
+                _ => Frame { rows: own.start..own.start, accumulator: aggregate.get_accumulator()? },
             };
             let keys = keys.get(..partition.end).unwrap_or_default();
             let skip = |from: usize, is_before: &dyn Fn(i128) -> bool| {
@@ -129,7 +128,7 @@ impl Call {
                 let next = start..skip(frame.rows.end, &|key| key <= most).max(start);
                 if row == own.start || next != frame.rows {
                     let Frame { rows, accumulator } = &mut frame;
-                    let value = self.aggregate.get_aggregate_result_inside_range(
+                    let value = aggregate.get_aggregate_result_inside_range(
                         rows,
                         &next,
                         &arguments,

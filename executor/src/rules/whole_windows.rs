@@ -1,5 +1,7 @@
-//! A window function that needs whole partitions, such as `count(DISTINCT pos) OVER (PARTITION BY qname)`. DataFusion's
-//! operator holds all of its input, so here it gets a few partitions at a time.
+//! Chooses the operator of a window: that of [`sliding_frames`], that of [`window_totals`], or else DataFusion's.
+//!
+//! For a function that needs whole partitions, such as `count(DISTINCT pos) OVER (PARTITION BY qname)`, DataFusion's
+//! operator holds all of its input. So it gets a few partitions at a time.
 
 use std::sync::Arc;
 

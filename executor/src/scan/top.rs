@@ -8,7 +8,7 @@ use std::{collections::BTreeSet, sync::Arc};
 use arrow::{
     array::{Array as _, ArrayRef, BooleanArray, BooleanBufferBuilder, Datum, Scalar, UInt32Array},
     compute::{SortOptions, kernels::cmp, take_arrays},
-    row::{RowConverter, SortField},
+    row::RowConverter,
 };
 use datafusion::{
     common::{
@@ -30,13 +30,22 @@ use genomdb_planner::BlockGet;
 use parking_lot::Mutex;
 
 use super::{ReadColumns, TableScanExec, narrowing::with_input, selection::bounds};
-use crate::{columns::Origin, settings::pushdown};
+use crate::{columns::Origin, settings::pushdown, sort::key_converter};
 
 /// With more rows, most blocks have one of them.
 const ROWS_MAX: usize = 4096;
 
 /// The source, the number and the part of a block.
 type BlockId = (usize, u32, Option<u16>);
+
+/// A first key whose zones tell which blocks have no row among the first.
+#[derive(Clone, Copy, Debug)]
+enum Zoned {
+    /// A field of genomic records, with its zones in the directory of each block.
+    Field(Field),
+    /// A column of a plain table or a tabular file.
+    Column(u16),
+}
 
 /// The first rows of a sort so far, among those of all partitions.
 #[derive(Debug)]
@@ -45,10 +54,7 @@ pub(super) struct Top {
     pub(super) keys: Vec<Arc<dyn PhysicalExpr>>,
     pub(super) count: usize,
     first_order: SortOptions,
-    /// The field of the first key, if its zones tell which blocks have no row among the first.
-    zoned: Option<Field>,
-    /// The same for a column of a plain table or a tabular file.
-    zoned_column: Option<u16>,
+    zoned: Option<Zoned>,
     converter: RowConverter,
     /// The keys, the block and the row of each. A row that is offered twice is here once.
     best: Mutex<BTreeSet<(Vec<u8>, BlockId, usize)>>,
@@ -98,44 +104,48 @@ impl Top {
 
     /// Leaves out the blocks whose zones are after the first rows so far.
     pub(super) fn retain(&self, blocks: &mut Vec<&BlockGet>) -> Result<()> {
-        if let Some(field) = self.zoned
-            && let Some(bound) = self.bound()?
-            && let Some(bound) = bounds::number(&ScalarValue::try_from_array(&bound, 0)?)
-        {
-            let operator = if self.first_order.descending { Operator::GtEq } else { Operator::LtEq };
-            let test = bounds::Test::Compare(field, operator, bound);
-            blocks.retain(|block| {
-                block.page.directories().get(block.index).is_none_or(|block| test.may_hold(block))
-            });
-        }
-        if self.zoned_column.is_some() {
-            blocks.retain(|block| self.may_have_first(block.page.zones(), block.index));
+        let Some(zoned) = self.zoned else { return Ok(()) };
+        let Some(bound) = self.bound()? else { return Ok(()) };
+        match zoned {
+            Zoned::Column(column) => {
+                blocks.retain(|block| self.may_reach(&bound, (block.page.zones(), column), block.index));
+            }
+            Zoned::Field(field) => {
+                let Some(bound) = bounds::number(&ScalarValue::try_from_array(&bound, 0)?) else {
+                    return Ok(());
+                };
+                let operator = if self.first_order.descending { Operator::GtEq } else { Operator::LtEq };
+                let test = bounds::Test::Compare(field, operator, bound);
+                blocks.retain(|block| {
+                    block.page.directories().get(block.index).is_none_or(|block| test.may_hold(block))
+                });
+            }
         }
         Ok(())
     }
 
     /// Returns a test for the row groups of files that asks another one too. Its answers change as rows are found.
     pub(super) fn with_row_groups(self: &Arc<Self>, other: Option<KeepBlocks>) -> Option<KeepBlocks> {
-        if self.zoned_column.is_none() {
-            return other;
-        }
+        let Some(Zoned::Column(column)) = self.zoned else { return other };
         let top = Arc::clone(self);
         Some(Arc::new(move |zones, rows| {
             let kept = other.as_ref().map_or_else(|| vec![true; rows.len()], |keep| keep(zones, rows));
-            (0..).zip(kept).map(|(index, is_kept)| is_kept && top.may_have_first(zones, index)).collect()
+            let Ok(Some(bound)) = top.bound() else { return kept };
+            let may_reach = |index| top.may_reach(&bound, (zones, column), index);
+            (0..).zip(kept).map(|(index, is_kept)| is_kept && may_reach(index)).collect()
         }))
     }
 
-    /// Whether the block with an index in some zones may have a row among the first.
-    fn may_have_first(&self, zones: &[ColumnZones], index: usize) -> bool {
+    /// Whether the block with an index in the zones of a column may have a row that is not after the `bound`.
+    fn may_reach(&self, bound: &ArrayRef, (zones, column): (&[ColumnZones], u16), index: usize) -> bool {
         let SortOptions { descending, nulls_first } = self.first_order;
         let is_after = || {
-            let own = zones.iter().find(|own| Some(own.column) == self.zoned_column)?;
+            let own = zones.iter().find(|own| own.column == column)?;
             let has_first_nulls = nulls_first && *own.nulls.get(index)? > 0;
             let (best, compare): (_, fn(&dyn Datum, &dyn Datum) -> _) =
                 if descending { (&own.largest, cmp::lt) } else { (&own.smallest, cmp::gt) };
             let best = (index < best.len() && best.is_valid(index)).then(|| best.slice(index, 1))?;
-            Some(!has_first_nulls && compare(&best, &self.bound().ok()??).ok()?.value(0))
+            Some(!has_first_nulls && compare(&best, bound).ok()?.value(0))
         };
         is_after() != Some(true)
     }
@@ -163,32 +173,30 @@ impl TableScanExec {
         };
         let keys = sort.expr().iter().map(|key| self.substituted_key(&key.expr));
         let Some(keys) = keys.collect::<Result<Option<Vec<_>>>>()? else { return Ok(None) };
-        let fields = sort
-            .expr()
-            .iter()
-            .map(|key| Ok(SortField::new_with_options(key.expr.data_type(&self.schema())?, key.options)));
-        let fields = fields.collect::<Result<Vec<_>>>()?;
+        let Some(converter) = key_converter(sort.expr(), &self.schema()) else { return Ok(None) };
         let tested = ReadColumns::from_exprs(self.filters.iter().chain(&keys), &self.dataset.columns)?;
-        let zoned_column = keys.first().and_then(|key| self.zoned_column(key));
-        let saves_nothing = zoned_column.is_none() && self.read_columns()?.fields.is_subset(&tested.fields);
-        if saves_nothing || !RowConverter::supports_fields(&fields) {
+        let first_order = sort.expr().first().options;
+        let zoned = keys.first().and_then(|key| self.zoned(key, first_order));
+        let skips_blocks_of_rows = matches!(zoned, Some(Zoned::Column(_)));
+        if !skips_blocks_of_rows && self.read_columns()?.fields.is_subset(&tested.fields) {
             return Ok(None);
         }
-        let (first_order, converter) = (sort.expr().first().options, RowConverter::new(fields)?);
-        // A zone does not tell whether there are NULLs; TLEN has none.
-        let zoned = keys.first().and_then(|key| bounds::zoned_field(key, &self.dataset.columns));
-        let zoned = zoned.filter(|field| !first_order.nulls_first || *field == Field::Tlen);
-        let top = Top { keys, count, first_order, zoned, zoned_column, converter, best: Mutex::default() };
+        let top = Top { keys, count, first_order, zoned, converter, best: Mutex::default() };
         Ok(Some(Self { top: Some(Arc::new(top)), ..self.fresh() }))
     }
 
-    /// Returns the column of a plain table or a tabular file that a key is, if its zones have the order of a sort.
-    fn zoned_column(&self, key: &Arc<dyn PhysicalExpr>) -> Option<u16> {
+    /// Returns where the zones of a key are, if they have the order of a sort.
+    fn zoned(&self, key: &Arc<dyn PhysicalExpr>, order: SortOptions) -> Option<Zoned> {
         let columns = &self.dataset.columns;
+        if self.has_coordinates() {
+            // These zones do not tell whether there are NULLs; TLEN has none.
+            let is_known = |field: &Field| !order.nulls_first || *field == Field::Tlen;
+            return bounds::zoned_field(key, columns).filter(is_known).map(Zoned::Field);
+        }
         // The zones of floats leave out NaN.
         key.data_type(&columns.schema).ok().filter(|own| own.is_integer() || own.is_string())?;
         match columns.origin(key.downcast_ref::<Column>()?.index())? {
-            Origin::Stored(Field::Value(column)) if !self.has_coordinates() => Some(*column),
+            Origin::Stored(Field::Value(column)) => Some(Zoned::Column(*column)),
             _ => None,
         }
     }

@@ -26,7 +26,7 @@ use crate::{
 };
 
 pub use floats::FloatGuard;
-pub use range::RangeFrameRule;
+pub use range::WideKeysRule;
 
 /// Replaces integer operators and `sum` by checked ones, guards comparisons against NaN, keeps rounding errors out of
 /// sliding frames, and sorts time intervals by their lengths.

@@ -23,34 +23,15 @@ use crate::{
 type HasCoordinates = fn(&Arc<dyn TableSource>) -> bool;
 
 /// Widens the keys of frames with an offset. The rule runs before type coercion, which converts the offsets.
-#[derive(Debug, Default)]
-pub struct RangeFrameRule;
+///
+/// It leaves stored positions as they are, so that a window can use the order of their table.
+#[doc(hidden)]
+#[derive(Debug)]
+pub struct WideKeysRule(pub HasCoordinates);
 
-impl RangeFrameRule {
-    /// Returns the rule that leaves stored positions as they are, so that a window can use the order of their table.
-    #[doc(hidden)]
-    #[must_use]
-    pub fn sparing_positions(has_coordinates: HasCoordinates) -> impl AnalyzerRule {
-        Widening(has_coordinates)
-    }
-}
-
-impl AnalyzerRule for RangeFrameRule {
+impl AnalyzerRule for WideKeysRule {
     fn name(&self) -> &str {
         "range_frames"
-    }
-
-    fn analyze(&self, plan: LogicalPlan, config: &ConfigOptions) -> Result<LogicalPlan> {
-        Widening(|_| false).analyze(plan, config)
-    }
-}
-
-#[derive(Debug)]
-struct Widening(HasCoordinates);
-
-impl AnalyzerRule for Widening {
-    fn name(&self) -> &str {
-        RangeFrameRule.name()
     }
 
     fn analyze(&self, plan: LogicalPlan, _: &ConfigOptions) -> Result<LogicalPlan> {
@@ -65,7 +46,7 @@ impl AnalyzerRule for Widening {
     }
 }
 
-impl Widening {
+impl WideKeysRule {
     /// Returns the key that all calls of a node share, and a type that has room for their bounds, if they need one.
     fn wider_key(&self, window: &Window, schema: &DFSchema) -> Option<(Expr, DataType)> {
         let calls = window.window_expr.iter().filter_map(|call| match unaliased(call) {
