@@ -14,6 +14,8 @@ use arrow::array::{ArrayRef, StringArray};
 use datafusion::{common::Result, logical_expr::Expr};
 use genomdb_genome::notes::Note;
 use genomdb_layout::{
+    LayoutError,
+    block::BlockReader,
     block::{BlockEntry, Field, SampleParts},
     catalog::{SourceSummary, TableEntry, TableKind},
     index::{IndexPage, IndexSummary},
@@ -29,6 +31,7 @@ use self::{contig_names::contig_names, files::FileTable, samples::Samples, store
 use crate::{
     cache::index::IndexReader,
     columns::{Columns, View, name_selection::NameSelection},
+    error::{ExecutorError, HexKey},
 };
 
 /// A table of one catalog version.
@@ -103,14 +106,12 @@ impl Dataset {
         }
     }
 
-    /// Returns the same records with the columns from which files are written again; `None` for calls.
-    pub(crate) fn with_lines(&self, needs_calls: bool) -> Option<Self> {
-        (!self.has_calls()).then(|| {
-            let sites = self.store.sites.filter(|_| !needs_calls);
-            let mut raw = self.seen_as(if sites.is_some() { View::Sites } else { View::Written });
-            raw.store.lines = sites.or(raw.store.packed_lines).unwrap_or(raw.store.lines);
-            raw
-        })
+    /// Returns the same records with the columns from which files are written again; for calls, their variants.
+    pub(crate) fn with_lines(&self, needs_calls: bool) -> Self {
+        let sites = self.store.sites.filter(|_| !needs_calls);
+        let mut raw = self.seen_as(if sites.is_some() { View::Sites } else { View::Written });
+        raw.store.lines = sites.or(raw.store.packed_lines).unwrap_or(raw.store.lines);
+        raw
     }
 
     /// Returns the same table in another form.
@@ -246,6 +247,25 @@ impl Dataset {
             true => gets.flat_map(|block| self.calls(block)).collect(),
             false => gets.collect(),
         }
+    }
+
+    /// Fetches some fields of a block, outside a scan, and returns what `read` makes of them. Blocks.
+    pub(crate) fn read_block<T>(
+        &self,
+        block: &BlockGet,
+        fields: impl IntoIterator<Item = Field>,
+        read: impl FnOnce(&BlockReader) -> Result<T, LayoutError>,
+    ) -> Result<Option<T>, ExecutorError> {
+        let Some((entry, source)) = block.entry().zip(self.source(block.source)) else { return Ok(None) };
+        let (mut reader, pieces) = (BlockReader::new(entry.clone()), entry.pieces(fields));
+        let keys = pieces.iter().map(|piece| entry.key(self.entry.id, source.id, *piece).to_bytes().into());
+        let keys: Vec<bytes::Bytes> = keys.collect();
+        for ((piece, key), value) in pieces.iter().zip(&keys).zip(self.store.blocks.values(&keys)?) {
+            let missing = || ExecutorError::Missing { key: HexKey(key.to_vec()), named_by: "an index page" };
+            reader.insert(*piece, value.ok_or_else(missing)?);
+        }
+        let key = || HexKey(keys.first().map(|key| key.to_vec()).unwrap_or_default());
+        read(&reader).map(Some).map_err(|source| ExecutorError::Corrupt { key: key(), source })
     }
 
     /// Returns the reader of the table's indexes, which may keep them in the node's cache.

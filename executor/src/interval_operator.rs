@@ -72,7 +72,7 @@ use crate::{
 };
 
 pub(crate) use interval_columns::{IntervalColumns, merge_intervals};
-pub(crate) use order::in_genome_order;
+pub(crate) use order::{in_genome_order, is_split, is_window_without_keys};
 pub(crate) use planner::IntervalPlanner;
 pub(crate) use sweep::{Begun, Finished, Staged, Sweep, Task};
 pub(crate) use targets::positions;
@@ -227,12 +227,20 @@ impl ExecutionPlan for IntervalExec {
         let Some(first) = self.inputs.first() else { return internal_err!("a table function has an input") };
         let (spec, schema, classes) = (self.spec.clone(), self.schema(), self.classes.clone());
         let metrics = BaselineMetrics::new(&self.metrics, partition);
-        if let Computation::Cohort(options) = spec.computation {
+        if let Computation::Cohort { options, is_multiallelic } = spec.computation {
             let (input, pieces) = (Arc::clone(first), self.pieces.clone());
             let (karyotype, positions) = (spec.karyotype, self.inputs.get(1).cloned());
-            let sites =
-                Cohort { options, karyotype, positions, input, is_scanned: !self.needs_sort, pieces, schema }
-                    .batches(context);
+            let sites = Cohort {
+                options,
+                is_multiallelic,
+                karyotype,
+                positions,
+                input,
+                is_scanned: !self.needs_sort,
+                pieces,
+                schema,
+            }
+            .batches(context);
             let sites = sites.map_ok(move |batch| batch.record_output(&metrics));
             return Ok(make_cooperative(Box::pin(RecordBatchStreamAdapter::new(self.schema(), sites))));
         }

@@ -26,6 +26,7 @@ mod read_metrics;
 mod repeated_calls;
 mod samples;
 pub(crate) mod selection;
+pub(crate) mod short_extents;
 mod sorted;
 pub(crate) mod spans;
 mod statistics;

@@ -16,7 +16,7 @@ use arrow_schema::{DataType, Field, Schema};
 use genomdb_genome::{
     ContigId, Contigs, Line, Lines,
     feature::FeatureFormat,
-    schema::{CONTIG_NUMBER, ROW_LINE, ROW_SOURCE, alignment, feature, variant},
+    schema::{CONTIG_NUMBER, ROW_FORMATS, ROW_LINE, ROW_SOURCE, alignment, feature, variant},
 };
 
 pub use alignments::{AlignmentEncoder, tags_as_text};
@@ -97,7 +97,7 @@ impl RecordFormat {
                 columns.lost.push(name.clone());
             } else if unchanged.contains(name) {
                 columns.read.extend(self.reads_unchanged(name, schema, unchanged).then_some(index));
-            } else if self.is_standard(name) {
+            } else if self.is_standard(name) || name == ROW_FORMATS {
                 columns.read.extend((name != "source").then_some(index));
             } else if self.can_add(field) {
                 columns.read.push(index);

@@ -79,7 +79,8 @@ pub use line_ends::LineEnds;
 pub use line_writer::{LineFile, LineWriter};
 pub use mentions::{has_word, is_distinctive, without_history, without_mentions};
 pub use merge::{
-    AlignmentHeader, Renames, VariantHeader, interval_list_header, merged_feature_header, renamed_info_line,
+    AlignmentHeader, Renames, VariantHeader, interval_list_header, merged_feature_header,
+    missing_definitions, renamed_info_line, with_allele_numbers, with_contig_names, with_definitions,
     with_read_groups, with_sample_of_calls, with_sample_of_reads,
 };
 pub use plink::PlinkEncoder;
@@ -95,8 +96,8 @@ pub use source::Source;
 pub use tabular::{TabularLayout, TabularReader};
 pub use variants::{
     BcfEncoder, BcfField, UsedNames, VariantCodec, VariantReader, VcfColumns, Withdrawal,
-    columns as variant_columns, packed_line, put_line as put_variant, put_samples, put_site,
-    values as variant_values, variant_contigs,
+    columns as variant_columns, is_reserved_field, packed_line, put_line as put_variant, put_samples,
+    put_site, values as variant_values, variant_contigs,
 };
 pub use warning::{FormatWarning, RecordLocation};
 pub use workers::Workers;

@@ -8,7 +8,7 @@ use crate::packed_line;
 use crate::{
     LineEnds, SidecarFile,
     file_index::{FileIndex, IndexedFormat, RecordOutput},
-    variants::{BcfEncoder, UsedNames, put_samples},
+    variants::{BcfEncoder, COUNTED_FIELDS, UsedNames, put_recounted, put_samples},
 };
 
 /// The file that lines become.
@@ -40,6 +40,8 @@ pub struct LineWriter<W> {
     /// The number of samples that the lines come with.
     sample_count: usize,
     keeps_packed_lines: bool,
+    /// Whether AC and AN are counted anew for all samples.
+    recounts: bool,
     line: Vec<u8>,
     record: Vec<u8>,
     ends: LineEnds,
@@ -99,6 +101,7 @@ impl<W: Write> LineWriter<W> {
             samples,
             sample_count,
             keeps_packed_lines: false,
+            recounts: false,
             line: Vec::new(),
             record: Vec::new(),
             ends,
@@ -112,12 +115,24 @@ impl<W: Write> LineWriter<W> {
         Self { keeps_packed_lines, ..self }
     }
 
+    /// Decides whether AC and AN are counted anew, as they are in any case for a choice of samples.
+    #[doc(hidden)]
+    #[must_use]
+    pub fn recounting(self, recounts: bool) -> Self {
+        Self { recounts, ..self }
+    }
+
     /// Writes a record: its line, and its contig with its name, its start and its end.
     ///
     /// # Errors
     ///
     /// If the output fails, or BCF cannot hold the line.
     pub fn write(&mut self, line: &[u8], locus: Option<(ContigId, &str, i64, i64)>) -> io::Result<()> {
+        let mut recounted = Vec::new();
+        if self.recounts {
+            put_recounted(line, (self.sample_count, None), &COUNTED_FIELDS, &mut recounted);
+        }
+        let line = if self.recounts { &recounted } else { line };
         if let (Some(bcf), None) = (&mut self.bcf, &self.samples)
             && let Some((site, genotypes)) = packed_line::split(line, self.sample_count)
         {
@@ -154,7 +169,7 @@ impl<W: Write> LineWriter<W> {
 
     /// Returns an encoder for [`LineWriter::write_encoded`], if the file is a BCF with all samples of its lines.
     pub fn bcf_encoder(&self) -> Option<BcfEncoder> {
-        self.bcf.clone().filter(|_| self.samples.is_none())
+        self.bcf.clone().filter(|_| self.samples.is_none() && !self.recounts)
     }
 
     /// As [`LineWriter::write`], for a record of BCF.

@@ -47,7 +47,9 @@ pub fn without_mentions(header: &[u8], names: &[String]) -> Vec<u8> {
 /// Returns a VCF or SAM header without the lines that tell the history of its file, which may name any of its samples.
 pub fn without_history(header: &[u8]) -> Vec<u8> {
     let stays = |line: &&[u8]| match line {
-        [b'#', b'#', ..] => is_definition(line) || Note::Circular.of(line).is_some(),
+        [b'#', b'#', ..] => {
+            is_definition(line) || [Note::Circular, Note::Subset].iter().any(|note| note.of(line).is_some())
+        }
         _ => !line.starts_with(b"@CO") && !line.starts_with(b"@PG"),
     };
     header.split_inclusive(|byte| *byte == b'\n').filter(stays).flatten().copied().collect()

@@ -7,7 +7,10 @@ use std::collections::HashSet;
 
 pub use alignments::{AlignmentHeader, Renames, with_read_groups, with_sample_of_reads};
 use genomdb_genome::{Contigs, feature::FeatureFormat};
-pub use variants::{VariantHeader, renamed_info_line, with_sample_of_calls};
+pub use variants::{
+    VariantHeader, missing_definitions, renamed_info_line, with_allele_numbers, with_contig_names,
+    with_definitions, with_sample_of_calls,
+};
 
 fn lines(text: &[u8]) -> impl Iterator<Item = &[u8]> {
     text.split_inclusive(|byte| *byte == b'\n')

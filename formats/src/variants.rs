@@ -29,12 +29,14 @@ use crate::{
     warning::Warnings,
 };
 pub use bcf_encoder::{BcfEncoder, BcfField, UsedNames};
+pub use definitions::is_reserved_field;
 use header::HeaderReader;
 pub(crate) use header::Version;
 pub use line::{VcfColumns, columns, put_line, put_site, values};
 pub(crate) use line::{info_end, interval_of};
 use rules::Rules;
 pub use samples::put_samples;
+pub(crate) use samples::{COUNTED_FIELDS, put_recounted};
 pub use withdrawal::Withdrawal;
 
 /// The longest line; a line is held in memory as a whole.

@@ -21,6 +21,11 @@ pub fn is_ambiguous(base: u8) -> bool {
     bits(base).count_ones() > 1
 }
 
+/// Returns the code that stands for the bases of two codes.
+pub(crate) fn common_code(first: u8, second: u8) -> u8 {
+    CODES.get(bits(first) | bits(second)).copied().filter(|code| *code != b'=').unwrap_or(b'N')
+}
+
 /// Whether two sequences have the same codes.
 #[inline]
 pub fn are_equal(first: &[u8], second: &[u8]) -> bool {

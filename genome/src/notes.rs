@@ -18,6 +18,9 @@ pub enum Note {
     Family,
     /// The number of variants that a `.bim` excludes.
     Excluded,
+    /// AC and AN count calls that the source does not have. The note has no value.
+    #[doc(hidden)]
+    Subset,
 }
 
 fn lines(header: &[u8]) -> impl Iterator<Item = &[u8]> {
@@ -31,6 +34,7 @@ impl Note {
             Self::Columns => "columns=",
             Self::Family => "fam=",
             Self::Excluded => "excluded=",
+            Self::Subset => "subset=",
         }
     }
 

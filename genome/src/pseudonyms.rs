@@ -85,7 +85,9 @@ impl<'a> Pseudonyms<'a> {
         for line in header.split_inclusive(|byte| *byte == b'\n') {
             let (text, end) = line.split_at(line.trim_ascii_end().len());
             let stays = DEFINITIONS.iter().any(|key| text.starts_with(key.as_bytes()))
-                || [Note::Family, Note::Circular, Note::Excluded].iter().any(|note| note.of(line).is_some());
+                || [Note::Family, Note::Circular, Note::Excluded, Note::Subset]
+                    .iter()
+                    .any(|note| note.of(line).is_some());
             out.extend(match text {
                 _ if stays => text.to_vec(),
                 [b'@', b'R' | b'P', b'G', b'\t', ..] => self.in_fields(text),

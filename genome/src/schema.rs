@@ -67,6 +67,15 @@ pub const ROW_LINE: &str = "__line";
 pub const ROW_LONG_FIELDS: &str = "__long_fields";
 /// The column with which a row without INFO keeps the length of a variant that reaches beyond its REF.
 pub const ROW_LENGTH: &str = "__length";
+/// The column with the contig that a row had before its query renamed it.
+#[doc(hidden)]
+pub const ROW_CONTIG: &str = "__contig";
+/// The column with the FORMAT fields that a query adds to the calls of a variant, by sample.
+#[doc(hidden)]
+pub const ROW_FORMATS: &str = "__formats_added";
+/// The column with the counts of the genotypes of some chosen samples, for a file that has no calls.
+#[doc(hidden)]
+pub const ROW_COUNTS: &str = "__counts";
 
 /// Returns a schema with the columns after the others from which files are written again: the order of contigs and,
 /// for variants and features, the lines.

@@ -4,10 +4,13 @@ mod allele;
 mod annotation;
 mod calls;
 mod change;
+mod consensus;
 mod field_merger;
 mod field_rule;
 mod genotype;
+mod joined_genotype;
 mod number;
+mod quantity;
 mod record_kind;
 mod renumbering;
 
@@ -17,17 +20,20 @@ use arrow_schema::{DataType, Field};
 
 #[expect(deprecated)]
 pub use crate::compat::VARIANT_TEXTS as TEXTS;
-pub use allele::{Allele, DESCRIBING_FIELDS, Site, is_breakend, spans_bases};
+pub use allele::{Allele, DESCRIBING_FIELDS, PROVISIONAL, Site, is_breakend, spans_bases};
 pub use annotation::{ANNOTATION_FIELDS, Annotation, annotation_parts};
 pub use calls::{
     Calls, CallsBuilder, CallsForm, GenotypeDictionary, LEFT_OUT, Roster, SampleSubset, each_bit, has_bit,
     set_bit,
 };
 pub use change::{AlleleKind, Change, left_align};
+pub use consensus::{Consensus, NotApplied};
 pub use field_merger::{FieldMerger, MergedValue};
 pub use field_rule::FieldRule;
 pub use genotype::{Genotype, GenotypeClass};
+pub use joined_genotype::put_joined;
 pub use number::{Number, declared_numbers, numbers};
+pub use quantity::Quantity;
 pub use record_kind::{Inheritance, RecordKind, is_placeholder};
 pub use renumbering::{Renumbering, put_masked, put_renumbered};
 

@@ -24,6 +24,7 @@
 /// | 18 | the ids and former names of samples in the catalog; the owners of publications; revoked tokens |
 /// | 19 | blocks whose pieces end between pages |
 /// | 20 | typed pages of plain tables |
+/// | 21 | header lines of copied variants; copies whose AC and AN count more samples than they have |
 ///
 /// Any change of stored bytes raises the version, changes `docs/internals/on-disk-format.md`, and adds a fixture.
-pub const FORMAT_VERSION: u16 = 20;
+pub const FORMAT_VERSION: u16 = 21;

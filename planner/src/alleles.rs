@@ -13,7 +13,11 @@ pub(crate) mod split;
 pub(crate) mod trim;
 mod withdraw;
 
+pub use crate::column_metadata::shared_samples::SharedSamples;
+pub use crate::diagnostics::ambiguous::Ambiguous;
 pub use crate::functions::list::{elements, strings};
 pub use fields::{FieldRules, Fields, Origin};
+#[doc(hidden)]
+pub use lines::joined_line;
 pub use records::is_new_record;
 pub use withdraw::{CopiedRecords, Withdrawn};

@@ -30,7 +30,7 @@ pub(crate) mod tag_views;
 mod time_format;
 mod times;
 mod twins;
-mod union;
+pub(crate) mod union;
 
 use std::{
     collections::HashMap,

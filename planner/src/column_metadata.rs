@@ -7,6 +7,7 @@
 pub(crate) mod field_keys;
 pub(crate) mod field_numbers;
 pub(crate) mod sample_set;
+pub(crate) mod shared_samples;
 mod stored;
 
 use std::{collections::BTreeSet, sync::Arc};
@@ -35,6 +36,8 @@ pub struct ColumnMetadata {
     pub(crate) definitions: Option<Definitions>,
     /// Whether no row has other contigs or samples than these. A copied table or a UNION may have others.
     pub(crate) is_complete: bool,
+    /// Whether samples were taken out, which AC and AN still count.
+    pub(crate) is_subset: bool,
 }
 
 /// The samples of each source. A table may have very many, so they are not copied.
@@ -98,7 +101,13 @@ impl ColumnMetadata {
                 "info" => (None, None, Some(Section::Info)),
                 _ => return None,
             };
-            Some(Self { contigs, samples, definitions: section.map(&definitions), is_complete: true })
+            Some(Self {
+                contigs,
+                samples,
+                definitions: section.map(&definitions),
+                is_complete: true,
+                is_subset: false,
+            })
         });
         columns.collect()
     }
@@ -126,6 +135,7 @@ impl ColumnMetadata {
             samples: samples.map(|tables| tables.into_iter().flatten().map(<[String]>::to_vec).collect()),
             definitions: Some(Definitions::Known(numbers)),
             is_complete: false,
+            is_subset: columns.iter().any(|column| column.is_subset),
         })
     }
 
@@ -175,6 +185,17 @@ impl ColumnMetadata {
         Ok(move |field: &str| numbers.get(field)?.in_source(Some("")).number())
     }
 
+    /// Returns the header lines that define the fields, filters and reference of the column; may block on the store.
+    ///
+    /// # Errors
+    ///
+    /// If a header cannot be read.
+    #[doc(hidden)]
+    pub fn header_lines(&self) -> Result<Vec<String>> {
+        let numbers = self.definitions.as_ref().map(Definitions::numbers).transpose()?;
+        Ok(numbers.map(|own| own.lines().map(str::to_owned).collect()).unwrap_or_default())
+    }
+
     /// Returns the names of the samples, each once.
     pub(crate) fn sample_names(&self) -> Option<BTreeSet<&str>> {
         Some(self.samples()?.into_iter().flatten().map(String::as_str).collect())
@@ -194,11 +215,15 @@ impl ColumnMetadata {
         let samples = self
             .samples()
             .map(|sources| sources.into_iter().map(kept).filter(|names| !names.is_empty()).collect());
-        Self { samples, ..self }
+        Self { samples, is_subset: true, ..self }
     }
 
     /// Returns the metadata of the same column when every row has all samples.
     pub(crate) fn merged(self) -> Self {
-        Self { samples: self.distinct_samples().map(|all| Samples::from_iter([all])), ..self }
+        Self {
+            samples: self.distinct_samples().map(|all| Samples::from_iter([all])),
+            is_subset: false,
+            ..self
+        }
     }
 }

@@ -50,7 +50,7 @@ const REWRITTEN_TABLES: [[&str; 4]; 9] = [
         "value",
     ],
     [
-        "normalize(table, reference, split_mnvs => false)",
+        "normalize(table, reference, split_mnvs => false, check_ref => 'error')",
         "Left-aligns and trims variants, as `bcftools norm -f` does.",
         "normalize(calls, reference => 'grch38')",
         "all of the table",

@@ -62,11 +62,13 @@ pub(crate) use contig::NO_ORDER;
 pub(crate) use feature_blocks::FEATURE_CIGAR;
 pub(crate) use flag::test_of_flags;
 pub use flag::{FlagTest, flag_test};
-pub use genotype::counts_alleles;
-pub(crate) use genotype::{calls_of, has_genotypes, reads_codes};
+pub use genotype::{calls_of, counts_alleles};
+pub(crate) use genotype::{has_genotypes, reads_codes};
 pub use interval::parse_region;
 pub use samples::sample_functions;
-pub(crate) use samples::{MASK_CALLS, SampleFunction, takes_condition};
+pub(crate) use samples::{
+    KEEP_CALLS, MAP_CALLS, MASK_CALLS, SampleFunction, call_for_samples, takes_condition,
+};
 pub use sequence::reverse_complement;
 pub(crate) use variant::{SINGLE_ALTS, VARIANT_KIND};
 

@@ -2,5 +2,6 @@
 
 pub(crate) mod count;
 pub(crate) mod count_samples;
+pub(crate) mod edit;
 pub(crate) mod mask;
 pub(crate) mod pack;

@@ -9,6 +9,7 @@ mod pushdown;
 mod weighted;
 
 pub use crate::column_metadata::sample_set::SampleSet;
+pub use crate::genotype_functions::edit::EditCalls;
 pub use crate::genotype_functions::pack::{Effect, PackCalls};
 pub use crate::packed_genotypes::{PACKED, PackedArray, counts_of, gt_array};
 pub use call_counts::CallCountsRule;

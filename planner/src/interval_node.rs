@@ -17,10 +17,13 @@ use self::{
     computation::Computation,
     operator_spec::{OperatorSpec, Shown},
 };
-use crate::expressions::EXTRACTED;
+use crate::{expressions::EXTRACTED, packed_genotypes::packed_type};
 
 /// The index of the contig's name in the rows of an input.
 const CHROM: usize = 1;
+
+/// The columns in which a joined record may differ from the first of its parts.
+const JOINED_COLUMNS: [&str; 8] = ["end", "id", "ref", "alt", "qual", "filter", "info", "genotypes"];
 
 /// The work of a table function on the rows of its tables. Each table's rows begin with the columns that the kernel
 /// reads ([`OperatorSpec::own_columns`]).
@@ -92,10 +95,12 @@ impl IntervalNode {
 
     /// Returns what [`IntervalNode::shown`] does, if the operation passes the values of the column on as they are.
     pub(crate) fn unchanged(&self, column: usize) -> Option<(usize, usize)> {
-        let name = self.schema.fields().get(column)?.name().as_str();
+        let field = self.schema.fields().get(column)?;
+        let name = field.name().as_str();
         self.shown(column).filter(|(input, _)| match self.spec.shown_of(*input) {
             Shown::Unchanged | Shown::Optional => true,
             Shown::Cut => !matches!(name, "start" | "end" | "pos"),
+            Shown::Joined => !JOINED_COLUMNS.contains(&name) && *field.data_type() != packed_type(),
             Shown::No | Shown::Merged => false,
         })
     }
@@ -109,12 +114,24 @@ impl IntervalNode {
 
     /// Whether the operation changes the values of a column of its input, or may replace them with NULL.
     pub(crate) fn changes_rows(&self) -> bool {
-        self.spec.shown.iter().any(|shown| matches!(shown, Shown::Optional | Shown::Cut | Shown::Merged))
+        self.spec
+            .shown
+            .iter()
+            .any(|shown| matches!(shown, Shown::Optional | Shown::Cut | Shown::Merged | Shown::Joined))
     }
 
     /// Whether the node merges the records of several files.
     pub(crate) const fn is_cohort(&self) -> bool {
-        matches!(self.spec.computation, Computation::Cohort(_))
+        matches!(self.spec.computation, Computation::Cohort { .. })
+    }
+
+    /// Returns the column of the input, if the node joins split records and a `column` has their genotypes.
+    pub(crate) fn joined_genotypes(plan: &LogicalPlan, column: usize) -> Option<usize> {
+        let LogicalPlan::Extension(extension) = plan else { return None };
+        let node = extension.node.as_any().downcast_ref::<Self>()?;
+        let is_joined =
+            node.spec.shown_of(0) == Shown::Joined && node.schema.fields().get(column)?.name() == "genotypes";
+        node.shown(column).filter(|_| is_joined).map(|(_, column)| column)
     }
 
     /// Returns the input, and its column, of which a column of the result is; `None` for a computed one.

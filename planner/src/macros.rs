@@ -31,6 +31,7 @@ const REPLACEABLE: &[&str] = &[
     "dayname", "epoch", "is_deletion", "is_insertion", "is_mapped", "is_reverse_strand", "is_snp", "mean_quality", "mod",
     "list_min", "monthname", "regexp_full_match", "trim_alleles",
     "allele_support", "count_reads", "fragments", "methylation", "read_stats", "signal_by", "transcripts",
+    "consensus", "genotype_bases", "join_multiallelic",
 ];
 
 /// The macros that every database has.

@@ -3,7 +3,10 @@
 use std::sync::Arc;
 
 use datafusion::{
-    common::Result,
+    common::{
+        Result,
+        tree_node::{Transformed, TreeNode as _, TreeNodeRecursion},
+    },
     logical_expr::{
         LogicalPlan, MaterializedCte, MaterializedCteId, MaterializedCtePlan, MaterializedCteScan,
     },
@@ -34,4 +37,29 @@ impl Materialized {
         let with = MaterializedCte::try_new(self.scan.id, name, rows, Arc::new(reader))?;
         Ok(LogicalPlan::MaterializedCte(MaterializedCtePlan::Cte(with)))
     }
+}
+
+/// Puts each materialized query that is read only once in the place of its scan, so that it can get more columns.
+pub(crate) fn inline_single_reads(plan: LogicalPlan) -> Result<LogicalPlan> {
+    let inlined = plan.transform_up(|node| {
+        let LogicalPlan::MaterializedCte(MaterializedCtePlan::Cte(with)) = &node else {
+            return Ok(Transformed::no(node));
+        };
+        let is_scan = |node: &LogicalPlan| {
+            matches!(node, LogicalPlan::MaterializedCte(MaterializedCtePlan::Scan(scan)) if scan.id == with.id)
+        };
+        let (reader, mut reads) = (&with.continuation, 0);
+        reader.apply_with_subqueries(|node| {
+            // A recursive query may read its input many times, and so may a subquery.
+            reads += usize::from(is_scan(node) || matches!(node, LogicalPlan::RecursiveQuery(_)));
+            Ok(TreeNodeRecursion::Continue)
+        })?;
+        if reads != 1 || !reader.exists(|node| Ok(is_scan(node)))? {
+            return Ok(Transformed::no(node));
+        }
+        LogicalPlan::clone(reader).transform_up(|node| {
+            Ok(if is_scan(&node) { Transformed::yes(LogicalPlan::clone(&with.cte)) } else { Transformed::no(node) })
+        })
+    });
+    Ok(inlined?.data)
 }

@@ -6,6 +6,7 @@
 mod alleles;
 mod calls;
 mod carried;
+mod contig_order;
 mod packed;
 
 use std::{
@@ -13,28 +14,29 @@ use std::{
     sync::Arc,
 };
 
-use arrow::{
-    array::{AsArray as _, UInt32Array},
-    datatypes::{DataType, Schema, SchemaRef},
-};
+use arrow::datatypes::{DataType, Schema, SchemaRef};
 use datafusion::{
-    common::{Column, Result, plan_datafusion_err, tree_node::TreeNode as _, utils::take_function_args},
+    common::{Column, Result, plan_datafusion_err, tree_node::TreeNode as _},
     functions::core::expr_fn::{get_field, named_struct},
     functions_window::expr_fn::row_number,
-    logical_expr::{
-        ColumnarValue, Expr, LogicalPlan, LogicalPlanBuilder, SortExpr, TableSource, Volatility, cast,
-        create_udf, lit,
-    },
+    logical_expr::{Expr, LogicalPlan, LogicalPlanBuilder, SortExpr, TableSource, cast, lit},
 };
 use genomdb_genome::{
     Contigs,
-    schema::{LONG_COLUMNS, ROW_LENGTH, ROW_LINE, ROW_LONG_FIELDS, ROW_SOURCE, alignment::RAW_TAGS},
+    schema::{
+        LONG_COLUMNS, ROW_CONTIG, ROW_COUNTS, ROW_LENGTH, ROW_LINE, ROW_LONG_FIELDS, ROW_SOURCE,
+        alignment::RAW_TAGS,
+    },
 };
 
-use self::carried::{Carrier, ROW_RECORD};
+use self::{
+    carried::{Carrier, ROW_RECORD},
+    contig_order::contig_number,
+};
 use crate::{
     Bound, ColumnMetadata, TableMetadata, TableName, expressions::column_named as column,
-    functions::MASK_CALLS, genotype_functions::pack::PackCalls, lineage::Trace,
+    functions::MASK_CALLS, genotype_functions::pack::PackCalls, interval_node::IntervalNode, lineage::Trace,
+    materialized::inline_single_reads,
 };
 
 /// The column whose values divide the rows among files.
@@ -47,6 +49,9 @@ pub struct RecordTable {
     /// Its rows with their lines, if they have any.
     pub source: Arc<dyn TableSource>,
 }
+
+/// Returns the table of a scan, if it is of the kind that the file holds. For calls, it returns their variants.
+type ForFile<'a> = dyn Fn(&Arc<dyn TableSource>) -> Option<RecordTable> + 'a;
 
 /// A query, not yet optimized, with what is known of its records.
 #[derive(Clone, Debug)]
@@ -148,11 +153,13 @@ impl RecordPlan {
         mut bound: Bound,
         for_file: &dyn Fn(&Arc<dyn TableSource>) -> Option<RecordTable>,
     ) -> Result<Self> {
-        bound.plan = with_lower_case(bound.plan)?;
-        let is_of_calls = calls::group_calls(&mut bound)?;
+        bound.plan = with_lower_case(inline_single_reads(bound.plan)?)?;
+        let is_of_calls = calls::group_calls(&mut bound, for_file)?;
         alleles::follow_joined_columns(&mut bound)?;
         let mut plan = Self { is_of_calls, ..Self::new(bound, for_file)? };
-        plan.carry_lengths().map(|()| plan)
+        plan.carry_lengths()?;
+        plan.carry_old_contigs()?;
+        plan.carry_counts().map(|()| plan)
     }
 
     /// Whether the contigs are those of another assembly than the tables have.
@@ -172,6 +179,8 @@ impl RecordPlan {
         let has_mask =
             |node: &LogicalPlan| Ok(node.expressions().iter().any(|expr| masks(expr).unwrap_or(false)));
         self.is_of_calls
+            || self.metadata("genotypes").is_some_and(|own| own.is_subset)
+            || column(&self.carrying, ROW_COUNTS).is_ok()
             || (self.changes("genotypes")
                 && !self.is_cohort()
                 && self.query.exists(has_mask).unwrap_or(false))
@@ -182,6 +191,22 @@ impl RecordPlan {
         let columns = self.schema().fields().iter().enumerate();
         let paths = columns.map(|(column, field)| carried::path_to_cohort(&self.query, column, field.name()));
         paths.collect::<Option<BTreeSet<_>>>().is_some_and(|paths| paths.len() == 1)
+    }
+
+    /// Whether the query joins split records.
+    #[doc(hidden)]
+    pub fn joins_records(&self) -> bool {
+        let joins = |node: &LogicalPlan| {
+            Ok((0..node.schema().fields().len())
+                .any(|column| IntervalNode::joined_genotypes(node, column).is_some()))
+        };
+        self.query.exists(joins).unwrap_or(false)
+    }
+
+    /// Whether a column shows an INFO field of a table.
+    #[doc(hidden)]
+    pub fn is_info_field(&self, name: &str) -> bool {
+        self.info_fields.values().flatten().any(|(column, _)| column == name)
     }
 
     /// Returns the columns of the query.
@@ -278,6 +303,8 @@ impl RecordPlan {
             (carried(ROW_LINE), ROW_LINE),
             (long_fields, ROW_LONG_FIELDS),
             (carried(ROW_LENGTH), ROW_LENGTH),
+            (carried(ROW_CONTIG), ROW_CONTIG),
+            (carried(ROW_COUNTS), ROW_COUNTS),
             (partition, PARTITION),
         ];
         rows.project(own.chain(more.into_iter().filter_map(|(column, name)| Some(column?.alias(name)))))?
@@ -297,7 +324,10 @@ impl RecordPlan {
         let has_start = self.schema().index_of("start").is_ok();
         let is_by_start = has_start && (self.changes("start") || !self.changes("pos"));
         let position = column(&self.query, if is_by_start { "start" } else { "pos" })?;
-        let mut keys = vec![contig_number(contigs.clone(), chrom.clone()).sort(true, false)];
+        let mut keys = vec![
+            contig_number(contigs.clone(), chrom.clone(), column(&self.carrying, ROW_CONTIG).ok())
+                .sort(true, false),
+        ];
         // Contigs that no header lists have one number.
         keys.extend(self.changes("chrom").then(|| chrom.sort(true, false)));
         keys.push(position.sort(true, true));
@@ -367,22 +397,4 @@ pub fn with_score(query: LogicalPlan) -> Result<LogicalPlan> {
         false => column,
     });
     LogicalPlanBuilder::from(query).project(columns)?.build()
-}
-
-/// Returns the number of a contig in a list; the largest number for one that is not listed.
-fn contig_number(contigs: Contigs, chrom: Expr) -> Expr {
-    const NAME: &str = "contig_number";
-    let numbers = move |arguments: &[ColumnarValue]| {
-        let [names] = take_function_args(NAME, ColumnarValue::values_to_arrays(arguments)?)?;
-        let mut last = None;
-        let numbers = names.as_string::<i32>().iter().map(|name| {
-            let name = name?;
-            let known = last.filter(|(known, _)| *known == name);
-            last = known.or_else(|| Some((name, contigs.id(name).map_or(u32::MAX, |id| id.0))));
-            last.map(|(_, number)| number)
-        });
-        Ok(ColumnarValue::Array(Arc::new(numbers.collect::<UInt32Array>())))
-    };
-    create_udf(NAME, vec![DataType::Utf8], DataType::UInt32, Volatility::Immutable, Arc::new(numbers))
-        .call(vec![chrom])
 }

@@ -8,9 +8,11 @@ mod arguments;
 mod assignment;
 mod calls;
 mod cohort;
+mod consensus;
 mod coordinates;
 mod dependents;
 mod fragments;
+mod join;
 mod liftover;
 mod list;
 mod methylation;
@@ -39,7 +41,7 @@ pub use crate::compat::{
 };
 pub use crate::interval_node::{
     IntervalNode,
-    analysis::{ALLELE_COUNTS, COUNTED, CohortOptions, FieldDefinitions, Trio, TrioTest},
+    analysis::{ALLELE_COUNTS, COUNTED, CohortOptions, FieldDefinitions, JoinOptions, Trio, TrioTest},
     computation::Computation,
     intervals::{
         COORDINATE_COLUMNS, CoverMode, DepthOptions, NearestOptions, NearestTies, PILEUP_COLUMNS,

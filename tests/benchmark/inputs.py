@@ -111,6 +111,19 @@ def repeat_lines(text: str, path: Path, copies: int) -> None:
         file.writelines(f"{name}\t{rest}" for name, contig in names for rest in contigs[contig])
 
 
+def make_reference(run: Run, sources: Path, directory: Path) -> None:
+    """The phased VCF has no reference among the public files, so other real bases get its REFs."""
+    chromosome = run(f"zcat '{find(sources, 'GRCh37_chr21.fa.gz')}' | tail -n +2 | tr -d '\\n'")
+    bases = bytearray(chromosome[:17_000_000].encode())
+    for line in run(r"bcftools query -r 22_1 -f '%POS0 %REF\n' phased.bcf").splitlines():
+        start, reference = line.split()
+        bases[int(start) : int(start) + len(reference)] = reference.encode()
+    lines = b"".join(bases[start : start + 60] + b"\n" for start in range(0, len(bases), 60))
+    with (directory / "phased.fa").open("wb") as file:
+        file.writelines(b">22_%d\n%s" % (copy + 1, lines) for copy in range(REPEATED["phased.vcf.gz"][1]))
+    run("samtools faidx phased.fa")
+
+
 def make(run: Run, sources: Path, directory: Path) -> None:
     run(ANNOTATE.format(find(sources, REPEATED["phased.vcf.gz"][0])))
     for name, (real, copies) in REPEATED.items():
@@ -123,4 +136,5 @@ def make(run: Run, sources: Path, directory: Path) -> None:
             repeat_lines(run(f"zcat -f '{source}'"), directory / name.removesuffix(".gz"), copies)
             run(f"bgzip -f -@2 {name.removesuffix('.gz')}; tabix -f {name}")
     run(CHIP.format(find(sources, "1kg.pgen").with_suffix(""), CHIP_COPIES) + DERIVE)
+    make_reference(run, sources, directory)
     run(GENES.format(find(sources, "yeast_R64.gff3.gz"), REPEATED["yeast.bam"][1]))

@@ -62,11 +62,13 @@ def variants_and_intervals(shell: Shell, rng: Random) -> None:
     shell.run(r"""
         bgzip variants.vcf; tabix variants.vcf.gz; samtools faidx ref.fa
         bcftools norm -m- variants.vcf.gz | bcftools annotate -x ID,INFO/AF -Oz -o split.vcf.gz; tabix split.vcf.gz
+        bcftools view -v snps split.vcf.gz | bcftools annotate -x INFO,^FORMAT/GT |
+            awk -v OFS='\t' '!/^#/ && NR % 3 == 0 {ref = $4; $4 = $5; $5 = ref} 1' | bgzip > flipped.vcf.gz
         bcftools view -G -M2 other.vcf -Oz -o known.vcf.gz; tabix known.vcf.gz
         mkdir parts; for contig in 1 2; do bcftools view -r $contig variants.vcf.gz -Oz -o parts/$contig.vcf.gz; done
         tac peaks.bed > shuffled.bed
     """)
-    load(shell, "variants.vcf.gz", "split.vcf.gz", "known.vcf.gz", "parts/*.gz")
+    load(shell, "variants.vcf.gz", "split.vcf.gz", "flipped.vcf.gz", "known.vcf.gz", "parts/*.gz")
     load(shell, "peaks.bed", "genes.bed", "shuffled.bed")
 
 

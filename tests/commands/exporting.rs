@@ -174,7 +174,8 @@ fn several_files_become_one_or_one_for_each_value() {
     let reads = lines(&path("by.s10.sam"), "r");
     assert!(reads.len() == 100 && reads.iter().all(|read| read.ends_with("IIII\tRG:Z:10")), "{}", reads[0]);
 
-    assert_eq!(said(directory.path(), &["export", "variants", &path("all.vcf")]), "COPY 4\n");
+    let message = said(directory.path(), &["export", "variants", &path("all.vcf")]);
+    assert!(message.starts_with("COPY 4\nwarning: '0.vcf' and '1.vcf' both have a sample `a`"), "{message}");
     let places = lines(&path("all.vcf"), "chr1");
     let places: Vec<_> = places.iter().map(|line| line.split('\t').nth(1).unwrap()).collect();
     assert_eq!(places, ["10", "11", "89", "90"]);

@@ -174,6 +174,7 @@ GENERATORS: dict[str, tuple[int, Generator]] = {
     "cohort": (2, _from_relation(variants.cohort)),
     "analysis": (2, _from_relation(variants.analysis)),
     "comparison": (2, _from_relation(variants.comparison)),
+    "consensus": (1, _from_relation(variants.consensus)),
     "consequences": (1, _from_relation(variants.consequences)),
     "calls": (3, _from_relation(variants.calls)),
     "sample_condition": (5, variants.sample_condition),

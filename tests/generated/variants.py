@@ -12,7 +12,9 @@ from tables import COHORT, SITE, VARIANTS, Terms, call_terms, merged
 
 def variant_records(rng: Choices) -> Relation:
     if rng.percent(10 * rng.depth):
-        return sometimes_filtered(rng, rng.choice([split_multiallelic, samples, masked])(rng))
+        return sometimes_filtered(
+            rng, rng.choice([split_multiallelic, join_multiallelic, samples, masked])(rng)
+        )
     return table(rng, [VARIANTS])
 
 
@@ -25,12 +27,16 @@ def split_multiallelic(rng: Choices) -> Relation:
     return replace(source, sql=either(f"split_multiallelic({source.sql})", definition))
 
 
+def join_multiallelic(rng: Choices) -> Relation:
+    source, mixed = rng.choice([split_multiallelic, variant_records])(rng), rng.choice(["true", "false"])
+    return replace(source, sql=gql_only(f"join_multiallelic({source.sql}, mixed => {mixed})"))
+
+
 def normalize(rng: Choices) -> Relation:
     source = variant_records(rng)
-    splits = rng.choice(["true", "false"])
-    return replace(
-        source, sql=gql_only(f"normalize({source.sql}, reference => 'genome', split_mnvs => {splits})")
-    )
+    splits, action = rng.choice(["true", "false"]), rng.choice(["error", "warn", "skip", "swap"])
+    options = f"reference => 'genome', split_mnvs => {splits}, check_ref => '{action}'"
+    return replace(source, sql=gql_only(f"normalize({source.sql}, {options})"))
 
 
 def trim_alleles(rng: Choices) -> Relation:
@@ -64,6 +70,7 @@ def masked(rng: Choices) -> Relation:
 def cohort(rng: Choices) -> Relation:
     """Merges samples that only one source has each."""
     options = f"absent => '{rng.choice(['missing', 'reference'])}', blocks => {rng.choice(['true', 'false'])}"
+    options += rng.choice(["", ", multiallelic => false"])
     sql = gql_only(f"cohort((SELECT * FROM @variants SAMPLES ('A', 'C')), {options})")
     terms = merged(SITE, COHORT, call_terms("$.genotypes['C']."))
     return sometimes_filtered(rng, Relation(sql, terms, VARIANTS.contigs))
@@ -122,10 +129,18 @@ def consequences(rng: Choices) -> Relation:
     return Relation(sql, {"int": ["$.pos"], "text": ["$.c.SYMBOL", "$.c.Consequence", "$.c.alt"]})
 
 
+def consensus(rng: Choices) -> Relation:
+    source = rng.choice(["@variants", "split_multiallelic(@variants)"])
+    whose = rng.choice(["", ", sample => 'A'", ", sample => 'B', haplotype => 2"])
+    sql = gql_only(f"consensus({source}, 'genome', 'chr1:1-{rng.randint(1, 200)}'{whose})")
+    return Relation(sql, {"text": ["$.name", "$.seq"]})
+
+
 def calls(rng: Choices) -> Relation:
     definition = """(SELECT *, unnest(map_keys(genotypes)) AS sample, unnest(map_values(genotypes)) AS format
         FROM variants)"""
     terms = merged(SITE, call_terms("$.format."), {"text": ["$.sample"] * 4})
+    terms = merged(terms, {"text": [gql_only("genotype_bases($.format.GT, $.ref, $.alt)")]})
     others = "SELECT sample FROM samples(variants) WHERE sample <> 'A'"
     halves = f"FROM @variants SAMPLES ('A') UNION ALL FROM @variants SAMPLES ({others})"
     sql = rng.choice(["@variants_calls", "@variants_calls", "calls(@variants)", f"calls(({halves}))"])

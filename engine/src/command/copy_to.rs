@@ -5,6 +5,7 @@ mod file;
 mod layout;
 mod matrix;
 mod origins;
+mod pairs;
 mod partition;
 mod plan;
 mod seen;

@@ -133,7 +133,10 @@ async fn selected_variants_and_features_are_the_lines_of_their_file() {
     let version = format!("##genomdbVersion={}\n", env!("CARGO_PKG_VERSION"));
     // Coordinate-sorted, as an index needs them.
     let expected = [lines[0], lines[1], &version, lines[2], lines[4], lines[3]].concat();
-    assert_eq!(copy("SELECT * FROM calls WHERE pos < 9", "out.vcf", "").await, expected);
+    let found = copy("SELECT * FROM calls WHERE pos < 9", "out.vcf", "").await;
+    let (added, own): (Vec<_>, Vec<_>) =
+        found.split_inclusive('\n').partition(|line| line.contains("does not define"));
+    assert_eq!((added.len(), own.concat()), (5, expected));
     let some = copy("SELECT * FROM calls WHERE pos = 7", "some.vcf", "(SAMPLES 'A')").await;
     assert!(some.ends_with("\tFORMAT\tA\nc\t7\t.\tA\tT\t1e3\t.\tAC=1;AN=2\tGT:XX\t0|1:a\n"), "{some}");
     let none = copy("SELECT * FROM calls WHERE false", "none.vcf", "").await;

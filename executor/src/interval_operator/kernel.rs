@@ -15,8 +15,8 @@ use genomdb_planner::{
 use super::{
     Begun, Sweep,
     analysis::{
-        SampleClasses, by_sample::BySample, by_variant::ByVariant, kinship::Kinship, linkage::Linkage,
-        sample_qc::SampleQc, score::Score, trios::Trios,
+        SampleClasses, by_sample::BySample, by_variant::ByVariant, join::Join, kinship::Kinship,
+        linkage::Linkage, sample_qc::SampleQc, score::Score, trios::Trios,
     },
     cluster::Cluster,
     cover::Cover,
@@ -110,8 +110,9 @@ pub(super) fn start(
         Computation::Linkage { window, min } => {
             Begun::Staged(Box::new(Linkage::new(schema, window, f64::from_bits(min), (memory, warnings))))
         }
+        Computation::JoinAlleles(options) => Begun::Staged(Box::new(Join::new(schema, &options, warnings)?)),
         // `begin` starts the one, and `IntervalExec::execute` the other.
-        Computation::Nearest(_) | Computation::Cohort(_) => {
+        Computation::Nearest(_) | Computation::Cohort { .. } => {
             return internal_err!("no kernel computes {}", spec.name);
         }
     })

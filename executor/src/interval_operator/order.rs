@@ -17,9 +17,14 @@ use datafusion::{
         projection::ProjectionExec,
         repartition::RepartitionExec,
         sorts::{sort::SortExec, sort_preserving_merge::SortPreservingMergeExec},
+        unnest::UnnestExec,
+        windows::{BoundedWindowAggExec, WindowAggExec},
     },
 };
-use genomdb_planner::table_functions::{COORDINATE_COLUMNS, Computation};
+use genomdb_planner::{
+    alleles::is_new_record,
+    table_functions::{COORDINATE_COLUMNS, Computation},
+};
 
 use super::IntervalExec;
 use crate::scan::TableScanExec;
@@ -56,15 +61,22 @@ pub(crate) fn in_genome_order(
 fn input_to_keep_in_order(operator: &IntervalExec) -> Option<Arc<dyn ExecutionPlan>> {
     let input = operator.inputs.first()?;
     match operator.spec.computation {
-        _ if operator.needs_sort => unsorted(input),
+        // In a cluster, other operators divide the scan below them, which these further steps do not allow.
+        Computation::JoinAlleles(_) if operator.needs_sort => unsorted(input, &|plan| {
+            is_split(plan) || is_window_without_keys(plan) || plan.is::<CoalescePartitionsExec>()
+        }),
+        _ if operator.needs_sort => unsorted(input, &|_| false),
         // These need no order, but their result has the order of their input.
         Computation::Tile { .. } | Computation::Nearest(_) => Some(Arc::clone(input)),
         _ => None,
     }
 }
 
+/// Recognises further operators that keep the order of their input, and the indexes of its columns.
+type KeepsOrder = dyn Fn(&Arc<dyn ExecutionPlan>) -> bool;
+
 /// Returns the input of a sort by the coordinates of a scan's rows; `None` where the sort is needed.
-fn unsorted(plan: &Arc<dyn ExecutionPlan>) -> Option<Arc<dyn ExecutionPlan>> {
+fn unsorted(plan: &Arc<dyn ExecutionPlan>, keeps_order: &KeepsOrder) -> Option<Arc<dyn ExecutionPlan>> {
     // A sort with a limit chooses the rows.
     if plan.fetch().is_some() {
         return None;
@@ -73,7 +85,7 @@ fn unsorted(plan: &Arc<dyn ExecutionPlan>) -> Option<Arc<dyn ExecutionPlan>> {
     let input = plan.downcast_ref::<SortExec>().filter(|sort| sort.fetch().is_none())?.input();
     let order: Arc<dyn PhysicalExpr> = Arc::new(Column::new(COORDINATE_COLUMNS[0], 0));
     let start: Arc<dyn PhysicalExpr> = Arc::new(Column::new(COORDINATE_COLUMNS[2], 2));
-    are_scan_coordinates(input, order, start).then(|| Arc::clone(input))
+    are_scan_coordinates(input, order, start, keeps_order).then(|| Arc::clone(input))
 }
 
 /// Tells whether `order` is the rank of a scan's contigs, and `start` where its rows start.
@@ -81,6 +93,7 @@ fn are_scan_coordinates(
     plan: &Arc<dyn ExecutionPlan>,
     order: Arc<dyn PhysicalExpr>,
     start: Arc<dyn PhysicalExpr>,
+    keeps_order: &KeepsOrder,
 ) -> bool {
     if let Some(scan) = plan.downcast_ref::<TableScanExec>() {
         return scan.sorts_by(&order, &start);
@@ -105,9 +118,26 @@ fn are_scan_coordinates(
     let keeps = plan.is::<ProjectionExec>()
         || plan.is::<FilterExec>()
         || plan.is::<CooperativeExec>()
-        || plan.is::<RepartitionExec>();
+        || plan.is::<RepartitionExec>()
+        || keeps_order(plan);
     match (plan.children().as_slice(), below(&order), below(&start)) {
-        ([input], Some(order), Some(start)) if keeps => are_scan_coordinates(input, order, start),
+        ([input], Some(order), Some(start)) if keeps => {
+            are_scan_coordinates(input, order, start, keeps_order)
+        }
         _ => false,
     }
+}
+
+/// Whether an operator is a window that takes its rows as they come.
+pub(crate) fn is_window_without_keys(plan: &Arc<dyn ExecutionPlan>) -> bool {
+    let calls = plan.downcast_ref().map(BoundedWindowAggExec::window_expr);
+    let calls = calls.or_else(|| plan.downcast_ref().map(WindowAggExec::window_expr));
+    calls.is_some_and(|calls| {
+        calls.iter().all(|call| call.partition_by().is_empty() && call.order_by().is_empty())
+    })
+}
+
+/// Whether an operator gives each variant the rows of its parts. In their order, an export needs no sort.
+pub(crate) fn is_split(plan: &Arc<dyn ExecutionPlan>) -> bool {
+    plan.is::<UnnestExec>() && plan.schema().fields().iter().any(|field| is_new_record(field.data_type()))
 }

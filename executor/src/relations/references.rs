@@ -5,7 +5,7 @@ use std::sync::Arc;
 use datafusion::common::{Result, plan_err};
 use genomdb_genome::{ContigId, Interval, Region, RegionSet};
 use genomdb_layout::{
-    block::{BlockReader, Field, RowRanges},
+    block::{Field, RowRanges},
     catalog::TableKind,
 };
 use genomdb_planner::{BlockGet, Pruning, ReferenceLocus, References, Relation};
@@ -18,7 +18,7 @@ use super::{
 use crate::{
     columns::View,
     dataset::Dataset,
-    error::{ExecutorError, HexKey},
+    error::ExecutorError,
     resources::reactor::off_the_reactor,
     scan::selection::{BlockCursor, Selection},
 };
@@ -176,20 +176,8 @@ impl Piece {
 
 /// Reads the bases of a block.
 fn bases(dataset: &Dataset, block: &BlockGet) -> Result<Arc<str>, ExecutorError> {
-    let found = block.entry().zip(dataset.source(block.source));
-    let Some((entry, source)) = found else { return Ok("".into()) };
-    let mut reader = BlockReader::new(entry.clone());
-    let pieces = entry.pieces([Field::Value(0)]);
-    let keys = pieces.iter().map(|piece| entry.key(dataset.entry.id, source.id, *piece).to_bytes().into());
-    let keys: Vec<bytes::Bytes> = keys.collect();
-    for ((piece, key), value) in pieces.iter().zip(&keys).zip(dataset.store.blocks.values(&keys)?) {
-        let missing = || ExecutorError::Missing { key: HexKey(key.to_vec()), named_by: "an index page" };
-        reader.insert(*piece, value.ok_or_else(missing)?);
-    }
-    let letters =
-        reader.masked_bases(0, &RowRanges::all(reader.rows())).map_err(|source| ExecutorError::Corrupt {
-            key: HexKey(keys.first().map(|key| key.to_vec()).unwrap_or_default()),
-            source,
-        })?;
-    Ok(letters.iter().flatten().collect::<String>().into())
+    let letters = dataset.read_block(block, [Field::Value(0)], |reader| {
+        reader.masked_bases(0, &RowRanges::all(reader.rows()))
+    })?;
+    Ok(letters.iter().flatten().flatten().collect::<String>().into())
 }

@@ -19,7 +19,9 @@ use datafusion::{
 };
 use futures::future::BoxFuture;
 use genomdb_layout::catalog::TableKind;
-use genomdb_planner::{ContigNames, FILES, Pruning, RecordTable, TableMetadata, TableName, safe_and_guarded};
+use genomdb_planner::{
+    ContigNames, FILES, Pruning, RecordTable, TableMetadata, TableName, Warnings, safe_and_guarded,
+};
 
 use crate::{
     columns::View,
@@ -27,6 +29,7 @@ use crate::{
     scan::{
         TableScanExec, indexed_values, reading_less,
         selection::{Lookup, Selection, sources},
+        short_extents,
     },
 };
 
@@ -53,7 +56,7 @@ impl StoredTable {
     pub(crate) fn for_file(&self, kind: TableKind, needs_calls: bool) -> Option<RecordTable> {
         let entry = Some(&self.dataset.entry).filter(|entry| entry.kind == kind)?;
         let dataset = if self.dataset.is_direct() { FILES } else { &entry.dataset };
-        let table = Self::new(Arc::new(self.dataset.with_lines(needs_calls)?), self.pushdown);
+        let table = Self::new(Arc::new(self.dataset.with_lines(needs_calls)), self.pushdown);
         let name = TableName { dataset: dataset.to_owned(), name: entry.name.clone() };
         Some(RecordTable { name, source: provider_as_source(Arc::new(table)) })
     }
@@ -217,8 +220,13 @@ impl StoredTable {
         selection.indexes =
             indexes.filter(|index| indexed_values(&self.dataset.columns, index).is_ok()).cloned().collect();
         let lookups = Lookup::all_of(&selection.indexes, conditions);
+        let end = self.dataset.columns.schema.index_of("end").ok();
+        let reads_extents = projection.is_none_or(|columns| end.is_some_and(|end| columns.contains(&end)))
+            || conditions.iter().flat_map(Expr::column_refs).any(|column| column.name == "end");
+        let warnings = reads_extents.then(|| Warnings::from_options(state.config_options()));
         // The first query of a table reads index pages.
         let surveyed = SpawnedTask::spawn_blocking(move || {
+            warnings.iter().try_for_each(|warnings| short_extents::check(&selection, warnings))?;
             let selection = selection.looked_up(&lookups)?;
             selection.survey().map(|survey| (selection, survey))
         });

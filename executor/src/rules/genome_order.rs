@@ -29,13 +29,12 @@ use datafusion::{
         repartition::RepartitionExec,
         streaming::StreamingTableExec,
         unnest::UnnestExec,
-        windows::{BoundedWindowAggExec, WindowAggExec},
     },
 };
-use genomdb_planner::{alleles::is_new_record, depends_on_order};
+use genomdb_planner::depends_on_order;
 
 use crate::{
-    interval_operator::{IntervalExec, in_genome_order},
+    interval_operator::{IntervalExec, in_genome_order, is_split, is_window_without_keys},
     scan::{TableScanExec, narrowing::with_input},
 };
 
@@ -91,14 +90,6 @@ fn with_ordered_input(plan: Arc<dyn ExecutionPlan>) -> Result<Transformed<Arc<dy
     Ok(Transformed::no(plan))
 }
 
-fn is_window_without_keys(plan: &Arc<dyn ExecutionPlan>) -> bool {
-    let calls = plan.downcast_ref().map(BoundedWindowAggExec::window_expr);
-    let calls = calls.or_else(|| plan.downcast_ref().map(WindowAggExec::window_expr));
-    calls.is_some_and(|calls| {
-        calls.iter().all(|call| call.partition_by().is_empty() && call.order_by().is_empty())
-    })
-}
-
 fn collects_in_order(aggregate: &AggregateExec) -> bool {
     let takes_order = |call: &Arc<AggregateFunctionExpr>| {
         depends_on_order(call.fun().name()) && call.order_bys().is_empty() && !call.is_distinct()
@@ -133,7 +124,7 @@ fn one_stream(plan: &Arc<dyn ExecutionPlan>, reach: Reach) -> Result<Option<Arc<
         || plan.is::<GlobalLimitExec>()
         || plan.is::<LocalLimitExec>()
         || is_window_without_keys(plan)
-        || reach >= Reach::Sorts && is_split(plan)
+        || is_split(plan)
         || reach == Reach::Streams && plan.is::<UnnestExec>();
     let round_robin = plan
         .downcast_ref::<RepartitionExec>()
@@ -149,9 +140,4 @@ fn one_stream(plan: &Arc<dyn ExecutionPlan>, reach: Reach) -> Result<Option<Arc<
         None if round_robin => input,
         None => with_input(plan, input)?,
     }))
-}
-
-/// Whether an operator gives each variant the rows of its parts. In their order, an export needs no sort.
-fn is_split(plan: &Arc<dyn ExecutionPlan>) -> bool {
-    plan.is::<UnnestExec>() && plan.schema().fields().iter().any(|field| is_new_record(field.data_type()))
 }

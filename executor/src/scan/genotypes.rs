@@ -17,7 +17,7 @@ use datafusion::{
 };
 use genomdb_genome::{schema::variant::field_id, variant::Section};
 use genomdb_layout::block::{BlockReader, Column as StoredColumn, NamedColumn, RowRanges, SampleParts};
-use genomdb_planner::genotypes::SampleSet;
+use genomdb_planner::genotypes::{EditCalls, SampleSet};
 
 use super::{decode::ColumnError, samples::genotypes_of};
 use crate::columns::{Columns, Origin, name_selection::NameSelection};
@@ -34,6 +34,11 @@ pub(crate) struct CallSelection {
 impl CallSelection {
     pub(crate) const ALL: Self =
         Self { samples: NameSelection::All, fields: NameSelection::All, is_map: true };
+
+    /// Returns some fields of the calls of all samples.
+    pub(crate) fn of_fields<'a>(fields: impl IntoIterator<Item = &'a str>) -> Self {
+        Self { fields: NameSelection::These(fields.into_iter().collect()), ..Self::ALL }
+    }
 
     pub(crate) fn add(&mut self, more: &Self) {
         self.samples.add(&more.samples);
@@ -52,11 +57,17 @@ impl CallSelection {
         if let Some((index, samples @ NameSelection::These(_))) = genotypes_of(expr, table) {
             return Some((index, Self { samples, fields: NameSelection::All, is_map: true }));
         }
-        let call =
-            expr.downcast_ref::<ScalarFunctionExpr>().filter(|call| call.fun().name() == "get_field")?;
+        let call = expr.downcast_ref::<ScalarFunctionExpr>()?;
         let (base, names) = call.args().split_first()?;
+        if let (Some(fields), []) = (call.fun().inner().downcast_ref().and_then(EditCalls::fields), names) {
+            let (index, samples) = genotypes_of(base, table)?;
+            return Some((
+                index,
+                Self { samples, ..Self::of_fields(fields.iter().map(|own| own.name().as_str())) },
+            ));
+        }
         let index = base.downcast_ref::<Column>()?.index();
-        if !matches!(table.origin(index)?, Origin::Genotypes(_)) {
+        if call.fun().name() != "get_field" || !matches!(table.origin(index)?, Origin::Genotypes(_)) {
             return None;
         }
         let one = |name: &Arc<dyn PhysicalExpr>| {

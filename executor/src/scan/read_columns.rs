@@ -86,8 +86,10 @@ impl ReadColumns {
                     has_all_tags |= table.schema.field(index).name() == "tags";
                     let indexes = 0..table.fields(index).map_or(0, |fields| fields.len());
                     struct_fields.extend(indexes.map(|position| (index, position)));
-                    if let Some(Origin::Genotypes(_) | Origin::Line(_)) = table.origin(index) {
-                        calls.add(&CallSelection::ALL);
+                    match table.origin(index) {
+                        Some(Origin::Genotypes(_)) => calls.add(&CallSelection::ALL),
+                        Some(Origin::Line(_)) => calls.add(&CallSelection::of_fields([])),
+                        _ => {}
                     }
                 }
                 Ok(TreeNodeRecursion::Continue)

@@ -85,7 +85,7 @@ impl IntervalExec {
             (Computation::Depth(options), _) if self.spec.is_by_key && !options.zeros => {
                 return self.by_contig(stages, rows);
             }
-            (Computation::Cohort(options), _) if !options.has_blocks => (0, "start", false),
+            (Computation::Cohort { options, .. }, _) if !options.has_blocks => (0, "start", false),
             (Computation::Linkage { window, .. }, _) => (window.saturating_add(1), "pos2", false),
             // An insertion counts at the base before it.
             (Computation::Pileup { .. }, _) => (1, "start", true),

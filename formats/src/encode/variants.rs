@@ -1,5 +1,6 @@
 //! Rows as the lines of a VCF.
 
+mod added;
 mod calls;
 mod info;
 mod packed;
@@ -7,11 +8,11 @@ mod samples;
 
 use std::collections::HashMap;
 
-use arrow_array::{Array as _, Int64Array, RecordBatch};
+use arrow_array::{Array as _, Int64Array, LargeBinaryArray, RecordBatch, cast::AsArray as _};
 use arrow_schema::{DataType, Fields, Schema};
 use genomdb_genome::{
     Line, Lines, put_integer,
-    schema::{ROW_LENGTH, variant::field_id},
+    schema::{ROW_COUNTS, ROW_FORMATS, ROW_LENGTH, variant::field_id},
     variant::{Number, Section, ValueKind, VariantField, numbers},
 };
 
@@ -22,8 +23,9 @@ use super::{
 };
 use crate::{
     Fault, FormatError,
-    variants::{info_end, interval_of},
+    variants::{COUNTED_FIELDS, info_end, interval_of, put_recounted},
 };
+use added::AddedFields;
 use calls::Calls;
 use info::Info;
 use samples::Samples;
@@ -40,9 +42,13 @@ pub struct VariantEncoder {
     header: crate::variants::Version,
     /// The added fields that have a value for each allele.
     numbers: HashMap<String, Number>,
+    /// The FORMAT fields that have a value for each allele or genotype.
+    format_numbers: HashMap<String, Number>,
     samples: Samples,
     /// For each source, the column of its lines that each sample of the file has.
     sources: HashMap<String, calls::Columns>,
+    /// The keys of AC and AN, if these are counted anew.
+    recounted: Vec<&'static [u8]>,
 }
 
 impl VariantEncoder {
@@ -56,14 +62,27 @@ impl VariantEncoder {
         let sources =
             sources.map(|(name, own)| (name.to_owned(), calls::Columns::new(own, &samples))).collect();
         let is_added = |id: &str| layout.added.iter().any(|added| added == id);
-        let numbers = numbers(header).filter(|(section, id, _)| *section == Section::Info && is_added(id));
+        let of = |wanted| {
+            numbers(header).filter(move |own| own.0 == wanted).map(|(_, id, number)| (id.to_owned(), number))
+        };
         Self {
-            numbers: numbers.map(|(_, id, number)| (id.to_owned(), number)).collect(),
+            numbers: of(Section::Info).filter(|(id, _)| is_added(id)).collect(),
+            format_numbers: of(Section::Format).collect(),
             layout,
             header: crate::variants::Version::parse(header),
             sources,
             samples,
+            recounted: Vec::new(),
         }
+    }
+
+    /// Makes AC and AN count the calls that are written, unless the rows have a column of that name.
+    #[doc(hidden)]
+    #[must_use]
+    pub fn recounting(self) -> Self {
+        let is_added =
+            |key: &[u8]| self.layout.added.iter().any(|id| key.strip_suffix(b"=") == Some(id.as_bytes()));
+        Self { recounted: COUNTED_FIELDS.into_iter().filter(|key| !is_added(key)).collect(), ..self }
     }
 
     /// Encodes a batch, whose first row has this `number` among all.
@@ -89,6 +108,11 @@ struct Rows<'a> {
     fixed: Vec<Values>,
     info: Info,
     calls: Calls<'a>,
+    added: Option<AddedFields<'a>>,
+    /// The counts of the genotypes, if the file has no calls.
+    counts: Option<LargeBinaryArray>,
+    /// The line before its latest change.
+    previous: Vec<u8>,
 }
 
 impl<'a> Rows<'a> {
@@ -107,6 +131,9 @@ impl<'a> Rows<'a> {
             fixed: FIXED.iter().map(|name| layout.values(batch, name)).collect::<Result<_, _>>()?,
             info: Info::new(layout, batch)?,
             calls: Calls::new(layout, batch, &encoder.samples)?,
+            added: AddedFields::new(batch, &encoder.samples)?,
+            counts: batch.column_by_name(ROW_COUNTS).and_then(|counts| counts.as_binary_opt().cloned()),
+            previous: Vec::new(),
         })
     }
 
@@ -125,6 +152,25 @@ impl<'a> Rows<'a> {
             }
             out.extend_from_slice(b"END=");
             put_integer(start.saturating_add(lengths.value(row)), out);
+        }
+        Ok(())
+    }
+
+    /// Gives a finished line its added FORMAT fields, and its new counts of alleles.
+    fn revise(&self, row: usize, line: &mut Vec<u8>, previous: &mut Vec<u8>) -> Result<(), Fault> {
+        let VariantEncoder { samples, recounted, .. } = self.encoder;
+        if let Some(added) = &self.added {
+            std::mem::swap(line, previous);
+            line.clear();
+            added.check(row, previous, &self.encoder.format_numbers)?;
+            added.put_line(row, previous, line)?;
+        }
+        let counts =
+            self.counts.as_ref().filter(|counts| counts.is_valid(row)).map(|counts| counts.value(row));
+        if !recounted.is_empty() && (!samples.is_empty() || counts.is_some()) {
+            std::mem::swap(line, previous);
+            line.clear();
+            put_recounted(previous, (samples.len(), counts), recounted, line);
         }
         Ok(())
     }
@@ -163,6 +209,9 @@ impl<'a> Rows<'a> {
         }
         self.put_end(row, info, out)?;
         self.calls.put(row, spelled.next().zip(columns), out)?;
+        let mut previous = std::mem::take(&mut self.previous);
+        self.revise(row, out, &mut previous)?;
+        self.previous = previous;
         let (start, end) = interval_of(out, (self.encoder.header, self.encoder.samples.len()))?;
         match self.ends.as_ref().filter(|ends| ends.is_valid(row) && ends.value(row) != end) {
             Some(ends) => {
@@ -209,16 +258,21 @@ pub fn variant_fields(schema: &Schema, layout: &RowLayout) -> Vec<VariantField> 
         _ => Fields::empty(),
     };
     let info = changed("info").map(|info| of_struct(info.data_type())).unwrap_or_default();
-    let format = changed("genotypes").and_then(|genotypes| match genotypes.data_type() {
-        DataType::Map(entries, _) => Some(of_struct(of_struct(entries.data_type()).get(1)?.data_type())),
+    let of_calls = |name| match changed(name).map(arrow_schema::Field::data_type) {
+        Some(DataType::Map(entries, _)) => {
+            of_struct(entries.data_type()).get(1).map(|call| of_struct(call.data_type()))
+        }
         _ => None,
-    });
-    let format = format.unwrap_or_default();
+    };
+    let [format, added] = ["genotypes", ROW_FORMATS].map(|name| of_calls(name).unwrap_or_default());
+    let format = format.iter().filter(|field| added.find(field_id(field.name())).is_none()).chain(&added);
     let is_kept = |name: &str| !layout.added.iter().any(|added| added == field_id(name));
     let info = info.iter().map(AsRef::as_ref).filter(|field| is_kept(field.name()));
     let info = info.chain(layout.added.iter().filter_map(|name| schema.field_with_name(name).ok()));
     let all = info.map(|field| (Section::Info, field));
-    let all = all.chain(format.iter().map(|field| (Section::Format, field.as_ref())));
+    let all = all.chain(format.map(|field| (Section::Format, field.as_ref())));
+    // A NULL without a type only removes its field.
+    let all = all.filter(|(_, field)| !field.data_type().is_null());
     let described = all.filter_map(|(section, field)| {
         let mut shape = Cells::shape(field.data_type())?;
         if section == Section::Format {

@@ -5,10 +5,12 @@ use std::{
     collections::{BTreeSet, HashMap, HashSet},
 };
 
+use arrow_schema::Schema;
 use genomdb_genome::{
     Contig,
     notes::Note,
-    variant::{Section, ValueKind, VariantField},
+    schema::variant::{field_id, fields},
+    variant::{FieldRule, Number, Section, Shape, ValueKind, VariantField, declared_numbers},
 };
 
 use crate::{plink::family::with_names, rejected::readable};
@@ -64,7 +66,10 @@ impl VariantHeader<'_> {
             );
         }
         self.definitions.iter().for_each(|line| lines.add(line.as_bytes(), |_, new| new.into()));
-        self.fields.iter().for_each(|(field, number)| lines.add(line_of(field, *number).as_bytes(), holding));
+        for (field, number) in self.fields {
+            lines
+                .add(line_of(field, *number, &format!("Column {} of a query", field.id)).as_bytes(), holding);
+        }
         for Contig { name, length, .. } in self.contigs {
             let length = length.map(|length| format!(",length={length}")).unwrap_or_default();
             let new = format!("##contig=<ID={name}{length}>");
@@ -94,6 +99,78 @@ pub fn renamed_info_line(headers: &[&[u8]], id: &str, name: &str) -> Option<Stri
     let line =
         lines.filter(|line| value(line, "ID") == Some(id)).reduce(|first, other| wider(&first, &other))?;
     Some(with_value(&line, "ID", name))
+}
+
+/// Returns a line for each field of a table that none of its headers defines; `known` is the table's stored schema.
+#[doc(hidden)]
+pub fn missing_definitions(headers: &[&[u8]], known: &Schema) -> Vec<String> {
+    let defined = headers.iter().flat_map(|header| declared_numbers(header));
+    let mut defined: HashSet<_> = defined.map(|(section, id, _)| (section, id.to_owned())).collect();
+    let mut lines = Vec::new();
+    for section in [Section::Info, Section::Format] {
+        let all = fields(known, section);
+        for id in all.iter().map(|field| field_id(field.name())) {
+            let views = all.iter().filter(|view| field_id(view.name()) == id);
+            let shape = views.map(|view| Shape::of(view.data_type())).reduce(Shape::or);
+            let Some(mut shape) = shape.filter(|_| defined.insert((section, id.to_owned()))) else {
+                continue;
+            };
+            let number = FieldRule::Independent.or_reserved(section, id).number();
+            let number = number.filter(|_| crate::is_reserved_field(section, id)).map(Number::letter);
+            shape.is_list |= number.is_some();
+            lines.push(line_of(
+                &VariantField { section, id: id.to_owned(), shape },
+                number,
+                "The file does not define it",
+            ));
+        }
+    }
+    lines
+}
+
+/// Returns a header with more lines before that of the columns.
+#[doc(hidden)]
+pub fn with_definitions(header: &[u8], lines: &[String]) -> Vec<u8> {
+    let columns = super::lines(header).last().filter(|line| line.starts_with(b"#CHROM")).unwrap_or_default();
+    let new = lines.iter().flat_map(|line| line.trim_end().bytes().chain(*b"\n"));
+    header
+        .strip_suffix(columns)
+        .unwrap_or(header)
+        .iter()
+        .copied()
+        .chain(new)
+        .chain(columns.iter().copied())
+        .collect()
+}
+
+/// Returns a header in which the `fields` that depend on the alleles have no fixed `Number`, which may no longer fit.
+#[doc(hidden)]
+pub fn with_allele_numbers(header: &[u8], fields: &[(VariantField, Option<char>)]) -> Vec<u8> {
+    let changed = |line: &[u8]| {
+        let ((section, id, _), text) = (declared_numbers(line).next()?, str::from_utf8(line).ok()?);
+        let (_, number) =
+            fields.iter().find(|(own, _)| own.shape.is_list && (own.section, &*own.id) == (section, id))?;
+        value(text, "Number")?.parse::<u32>().ok()?;
+        Some(with_value(text, "Number", &(*number)?.to_string()).into_bytes())
+    };
+    super::lines(header).flat_map(|line| changed(line).unwrap_or_else(|| line.to_vec())).collect()
+}
+
+/// Returns a header in which each contig has the names that `rename` returns, which may be none.
+#[doc(hidden)]
+pub fn with_contig_names(header: &[u8], mut rename: impl FnMut(&str) -> Vec<String>) -> Vec<u8> {
+    let mut out = Vec::with_capacity(header.len());
+    for line in super::lines(header) {
+        let text = String::from_utf8_lossy(line);
+        let Some(("contig", old)) = definition(&text) else {
+            out.extend_from_slice(line);
+            continue;
+        };
+        for new in rename(old) {
+            out.extend(if new == old { line.to_vec() } else { with_value(&text, "ID", &new).into_bytes() });
+        }
+    }
+    out
 }
 
 /// Lines of which those that define something can be found.
@@ -170,7 +247,11 @@ fn holding(file: &str, column: &str) -> String {
     }
 }
 
-fn line_of(VariantField { section, id, shape }: &VariantField, number: Option<char>) -> String {
+fn line_of(
+    VariantField { section, id, shape }: &VariantField,
+    number: Option<char>,
+    description: &str,
+) -> String {
     let section = if *section == Section::Info { "INFO" } else { "FORMAT" };
     let (kind, single) = match shape.kind {
         ValueKind::Flag => ("Flag", '0'),
@@ -179,7 +260,7 @@ fn line_of(VariantField { section, id, shape }: &VariantField, number: Option<ch
         ValueKind::Text => ("String", '1'),
     };
     let number = if shape.is_list { number.unwrap_or('.') } else { single };
-    format!("##{section}=<ID={id},Number={number},Type={kind},Description=\"Column {id} of a query\">")
+    format!("##{section}=<ID={id},Number={number},Type={kind},Description=\"{description}\">")
 }
 
 /// Whether a line names the columns, with exactly these samples.

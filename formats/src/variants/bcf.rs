@@ -22,6 +22,7 @@ pub(super) struct Records {
     unread: HashSet<(Section, usize)>,
     /// Whether the lines have the columns of the samples.
     pub(super) has_calls: bool,
+    has_first_phase: bool,
 }
 
 /// Bytes of a record that are still to be read.
@@ -163,6 +164,7 @@ impl Records {
             samples: 0,
             unread: HashSet::default(),
             has_calls: true,
+            has_first_phase: has_first_phase(&text),
         };
         records.strings.insert(0, "PASS".to_owned());
         let mut lines = text.split(|&byte| byte == b'\n').filter(|line| !line.is_empty());
@@ -335,7 +337,7 @@ impl Records {
             }
         }
         if let [(true, Typed { kind: Kind::Integer(1), count: 2 }, _, values)] = fields[..]
-            && put_diploid(values.as_chunks().0, line)
+            && put_diploid(values.as_chunks().0, self.has_first_phase, line)
         {
             return Ok(());
         }
@@ -350,7 +352,7 @@ impl Records {
                 }
                 let values = values.get(sample * width..(sample + 1) * width).ok_or(Damaged)?;
                 if *is_genotype && typed.kind != Kind::Text {
-                    put_genotype(*typed, values, line);
+                    put_genotype(*typed, values, self.has_first_phase, line);
                 } else {
                     put_values(*typed, values, line);
                 }

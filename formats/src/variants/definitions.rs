@@ -86,6 +86,12 @@ pub(super) fn reserved(section: Section, id: &str) -> Option<Definition> {
     found.map(|&(_, _, number, data_type)| Definition { number, data_type, is_reserved: true })
 }
 
+/// Whether the specification defines a field, so that a header need not.
+#[doc(hidden)]
+pub fn is_reserved_field(section: Section, id: &str) -> bool {
+    reserved(section, id).is_some()
+}
+
 impl Number {
     fn parse(text: &str) -> Option<Self> {
         match text {

@@ -89,7 +89,8 @@ pub(super) fn locus<'a>(
     let start = pos - 1;
     let mut end = start + reference.len() as i64;
     let is_extent = || !alternate.split(|&byte| byte == b',').all(is_breakend);
-    if let Some(found) = value(info, b"END").filter(|found| *found != b"." && is_extent()) {
+    let stated_end = value(info, b"END").filter(|found| *found != b".");
+    if let Some(found) = stated_end.filter(|_| is_extent()) {
         match integer(found).filter(|found| *found >= pos) {
             Some(found) => end = end.max(found),
             None => warnings.forgive("END", || {
@@ -102,7 +103,8 @@ pub(super) fn locus<'a>(
         }
     }
     // VCF 4.5 § 1.4: the lengths of deletions and the like come from SVLEN, those of reference blocks from LEN.
-    if version >= Version(4)
+    // In older versions, END has precedence.
+    if (version >= Version(4) || stated_end.is_none() && alternate.contains(&b'<'))
         && let Some(lengths) = value(info, b"SVLEN")
     {
         for (allele, length) in alternate.split(|&byte| byte == b',').zip(lengths.split(|&byte| byte == b','))

@@ -1,8 +1,15 @@
 //! A line of a VCF with the calls of some of its samples.
 
+use genomdb_genome::variant::Calls;
+
+use super::packed_line;
+
 /// The columns before the calls: that of INFO, and the number of all.
 const INFO: usize = 7;
 const FIXED: usize = 9;
+
+/// The fields of INFO that count the alleles of the calls, each with its `=`.
+pub(crate) const COUNTED_FIELDS: [&[u8]; 2] = [b"AC=", b"AN="];
 
 /// Appends a line, or the one that names the columns, with only the samples at the indexes `chosen`, from 0.
 ///
@@ -28,10 +35,41 @@ pub fn put_samples(line: &[u8], chosen: &[usize], out: &mut Vec<u8>) {
     }
 }
 
+/// Appends a line of a file with so many `samples`, in which some `fields` count the alleles of its calls, or of other
+/// packed `genotypes` if these are given. The line may be [packed](packed_line).
+pub(crate) fn put_recounted(
+    line: &[u8],
+    (samples, genotypes): (usize, Option<&[u8]>),
+    fields: &[&[u8]],
+    out: &mut Vec<u8>,
+) {
+    let mut columns = genomdb_kernels::split(line, b'\t');
+    let mut fixed: Vec<&[u8]> = columns.by_ref().take(FIXED).collect();
+    let info = fixed.get(INFO).copied().unwrap_or_default();
+    let start = fixed.iter().take(INFO).map(|column| column.len() + 1).sum::<usize>();
+    let counted = || {
+        let own = packed_line::split(line, samples).map(|(_, packed)| packed.bytes());
+        let Some(packed) = genotypes.or(own.as_deref()) else {
+            return counts(&fixed, columns.map(|call| (call, 1)));
+        };
+        fixed.truncate(FIXED - 1);
+        fixed.push(b"GT");
+        counts(&fixed, Calls::of(packed).genotypes())
+    };
+    out.extend_from_slice(line.get(..start).unwrap_or(line));
+    put_fields(info, fields, counted, out);
+    out.extend_from_slice(line.get(start + info.len()..).unwrap_or_default());
+}
+
 /// Appends INFO with AC and AN of the calls of each allele; without genotypes, these are left out.
 pub(super) fn put_info(info: &[u8], counts: impl FnOnce() -> Option<Vec<usize>>, out: &mut Vec<u8>) {
+    put_fields(info, &COUNTED_FIELDS, counts, out);
+}
+
+/// As [`put_info`], for some of these `fields`.
+fn put_fields(info: &[u8], fields: &[&[u8]], counts: impl FnOnce() -> Option<Vec<usize>>, out: &mut Vec<u8>) {
     let start = out.len();
-    let is_count = |field: &[u8]| field.starts_with(b"AC=") || field.starts_with(b"AN=");
+    let is_count = |field: &[u8]| fields.iter().any(|key| field.starts_with(key));
     if !info.split(|&byte| byte == b';').any(is_count) {
         return out.extend_from_slice(info);
     }
@@ -39,6 +77,8 @@ pub(super) fn put_info(info: &[u8], counts: impl FnOnce() -> Option<Vec<usize>>,
     for field in info.split(|&byte| byte == b';') {
         let of_calls = match (&counts, is_count(field)) {
             (None, true) => continue,
+            // A record without ALT has no allele to count.
+            (Some(counts), true) if counts.len() == 1 && field.starts_with(b"AC=") => continue,
             (Some(counts), true) => Some(if field.starts_with(b"AC=") {
                 let counts: Vec<String> = counts.iter().skip(1).map(usize::to_string).collect();
                 format!("AC={}", counts.join(","))

@@ -6,6 +6,10 @@ use crate::bases::{agree, are_equal, canonical};
 /// The fields of INFO that tell symbolic alleles of one name apart.
 pub const DESCRIBING_FIELDS: [&str; 7] = ["SVLEN", "CN", "RUS", "RUC", "RB", "CHR2", "POS2"];
 
+/// The flag of INFO that marks a REF as provisional: it may be the ALT, as in a PLINK file.
+#[doc(hidden)]
+pub const PROVISIONAL: &str = "PR";
+
 /// Whether a symbolic allele replaces the bases up to its end.
 pub fn spans_bases(allele: &[u8]) -> bool {
     [b"<DEL", b"<DUP", b"<INV", b"<CNV"].iter().any(|kind| allele.starts_with(*kind))
@@ -51,7 +55,7 @@ impl<'a> Site<'a> {
     }
 
     /// Reads the ALTs of the record. A symbolic one may be *described*: followed by its values of the
-    /// [`DESCRIBING_FIELDS`], each as a tab and `ID=value`.
+    /// [`DESCRIBING_FIELDS`], each as a tab and `ID=value`. Any other may be followed by a tab and [`PROVISIONAL`].
     pub fn alleles(
         self,
         strings: impl Iterator<Item = &'a str> + Clone,
@@ -109,6 +113,39 @@ impl Allele<'_> {
                 || self.end == other.end && !self.details.split('\t').any(differ))
     }
 
+    /// Whether the REF of the allele's record is provisional.
+    #[doc(hidden)]
+    pub fn is_provisional(&self) -> bool {
+        self.details == PROVISIONAL
+    }
+
+    /// Whether the two alleles undo each other, as `C>T` and `T>C` do.
+    #[doc(hidden)]
+    pub fn is_inverse(&self, other: &Allele<'_>) -> bool {
+        let (own, others) = (self.change, other.change);
+        self.kind.has_bases()
+            && other.kind.has_bases()
+            && own.start == others.start
+            && are_equal(own.deleted, others.inserted)
+            && are_equal(own.inserted, others.deleted)
+    }
+
+    /// Whether two alleles are one variant with REF and ALT exchanged. `A>AT` and `AT>A` may both be right, so they
+    /// are taken for one only if neither REF is certain.
+    #[doc(hidden)]
+    pub fn is_exchanged(&self, other: &Allele<'_>) -> bool {
+        let (own, others) = (self.is_provisional(), other.is_provisional());
+        let contradict = self.change.deleted.len() == self.change.inserted.len();
+        (own && others || contradict && (own || others)) && self.is_inverse(other)
+    }
+
+    /// Whether the allele is A/T or C/G, so that the other strand looks like an exchange of REF and ALT.
+    #[doc(hidden)]
+    pub fn is_strand_ambiguous(&self) -> bool {
+        let (&[old], &[new]) = (self.change.deleted, self.change.inserted) else { return false };
+        matches!(&[canonical(old), canonical(new)], b"AT" | b"TA" | b"CG" | b"GC")
+    }
+
     /// Whether the allele deletes or replaces the base at a 0-based position.
     pub fn alters(&self, position: i64) -> bool {
         let Change { start, deleted, inserted } = self.change;
@@ -145,6 +182,14 @@ impl Renumbering {
     /// Maps the ALTs of one record to the same ones of another.
     pub fn between(old: &[Allele<'_>], new: &[Allele<'_>]) -> Self {
         let numbers = old.iter().map(|old| Some(1 + new.iter().position(|new| new.is_same(old))?));
-        Self::new([Some(0)].into_iter().chain(numbers).collect(), new.len() + 1)
+        let mut numbers: Vec<_> = [Some(0)].into_iter().chain(numbers).collect();
+        let mut exchanged = old.iter().zip(1..).filter_map(|(old, number)| {
+            Some((number, 1 + new.iter().position(|new| new.is_exchanged(old))?))
+        });
+        if let Some((own, other)) = exchanged.next().filter(|_| numbers.iter().flatten().count() == 1) {
+            numbers = (0..=old.len()).map(|number| (number == 0).then_some(other)).collect();
+            numbers.get_mut(own).into_iter().for_each(|number| *number = Some(0));
+        }
+        Self::new(numbers, new.len() + 1)
     }
 }

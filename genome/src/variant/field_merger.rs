@@ -2,7 +2,7 @@
 
 use std::ops::Range;
 
-use super::{FieldRule, Number, Renumbering};
+use super::{FieldRule, Number, Renumbering, put_joined};
 
 /// One value of a field in the new record.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -19,6 +19,9 @@ pub enum MergedValue {
 /// For each new allele or genotype, the indexes of its old values.
 type Slots = Vec<Range<usize>>;
 
+/// The most slots that are remembered: those of the records that are joined at one position.
+const LATEST_MAX: usize = 8;
+
 /// Merges one field of one record after the other. Of several values for an allele, the first counts.
 ///
 /// # Examples
@@ -32,19 +35,27 @@ type Slots = Vec<Range<usize>>;
 /// ```
 #[derive(Debug, Default)]
 pub struct FieldMerger<'a> {
-    /// The slots of the last mapping, rule and count: the calls of a record share them.
-    last: Option<(&'a Renumbering, (FieldRule, usize), Option<Slots>)>,
+    /// The slots of the latest mappings, rules and counts: the calls of a record share them.
+    latest: Vec<(&'a Renumbering, (FieldRule, usize), Option<Slots>)>,
     values: Vec<(usize, Range<usize>)>,
     /// The number of missing values that an empty slot stands for.
     width: usize,
     local_alleles: Vec<usize>,
+    /// The local alleles of all calls that become one, by their new numbers.
+    joined_alleles: Vec<usize>,
+    /// The number of new genotypes, if a record has told the ploidy. A value for REF alone does not.
+    genotypes: Option<usize>,
     strings: Vec<String>,
     is_piped: bool,
     has_misfit: bool,
 }
 
 /// Returns the slots of `count` values; `None` if that count does not fit the rule.
-fn slots(rule: FieldRule, renumbering: &Renumbering, count: usize, key: &[usize]) -> Option<Slots> {
+fn slots(
+    (rule, renumbering): (FieldRule, &Renumbering),
+    count: usize,
+    [key, others]: [&[usize]; 2],
+) -> Option<Slots> {
     let alternatives = renumbering.numbers().len().saturating_sub(1);
     let ranges = |origins: Option<Vec<Option<usize>>>, range: &dyn Fn(usize) -> Range<usize>| {
         Some(origins?.into_iter().map(|old| old.map_or(0..0, range)).collect())
@@ -55,7 +66,7 @@ fn slots(rule: FieldRule, renumbering: &Renumbering, count: usize, key: &[usize]
         FieldRule::ByNumber(number) | FieldRule::Piped(Some(number)) => {
             ranges(renumbering.origins(number, count), &single)
         }
-        FieldRule::Local(number) => ranges(renumbering.local(key).1.origins(number, count), &single),
+        FieldRule::Local(number) => ranges(renumbering.local(key, others).1.origins(number, count), &single),
         FieldRule::PerRepeat(width) if !key.is_empty() => {
             let before = |old| {
                 key.iter().take(old).fold(0, |sum, more| more.saturating_add(sum)).saturating_mul(width)
@@ -70,11 +81,24 @@ fn slots(rule: FieldRule, renumbering: &Renumbering, count: usize, key: &[usize]
             ranges(of_alternatives().filter(|_| count == width), &|_| 0..width)
         }
         FieldRule::Unmappable => None,
+        FieldRule::Oriented if renumbering.moves_reference() => None,
+        FieldRule::PerHaplotype => {
+            let is_biallelic = matches!(renumbering.numbers(), [Some(0), Some(1)] | [Some(1), Some(0)]);
+            of_alternatives()
+                .filter(|new| is_biallelic && new.len() == 1)
+                .map(|_| std::iter::once(0..count).collect())
+        }
         _ => Some(std::iter::once(0..count).collect()),
     }
 }
 
 impl<'a> FieldMerger<'a> {
+    /// Takes the LAA of one of several calls that become one. Those of all calls come before any value.
+    #[doc(hidden)]
+    pub fn add_local_alleles(&mut self, renumbering: &Renumbering, key: &[usize]) {
+        self.joined_alleles.extend(renumbering.local(key, &[]).0);
+    }
+
     /// Adds the values of a record, which have some `indexes` in an `array`. `key` has the values of
     /// [`FieldRule::key_field`], with 0 for a missing one.
     pub fn add(
@@ -85,16 +109,25 @@ impl<'a> FieldMerger<'a> {
         is_present: impl Fn(usize) -> bool,
     ) {
         if rule == FieldRule::LocalAlleles {
-            self.local_alleles = renumbering.local(key).0;
+            self.local_alleles = renumbering.local(key, &self.joined_alleles).0;
             return;
         }
         let (first, count) = (indexes.start, indexes.len());
-        self.last.take_if(|(known, shape, _)| {
-            !std::ptr::eq(*known, renumbering) || *shape != (rule, count) || rule.key_field().is_some()
+        let known = self.latest.iter().rposition(|(known, shape, _)| {
+            std::ptr::eq(*known, renumbering) && *shape == (rule, count) && rule.key_field().is_none()
         });
-        let (.., slots) = self
-            .last
-            .get_or_insert_with(|| (renumbering, (rule, count), slots(rule, renumbering, count, key)));
+        let index = known.unwrap_or_else(|| {
+            if self.latest.len() == LATEST_MAX {
+                self.latest.clear();
+            }
+            self.latest.push((
+                renumbering,
+                (rule, count),
+                slots((rule, renumbering), count, [key, &self.joined_alleles]),
+            ));
+            self.latest.len() - 1
+        });
+        let slots = self.latest.get(index).and_then(|(.., slots)| slots.as_ref());
         self.width = match rule {
             FieldRule::PerRepeat(_) if !key.is_empty() => 0,
             FieldRule::PerAllele(width) | FieldRule::PerRepeat(width) => width,
@@ -110,6 +143,11 @@ impl<'a> FieldMerger<'a> {
             }
             return;
         };
+        if count > 1
+            && matches!(rule, FieldRule::ByNumber(Number::Genotypes) | FieldRule::Local(Number::Genotypes))
+        {
+            self.genotypes = self.genotypes.max(Some(slots.len()));
+        }
         self.values.resize(self.values.len().max(slots.len()), (0, 0..0));
         for (value, slot) in self.values.iter_mut().zip(slots).filter(|((_, known), _)| known.is_empty()) {
             let own = first + slot.start..first + slot.end;
@@ -121,6 +159,8 @@ impl<'a> FieldMerger<'a> {
 
     /// Passes on the values of the new record, and is ready for the next.
     pub fn finish(&mut self, mut take: impl FnMut(MergedValue)) {
+        self.joined_alleles.clear();
+        self.values.truncate(self.genotypes.take().unwrap_or(usize::MAX));
         self.local_alleles.drain(..).map(MergedValue::Allele).for_each(&mut take);
         for (array, indexes) in self.values.drain(..) {
             (0..self.width).filter(|_| indexes.is_empty()).for_each(|_| take(MergedValue::Missing));
@@ -137,6 +177,13 @@ impl<'a> FieldMerger<'a> {
         out: &mut Vec<u8>,
     ) {
         self.add(mapping, (0, 0..old.len()), key, |_| true);
+        self.put_finished(old, out);
+    }
+
+    /// Appends the values of the new record as a VCF writes them, and is ready for the next. The indexes that were
+    /// added are those of the `old` strings.
+    #[doc(hidden)]
+    pub fn put_finished(&mut self, old: &[&[u8]], out: &mut Vec<u8>) {
         let start = out.len();
         self.finish(|value| {
             match value {
@@ -164,7 +211,10 @@ impl<'a> FieldMerger<'a> {
             FieldRule::Entries(annotation) => annotation.mapped(text, renumbering),
             FieldRule::LocalGenotype => {
                 let mut genotype = Vec::new();
-                renumbering.local(key).1.put_genotype(text.as_bytes(), &mut genotype);
+                renumbering.local(key, &self.joined_alleles).1.put_genotype(text.as_bytes(), &mut genotype);
+                if let Some(first) = self.strings.pop() {
+                    put_joined(first.as_bytes(), &std::mem::take(&mut genotype), &mut genotype);
+                }
                 vec![String::from_utf8_lossy(&genotype).into_owned()]
             }
             FieldRule::Piped(number) => self.piped(text, number, renumbering),
@@ -202,6 +252,7 @@ impl<'a> FieldMerger<'a> {
         let parts: Vec<&str> = parts.map(|part| if part.is_empty() { missing } else { part }).collect();
         let joined = parts.join(separator);
         self.strings.clear();
+        self.joined_alleles.clear();
         (!joined.is_empty()).then_some(joined)
     }
 

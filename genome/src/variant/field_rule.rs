@@ -1,6 +1,8 @@
 //! How the values of an INFO or FORMAT field belong to the alleles of their record.
 
-use super::{ANNOTATION_FIELDS, Annotation, Number, Section, annotation_parts, number::definitions};
+use super::{
+    ANNOTATION_FIELDS, Annotation, Number, Quantity, Section, annotation_parts, number::definitions,
+};
 
 /// The relation of a field's values to the alleles.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Hash)]
@@ -27,6 +29,30 @@ pub enum FieldRule {
     Entries(Annotation),
     /// Values that no mapping can follow, as the bits by which FORMAT/BCSQ selects entries of INFO/BCSQ.
     Unmappable,
+    /// Values that describe REF or ALT as such, as the depth of REF does. They hold as long as REF stays.
+    Oriented,
+    /// The probability of the only ALT on each chromosome, as HDS.
+    PerHaplotype,
+}
+
+/// Whether the definition of a field says that its numbers distinguish REF from ALT.
+fn is_oriented(line: &str) -> bool {
+    const WORDS: [&str; 9] = [
+        " alt ",
+        " alternate ",
+        " non ref",
+        " alternative allele",
+        " ref allele",
+        " reference allele",
+        " reference supporting",
+        " variant allele",
+        " variant supporting",
+    ];
+    let Some((definition, description)) = line.split_once("Description=") else { return false };
+    let words = description.to_ascii_lowercase().replace(|letter: char| !letter.is_ascii_alphanumeric(), " ");
+    let has_numbers = ["Type=Integer", "Type=Float"].iter().any(|kind| definition.contains(kind))
+        || words.contains("frequency");
+    has_numbers && WORDS.iter().any(|word| words.contains(word))
 }
 
 impl FieldRule {
@@ -40,20 +66,25 @@ impl FieldRule {
             };
             let rule =
                 of(number).map(Self::ByNumber).or_else(|| of(number.strip_prefix('L')?).map(Self::Local));
-            (section, id, rule.or_else(entries).unwrap_or_default())
+            let oriented = || is_oriented(line).then_some(Self::Oriented);
+            (section, id, rule.or_else(entries).or_else(oriented).unwrap_or_default())
         })
     }
 
     /// Completes a declared rule by the names that VCF 4.5 and common tools reserve. Older headers had to give
-    /// such fields `Number=.`.
+    /// such fields `Number=.`, and tools that write only biallelic records give them a fixed Number.
     #[must_use]
     pub fn or_reserved(self, section: Section, id: &str) -> Self {
         use Number::{Alleles, Alternatives, Genotypes};
         match (section, id) {
             _ if id.starts_with("AS_") => Self::Piped(self.number()),
             (Section::Format, "LAA") => Self::LocalAlleles,
-            _ if self != Self::Independent => self,
-            (_, "AC" | "AF" | "CIGAR" | "EC" | "MLEAC" | "MLEAF") => Self::ByNumber(Alternatives),
+            _ if self.relates_to_each_allele() => self,
+            (_, "CIGAR" | "EC") => Self::ByNumber(Alternatives),
+            _ if Quantity::of(section, id).is_some() => Self::ByNumber(Alternatives),
+            (Section::Format, "HDS" | "ADS" | "AP") => Self::PerHaplotype,
+            (Section::Info, "END" | "NUMALT") => Self::Independent,
+            (_, "DP4") | (Section::Format, "SB") => Self::Oriented,
             (_, "AD" | "ADF" | "ADR") => Self::ByNumber(Alleles),
             (_, "GL" | "GP" | "PL" | "PP") => Self::ByNumber(Genotypes),
             (Section::Format, "LGT") => Self::LocalGenotype,
@@ -68,6 +99,23 @@ impl FieldRule {
             (Section::Info, "CIRUC" | "CIRB") => Self::PerRepeat(2),
             (Section::Info, _) if ANNOTATION_FIELDS.contains(&id) => Self::Entries(Annotation::usual(id)),
             _ => self,
+        }
+    }
+
+    /// Whether the values change with any change of the alleles, and not only with that of REF.
+    #[doc(hidden)]
+    pub const fn relates_to_each_allele(self) -> bool {
+        !matches!(self, Self::Independent | Self::Oriented)
+    }
+
+    /// Returns the rule of a field that holds a single number. VarScan's AD is such a field, and counts the reads of ALT.
+    #[doc(hidden)]
+    #[must_use]
+    pub const fn for_single_number(self) -> Self {
+        match self {
+            Self::ByNumber(Number::Alternatives | Number::Alleles) => Self::ByNumber(Number::Alternatives),
+            Self::PerAllele(1) | Self::Oriented | Self::PerHaplotype => self,
+            _ => Self::Independent,
         }
     }
 

@@ -76,10 +76,11 @@ impl Renumbering {
     }
 
     /// Returns the new LAA of a call that has the `local` ALTs, and the mapping of its local numbers (VCF 4.5 § 1.6.2).
-    pub(super) fn local(&self, local: &[usize]) -> (Vec<usize>, Self) {
+    /// The new LAA also has the `others`, which are new numbers.
+    pub(super) fn local(&self, local: &[usize], others: &[usize]) -> (Vec<usize>, Self) {
         let old = || [0].iter().chain(local.iter().filter(|allele| **allele > 0)).copied();
         let new = || old().map(|old| *self.new.get(old)?);
-        let mut kept: Vec<usize> = new().flatten().chain([0]).collect();
+        let mut kept: Vec<usize> = new().flatten().chain([0]).chain(others.iter().copied()).collect();
         kept.sort_unstable();
         kept.dedup();
         let renumbering = Self {
@@ -92,6 +93,12 @@ impl Renumbering {
             position: None,
         };
         (kept.split_off(1), renumbering)
+    }
+
+    /// Whether the old REF has become an ALT.
+    #[doc(hidden)]
+    pub fn moves_reference(&self) -> bool {
+        matches!(self.new.first(), Some(Some(1..)))
     }
 
     /// Whether nothing changes.

@@ -37,6 +37,12 @@ pub struct Piece {
 }
 
 impl PageDirectory {
+    /// Whether the block is cut by [`PieceRule::ByPages`], as no release before 0.1.1 cuts one.
+    #[doc(hidden)]
+    pub const fn is_cut_by_pages(&self) -> bool {
+        matches!(self.piece_rule, PieceRule::ByPages)
+    }
+
     /// Appends a page after the last one of its group; groups come in ascending order.
     pub(crate) fn push(&mut self, column: Column, group: ColumnGroup, length: u32) {
         let last = self.pages.last().filter(|last| last.group == group);

@@ -231,7 +231,10 @@ impl DataFile {
             TableKind::Alignments => file.header = AlignmentCodec::header(&file)?,
             TableKind::Variants => {
                 file.header = VariantCodec::header(&file)?;
-                if file.header.fields.is_empty() || file.bytes() < SURVEYED_BYTES_MAX {
+                if file.header.fields.is_empty()
+                    || file.bytes() < SURVEYED_BYTES_MAX
+                    || parts::lacks_definitions(&file)?
+                {
                     let seen = parts::fields(&file, stopped)?;
                     file.field_warnings = fields::warnings(&file.header, &seen);
                     file.header.fields = fields::fields(&file.header, &seen);
@@ -257,6 +260,10 @@ impl DataFile {
         };
         let now = self.location.index(self.format);
         matches!(now, Ok(SidecarIndex::Index(index)) if stale != Some((index.changed(), index.size())))
+    }
+
+    pub(super) const fn is_remote(&self) -> bool {
+        matches!(self.location, FileLocation::There(_))
     }
 
     pub(super) fn bytes(&self) -> u64 {

@@ -2,7 +2,9 @@
 
 use std::{collections::BTreeSet, sync::Arc};
 
-use genomdb_formats::{AlignmentCodec, FeatureCodec, FormatWarning, Header, VariantCodec};
+use genomdb_formats::{
+    AlignmentCodec, FeatureCodec, FormatWarning, Header, VariantCodec, is_reserved_field, variant_values,
+};
 use genomdb_genome::{
     Arena, ContigId, RegionSet,
     variant::{self, Section, VariantField},
@@ -261,6 +263,31 @@ pub(super) fn narrow_variants(reader: &mut genomdb_formats::VariantReader, field
     }
 }
 
+/// Whether the first variants of a VCF have a field that the specification reserves, and the header does not define.
+pub(super) fn lacks_definitions(file: &DataFile) -> Result<bool, LoadError> {
+    const BYTES: usize = 64 << 10;
+    let is_defined =
+        |section, id: &str| file.header.fields.iter().any(|own| (own.section, &*own.id) == (section, id));
+    // A further request for a remote file pays only if its genotypes would be lost.
+    let may_lack =
+        !file.is_remote() || !(file.header.samples.is_empty() || is_defined(Section::Format, "GT"));
+    if file.format != genomdb_formats::Format::Vcf || !may_lack {
+        return Ok(false);
+    }
+    let mut records = Arena::default();
+    // A query reports a damaged record if it reads it.
+    let is_read = VariantCodec::reader(file, file.source(None)?)?.read_batch(&mut records, BYTES).is_ok();
+    let lacks = |section, id: &[u8]| {
+        str::from_utf8(id).is_ok_and(|id| is_reserved_field(section, id) && !is_defined(section, id))
+    };
+    Ok(is_read
+        && records.iter().any(|line| {
+            let columns = variant_values(&line);
+            columns.info().any(|(id, _)| lacks(Section::Info, id))
+                || columns.format_ids().any(|id| lacks(Section::Format, id))
+        }))
+}
+
 /// Returns the fields of the variants of a file, in the form that their values need.
 pub(super) fn fields(file: &DataFile, stopped: &Stopped) -> Result<FieldsSeen, LoadError> {
     let mut reader = VariantCodec::reader(file, file.source(None)?)?;
@@ -272,7 +299,7 @@ pub(super) fn fields(file: &DataFile, stopped: &Stopped) -> Result<FieldsSeen, L
     let is_defined =
         |id: &str| file.header.fields.iter().any(|field| field.section == Section::Format && field.id == id);
     reader.read_only(
-        |section, id| section == Section::Info || is_defined(id) && !(skips_genotypes && id == "GT"),
+        |section, id| section == Section::Info || if id == "GT" { !skips_genotypes } else { is_defined(id) },
         true,
     );
     let form = form(file, Selection::all_fields(!skips_genotypes));

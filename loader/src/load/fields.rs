@@ -2,7 +2,7 @@
 
 use std::collections::BTreeMap;
 
-use genomdb_formats::{FormatWarning, Header, RecordLocation};
+use genomdb_formats::{FormatWarning, Header, RecordLocation, is_reserved_field};
 use genomdb_genome::variant::{Section, Shape, ValueKind, VariantField};
 
 /// The fields that have values, with their forms.
@@ -30,7 +30,12 @@ pub(crate) fn fields(header: &Header, seen: &FieldsSeen) -> Vec<VariantField> {
     fields.extend(new.map(|((section, id), shape)| VariantField {
         section: *section,
         id: id.clone(),
-        shape: *shape,
+        // Haploid genotypes look like integers.
+        shape: if (*section, id.as_str()) == (Section::Format, "GT") {
+            Shape { kind: ValueKind::Text, is_list: false }
+        } else {
+            *shape
+        },
     }));
     fields
 }
@@ -39,6 +44,9 @@ pub(crate) fn fields(header: &Header, seen: &FieldsSeen) -> Vec<VariantField> {
 pub(crate) fn warnings(header: &Header, seen: &FieldsSeen) -> Vec<FormatWarning> {
     let warnings = fields(header, seen).into_iter().filter_map(|VariantField { section, id, shape }| {
         let known = header.fields.iter().find(|field| (field.section, &field.id) == (section, &id));
+        if known.is_none() && is_reserved_field(section, &id) {
+            return None;
+        }
         let section = match section {
             Section::Info => "INFO",
             Section::Format => "FORMAT",

@@ -1,4 +1,4 @@
-//! ALT with the values of INFO that tell its symbolic alleles apart, as [`Site::alleles`] reads it.
+//! ALT with the values of INFO that tell its symbolic alleles apart or make REF provisional, as [`Site::alleles`] reads it.
 //!
 //! [`Site::alleles`]: genomdb_genome::variant::Site::alleles
 
@@ -6,7 +6,7 @@ use std::sync::Arc;
 
 use arrow::{
     array::{Array as _, ArrayRef, AsArray as _, ListArray, ListBuilder, StringBuilder},
-    datatypes::DataType,
+    datatypes::{DataType, Fields},
 };
 use datafusion::{
     common::{DFSchema, Result},
@@ -14,11 +14,11 @@ use datafusion::{
     logical_expr::{Expr, ExprSchemable as _},
 };
 use genomdb_genome::variant::{
-    DESCRIBING_FIELDS, FieldMerger, FieldRule, MergedValue, Renumbering, Section, is_breakend,
+    DESCRIBING_FIELDS, FieldMerger, FieldRule, MergedValue, PROVISIONAL, Renumbering, Section, is_breakend,
 };
 
 use crate::functions::{
-    internal::{Batch, Internal},
+    internal::{Batch, Internal, value},
     list::strings,
 };
 
@@ -29,7 +29,8 @@ pub(crate) fn described(alt: Expr, info: Option<Expr>, schema: &DFSchema) -> Exp
     };
     let ids: Vec<_> =
         DESCRIBING_FIELDS.into_iter().chain(["RN", "END"]).filter(|id| fields.find(id).is_some()).collect();
-    if !ids.iter().any(|id| DESCRIBING_FIELDS.contains(id)) {
+    let ids = [ids, Vec::from_iter(has_provisional(&fields).then_some(PROVISIONAL))].concat();
+    if !ids.iter().any(|id| DESCRIBING_FIELDS.contains(id) || *id == PROVISIONAL) {
         return alt;
     }
     let (values, key) = (Vec::from_iter(ids.iter().map(|id| get_field(info.clone(), *id))), ids.clone());
@@ -37,9 +38,17 @@ pub(crate) fn described(alt: Expr, info: Option<Expr>, schema: &DFSchema) -> Exp
     function.returning(DataType::new_list(DataType::Utf8, true)).call([alt].into_iter().chain(values))
 }
 
+/// Whether the fields of INFO have the flag of a provisional REF.
+pub(crate) fn has_provisional(fields: &Fields) -> bool {
+    fields.find(PROVISIONAL).is_some_and(|(_, field)| *field.data_type() == DataType::Boolean)
+}
+
 fn describe(batch: &Batch, ids: &[&str]) -> Result<ArrayRef> {
     let alternatives = batch.lists(0)?;
-    if !alternatives.values().as_string::<i32>().value_data().contains(&b'<') {
+    let flags =
+        ids.last().filter(|id| **id == PROVISIONAL).and_then(|_| batch.columns.last()?.as_boolean_opt());
+    let has_flags = flags.is_some_and(|flags| flags.true_count() > 0);
+    if !has_flags && !alternatives.values().as_string::<i32>().value_data().contains(&b'<') {
         return Ok(Arc::new(alternatives));
     }
     let fields =
@@ -50,7 +59,11 @@ fn describe(batch: &Batch, ids: &[&str]) -> Result<ArrayRef> {
         let alleles =
             strings(&alternatives, row).zip(1..).map(|(allele, number)| match allele.starts_with('<') {
                 true => Some(with_details(allele, &Renumbering::split(number, count), &fields, row)),
-                false => (allele != ".").then(|| allele.to_owned()),
+                false if allele == "." => None,
+                false if flags.and_then(|flags| value(flags, row)) == Some(true) => {
+                    Some([allele, PROVISIONAL].join("\t"))
+                }
+                false => Some(allele.to_owned()),
             });
         lists.append_option(alternatives.is_valid(row).then_some(alleles));
     }

@@ -1,5 +1,8 @@
 //! The columns of INFO or FORMAT of new records, from those of the records that they are made of.
 
+mod complements;
+mod single_values;
+
 use std::sync::{Arc, LazyLock};
 
 use arrow::{
@@ -9,7 +12,7 @@ use arrow::{
     },
     buffer::OffsetBuffer,
     compute::{cast, interleave},
-    datatypes::{DataType, FieldRef, Float64Type, Int64Type},
+    datatypes::{DataType, Field, FieldRef, Float64Type, Int64Type},
 };
 use datafusion::common::Result;
 use genomdb_genome::{
@@ -17,6 +20,7 @@ use genomdb_genome::{
     variant::{FieldMerger, FieldRule, MergedValue, Renumbering, Section},
 };
 
+use self::single_values::{as_lists, as_single_values, warn_of_several};
 use crate::{
     Warning, WarningCode, Warnings,
     column_metadata::field_numbers::FieldNumbers,
@@ -93,12 +97,17 @@ fn lists<'a>(columns: impl Iterator<Item = &'a ArrayRef>, element: &DataType) ->
 
 /// Warns that the values of a field could not be assigned to their alleles.
 pub(super) fn warn_of_misfit(name: &str, rule: FieldRule, warnings: &Warnings) -> Result<()> {
-    let cause = match rule {
-        FieldRule::Unmappable => "cannot be divided by allele",
-        _ => "has the wrong number of values in some records",
+    const DIVIDE: &str = "the Number in the VCF header must fit the alleles of each record";
+    let (cause, place, hint) = match rule {
+        FieldRule::Oriented => {
+            ("tells REF from ALT", "these are exchanged", "compute it anew if you need it")
+        }
+        FieldRule::Unmappable | FieldRule::PerHaplotype => {
+            ("cannot be divided by allele", "the alleles change", DIVIDE)
+        }
+        _ => ("has the wrong number of values in some records", "the alleles change", DIVIDE),
     };
-    let message = format!("field `{name}` {cause}, and is NULL where the alleles change");
-    let hint = "the Number in the VCF header must fit the alleles of each record";
+    let message = format!("field `{name}` {cause}, and is NULL where {place}");
     warnings.report(Warning::new(WarningCode::FieldLength, message).with_hint(hint))
 }
 
@@ -108,11 +117,19 @@ struct Rule<'a> {
     name: &'a str,
     common: FieldRule,
     differs_by_source: bool,
+    is_single_number: bool,
     keys: Vec<ListArray>,
     key: Vec<usize>,
 }
 
 impl Rule<'_> {
+    /// Tells the merger the local alleles of the calls that become one.
+    fn begin(&mut self, origins: &[Origin<'_>], merger: &mut FieldMerger<'_>) {
+        if origins.len() > 1 && self.common.key_field() == Some("LAA") {
+            origins.iter().for_each(|own| merger.add_local_alleles(own.renumbering, self.of(own, false).1));
+        }
+    }
+
     fn of<'o>(&mut self, origin: &Origin<'o>, is_alone: bool) -> ((FieldRule, &'o Renumbering), &[usize]) {
         self.key.clear();
         if let Some(keys) = self.keys.get(origin.array) {
@@ -122,6 +139,7 @@ impl Rule<'_> {
         }
         let rule = match self.differs_by_source {
             _ if is_alone && origin.is_unchanged() => FieldRule::Independent,
+            true if self.is_single_number => self.rules.of(self.name, origin.source).for_single_number(),
             true => self.rules.of(self.name, origin.source),
             false => self.common,
         };
@@ -142,6 +160,21 @@ impl<'a> Fields<'a> {
 
     fn columns(&self, index: usize) -> impl Iterator<Item = &'a ArrayRef> + use<'a> {
         self.structs.iter().map(move |fields| fields.as_struct().column(index))
+    }
+
+    /// Whether the REF of any origin becomes an ALT.
+    fn moves_reference(&self) -> bool {
+        self.rows.iter().copied().flatten().any(|origin| origin.renumbering.moves_reference())
+    }
+
+    /// Warns that a field of single numbers has lost the values of a record with several ALTs.
+    ///
+    /// # Errors
+    ///
+    /// If the warning is an error.
+    #[doc(hidden)]
+    pub fn warn_of_several(&self, name: &str) -> Result<()> {
+        warn_of_several(name, self.warnings)
     }
 
     /// Returns for each row the origins that have a value in a field.
@@ -204,17 +237,34 @@ impl<'a> Fields<'a> {
     /// Returns the values of a field for the new alleles; `None` if they do not depend on the alleles.
     pub(super) fn mapped(&self, index: usize, field: &FieldRef) -> Result<Option<ArrayRef>> {
         let (name, mut merger) = (field_id(field.name()), FieldMerger::default());
-        let (common, declared) = (self.rules.of(name, None), self.rules.declared.get(name));
+        let (mut common, declared) = (self.rules.of(name, None), self.rules.declared.get(name));
+        let is_single_number = field.data_type().is_numeric();
+        if is_single_number {
+            common = common.for_single_number();
+        }
         let keys =
             self.structs.iter().filter_map(|fields| fields.as_struct().column_by_name(common.key_field()?));
         let (keys, differs_by_source) =
             (lists(keys, &DataType::Int64)?, declared.is_some_and(|own| own.differs_by_source()));
-        // Without LAA, a name such as LAF has another meaning.
-        let is_independent =
-            common == FieldRule::Independent || common.key_field() == Some("LAA") && keys.is_empty();
-        let rule = Rule { rules: self.rules, name, common, differs_by_source, keys, key: Vec::new() };
+        let is_independent = match common {
+            FieldRule::Independent => true,
+            FieldRule::Oriented => !self.moves_reference(),
+            // Without LAA, a name such as LAF has another meaning.
+            _ => common.key_field() == Some("LAA") && keys.is_empty(),
+        };
+        let rule = Rule {
+            rules: self.rules,
+            name,
+            common,
+            differs_by_source,
+            is_single_number,
+            keys,
+            key: Vec::new(),
+        };
         let has_strings = datafusion::common::utils::base_type(field.data_type()).is_string();
-        let mapped = match field.data_type() {
+        let is_single_string = *field.data_type() == DataType::Utf8
+            && (common.number().is_some() || common == FieldRule::Oriented);
+        let mapped: ArrayRef = match field.data_type() {
             DataType::List(_) if is_independent && declared.is_none() => {
                 return self.check_undefined(index, name).map(|()| None);
             }
@@ -222,7 +272,22 @@ impl<'a> Fields<'a> {
             data_type if has_strings && common.rewrites_strings() => {
                 self.rewritten((index, data_type), rule, &mut merger)?
             }
-            DataType::List(element) => self.reordered((index, element), rule, &mut merger)?,
+            DataType::List(element) => {
+                let old = Vec::from_iter(self.columns(index).map(|column| column.as_list().clone()));
+                Arc::new(self.with_complements(
+                    (index, name, common),
+                    self.reordered((&old, element), rule, &mut merger)?,
+                )?)
+            }
+            single if is_single_number || is_single_string => {
+                let old = self.columns(index).map(as_lists).collect::<Result<Vec<_>>>()?;
+                let element = Arc::new(Field::new_list_field(single.clone(), true));
+                let new = self.with_complements(
+                    (index, name, common),
+                    self.reordered((&old, &element), rule, &mut merger)?,
+                )?;
+                as_single_values(&new, name, self.warnings)?
+            }
             _ => return Ok(None),
         };
         if merger.has_misfit() {
@@ -246,15 +311,15 @@ impl<'a> Fields<'a> {
 
     fn reordered(
         &self,
-        (index, element): (usize, &FieldRef),
+        (lists, element): (&[ListArray], &FieldRef),
         mut rule: Rule<'_>,
         merger: &mut FieldMerger<'a>,
-    ) -> Result<ArrayRef> {
-        let lists: Vec<&ListArray> = self.columns(index).map(|column| column.as_list()).collect();
+    ) -> Result<ListArray> {
         let (mut values, mut lengths, mut numbers) =
             (Vec::new(), Vec::with_capacity(self.rows.len()), vec![None]);
         for origins in &self.rows {
-            for (origin, own) in origins.iter().filter_map(|origin| Some((origin, *lists.get(origin.array)?)))
+            rule.begin(origins, merger);
+            for (origin, own) in origins.iter().filter_map(|origin| Some((origin, lists.get(origin.array)?)))
             {
                 let (indexes, nulls) = (elements(own, origin.row), own.values().nulls());
                 if !indexes.is_empty() {
@@ -282,12 +347,7 @@ impl<'a> Fields<'a> {
             lists.iter().map(|lists| lists.values()).chain([&numbers]).map(AsRef::as_ref).collect();
         let (values, nulls) =
             (interleave(&arrays, &values)?, lengths.iter().map(|length| *length > 0).collect());
-        Ok(Arc::new(ListArray::try_new(
-            Arc::clone(element),
-            OffsetBuffer::from_lengths(lengths),
-            values,
-            Some(nulls),
-        )?))
+        Ok(ListArray::try_new(Arc::clone(element), OffsetBuffer::from_lengths(lengths), values, Some(nulls))?)
     }
 
     fn rewritten(
@@ -298,6 +358,7 @@ impl<'a> Fields<'a> {
     ) -> Result<ArrayRef> {
         let lists = lists(self.columns(index), &DataType::Utf8)?;
         let texts = self.present(index).zip(&self.rows).map(|(origins, all)| {
+            rule.begin(all, merger);
             for (origin, own) in origins.filter_map(|origin| Some((origin, lists.get(origin.array)?))) {
                 let (mapping, key) = rule.of(origin, all.len() == 1);
                 merger.add_string(mapping, &Vec::from_iter(strings(own, origin.row)).join(","), key);

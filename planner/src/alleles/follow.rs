@@ -4,12 +4,12 @@ use std::sync::Arc;
 
 use arrow::{
     array::{
-        Array as _, ArrayRef, AsArray as _, BooleanArray, Float64Array, Int64Array, LargeBinaryArray,
-        ListArray, MapArray, StringArray, StructArray,
+        Array as _, ArrayRef, AsArray as _, BooleanArray, Int64Array, LargeBinaryArray, MapArray,
+        StringArray, StructArray,
     },
     buffer::OffsetBuffer,
     compute::{cast, kernels::zip::zip},
-    datatypes::{DataType, Float64Type},
+    datatypes::DataType,
 };
 use datafusion::{
     common::Result,
@@ -18,7 +18,7 @@ use datafusion::{
 };
 use genomdb_genome::{
     schema::ROW_LINE,
-    variant::{Calls, Genotype, Section},
+    variant::{Calls, Section},
 };
 
 use super::{FieldRules, Fields, Origin, lines, records::NewRecord};
@@ -28,7 +28,6 @@ use crate::{
     functions::{
         calls_of,
         internal::{Batch, Internal, value},
-        list::elements,
     },
     packed_genotypes::{PackedArray, packed_type},
 };
@@ -120,12 +119,7 @@ fn of_struct(
             ("GT", Some(texts)) => Ok(genotypes(texts, rows)),
             (ROW_LINE, Some(texts)) => lines::followed(texts, rows, rules, warnings),
             ("END", _) => ends(column, rows),
-            (name, _) => match fields.mapped(index, field)? {
-                Some(mapped) if mapped.data_type().is_list() => {
-                    with_complements((name, column), mapped, old, rows)
-                }
-                mapped => Ok(mapped.unwrap_or_else(|| Arc::clone(column))),
-            },
+            _ => Ok(fields.mapped(index, field)?.unwrap_or_else(|| Arc::clone(column))),
         }
     });
     let columns = columns.collect::<Result<_>>()?;
@@ -153,49 +147,4 @@ fn ends(old: &ArrayRef, rows: &[Row<'_>]) -> Result<ArrayRef> {
     let new: Int64Array = new.collect();
     let is_new: BooleanArray = new.iter().map(|end| Some(end.is_some())).collect();
     Ok(zip(&is_new, &cast(&new, old.data_type())?, old)?)
-}
-
-/// Gives a REF that has become an ALT the part of a count, a frequency or a dosage that the old ALTs have left.
-fn with_complements(
-    (name, old): (&str, &ArrayRef),
-    mapped: ArrayRef,
-    fields: &StructArray,
-    rows: &[Row<'_>],
-) -> Result<ArrayRef> {
-    let swapped = |(record, _): &Row<'_>| (*(*record)?.renumbering.numbers().first()?)?.checked_sub(1);
-    if !matches!(name, "AF" | "AC" | "DS") || rows.iter().all(|row| swapped(row).is_none()) {
-        return Ok(mapped);
-    }
-    let totals: Float64Array = match (
-        name,
-        fields.column_by_name("AN"),
-        fields.column_by_name("GT").and_then(|own| own.as_string_opt::<i32>()),
-    ) {
-        ("AF", ..) => Float64Array::from_value(1.0, rows.len()),
-        ("AC", Some(numbers), _) if !numbers.data_type().is_nested() => {
-            cast(numbers, &DataType::Float64)?.as_primitive().clone()
-        }
-        ("DS", _, Some(texts)) => {
-            texts.iter().map(|text| Some(f64::from(Genotype::of(text?.as_bytes()).ploidy))).collect()
-        }
-        _ => return Ok(mapped),
-    };
-    let floats = DataType::new_list(DataType::Float64, true);
-    let (old, new) = (cast(old, &floats)?, cast(&mapped, &floats)?);
-    let ((element, offsets, values, nulls), old) =
-        (new.as_list::<i32>().clone().into_parts(), old.as_list::<i32>());
-    let mut values: Vec<_> = values.as_primitive::<Float64Type>().iter().collect();
-    for (row, index) in rows
-        .iter()
-        .enumerate()
-        .filter_map(|(row, own)| Some((row, elements(new.as_list(), row).nth(swapped(own)?)?)))
-    {
-        let others: Option<f64> = old.value(row).as_primitive::<Float64Type>().iter().sum();
-        if let Some((own, (total, others))) = values.get_mut(index).zip(value(&totals, row).zip(others)) {
-            // Rounding keeps 1 − 0.7 from getting seventeen digits.
-            *own = Some(((total - others).max(0.0) * 1e12).round() / 1e12);
-        }
-    }
-    let lists = ListArray::try_new(element, offsets, Arc::new(Float64Array::from(values)), nulls)?;
-    Ok(cast(&lists, mapped.data_type())?)
 }

@@ -9,7 +9,7 @@ use arrow::{
 use datafusion::common::Result;
 use genomdb_genome::{
     schema::variant::field_id,
-    variant::{FieldMerger, FieldRule, Renumbering},
+    variant::{FieldMerger, FieldRule, Quantity, Renumbering},
 };
 
 use super::{FieldRules, fields::warn_of_misfit, follow::Row};
@@ -22,12 +22,12 @@ pub(crate) fn can_follow(fields: &Fields, rules: &FieldRules) -> bool {
         let declared = rules.declared.get(id);
         let fits = match rules.of(id, None) {
             // A list without a definition gets a warning.
-            FieldRule::Independent => !is_list || declared.is_some(),
+            FieldRule::Independent | FieldRule::Oriented => !is_list || declared.is_some(),
             FieldRule::ByNumber(_) => is_list,
             _ => false,
         };
         // These may get values that no line has.
-        let is_computed = matches!(id, "AC" | "AF" | "DS" | "END");
+        let is_computed = id == "END" || Quantity::of(rules.section, id).is_some();
         fits && !is_computed && !declared.is_some_and(|own| own.differs_by_source())
     })
 }
@@ -63,7 +63,11 @@ fn put_line(
     let mut columns = line.splitn(10, '\t').skip(8);
     let (ids, calls) = (columns.next().unwrap_or_default(), columns.next().unwrap_or_default());
     let field = |id| {
-        let rule = Some(rules.of(id, None)).filter(|rule| matches!(rule, FieldRule::ByNumber(_)))?;
+        let is_mapped = |rule: &FieldRule| match rule {
+            FieldRule::Oriented => renumbering.moves_reference(),
+            rule => matches!(rule, FieldRule::ByNumber(_)),
+        };
+        let rule = Some(rules.of(id, None)).filter(is_mapped)?;
         Some(Field { id, mapping: (rule, renumbering), merger: FieldMerger::default(), values: Vec::new() })
     };
     let (mut fields, bytes) = (Vec::from_iter(ids.split(':').map(field)), line.as_bytes());
@@ -82,6 +86,67 @@ fn put_line(
     genomdb_kernels::append_range(bytes, copied..bytes.len(), out);
     let mut misfits = fields.iter().flatten().filter(|field| field.merger.has_misfit());
     misfits.try_for_each(|field| warn_of_misfit(field.id, field.mapping.0, warnings))
+}
+
+/// Returns the first of some lines with the calls of all, whose alleles have these mappings. GT stays, and so does
+/// the first value of any field that is not one for each allele or genotype.
+#[doc(hidden)]
+pub fn joined_line(
+    lines: &[(&str, &Renumbering)],
+    rules: &FieldRules,
+    warnings: Option<&Warnings>,
+) -> Result<String> {
+    let mut records = Vec::from_iter(lines.iter().filter_map(|(line, renumbering)| {
+        // A line with packed genotypes has no columns of samples.
+        let mut columns = line.splitn(10, '\t').skip(8);
+        let (ids, calls) = (Vec::from_iter(columns.next()?.split(':')), columns.next()?);
+        Some((ids, genomdb_kernels::split(calls.as_bytes(), b'\t'), *renumbering))
+    }));
+    let mut ids = vec!["GT"];
+    for id in records.iter().flat_map(|(own, ..)| own) {
+        ids.extend((!ids.contains(id)).then_some(*id));
+    }
+    let first = lines.first().map_or("", |(line, _)| line);
+    if ids.len() == 1 {
+        return Ok(first.to_owned());
+    }
+    let mut fields = Vec::from_iter(ids.iter().map(|id| {
+        let rule = Some(rules.of(id, None)).filter(|rule| matches!(rule, FieldRule::ByNumber(_)));
+        let indexes = Vec::from_iter(records.iter().map(|(own, ..)| own.iter().position(|own| own == id)));
+        (rule, indexes, FieldMerger::default())
+    }));
+    let mut out =
+        Vec::from_iter(first.split('\t').take(8).chain([ids.join(":").as_str()])).join("\t").into_bytes();
+    let (mut calls, mut values) = (vec![Vec::new(); records.len()], Vec::new());
+    while records.iter_mut().zip(&mut calls).all(|((_, columns, _), call)| {
+        call.clear();
+        call.extend(columns.next().into_iter().flat_map(|column| genomdb_kernels::split(column, b':')));
+        !call.is_empty()
+    }) {
+        let mut end = None;
+        for (rule, indexes, merger) in &mut fields {
+            out.push(if end.is_none() { b'\t' } else { b':' });
+            let texts = indexes.iter().zip(&calls).map(|(index, call)| call.get((*index)?).copied());
+            let is_written = texts.clone().any(|text| text.is_some());
+            values.clear();
+            for (text, (.., renumbering)) in texts.zip(&records).filter_map(|(text, own)| Some((text?, own)))
+            {
+                let start = values.len();
+                values.extend(text.split(|byte| *byte == b',').filter(|_| text != b"."));
+                let mapping = (rule.unwrap_or_default(), *renumbering);
+                merger.add(mapping, (0, start..values.len()), &[], |index| {
+                    values.get(index) != Some(&&b"."[..])
+                });
+            }
+            merger.put_finished(&values, &mut out);
+            end = if is_written || end.is_none() { Some(out.len()) } else { end };
+        }
+        out.truncate(end.unwrap_or(out.len()));
+    }
+    for (id, (rule, ..)) in ids.iter().zip(&fields).filter(|(_, (.., merger))| merger.has_misfit()) {
+        warnings.map_or(Ok(()), |warnings| warn_of_misfit(id, rule.unwrap_or_default(), warnings))?;
+    }
+    Ok(String::from_utf8_lossy(&out).into_owned())
 }
 
 /// A field of one line whose values depend on the alleles.

@@ -193,9 +193,11 @@ impl CopiedRecords {
         let is_new = BooleanArray::from_iter(new.iter().map(|record| Some(record.is_some())));
         let (records, source) = (NewRecord::column(&new)?, named("source"));
         for (index, (field, column)) in self.schema.fields().iter().zip(columns).enumerate() {
-            let numbers = self.schema.metadata().get(&format!("{COLUMN_METADATA_PREFIX}{index}.numbers"));
-            let declared = numbers.map(|text| FieldNumbers::parse(text)).unwrap_or_default();
+            let stored = |key| self.schema.metadata().get(&format!("{COLUMN_METADATA_PREFIX}{index}.{key}"));
             let section = if field.name() == "info" { Section::Info } else { Section::Format };
+            let (numbers, header) = (stored("numbers"), stored("header").map_or("", String::as_str));
+            let declared =
+                numbers.map(|text| FieldNumbers::parse(text, (header, section))).unwrap_or_default();
             if let Some(alt) = records.as_struct().column_by_name("alt").filter(|_| field.name() == "alt") {
                 *column = zip(&is_new, &cast(alt, field.data_type())?, column)?;
             } else if field.name() == "id" && field.is_nullable() {

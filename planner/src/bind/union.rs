@@ -11,7 +11,7 @@ use arrow::{
 use datafusion::{
     common::{Result, utils::take_function_args},
     logical_expr::{
-        ColumnarValue, ReturnFieldArgs, ScalarFunctionArgs, ScalarUDFImpl, Signature, Volatility,
+        ColumnarValue, Expr, ReturnFieldArgs, ScalarFunctionArgs, ScalarUDFImpl, Signature, Volatility,
     },
 };
 
@@ -19,6 +19,7 @@ use super::{Binder, scope_column::ScopeColumn};
 use crate::{
     ColumnMetadata,
     column_metadata::field_keys::{KEY, is_annotated},
+    functions::internal::Internal,
 };
 
 impl Binder {
@@ -75,6 +76,14 @@ fn common_type(a: &DataType, b: &DataType) -> Option<DataType> {
         _ if a.is_numeric() && b.is_numeric() => DataType::Float64,
         _ => DataType::Utf8,
     })
+}
+
+/// Converts values to a type that has more fields, or lists in place of single values.
+pub(crate) fn conformed(values: Expr, data_type: DataType) -> Expr {
+    let wanted = data_type.clone();
+    Internal::new("with_lists", move |batch| conform(batch.column(0)?, &wanted))
+        .returning(data_type)
+        .call([values])
 }
 
 fn conform(values: &ArrayRef, wanted: &DataType) -> Result<ArrayRef> {

@@ -2,9 +2,9 @@
 
 use std::sync::Arc;
 
-use arrow::datatypes::Metadata;
+use arrow::datatypes::{DataType, Metadata};
 use datafusion::common::Result;
-use genomdb_genome::{Contig, Contigs, header_lines};
+use genomdb_genome::{Contig, Contigs, header_lines, variant::Section};
 use genomdb_layout::catalog::{COLUMN_METADATA_PREFIX, TableEntry, TableKind};
 
 use super::{ColumnMetadata, Definitions, TableMetadata};
@@ -39,7 +39,10 @@ pub fn stored_metadata(columns: &[Option<ColumnMetadata>]) -> Result<Metadata> {
         }
         // The names in a column `sample` are its values; those of rows that were filtered out must not be copied.
         if let Some(definitions) = &column.definitions {
-            entries.push((key(index, "numbers"), definitions.numbers()?.to_string()));
+            let numbers = definitions.numbers()?;
+            entries.push((key(index, "numbers"), numbers.to_string()));
+            entries.push((key(index, "header"), numbers.lines().flat_map(|line| [line, "\n"]).collect()));
+            entries.extend(column.is_subset.then(|| (key(index, "subset"), String::new())));
             if let Some(samples) = column.samples() {
                 let sources = samples.iter().map(|names| names.join("\t") + "\n");
                 entries.push((key(index, "samples"), sources.collect()));
@@ -73,13 +76,17 @@ pub(super) fn parse(table: &TableEntry) -> TableMetadata {
             line.split_once('\t').and_then(|(name, length)| Some((name.to_owned(), length.parse().ok()?)))
         });
         let contigs = contigs.map(|entry| Arc::new(ContigNames::from_copy(entry, circular.collect())));
-        let definitions = text("numbers").map(|text| Definitions::Known(FieldNumbers::parse(text)));
+        let is_info = table.schema.field(index).name() != "format"
+            && matches!(table.schema.field(index).data_type(), DataType::Struct(fields) if fields.find("GT").is_none());
+        let header = (text("header").map_or("", String::as_str), if is_info { Section::Info } else { Section::Format });
+        let definitions = text("numbers").map(|text| Definitions::Known(FieldNumbers::parse(text, header)));
+        let is_subset = text("subset").is_some();
         let names = |line: &str| line.split_terminator('\t').map(str::to_owned).collect();
         // A later INSERT may have added samples.
         let samples = text("samples").filter(|_| table.sources.len() <= 1);
         let samples = samples.map(|text| text.lines().map(names).collect());
         let is_known = contigs.is_some() || definitions.is_some();
-        is_known.then_some(ColumnMetadata { contigs, samples, definitions, is_complete: false })
+        is_known.then_some(ColumnMetadata { contigs, samples, definitions, is_complete: false, is_subset })
     });
     columns.collect()
 }

@@ -204,7 +204,7 @@ impl Analysis {
 
     fn spec(&self) -> OperatorSpec {
         match self.clone() {
-            Self::Cohort(options) => OperatorSpec::cohort(options),
+            Self::Cohort(options) => OperatorSpec::cohort(options, true),
             Self::CountBySample { condition, is_by_genotype } => {
                 OperatorSpec::count_by_sample(condition, is_by_genotype)
             }
@@ -283,7 +283,7 @@ impl Kernel {
                 Self::Operation(Operation::Pileup { quality_min, within })
             }
             Computation::Tile { size, step } => Self::Operation(Operation::Tile { size, step }),
-            Computation::Cohort(options) => genotypes(Analysis::Cohort(options)),
+            Computation::Cohort { options, .. } => genotypes(Analysis::Cohort(options)),
             Computation::CountBySample { condition, is_by_genotype } => {
                 genotypes(Analysis::CountBySample { condition, is_by_genotype })
             }
@@ -302,7 +302,6 @@ impl Kernel {
             Computation::Signal { bins } => Self::Signal { bins },
             Computation::Support { quality_min } => Self::Support { quality_min },
             Computation::Transcripts => Self::Transcripts,
-            #[allow(unreachable_patterns, reason = "a new table function needs no change here")]
             _ => Self::Newer,
         }
     }

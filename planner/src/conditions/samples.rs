@@ -26,8 +26,8 @@ use datafusion::{
 use super::guard::{can_fail, guard_condition};
 use crate::{
     expressions::{rewrite_named, subquery_of},
-    functions::{MASK_CALLS, SampleFunction, calls_of},
-    genotype_functions::{count_samples::CountSamples, mask::MaskCalls},
+    functions::{KEEP_CALLS, MAP_CALLS, MASK_CALLS, SampleFunction, calls_of},
+    genotype_functions::{count_samples::CountSamples, edit::EditCalls, mask::MaskCalls},
     traversal::Traversal as _,
 };
 
@@ -57,7 +57,7 @@ impl AnalyzerRule for SampleRule {
             rewrite_named(node, |expr| {
                 expr.rewrite_up(|expr| match function(&expr) {
                     Some((function, genotypes, condition)) => {
-                        Ok(Transformed::yes(counted(function, genotypes, condition, &schema)?))
+                        Ok(Transformed::yes(counted((function, &expr), genotypes, condition, &schema)?))
                     }
                     None => Ok(Transformed::no(expr)),
                 })
@@ -77,7 +77,12 @@ fn function(expr: &Expr) -> Option<(&'static str, &Expr, &Lambda)> {
     }
 }
 
-fn counted(function: &str, genotypes: &Expr, condition: &Lambda, schema: &DFSchema) -> Result<Expr> {
+fn counted(
+    (function, call): (&str, &Expr),
+    genotypes: &Expr,
+    condition: &Lambda,
+    schema: &DFSchema,
+) -> Result<Expr> {
     let Lambda { params, body } = condition.clone();
     let body = if function == "all_samples" { Box::new(Expr::IsNotTrue(body)) } else { body };
     let parameter = |expr: &Expr| match expr {
@@ -89,6 +94,8 @@ fn counted(function: &str, genotypes: &Expr, condition: &Lambda, schema: &DFSche
     let arguments = std::iter::once(genotypes.clone()).chain(outer).collect();
     Ok(match function {
         MASK_CALLS => ScalarUDF::from(MaskCalls::new(condition)).call(arguments),
+        KEEP_CALLS => ScalarUDF::from(EditCalls::keeping(condition)).call(arguments),
+        MAP_CALLS => ScalarUDF::from(EditCalls::mapping(condition, call.get_type(schema)?)).call(arguments),
         "any_sample" => ScalarUDF::from(condition).call(arguments).gt(lit(0_i64)),
         "all_samples" => ScalarUDF::from(condition).call(arguments).eq(lit(0_i64)),
         _ => ScalarUDF::from(condition).call(arguments),
@@ -201,7 +208,9 @@ impl CountSamples {
         all.extend(reads_names.then(|| (None, Arc::new(Field::new(SAMPLE, DataType::Utf8, false)))));
         let schema = DFSchema::new_with_metadata(all, HashMap::new())?;
         let (properties, context) = (ExecutionProps::new(), PhysicalPlanningContext::default());
-        let condition = guard_condition(logical.clone(), &schema)?;
+        let is_condition = logical.get_type(&schema)? == DataType::Boolean;
+        let condition =
+            if is_condition { guard_condition(logical.clone(), &schema)? } else { logical.clone() };
         let condition = create_physical_expr(&condition, &schema, &properties, &context)?;
         let volatility = if logical.is_volatile() { Volatility::Volatile } else { Volatility::Immutable };
         Ok(Self {

@@ -20,12 +20,14 @@ use datafusion::{
 };
 use genomdb_genome::variant::{ANNOTATION_FIELDS, Annotation, annotation_parts};
 
+use self::part_types::type_of;
 use super::list::strings;
 use crate::{
     ColumnMetadata, Warning, WarningCode, Warnings, column_metadata::Definitions, expressions::string_literal,
 };
 
 pub(crate) mod narrow;
+mod part_types;
 
 pub(crate) const CONSEQUENCES: &str = "consequences";
 /// The field with the allele of ALT that an entry describes.
@@ -123,29 +125,6 @@ fn parts(header: &[u8], id: &str) -> Option<Vec<String>> {
     Some(names)
 }
 
-/// Returns the type of a part, which the header does not tell.
-fn type_of(name: &str) -> DataType {
-    const INTEGERS: [&str; 6] = ["ALLELE_NUM", "DISTANCE", "Distance", "STRAND", "HGVS_OFFSET", "PICK"];
-    const FLOATS: [&str; 9] = [
-        "AF",
-        "CADD_PHRED",
-        "CADD_RAW",
-        "REVEL",
-        "LoFtool",
-        "am_pathogenicity",
-        "MOTIF_SCORE_CHANGE",
-        "ada_score",
-        "rf_score",
-    ];
-    match name {
-        _ if INTEGERS.contains(&name) || name.starts_with("SpliceAI_pred_DP_") => DataType::Int64,
-        _ if FLOATS.contains(&name) || name.ends_with("_AF") || name.starts_with("SpliceAI_pred_DS_") => {
-            DataType::Float64
-        }
-        _ => DataType::Utf8,
-    }
-}
-
 /// One part of all entries; most are empty.
 #[derive(Clone, Default)]
 struct Parts {
@@ -185,15 +164,26 @@ impl Parts {
 /// Returns parts as values of their field. Of several numbers, joined by `&`, the largest counts.
 fn column(field: &Field, parts: StringArray, warnings: &Warnings) -> Result<ArrayRef> {
     if field.data_type().is_string() {
+        let is_number = |part: &str| part.parse().is_ok_and(f64::is_finite);
+        if let Some(span) = warnings.watched(WarningCode::StringOrder, field.name())
+            && parts.iter().flatten().any(is_number)
+        {
+            let message =
+                format!("`{}` holds numbers but is ordered as a string: '9' is after '10'", field.name());
+            let warning =
+                Warning::new(WarningCode::StringOrder, message).with_hint("write TRY_CAST(… AS DOUBLE)");
+            warnings.report(warning.at(span))?;
+        }
         return Ok(Arc::new(parts));
     }
     let (is_integer, mut unread) = (field.data_type().is_integer(), None);
     let numbers = parts.iter().map(|part| {
-        let numbers = part?.split('&').filter(|text| !matches!(*text, "" | "." | "-")).filter_map(|text| {
-            let number = text.parse::<f64>().ok().filter(|number| !is_integer || number.fract() == 0.0);
-            unread = unread.or(number.is_none().then_some(text));
-            number
-        });
+        let numbers =
+            part?.split('&').filter(|text| !matches!(*text, "" | "." | "-" | "NA")).filter_map(|text| {
+                let number = text.parse::<f64>().ok().filter(|number| !is_integer || number.fract() == 0.0);
+                unread = unread.or(number.is_none().then_some(text));
+                number
+            });
         numbers.reduce(f64::max)
     });
     let numbers: Float64Array = numbers.collect();

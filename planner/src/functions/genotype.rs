@@ -106,7 +106,8 @@ pub(super) fn each_variant<T>(
 }
 
 /// Returns the calls of genotypes by sample, a struct of the fields of FORMAT; `None` for any other type.
-pub(crate) fn calls_of(data_type: &DataType) -> Option<&FieldRef> {
+#[doc(hidden)]
+pub fn calls_of(data_type: &DataType) -> Option<&FieldRef> {
     let DataType::Map(entries, _) = data_type else { return None };
     let DataType::Struct(entry) = entries.data_type() else { return None };
     entry.get(1).filter(|call| matches!(call.data_type(), DataType::Struct(_)))

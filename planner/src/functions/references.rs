@@ -8,7 +8,7 @@ use datafusion::{common::Result, logical_expr::Expr};
 pub(crate) const WITH_REFERENCE: &str = "with_reference";
 
 /// The functions that read a reference. Those that a query can call name it by their first argument.
-pub(crate) const READERS: [&str; 3] = [LEFT_ALIGNED, WITH_REFERENCE, "sequence"];
+pub(crate) const READERS: [&str; 4] = [LEFT_ALIGNED, LEFT_ALIGNED_OR_SKIPPED, WITH_REFERENCE, "sequence"];
 
 /// The references that a query may name.
 pub trait References: fmt::Debug + Send + Sync {
@@ -50,5 +50,6 @@ pub fn may_read_fasta(expr: &Expr) -> bool {
         && (call.name() == WITH_REFERENCE || name.is_none_or(|name| name.contains(['/', '.'])))
 }
 
-/// The function's name; no user sees it.
+/// The functions of `normalize`; no user sees their names.
 pub(crate) const LEFT_ALIGNED: &str = "left_aligned";
+pub(crate) const LEFT_ALIGNED_OR_SKIPPED: &str = "left_aligned_or_skipped";

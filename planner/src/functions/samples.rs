@@ -13,8 +13,9 @@ use arrow::datatypes::{DataType, Field, FieldRef};
 use datafusion::{
     common::{Result, internal_err, plan_err},
     logical_expr::{
-        ColumnarValue, HigherOrderFunctionArgs, HigherOrderReturnFieldArgs, HigherOrderSignature,
+        ColumnarValue, Expr, HigherOrderFunctionArgs, HigherOrderReturnFieldArgs, HigherOrderSignature,
         HigherOrderUDF, HigherOrderUDFImpl, LambdaParametersProgress, ValueOrLambda, Volatility,
+        expr::{HigherOrderFunction, Lambda, LambdaVariable},
     },
 };
 
@@ -39,6 +40,13 @@ const fn function(
 }
 
 pub(crate) const MASK_CALLS: &str = "mask_calls";
+
+/// The functions with which an export edits calls: one takes a condition, and one the new value of a call.
+pub(crate) const KEEP_CALLS: &str = "keep_calls";
+pub(crate) const MAP_CALLS: &str = "map_calls";
+
+static OF_EXPORTS: [Function; 2] =
+    [function(KEEP_CALLS, DataType::Null, "", ("", "")), function(MAP_CALLS, DataType::Null, "", ("", ""))];
 
 pub(super) static FUNCTIONS: LazyLock<[Function; 4]> = LazyLock::new(|| {
     [
@@ -79,6 +87,43 @@ pub fn sample_functions() -> Vec<Arc<HigherOrderUDF>> {
     let signature = || HigherOrderSignature::user_defined(Volatility::Immutable);
     let function = |function| SampleFunction { function, signature: signature() };
     FUNCTIONS.iter().map(|known| Arc::new(HigherOrderUDF::new_from_impl(function(known)))).collect()
+}
+
+/// Returns the call of a function of samples. Its `body` is made of the name of the sample, and of its call.
+pub(crate) fn call_for_samples(
+    name: &str,
+    (genotypes, data_type): (Expr, &DataType),
+    body: impl FnOnce([Expr; 2]) -> Result<Expr>,
+) -> Result<Expr> {
+    let function = FUNCTIONS.iter().chain(&OF_EXPORTS).find(|function| function.name == name);
+    let Some((function, call)) = function.zip(genotype::calls_of(data_type)) else {
+        return internal_err!("`{name}` is no function of these genotypes");
+    };
+    let names = ["__sample", "__call"].map(str::to_owned);
+    let variable =
+        |name: &String, field| Expr::LambdaVariable(LambdaVariable::new(name.clone(), Some(field)));
+    let [sample, own] = &names;
+    let body = body([variable(sample, sample_field()), variable(own, Arc::clone(call))])?;
+    let signature = HigherOrderSignature::user_defined(Volatility::Immutable);
+    let function = Arc::new(HigherOrderUDF::new_from_impl(SampleFunction { function, signature }));
+    let arguments = vec![genotypes, Expr::Lambda(Lambda::new(names.into(), body))];
+    Ok(Expr::HigherOrderFunction(HigherOrderFunction::new(function, arguments)))
+}
+
+fn sample_field() -> FieldRef {
+    Arc::new(Field::new("sample", DataType::Utf8, false))
+}
+
+/// Returns the type of `genotypes` with other values.
+fn with_values(genotypes: &DataType, values: &DataType) -> Result<DataType> {
+    let DataType::Map(entry, _) = genotypes else { return internal_err!("genotypes are not a map") };
+    let DataType::Struct(pair) = entry.data_type() else { return internal_err!("a map has no entries") };
+    let [key, call] = &pair[..] else { return internal_err!("a map has no values") };
+    let pair = [Field::clone(key), Field::new(call.name(), values.clone(), true)];
+    Ok(DataType::Map(
+        Arc::new(Field::clone(entry).with_data_type(DataType::Struct(pair.into_iter().collect()))),
+        false,
+    ))
 }
 
 /// A function of samples as DataFusion plans it.
@@ -134,18 +179,25 @@ impl HigherOrderUDFImpl for SampleFunction {
         let Some(call) = genotype::calls_of(genotypes.data_type()) else {
             return plan_err!("`{}` takes the genotypes of a table of variants", self.function.name);
         };
-        let name = Arc::new(Field::new("sample", DataType::Utf8, false));
-        Ok(LambdaParametersProgress::Complete(vec![vec![name, Arc::clone(call)]]))
+        Ok(LambdaParametersProgress::Complete(vec![vec![sample_field(), Arc::clone(call)]]))
     }
 
     fn return_field_from_args(&self, args: HigherOrderReturnFieldArgs<'_>) -> Result<FieldRef> {
-        if let (MASK_CALLS, [ValueOrLambda::Value(genotypes), ..]) = (self.function.name, args.arg_fields) {
-            if !genotype::has_genotypes(genotypes.data_type()) {
+        let name = self.function.name;
+        Ok(Arc::new(match (name, args.arg_fields) {
+            (MASK_CALLS, [ValueOrLambda::Value(genotypes), ..])
+                if !genotype::has_genotypes(genotypes.data_type()) =>
+            {
                 return plan_err!("`{MASK_CALLS}` needs genotypes with the field GT");
             }
-            return Ok(Arc::new(Field::clone(genotypes).with_nullable(true)));
-        }
-        Ok(Arc::new(Field::new(self.function.name, self.function.returns.clone(), true)))
+            (MASK_CALLS | KEEP_CALLS, [ValueOrLambda::Value(genotypes), ..]) => {
+                Field::clone(genotypes).with_nullable(true)
+            }
+            (MAP_CALLS, [ValueOrLambda::Value(genotypes), ValueOrLambda::Lambda(value)]) => {
+                Field::new(name, with_values(genotypes.data_type(), value.data_type())?, true)
+            }
+            _ => Field::new(name, self.function.returns.clone(), true),
+        }))
     }
 
     fn invoke_with_args(&self, _: HigherOrderFunctionArgs) -> Result<ColumnarValue> {

@@ -1,20 +1,20 @@
 //! Functions of the alleles of a variant.
 
-use std::sync::Arc;
+use std::{fmt::Write as _, sync::Arc};
 
 use arrow::{
-    array::{Array, ArrayRef, AsArray, BooleanArray, ListArray, StringArray},
+    array::{Array, ArrayRef, AsArray, BooleanArray, ListArray, StringArray, StringBuilder},
     compute::cast,
     datatypes::DataType,
 };
 use datafusion::common::{Result, exec_err};
 use genomdb_genome::{
     bases::canonical,
-    variant::{AlleleKind, Change, Site},
+    variant::{Allele, AlleleKind, Change, Site},
 };
 
-use super::{Arguments, Function, Parameter};
-use crate::{Warning, WarningCode};
+use super::{Arguments, Function, Parameter, internal::value, list::elements};
+use crate::{Warning, WarningCode, diagnostics::ambiguous::Ambiguous};
 
 /// The watch of a query that reads the kind of only those records that have one ALT.
 pub(crate) const SINGLE_ALTS: &str = "single ALTs";
@@ -78,6 +78,16 @@ pub(super) const FUNCTIONS: &[Function] = &[
         purpose: "Removes the bases that REF and ALT share, and returns the change as `contig:start:deleted:inserted`; NULL for an allele without bases.",
         example: ("normalized('chr1', 100, 'CAA', 'CA')", "chr1:100:A:"),
         evaluate: normalized,
+    },
+    Function {
+        name: "genotype_bases",
+        aliases: &[],
+        forms: &[&[Parameter::Genotype, Parameter::Ref, Parameter::Alt]],
+        variadic: false,
+        returns: DataType::Utf8,
+        purpose: "Returns a genotype with the alleles in place of their numbers, as `%TGT` of `bcftools query` does.",
+        example: ("genotype_bases('0/2', 'A', ['C', 'G'])", "A/G"),
+        evaluate: genotype_bases,
     },
     Function {
         name: "matches",
@@ -213,14 +223,43 @@ fn normalized(arguments: &Arguments<'_>) -> Result<ArrayRef> {
     Ok(Arc::new(strings.collect::<StringArray>()))
 }
 
+fn genotype_bases(arguments: &Arguments<'_>) -> Result<ArrayRef> {
+    let (genotypes, Alleles { references, lists, strings }) =
+        (arguments.text(0)?, Alleles::new(arguments, 1)?);
+    let mut texts = StringBuilder::with_capacity(genotypes.len(), genotypes.value_data().len());
+    for (row, (genotype, reference)) in genotypes.iter().zip(&references).enumerate() {
+        let Some((genotype, reference)) = genotype.zip(reference) else {
+            texts.append_null();
+            continue;
+        };
+        for part in genotype.split_inclusive(['/', '|']) {
+            let (number, separator) = part.split_at(part.trim_end_matches(['/', '|']).len());
+            let allele = match number
+                .parse::<usize>()
+                .map(|own| own.checked_sub(1).map(|own| elements(&lists, row).nth(own)))
+            {
+                Err(_) => number,
+                Ok(None) => reference,
+                Ok(Some(Some(index))) => value(&strings, index).unwrap_or("."),
+                Ok(Some(None)) => return exec_err!("the genotype `{genotype}` has an allele that ALT lacks"),
+            };
+            // Writing into memory does not fail.
+            _ = texts.write_str(allele).and_then(|()| texts.write_str(separator));
+        }
+        texts.append_value("");
+    }
+    Ok(Arc::new(texts.finish()))
+}
+
 fn matches(arguments: &Arguments<'_>) -> Result<ArrayRef> {
     let (left, right) = (Alleles::new(arguments, 2)?, Alleles::new(arguments, 6)?);
     let places = [0, 1, 4, 5].map(|place| arguments.integers(place));
     let [left_starts, left_ends, right_starts, right_ends] = places;
     let left_places = left_starts?.iter().zip(&left_ends?).collect::<Vec<_>>();
     let right_places = right_starts?.iter().zip(&right_ends?).collect::<Vec<_>>();
+    let may_be_provisional = [&left, &right].iter().any(|own| own.strings.value_data().contains(&b'\t'));
     let rows = left.rows().zip(left_places).zip(right.rows().zip(right_places));
-    let mut has_others = false;
+    let (mut has_others, mut has_exchanged, mut ambiguous) = (false, false, Ambiguous::default());
     let matched = rows.map(|((left, (start, end)), (right, (other_start, other_end)))| {
         let ((reference, own), (other, others)) = (left?, right?);
         let may_have_others = own.len() + others.len() > 2;
@@ -231,10 +270,30 @@ fn matches(arguments: &Arguments<'_>) -> Result<ArrayRef> {
         let [own, others] = sites
             .map(|(site, strings)| site.alleles(strings.iter().copied()).filter(|allele| allele.is_change()));
         let is_match = own.clone().any(|own| others.clone().any(|other| own.is_same(&other)));
+        let mut pairs = own.clone().flat_map(|own| others.clone().map(move |other| (own, other)));
+        let uncertain = |(own, other): &(Allele<'_>, Allele<'_>)| {
+            (own.is_provisional() || other.is_provisional())
+                && if is_match { own.is_same(other) } else { own.is_inverse(other) }
+        };
+        if may_be_provisional && let Some((own, other)) = pairs.find(uncertain) {
+            ambiguous.strands += u64::from(own.is_strand_ambiguous());
+            ambiguous.indels += u64::from(!is_match && own.text.len() != reference.len());
+            if !is_match && own.is_exchanged(&other) {
+                has_exchanged = true;
+                return Some(true);
+            }
+        }
+        drop(pairs);
         has_others = has_others || may_have_others && is_match && own.count() + others.count() > 2;
         Some(is_match)
     });
     let matched: BooleanArray = matched.collect();
+    ambiguous.report(&arguments.warnings)?;
+    if has_exchanged {
+        let message = "MATCHES joined records whose REF and ALT are exchanged, so the ALT of one is the REF of the other";
+        let hint = "normalize(…, reference => …) corrects a provisional REF before the join";
+        arguments.warnings.report(Warning::new(WarningCode::OtherAllele, message).with_hint(hint))?;
+    }
     if has_others && arguments.warnings.watches(WarningCode::OtherAllele) {
         let message = "MATCHES joined records with several ALTs, so a value or consequence may be that of another allele";
         let hint = "join split_multiallelic(…) of both tables";

@@ -63,6 +63,11 @@ impl CountSamples {
 
     /// Tells which calls pass the condition, from the first call of `genotypes` to their last.
     pub(crate) fn passed_in(&self, genotypes: &MapArray, outer: &[ArrayRef]) -> Result<BooleanBuffer> {
+        true_values(&self.values_in(genotypes, outer)?)
+    }
+
+    /// Returns the value of the condition, which may be any expression, for the same calls.
+    pub(crate) fn values_in(&self, genotypes: &MapArray, outer: &[ArrayRef]) -> Result<ArrayRef> {
         let offsets = genotypes.offsets();
         let entries =
             genotypes.entries().slice(offsets.first() as usize, (offsets.last() - offsets.first()) as usize);
@@ -83,7 +88,7 @@ impl CountSamples {
         if self.reads_names {
             columns.push(cast(entries.column(0), &DataType::Utf8)?);
         }
-        self.passed(columns, entries.len())
+        self.values(columns, entries.len())
     }
 
     /// Whether the condition reads the names of the samples.
@@ -97,14 +102,21 @@ impl CountSamples {
     ///
     /// If the condition fails, as a cast may.
     pub fn passed(&self, columns: Vec<ArrayRef>, calls: usize) -> Result<BooleanBuffer> {
+        true_values(&self.values(columns, calls)?)
+    }
+
+    fn values(&self, columns: Vec<ArrayRef>, calls: usize) -> Result<ArrayRef> {
         let options = RecordBatchOptions::new().with_row_count(Some(calls));
         let batch = RecordBatch::try_new_with_options(Arc::clone(&self.columns), columns, &options)?;
-        let passed = self.condition.evaluate(&batch)?.into_array(calls)?;
-        let Some(passed) = passed.as_boolean_opt() else { return exec_err!("a condition must be boolean") };
-        // A sample for which the condition is NULL does not count.
-        let passed = if passed.null_count() > 0 { prep_null_mask_filter(passed) } else { passed.clone() };
-        Ok(passed.values().clone())
+        self.condition.evaluate(&batch)?.into_array(calls)
     }
+}
+
+/// Returns where the values of a condition are true. A sample for which it is NULL does not count.
+fn true_values(values: &ArrayRef) -> Result<BooleanBuffer> {
+    let Some(passed) = values.as_boolean_opt() else { return exec_err!("a condition must be boolean") };
+    let passed = if passed.null_count() > 0 { prep_null_mask_filter(passed) } else { passed.clone() };
+    Ok(passed.values().clone())
 }
 
 // The name has the condition in it, but not the types of its columns.

@@ -158,22 +158,8 @@ impl Pushdown {
                 }
             }
             LogicalPlan::Union(union) => {
-                let inputs = union.inputs.iter().map(|input| {
-                    let with = self.provide(
-                        input,
-                        &call(indexes.iter().map(|index| column(input, *index)).collect()),
-                        name,
-                    )?;
-                    let own = input.schema().columns().into_iter().map(Expr::Column);
-                    project(own.chain([column_named(&with, name)?]).collect(), with).map(Arc::new)
-                });
-                let with =
-                    LogicalPlan::Union(Union::try_new_with_loose_types(inputs.collect::<Result<_>>()?)?);
-                let own = plan.schema().iter().enumerate();
-                let own = own.map(|(index, (table, field))| {
-                    column(&with, index).alias_qualified(table.cloned(), field.name())
-                });
-                return project(own.chain([column_named(&with, name)?]).collect(), with);
+                let pack = |input: &_| call(indexes.iter().map(|index| column(input, *index)).collect());
+                return self.provide_in_union(union, pack, name);
             }
             LogicalPlan::Extension(extension) => {
                 let is_cohort = extension.node.as_any().downcast_ref().is_some_and(IntervalNode::is_cohort);
@@ -182,6 +168,17 @@ impl Pushdown {
                     && genotypes.try_as_col().is_some_and(|column| column.name == "genotypes")
                 {
                     return with_column(plan, &call(vec![column_named(plan, PACKED)?]), name);
+                }
+                let joined = indexes.first().and_then(|index| IntervalNode::joined_genotypes(plan, *index));
+                if let (Some(index), None, [input]) = (joined, function.condition(), &plan.inputs()[..]) {
+                    let (all, own) =
+                        (PackCalls::new(true).call(&column(input, index), &[]), format!("{name}_split"));
+                    let joined = with_input(plan.clone(), 0, self.provide(input, &all, &own)?)?;
+                    let columns = plan.schema().columns().into_iter().map(Expr::Column);
+                    return project(
+                        columns.chain([call(vec![column_named(&joined, &own)?]).alias(name)]).collect(),
+                        joined,
+                    );
                 }
             }
             _ => {
@@ -196,6 +193,26 @@ impl Pushdown {
             }
         }
         with_column(plan, pack, name)
+    }
+
+    /// Returns a union with one more column, `name`, which has the value of `pack` in each input.
+    fn provide_in_union(
+        &self,
+        union: &Union,
+        pack: impl Fn(&LogicalPlan) -> Expr,
+        name: &str,
+    ) -> Result<LogicalPlan> {
+        let inputs = union.inputs.iter().map(|input| {
+            let with = self.provide(input, &pack(input), name)?;
+            let own = input.schema().columns().into_iter().map(Expr::Column);
+            project(own.chain([column_named(&with, name)?]).collect(), with).map(Arc::new)
+        });
+        let with = LogicalPlan::Union(Union::try_new_with_loose_types(inputs.collect::<Result<_>>()?)?);
+        let own = union.schema.iter().zip(with.schema().columns());
+        let own = own.map(|((table, field), column)| {
+            Expr::Column(column).alias_qualified(table.cloned(), field.name())
+        });
+        project(own.chain([column_named(&with, name)?]).collect(), with)
     }
 }
 

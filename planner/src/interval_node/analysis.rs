@@ -47,6 +47,16 @@ pub struct CohortOptions {
     pub filters: Vec<Expr>,
 }
 
+/// How split records are joined.
+#[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Hash)]
+#[doc(hidden)]
+pub struct JoinOptions {
+    /// Whether alleles of different types, such as an SNV and an indel, share a record.
+    pub is_mixed: bool,
+    /// The definitions of the fields of INFO, and of those of FORMAT.
+    pub definitions: [FieldDefinitions; 2],
+}
+
 /// The definitions of the fields of a column. They follow from its table, and so tell no two plans apart.
 #[derive(Clone, derive_more::Debug)]
 #[debug("FieldDefinitions")]
@@ -105,15 +115,20 @@ pub enum TrioTest {
 }
 
 impl OperatorSpec {
-    pub(crate) fn cohort(options: Arc<CohortOptions>) -> Self {
+    pub(crate) fn cohort(options: Arc<CohortOptions>, is_multiallelic: bool) -> Self {
         let alleles = vec![("ref", Utf8), ("alt", DataType::new_list(Utf8, true)), (PACKED, packed_type())];
         let columns = [vec![("chrom", dictionary())], typed(&["start", "end", "pos"], &Int64), alleles];
         Self {
-            own_columns: [COORDINATE_COLUMNS.len() + 5, COORDINATE_COLUMNS.len()],
+            own_columns: [COORDINATE_COLUMNS.len() + 7, COORDINATE_COLUMNS.len()],
             shown: [Shown::Merged, Shown::No],
             division: Division::ByRegion,
-            ..sorted("Cohort", Computation::Cohort(options), 0, &columns)
+            ..sorted("Cohort", Computation::Cohort { options, is_multiallelic }, 0, &columns)
         }
+    }
+
+    pub(crate) fn join(options: JoinOptions) -> Self {
+        let spec = sorted("JoinAlleles", Computation::JoinAlleles(options), 4, &[]);
+        Self { shown: [Shown::Joined, Shown::No], ..spec }
     }
 
     pub(crate) fn count_by_sample(condition: Option<Arc<CountSamples>>, is_by_genotype: bool) -> Self {

@@ -6,7 +6,7 @@ use std::{
 };
 
 use super::{
-    analysis::{CohortOptions, Trio, TrioTest},
+    analysis::{CohortOptions, JoinOptions, Trio, TrioTest},
     intervals::{CoverMode, DepthOptions, NearestOptions, SortedIntervals},
     options::{CountOptions, ScoreOptions, StatsSection},
 };
@@ -19,9 +19,14 @@ use crate::CountSamples;
 #[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Hash)]
 #[doc(hidden)]
 pub enum Computation {
-    /// Merges the records of sources: coordinates, genotypes, kind of record, REF, ALT, source. A second input lists
-    /// positions that get a row even without a record.
-    Cohort(Arc<CohortOptions>),
+    /// Merges the records of sources: coordinates, genotypes, kind of record, REF, ALT, source, whether REF is
+    /// provisional, the lengths of the samples' blocks. A second input lists positions that get a row even without a record.
+    Cohort {
+        /// The samples, and the treatment of gaps and blocks.
+        options: Arc<CohortOptions>,
+        /// Whether records with different ALTs may share a row.
+        is_multiallelic: bool,
+    },
     /// Counts the calls of each sample and genotype, among the rows with equal other columns: genotypes.
     CountBySample {
         /// The condition on GT that counted calls pass.
@@ -131,6 +136,8 @@ pub enum Computation {
     },
     /// The transcripts of an annotation.
     Transcripts,
+    /// Joins the records of a file at one position: coordinates, the number of the row, REF, ALT, source.
+    JoinAlleles(JoinOptions),
 }
 
 impl Computation {
@@ -138,14 +145,14 @@ impl Computation {
     pub fn details(&self) -> Option<String> {
         let mut hasher = DefaultHasher::new();
         let (count, what) = match self {
-            Self::Cohort(options) => (options.samples.len(), "samples"),
+            Self::Cohort { options, .. } => (options.samples.len(), "samples"),
             Self::Trios(_, trios) => (trios.len(), "trios"),
             Self::Kinship { samples, .. } => (samples.len(), "samples"),
             Self::CountBySample { condition, .. } => return condition.as_deref().map(CountSamples::text),
             _ => return None,
         };
         match self {
-            Self::Cohort(options) => options.samples.hash(&mut hasher),
+            Self::Cohort { options, .. } => options.samples.hash(&mut hasher),
             other => other.hash(&mut hasher),
         }
         Some(format!("{count} {what}, {:016x}", hasher.finish()))

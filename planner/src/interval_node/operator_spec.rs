@@ -50,6 +50,8 @@ pub(crate) enum Shown {
     Cut,
     /// Several rows become one.
     Merged,
+    /// Several variants of one position become the first, with the alleles and the values of all.
+    Joined,
 }
 
 /// How several tasks share the work of an operator.

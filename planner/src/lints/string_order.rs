@@ -1,4 +1,4 @@
-//! Attributes are strings, so numbers in them are in the wrong order: '9' is after '10'.
+//! Attributes and most parts of annotations are strings, so numbers in them are in the wrong order: '9' is after '10'.
 //!
 //! ```sql
 //! SELECT name FROM peaks ORDER BY attributes['signalValue'] LIMIT 1 -- at attributes['signalValue']
@@ -16,7 +16,8 @@ use datafusion::{
 use super::BoundPlan;
 use crate::{
     WarningCode,
-    expressions::{input_schema, is_ordering},
+    bind::Site,
+    expressions::{input_schema, is_ordering, string_literal, unaliased},
     functions::attribute_access,
 };
 
@@ -24,11 +25,13 @@ pub(super) fn check(bound: &BoundPlan<'_>) -> Result<()> {
     let marked = bound.record.marked.iter();
     let last_uses: HashMap<_, _> =
         marked.filter_map(|own| Some((attribute_access::name(&own.expr, &own.schema)?, own.span))).collect();
-    if last_uses.is_empty() {
+    let has_annotations = bound.record.marked.iter().any(|own| matches!(own.site, Site::Consequences));
+    if last_uses.is_empty() && !has_annotations {
         return Ok(());
     }
     let watch = |operand: &Expr, node: &LogicalPlan| {
-        if let Some(name) = attribute_access::name(operand, &*input_schema(node)?) {
+        let part = || last_name(operand).filter(|_| has_annotations).map(str::to_owned);
+        if let Some(name) = attribute_access::name(operand, &*input_schema(node)?).or_else(part) {
             bound.binder.warnings.watch(
                 WarningCode::StringOrder,
                 &name,
@@ -46,6 +49,14 @@ pub(super) fn check(bound: &BoundPlan<'_>) -> Result<()> {
         keys.iter().try_for_each(|key| watch(&key.expr, node))
     })?;
     bound.each_expr(&mut |expr, node| ordered_operands(expr).into_iter().try_for_each(|own| watch(own, node)))
+}
+
+/// Returns the name of a column or of a field, which may be that of a part of an annotation.
+fn last_name(expr: &Expr) -> Option<&str> {
+    match unaliased(expr) {
+        Expr::ScalarFunction(call) if call.name() == "get_field" => string_literal(call.args.last()?),
+        other => other.try_as_col().map(|column| column.name.as_str()),
+    }
 }
 
 /// Returns the operands whose order decides the value of an expression.

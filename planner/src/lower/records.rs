@@ -7,10 +7,10 @@
 
 use arrow::datatypes::DataType;
 use datafusion::sql::sqlparser::ast as sql;
-use genomdb_genome::variant::Section;
+use genomdb_genome::variant::{PROVISIONAL, Section};
 use genomdb_grammar::{
     Span,
-    ast::{Argument, ArgumentValue, Expr, TableFactor, TableKind},
+    ast::{Argument, ArgumentValue, Expr, ExprKind, Literal, LiteralKind, TableFactor, TableKind},
 };
 
 use super::{
@@ -21,12 +21,18 @@ use super::{
 use crate::{
     WarningCode,
     alleles::{
-        FieldRules, follow,
+        FieldRules,
+        describe::has_provisional,
+        follow,
+        normalize::CheckRef,
         records::{READ, REPLACED},
         split, trim,
     },
     bind::{Site, field_rules::rules_of, scope_column::ScopeColumn},
-    functions::{internal::Internal, references::LEFT_ALIGNED},
+    functions::{
+        internal::Internal,
+        references::{LEFT_ALIGNED, LEFT_ALIGNED_OR_SKIPPED},
+    },
 };
 
 /// The column that the inner query adds: the new record.
@@ -38,8 +44,8 @@ enum Step<'a> {
     SplitAlleles,
     SplitMnvs,
     TrimAlleles,
-    /// With the name of the reference.
-    LeftAlign(&'a Expr),
+    /// With the name of the reference, and the argument `check_ref`.
+    LeftAlign(&'a Expr, &'a str),
 }
 
 /// The columns of a table, each with its rules if it holds INFO or FORMAT.
@@ -68,7 +74,7 @@ impl Lower<'_> {
         let table = self.factor(&table)?;
         // Without the columns, the names of the tables are all that is requested.
         let Some(scope) = &self.scope else {
-            self.note_reference(rest.iter().find(|argument| is_named(argument, "reference")));
+            self.note_reference(by_parameter(rest).and_then(|[reference, ..]| reference));
             return Ok(Some(table));
         };
         let steps = steps(name, rest).ok_or_else(|| LowerError::unsupported(usage, span))?;
@@ -107,6 +113,51 @@ impl Lower<'_> {
         columns.into_iter().map(with_rules).collect()
     }
 
+    /// Returns the new record of each row after a step, and the columns that it replaces.
+    fn new_record(
+        &self,
+        columns: &Columns,
+        step: Step<'_>,
+        call: &dyn Fn(Internal, Vec<sql::Expr>) -> sql::Expr,
+        span: Span,
+    ) -> Result<(sql::Expr, &'static [&'static str])> {
+        let column = |name: &str| self.column_named(name, span);
+        let unnest = |lists| self.call("unnest", vec![lists], span);
+        let has_lengths = |(own, _): &(ScopeColumn, Option<FieldRules>)| {
+            own.name == "info"
+                && matches!(&own.data_type, DataType::Struct(fields) if fields.find("SVLEN").is_some())
+        };
+        Ok(match step {
+            Step::SplitAlleles if columns.iter().any(has_lengths) => {
+                let [start, end, reference, alt] = READ.map(column);
+                let alt = self.mark_with(Site::Alleles, alt, vec![column("info")], span);
+                (unnest(call(split::by_allele(true), vec![start, end, reference, alt])), &["end", "alt"])
+            }
+            Step::SplitAlleles => (unnest(call(split::by_allele(false), READ.map(column).into())), &["alt"]),
+            Step::TrimAlleles => {
+                let read = READ.into_iter().chain(["genotypes"]).map(column).collect();
+                (unnest(call(trim::by_calls(), read)), &["alt"])
+            }
+            Step::SplitMnvs => (unnest(call(split::by_base(), READ.map(column).into())), &REPLACED),
+            Step::LeftAlign(reference, check) => {
+                let is_provisional = match may_be_provisional(columns) {
+                    true => {
+                        self.call("get_field", vec![column("info"), self.string(PROVISIONAL, span)], span)
+                    }
+                    false => sql::Expr::value(sql::Value::Boolean(false)),
+                };
+                let arguments = [self.expr(reference)?, column("chrom")].into_iter().chain(READ.map(column));
+                let arguments = arguments.chain([self.string(check, span), is_provisional]).collect();
+                match CheckRef::parse(check) {
+                    Some(CheckRef::Skip) => {
+                        (unnest(self.call(LEFT_ALIGNED_OR_SKIPPED, arguments, span)), &REPLACED)
+                    }
+                    _ => (self.call(LEFT_ALIGNED, arguments, span), &REPLACED),
+                }
+            }
+        })
+    }
+
     /// Returns the query of a table's records after a step. Columns that it cannot change stay columns, so that
     /// filters on them reach the scan.
     fn rewritten(
@@ -121,37 +172,19 @@ impl Lower<'_> {
         let call = |function: Internal, arguments| {
             self.call(&scope.binder().name_of(function.into()), arguments, span)
         };
-        let parts =
-            |function, read: [sql::Expr; 4]| self.call("unnest", vec![call(function, read.into())], span);
-        let has_lengths = |(own, rules): &(ScopeColumn, Option<FieldRules>)| {
-            own.name == "info"
-                && rules.as_ref().is_some_and(|rules| rules.of("SVLEN", None).number().is_some())
-        };
-        let (record, replaced): (_, &[&str]) = match step {
-            Step::SplitAlleles if columns.iter().any(has_lengths) => {
-                let [start, end, reference, alt] = READ.map(column);
-                let alt = self.mark_with(Site::Alleles, alt, vec![column("info")], span);
-                (parts(split::by_allele(true), [start, end, reference, alt]), &["end", "alt"])
-            }
-            Step::SplitAlleles => (parts(split::by_allele(false), READ.map(column)), &["alt"]),
-            Step::TrimAlleles => {
-                let read = READ.into_iter().chain(["genotypes"]).map(column).collect();
-                (self.call("unnest", vec![call(trim::by_calls(), read)], span), &["alt"])
-            }
-            Step::SplitMnvs => (parts(split::by_base(), READ.map(column)), &REPLACED),
-            Step::LeftAlign(reference) => {
-                let arguments = [self.expr(reference)?, column("chrom")].into_iter().chain(READ.map(column));
-                (self.call(LEFT_ALIGNED, arguments.collect(), span), &REPLACED)
-            }
-        };
+        let (record, replaced) = self.new_record(columns, step, &call, span)?;
         let own = columns.iter().map(|(own, _)| sql::SelectItem::UnnamedExpr(column(&own.name)));
         let inner = sql::Select { projection: own.chain([item(record, ADDED)]).collect(), ..all_of(table) };
+        let renumbers = match step {
+            Step::LeftAlign(_, check) => {
+                CheckRef::parse(check) == Some(CheckRef::Swap) || may_be_provisional(columns)
+            }
+            _ => true,
+        };
         let has_source = columns.iter().any(|(own, _)| own.name == "source");
         let projection = columns.iter().map(|(ScopeColumn { name, data_type, .. }, rules)| {
             let expr = match rules {
-                Some(rules)
-                    if !matches!(step, Step::LeftAlign(_)) || depends_on_position(rules, data_type) =>
-                {
+                Some(rules) if renumbers || depends_on_position(rules, data_type) => {
                     let source = (has_source && rules.declared.depend_on_source()).then_some("source");
                     call(
                         follow::function(rules.clone()),
@@ -174,39 +207,63 @@ impl Lower<'_> {
 const USAGES: [(&str, &str); 3] = [
     (
         "normalize",
-        "normalize without a table and a reference, as `normalize(t, reference => 'grch38', split_mnvs => false)`,",
+        "normalize without a table and a reference, as `normalize(t, reference => 'grch38', split_mnvs => false)` with \
+         check_ref => 'error', 'warn', 'skip' or 'swap',",
     ),
     ("split_multiallelic", "split_multiallelic with anything but a table, as `split_multiallelic(t)`,"),
     ("trim_alleles", "trim_alleles with anything but a table that has genotypes, as `trim_alleles(t)`,"),
 ];
 
-fn is_named(argument: &Argument, name: &str) -> bool {
-    argument.name.as_ref().is_none_or(|(own, _)| own.is(name))
+/// Returns the arguments of `normalize` after its table, in the order of the parameters; `None` if they do not fit.
+fn by_parameter(arguments: &[Argument]) -> Option<[Option<&Argument>; 3]> {
+    const NAMES: [&str; 3] = ["reference", "split_mnvs", "check_ref"];
+    let mut found = [None; 3];
+    for argument in arguments
+        .iter()
+        .filter(|own| own.name.is_some())
+        .chain(arguments.iter().filter(|own| own.name.is_none()))
+    {
+        let index = match &argument.name {
+            Some((name, _)) => NAMES.iter().position(|known| name.is(known))?,
+            None => found.iter().position(Option::is_none)?,
+        };
+        found.get_mut(index)?.replace(argument).is_none().then_some(())?;
+    }
+    Some(found)
 }
 
 /// Returns the steps of a call by its arguments after the table.
 fn steps<'a>(function: &str, arguments: &'a [Argument]) -> Option<Vec<Step<'a>>> {
-    fn value<'e>(argument: &'e Argument, name: &str) -> Option<&'e Expr> {
-        let ArgumentValue::Expr(expr) = &argument.value else { return None };
-        is_named(argument, name).then_some(expr)
+    if function != "normalize" {
+        let step = if function == "trim_alleles" { Step::TrimAlleles } else { Step::SplitAlleles };
+        return arguments.is_empty().then(|| vec![step]);
     }
-    let (reference, split) = match (function == "normalize", arguments) {
-        (false, []) if function == "trim_alleles" => return Some(vec![Step::TrimAlleles]),
-        (false, []) => return Some(vec![Step::SplitAlleles]),
-        (true, [reference]) => (reference, None),
-        (true, [reference, split] | [split, reference]) if is_named(reference, "reference") => {
-            (reference, Some(value(split, "split_mnvs")?))
-        }
-        _ => return None,
+    let value = |argument: &'a Argument| match &argument.value {
+        ArgumentValue::Expr(expr) => Some(expr),
+        _ => None,
     };
-    let splits = split.map_or(Ok(false), |split| split.to_string().to_lowercase().parse()).ok()?;
+    let [reference, split, check] = by_parameter(arguments)?;
+    let splits = split.map_or(Some(false), |split| value(split)?.to_string().to_lowercase().parse().ok())?;
+    let check = check.map_or(Some("error"), |check| match &value(check)?.kind {
+        ExprKind::Literal(Literal { kind: LiteralKind::String(word), .. }) => {
+            CheckRef::parse(word).map(|_| word.as_str())
+        }
+        _ => None,
+    })?;
     Some(
         splits
             .then_some(Step::SplitMnvs)
             .into_iter()
-            .chain([Step::LeftAlign(value(reference, "reference")?)])
+            .chain([Step::LeftAlign(value(reference?)?, check)])
             .collect(),
     )
+}
+
+/// Whether the INFO of a table can mark a REF as provisional.
+fn may_be_provisional(columns: &Columns) -> bool {
+    let has_flag =
+        |data_type: &DataType| matches!(data_type, DataType::Struct(fields) if has_provisional(fields));
+    columns.iter().any(|(own, _)| own.name == "info" && has_flag(&own.data_type))
 }
 
 /// Whether a struct has a field that changes when alleles keep their numbers, but are written otherwise.

@@ -4,24 +4,42 @@ use std::sync::Arc;
 
 use arrow::datatypes::Field;
 use datafusion::{
-    common::{Result, tree_node::TreeNode as _},
+    common::{Column, Result, tree_node::TreeNode as _},
     logical_expr::{Expr, LogicalPlan, LogicalPlanBuilder, lit, when},
     prelude::{character_length, get_field, named_struct},
 };
-use genomdb_genome::{schema::ROW_LENGTH, variant::Section};
+use genomdb_genome::{
+    schema::{ROW_CONTIG, ROW_COUNTS, ROW_LENGTH},
+    variant::Section,
+};
 
 use super::{RecordPlan, carried::call_of, column};
 use crate::{
-    Bound,
+    Bound, PickSamples,
     alleles::{FieldRules, follow, records::READ},
-    bind::joined_alleles::{Values, carry, follow_in_result, mapping, own_variant, variant_of_row},
+    bind::{
+        joined_alleles::{Values, carry, follow_in_result, mapping, own_variant, variant_of_row},
+        union::conformed,
+    },
     column_metadata::field_numbers::FieldNumbers,
+    contigs::origin::table_of_expression,
+    expressions::{has_expr, value_type},
+    functions::has_genotypes,
+    genotype_functions::pack::PackCalls,
+    lineage::shown,
 };
 
 /// Returns the variant of whose INFO a projection shows a field.
 fn variant_of_field(node: &LogicalPlan, index: usize) -> Option<Vec<Expr>> {
     let ("get_field", [Expr::Column(info), _]) = call_of(node, index)? else { return None };
     variant_of_row(node.inputs().first()?, info)
+}
+
+/// Returns the input of a projection, and its column of a `name` in the same table as one that the projection shows.
+fn beside<'a>(node: &'a LogicalPlan, index: usize, name: &str) -> Option<(&'a LogicalPlan, Expr)> {
+    let input = *node.inputs().first()?;
+    let column = Column::new(input.schema().qualified_field(shown(node, index)?.1).0.cloned(), name);
+    input.schema().has_column(&column).then(|| (input, column.into()))
 }
 
 /// Reorders an `info` or `genotypes` that a join takes from another record than ALT, for the alleles of each row.
@@ -65,6 +83,36 @@ impl RecordPlan {
         Ok(())
     }
 
+    /// Gives rows whose query computes `chrom` the contig that their position is on.
+    pub(super) fn carry_old_contigs(&mut self) -> Result<()> {
+        let is_loaded = |chrom: Expr| table_of_expression(&chrom, &self.query).is_some();
+        if self.is_lifted() || column(&self.query, "chrom").is_ok_and(is_loaded) {
+            return Ok(());
+        }
+        let old = |node: &LogicalPlan, index| {
+            let (input, chrom) = beside(node, index, "chrom")?;
+            table_of_expression(&chrom, input).map(|_| vec![chrom])
+        };
+        let position = if self.schema().index_of("pos").is_ok() { "pos" } else { "start" };
+        self.carry(position, &[ROW_CONTIG.to_owned()], &old).map(|_| ())
+    }
+
+    /// Gives rows without genotypes the counts of those that a choice of samples has left.
+    pub(super) fn carry_counts(&mut self) -> Result<()> {
+        let is_pick =
+            |expr: &Expr| matches!(expr, Expr::ScalarFunction(call) if call.func.inner().is::<PickSamples>());
+        let counts = |node: &LogicalPlan, index| {
+            let (input, genotypes) = beside(node, index, "genotypes")?;
+            let is_chosen = input.exists(|node| has_expr(node, &is_pick)).ok()?;
+            (is_chosen && has_genotypes(&value_type(&genotypes, input.schema())))
+                .then(|| vec![PackCalls::new(false).call(&genotypes, &[])])
+        };
+        if self.schema().index_of("genotypes").is_err() {
+            self.carry("info", &[ROW_COUNTS.to_owned()], &counts)?;
+        }
+        Ok(())
+    }
+
     /// Reorders the INFO fields that a join takes from other records, for the alleles of each row. `definitions` are
     /// their header lines, under the names of their columns.
     ///
@@ -87,14 +135,12 @@ impl RecordPlan {
                 [("", &line.replacen(&renamed, &original, 1).into_bytes())].into_iter(),
                 Section::Info,
             );
-            let (old, function) = (
-                column(&self.query, &name)?,
-                follow::function(FieldRules { declared, section: Section::Info }),
-            );
-            let followed = function.call([
-                named_struct(vec![lit(&id), old.clone()]),
-                mapping().call([other, own.clone()].concat()),
-            ]);
+            let (old, rules) = (column(&self.query, &name)?, FieldRules { declared, section: Section::Info });
+            let own_struct = named_struct(vec![lit(&id), old.clone()]);
+            // A single frequency becomes a list, since the row may have more ALTs than the record that it comes from.
+            let widened = rules.widened(&value_type(&own_struct, self.query.schema()));
+            let followed = follow::function(rules)
+                .call([conformed(own_struct, widened), mapping().call([other, own.clone()].concat())]);
             new.push((old, get_field(followed, id)));
         }
         self.replace(&new)

@@ -9,12 +9,12 @@ use datafusion::{
     common::{Column, Result, tree_node::Transformed},
     logical_expr::{
         Expr, LogicalPlan, LogicalPlanBuilder, MaterializedCte, MaterializedCteId, MaterializedCtePlan,
-        MaterializedCteScan, Operator, Projection, TableScan, TableSource, Union, utils::split_conjunction,
+        MaterializedCteScan, Operator, Projection, TableScan, Union, utils::split_conjunction,
     },
 };
 use genomdb_genome::schema::{LINE, LONG_FIELDS, RECORD, ROW_LINE, ROW_LONG_FIELDS, ROW_SOURCE};
 
-use super::{RecordTable, column};
+use super::{ForFile, RecordTable, column};
 use crate::{
     TableName,
     alleles::follow::FOLLOW_ALLELES,
@@ -97,7 +97,7 @@ pub(super) fn selected(node: &LogicalPlan, path: &[usize], name: &str) -> Option
 
 /// Adds the carried columns to the nodes between a result and its scans.
 pub(super) struct Carrier<'a> {
-    pub(super) for_file: &'a dyn Fn(&Arc<dyn TableSource>) -> Option<RecordTable>,
+    pub(super) for_file: &'a ForFile<'a>,
     /// The tables of the scans.
     pub(super) tables: BTreeSet<TableName>,
     /// The materialized queries around the current node, each also with the carried columns once a scan needs them.
@@ -127,7 +127,9 @@ impl Carrier<'_> {
     }
 
     fn scan(&mut self, scan: &TableScan) -> Result<Option<LogicalPlan>> {
-        let table = (self.for_file)(&scan.source).filter(|_| scan.filters.is_empty() && scan.fetch.is_none());
+        let has_calls = scan.projected_schema.has_column_with_unqualified_name("format");
+        let table = (self.for_file)(&scan.source)
+            .filter(|_| !has_calls && scan.filters.is_empty() && scan.fetch.is_none());
         let Some(RecordTable { name, source }) = table else { return Ok(None) };
         self.tables.insert(name);
         let rows = LogicalPlanBuilder::scan(scan.table_name.clone(), source, None)?.build()?;

@@ -18,6 +18,7 @@ use crate::{
         lines::can_follow,
     },
     functions::{MASK_CALLS, calls_of},
+    interval_node::IntervalNode,
     lineage::shown,
     traversal::with_input,
 };
@@ -70,7 +71,8 @@ impl<'a> Below<'a> {
     fn new(node: &'a LogicalPlan, column: usize) -> Option<Self> {
         let mut mappings = Vec::new();
         let LogicalPlan::Projection(projection) = node else {
-            return Some(Self { origin: shown(node, column)?, mappings });
+            let joined = IntervalNode::joined_genotypes(node, column).map(|column| (0, column));
+            return Some(Self { origin: joined.or_else(|| shown(node, column))?, mappings });
         };
         let mut expr = projection.expr.get(column)?;
         loop {
@@ -99,7 +101,9 @@ fn mappings(node: &LogicalPlan, column: usize, path: &[usize]) -> Option<usize> 
         return (is_loaded && matches!(node, LogicalPlan::TableScan(_))).then_some(0);
     };
     let below = Below::new(node, column).filter(|below| below.origin.0 == *side)?;
-    Some(below.mappings.len() + mappings(node.inputs().get(*side)?, below.origin.1, rest)?)
+    // The operator that joins records also joins their lines.
+    let own = below.mappings.len() + usize::from(IntervalNode::joined_genotypes(node, column).is_some());
+    Some(own + mappings(node.inputs().get(*side)?, below.origin.1, rest)?)
 }
 
 /// Returns a plan in which the carried lines pass through the same mappings as a column of calls.

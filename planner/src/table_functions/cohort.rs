@@ -3,21 +3,25 @@
 use std::sync::Arc;
 
 use arrow::{
-    array::{Array as _, AsArray as _, UInt8Array},
-    datatypes::{DataType, Int64Type},
+    array::{Array as _, AsArray as _, ListArray, UInt8Array},
+    datatypes::{DataType, Field, Fields, Int64Type},
 };
 use datafusion::{
     common::{
-        Result,
+        Result, internal_datafusion_err,
         tree_node::{Transformed, TreeNode as _},
         utils::take_function_args,
     },
+    functions::core::expr_fn::get_field,
     logical_expr::{
         ColumnarValue, Expr, LogicalPlan, LogicalPlanBuilder, Volatility, cast, create_udf, lit,
         utils::split_conjunction,
     },
 };
-use genomdb_genome::{schema::alignment::dictionary, variant::RecordKind};
+use genomdb_genome::{
+    schema::alignment::dictionary,
+    variant::{PROVISIONAL, RecordKind, Section},
+};
 
 use super::{
     Arguments, ParameterType, TableFunctionDef,
@@ -26,8 +30,11 @@ use super::{
     variants::{Variants, named},
 };
 use crate::{
-    alleles::describe::described,
+    alleles::describe::{described, has_provisional},
     column_metadata::field_keys::MERGED,
+    expressions::has_expr,
+    functions::references::{LEFT_ALIGNED, LEFT_ALIGNED_OR_SKIPPED},
+    functions::{calls_of, internal::Internal},
     interval_node::{
         IntervalNode,
         analysis::{CohortOptions, FieldDefinitions},
@@ -50,6 +57,7 @@ pub(super) const FUNCTION: TableFunctionDef = TableFunctionDef {
         parameter("min_depth", ParameterType::Number, "0"),
         parameter("blocks", ParameterType::Truth, "false"),
         KARYOTYPE,
+        parameter("multiallelic", ParameterType::Truth, "NULL"),
     ],
     purpose: "Merges the records of all files into one row for each site, as `bcftools merge` does. A sample without a \
               record there has the call of its gVCF reference block, if that meets the thresholds, and is otherwise `absent`.",
@@ -70,6 +78,8 @@ fn plan(arguments: &mut Arguments) -> Result<LogicalPlan> {
     let kind = kind_of(
         interval.into_iter().chain([reference.clone(), alternatives.clone()]).map(Expr::unalias).collect(),
     );
+    let flags =
+        [is_provisional(&variants.plan).alias("__provisional"), block_lengths(&variants)?.alias("__lengths")];
     let own = variants.plan.schema().columns().into_iter().map(Expr::Column);
     variants.plan =
         LogicalPlanBuilder::from(variants.plan).project(own.chain([kind.alias(KIND)]))?.build()?;
@@ -84,6 +94,10 @@ fn plan(arguments: &mut Arguments) -> Result<LogicalPlan> {
             .map(FieldDefinitions),
         filters: Vec::new(),
     };
+    let is_multiallelic = match arguments.gives("multiallelic") {
+        true => arguments.is("multiallelic"),
+        false => !needs_single_alts(&variants.plan, &options.definitions)?,
+    };
     let source = match column(&variants.plan, "source") {
         Some(_) => variants.typed("source", dictionary())?,
         None => cast(lit("the table"), dictionary()).alias("__source"),
@@ -93,8 +107,8 @@ fn plan(arguments: &mut Arguments) -> Result<LogicalPlan> {
         described(alternatives.unalias(), column(&variants.plan, "info"), variants.plan.schema())
             .alias("__alt");
     let sites = variants.analysed(
-        OperatorSpec::cohort(Arc::new(options)),
-        [named(KIND), reference, alternatives, source].into_iter().chain(merged),
+        OperatorSpec::cohort(Arc::new(options), is_multiallelic),
+        [named(KIND), reference, alternatives, source].into_iter().chain(flags).chain(merged),
     )?;
     let names = ["chrom", "start", "end", "pos", "id", "ref", "alt", "qual", "filter", "info"];
     let shown = names.into_iter().filter_map(|name| column(&sites, name));
@@ -102,6 +116,65 @@ fn plan(arguments: &mut Arguments) -> Result<LogicalPlan> {
     let shown: Vec<Expr> =
         shown.chain([genotypes, cast(lit("cohort"), dictionary()).alias("source")]).collect();
     LogicalPlanBuilder::from(sites).project(shown)?.build()
+}
+
+/// Returns the fields of a table's `info`, or of each call in its `genotypes`.
+fn fields_of(rows: &LogicalPlan, name: &str) -> Fields {
+    let data_type = rows.schema().field_with_unqualified_name(name).ok().map(|field| field.data_type());
+    match data_type.map(|own| calls_of(own).map_or(own, |call| call.data_type())) {
+        Some(DataType::Struct(fields)) => fields.clone(),
+        _ => Fields::empty(),
+    }
+}
+
+/// Whether a table has a field that cannot hold the values of several ALTs, as the dosages of Minimac.
+fn needs_single_alts(rows: &LogicalPlan, [info, format]: &[FieldDefinitions; 2]) -> Result<bool> {
+    for (name, section, definitions) in
+        [("info", Section::Info, info), ("genotypes", Section::Format, format)]
+    {
+        // Only a field that seems to be such a one is worth reading the headers of all files.
+        let (fields, by_names) =
+            (DataType::Struct(fields_of(rows, name)), FieldDefinitions(None).rules(section)?);
+        if by_names.needs_single_alts(&fields) && definitions.rules(section)?.needs_single_alts(&fields) {
+            return Ok(true);
+        }
+    }
+    Ok(false)
+}
+
+fn is_provisional(rows: &LogicalPlan) -> Expr {
+    let normalizes = |expr: &Expr| matches!(expr, Expr::ScalarFunction(call) if [LEFT_ALIGNED, LEFT_ALIGNED_OR_SKIPPED].contains(&call.func.name()));
+    let has = |test: &dyn Fn(&LogicalPlan) -> Result<bool>| rows.exists(test).unwrap_or(false);
+    let is_checked =
+        has(&|node| has_expr(node, &normalizes)) && !has(&|node| Ok(matches!(node, LogicalPlan::Union(_))));
+    let info = column(rows, "info").filter(|_| !is_checked && has_provisional(&fields_of(rows, "info")));
+    info.map_or(lit(false), |info| get_field(info, PROVISIONAL))
+}
+
+/// Returns the length of each sample's reference block (VCF 4.5 § 1.6.2), if the samples of a record may differ in it.
+fn block_lengths(variants: &Variants) -> Result<Expr> {
+    let has_lengths = fields_of(&variants.plan, "genotypes")
+        .find("LEN")
+        .is_some_and(|(_, own)| own.data_type().is_integer());
+    if !has_lengths || variants.metadata.samples_by_source().all(|samples| samples.len() <= 1) {
+        return Ok(Expr::default());
+    }
+    let function = Internal::new("block_lengths", |batch| {
+        let maps = batch.column(0)?.as_map();
+        let lengths = maps.values().as_struct().column_by_name("LEN");
+        let lengths = lengths.ok_or_else(|| internal_datafusion_err!("the calls have no LEN"))?;
+        let element = Arc::new(Field::new_list_field(lengths.data_type().clone(), true));
+        Ok(Arc::new(ListArray::try_new(
+            element,
+            maps.offsets().clone(),
+            Arc::clone(lengths),
+            maps.nulls().cloned(),
+        )?))
+    });
+    Ok(function
+        .returning(DataType::new_list(DataType::Int64, true))
+        .with_key(())
+        .call([variants.column("genotypes")?]))
 }
 
 /// Returns the [`RecordKind`] of each row, by its start, end, REF and ALT.
@@ -158,7 +231,7 @@ fn filtered(plan: &LogicalPlan, terms: Vec<Expr>) -> Result<Option<LogicalPlan>>
     let input = match plan {
         LogicalPlan::Extension(extension) => {
             let Some(node) = extension.node.as_any().downcast_ref::<IntervalNode>() else { return Ok(None) };
-            let Computation::Cohort(options) = &node.spec().computation else {
+            let Computation::Cohort { options, is_multiallelic } = &node.spec().computation else {
                 return Ok(None);
             };
             let options = CohortOptions {
@@ -166,7 +239,8 @@ fn filtered(plan: &LogicalPlan, terms: Vec<Expr>) -> Result<Option<LogicalPlan>>
                 ..CohortOptions::clone(options)
             };
             let inputs = plan.inputs().into_iter().cloned().collect();
-            let computation = Computation::Cohort(Arc::new(options));
+            let computation =
+                Computation::Cohort { options: Arc::new(options), is_multiallelic: *is_multiallelic };
             return IntervalNode::plan(OperatorSpec { computation, ..node.spec().clone() }, inputs).map(Some);
         }
         LogicalPlan::Filter(filter) => &filter.input,

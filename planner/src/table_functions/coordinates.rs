@@ -4,6 +4,7 @@ use arrow::datatypes::DataType;
 use datafusion::{
     common::{Column, Result, plan_err},
     functions::core::expr_fn::get_field,
+    functions_window::expr_fn::row_number,
     logical_expr::{Expr, ExprSchemable, LogicalPlan, LogicalPlanBuilder, case, cast, lit, when},
 };
 use genomdb_genome::schema::alignment::dictionary;
@@ -99,6 +100,14 @@ pub(super) fn coordinate_columns(plan: &LogicalPlan, [chrom, start, end]: [Expr;
         cast(start, DataType::Int64).alias(start_name),
         cast(end, DataType::Int64).alias(end_name),
     ])
+}
+
+/// The column that [`numbered`] adds.
+pub(super) const ROW_NUMBER: &str = "__row";
+
+/// Numbers the rows in their order, which a sort by coordinates does not keep within a position.
+pub(super) fn numbered(plan: LogicalPlan) -> Result<LogicalPlan> {
+    LogicalPlanBuilder::from(plan).window([row_number().alias(ROW_NUMBER)])?.build()
 }
 
 /// Returns the strand of each row: of the column `strand`, or of the flags of a read.

@@ -6,10 +6,10 @@ use datafusion::{
 };
 
 use super::{
-    Arguments, ParameterDef, ParameterType, TableFunctionDef, annotation, calls, cohort,
+    Arguments, ParameterDef, ParameterType, TableFunctionDef, annotation, calls, cohort, consensus,
     coordinates::{column, interval, strand, with_coordinates, with_coordinates_at},
     dependents::{Resize, resized},
-    fragments, liftover, methylation, nearest, read_counts, read_stats,
+    fragments, join, liftover, methylation, nearest, read_counts, read_stats,
     reads::{by_key, coverage, depth, pileup},
     resize, score, signal, statistics, support, trios,
 };
@@ -70,6 +70,7 @@ pub const FUNCTIONS: &[TableFunctionDef] = &[
         plan: complement,
     },
     trios::COMPOUND_HETS,
+    consensus::FUNCTION,
     TableFunctionDef {
         name: "contigs",
         parameters: &[table("table")],
@@ -180,6 +181,7 @@ pub const FUNCTIONS: &[TableFunctionDef] = &[
     },
     resize::FLANK,
     fragments::FUNCTION,
+    join::FUNCTION,
     statistics::KINSHIP,
     statistics::LD,
     liftover::FUNCTION,

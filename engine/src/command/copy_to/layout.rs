@@ -1,29 +1,25 @@
 //! The header and the encoder of a file of records.
 
 mod reads;
+mod variants;
 
-use std::{collections::HashMap, sync::Arc};
+use std::sync::Arc;
 
 use arrow::{array::RecordBatch, datatypes::Schema};
 use genomdb_formats::{
-    AlignmentEncoder, FeatureEncoder, Genes, RecordFormat, RowLayout, VariantEncoder, VariantHeader,
-    interval_list_header, merged_feature_header, variant_fields,
+    AlignmentEncoder, FeatureEncoder, Genes, RecordFormat, RowLayout, VariantEncoder, interval_list_header,
+    merged_feature_header,
 };
-use genomdb_genome::{
-    Contig, ContigId, Contigs,
-    feature::FeatureFormat,
-    notes::without_notes,
-    schema::ROW_LENGTH,
-    variant::{Number, Section, Shape, ValueKind, VariantField, declared_numbers},
-};
-use genomdb_planner::{ColumnMetadata, RecordPlan};
+use genomdb_genome::{Contig, ContigId, Contigs, feature::FeatureFormat, notes::without_notes};
+use genomdb_planner::RecordPlan;
 
+pub(super) use self::variants::AlleleCounts;
 use super::{
     Options,
     file::Piece,
     origins::{Origin, Origins},
     refused,
-    seen::{BED_COLUMNS, Distinct, Seen},
+    seen::{BED_COLUMNS, Seen},
 };
 use crate::QueryError;
 
@@ -40,6 +36,7 @@ pub(super) struct Records {
     pub(super) definitions: Vec<String>,
     pub(super) origins: Origins,
     pub(super) is_sorted: bool,
+    pub(super) allele_counts: AlleleCounts,
     /// Whether the file is a BED, and its rows may turn out to be features of another format.
     pub(super) may_be_rows: bool,
     /// Whether the header may tell only of the samples that the rows have.
@@ -93,6 +90,7 @@ impl Records {
             RecordFormat::Variants => {
                 changes("chrom")
                     || changes("filter")
+                    || self.plan.is_of_calls && changes("genotypes")
                     || (seen.samples_by_source.is_some()
                         && changes("genotypes")
                         && !self.plan.is_selection_of_calls())
@@ -153,6 +151,9 @@ impl Records {
         if are_foreign && matches!(self.format, RecordFormat::Features(_)) {
             self.origins.files.clear();
         }
+        if self.format == RecordFormat::Variants {
+            self.origins.rename_contigs(seen, self.is_for_table)?;
+        }
         let new = seen.contigs.in_order.iter().filter(|_| self.format != RecordFormat::Alignments);
         for name in new {
             if name.is_empty() || name.contains(['\t', '\n', '\r']) {
@@ -200,11 +201,9 @@ impl Records {
         let (header, encoder) = match self.format {
             RecordFormat::Alignments => self.of_reads((&files, seen), (options, value), rows)?,
             RecordFormat::Variants => {
-                let new = contigs.as_slice().get(known..).unwrap_or_default();
-                let header = self.header_of_variants((&files, new, &samples), seen, (schema, &rows))?;
-                let sources = files.iter().map(|file| (&*file.summary.name, &*file.summary.samples));
-                let encoder = VariantEncoder::new(rows, (&header, &samples), sources);
-                (header, Encoder::Variants(encoder))
+                let listed = listed.iter().filter_map(|id| contigs.get(*id)).filter(|_| known > 0);
+                let named = Vec::from_iter(listed.chain(contigs.iter().skip(known)).cloned());
+                self.of_variants((&files, &named, &samples), seen, (schema, rows))?
             }
             // The lines of a bigWig have a position and a score, whatever their sources had.
             RecordFormat::Features(FeatureFormat::BedGraph) => {
@@ -259,97 +258,6 @@ impl Records {
         let has_loaded_names =
             self.plan.unchanged.contains("name") && sources.values().any(|own| !own.is_gff());
         self.is_for_table && format.is_gff() && (has_loaded_names || seen.filled.contains("name"))
-    }
-
-    /// Returns the samples of a file of variants.
-    fn samples(&self, files: &[&Origin], seen: &Seen, value: Option<&str>) -> Vec<String> {
-        let mut samples = Distinct::default();
-        if self.plan.unchanged.contains("genotypes") {
-            samples.add(files.iter().flat_map(|file| &file.summary.samples).map(String::as_str));
-        } else if let Some(own) =
-            seen.samples_by_source.as_ref().zip(value).and_then(|(all, source)| all.get(source))
-        {
-            samples.add(own.in_order.iter().map(String::as_str));
-        } else if seen.rows == 0 && !self.is_copy_of_view() {
-            let known = self.plan.metadata("genotypes").and_then(ColumnMetadata::samples);
-            samples.add(known.into_iter().flatten().flatten().map(String::as_str));
-        } else {
-            // A sample of the tables belongs to the files of its own sources.
-            let has = |file: &Origin, name: &String| file.summary.samples.contains(name);
-            let is_foreign = |name: &String| {
-                files.len() < self.origins.files.len()
-                    && !files.iter().any(|file| has(file, name))
-                    && self.origins.files.iter().any(|file| has(file, name))
-            };
-            let mut names: Vec<_> = seen.samples.in_order.iter().filter(|name| !is_foreign(name)).collect();
-            // Which source's rows come first must not decide on the order of the columns.
-            if self.plan.is_of_calls {
-                let places: HashMap<_, _> =
-                    files.iter().flat_map(|file| &file.summary.samples).zip(0..).collect();
-                names.sort_by_key(|name| places.get(name));
-            } else if files.len() > 1 {
-                names.sort_by_cached_key(|name| files.iter().position(|file| has(file, name)));
-            }
-            samples.add(names.into_iter().map(String::as_str));
-        }
-        samples.in_order
-    }
-
-    fn header_of_variants(
-        &self,
-        (files, contigs, samples): (&[&Origin], &[Contig], &[String]),
-        seen: &Seen,
-        (schema, rows): (&Schema, &RowLayout),
-    ) -> Result<Vec<u8>, QueryError> {
-        if let Some(name) = samples.iter().find(|name| name.is_empty() || name.contains(['\t', '\n', '\r'])) {
-            return Err(refused(format!("`{}` is not a valid name of a sample", name.escape_debug())));
-        }
-        let [info, format] = ["info", "genotypes"].map(|name| {
-            self.plan
-                .metadata(name)
-                .filter(|_| self.plan.changes(name))
-                .map(ColumnMetadata::numbers)
-                .transpose()
-        });
-        let (info, format) = (info?, format?);
-        // Packed genotypes do not tell the fields of their calls.
-        let unpacked = schema.fields().iter().map(|own| {
-            Arc::clone(
-                self.plan
-                    .schema()
-                    .fields()
-                    .find(own.name())
-                    .filter(|_| own.name() == "genotypes")
-                    .map_or(own, |(_, map)| map),
-            )
-        });
-        let fields = variant_fields(&Schema::new(Vec::from_iter(unpacked)), rows).into_iter().map(|field| {
-            let numbers = if field.section == Section::Info { &info } else { &format };
-            let number = numbers.as_ref().and_then(|numbers| numbers(&field.id));
-            (field, number.map(Number::letter))
-        });
-        let sources: Vec<_> = files.iter().map(|file| file.header.as_slice()).collect();
-        let mut declared = sources.iter().flat_map(|header| declared_numbers(header));
-        let needs_end = seen.filled.contains(ROW_LENGTH)
-            || schema.index_of(ROW_LENGTH).is_ok()
-                && declared.any(|(_, id, _)| matches!(id, "SVLEN" | "LEN"));
-        let end = VariantField {
-            section: Section::Info,
-            id: "END".into(),
-            shape: Shape { kind: ValueKind::Integer, is_list: false },
-        };
-        let fields = fields.chain(needs_end.then_some((end, None)));
-        let filters =
-            seen.filters.in_order.iter().filter(|name| !matches!(name.as_str(), "" | ".")).cloned().collect();
-        Ok(VariantHeader {
-            sources: &sources,
-            contigs,
-            filters: &filters,
-            definitions: &self.definitions,
-            fields: &fields.collect::<Vec<_>>(),
-            samples,
-        }
-        .merge())
     }
 }
 

@@ -1,8 +1,13 @@
 //! The files from which the records of a query come: their headers, contigs and samples.
 
-use std::{collections::BTreeSet, path::PathBuf};
+use std::{
+    collections::{BTreeSet, HashMap},
+    path::PathBuf,
+};
 
-use genomdb_formats::{Format, OpenOptions, ReadOptions, Source, Survey, UsedNames};
+use genomdb_formats::{
+    Format, OpenOptions, ReadOptions, Source, Survey, UsedNames, missing_definitions, with_contig_names,
+};
 use genomdb_genome::{
     Contig, ContigId, Contigs,
     feature::FeatureFormat,
@@ -14,7 +19,7 @@ use genomdb_layout::catalog::{Catalog, SourceSummary, TableEntry, TableKind};
 use genomdb_loader::{LoadError, named_header_within, read::export::used_names};
 use genomdb_planner::{FILES, TableName};
 
-use super::refused;
+use super::{refused, seen::Seen};
 use crate::{Context, Node, QueryError, catalog::Pin, runtime::blocking::ended};
 
 /// The files of the tables whose records a query selects.
@@ -33,6 +38,8 @@ pub(super) struct Origins {
     pub(super) lacks_index: bool,
     /// The names that a BCF must define.
     pub(super) used: UsedNames,
+    /// A header line for each field of variants that no header defines.
+    pub(super) undefined: Vec<String>,
 }
 
 /// One of these files.
@@ -86,11 +93,17 @@ impl Origins {
         for name in tables {
             if name.dataset == FILES && catalog.unrestricted.is_none() {
                 found.extend(Self::queried_directly(context, name.name, kind).await?);
-            } else if let Some(table) =
-                catalog.table(&name.dataset, &name.name).filter(|table| table.kind == kind)
+            } else if let Some(table) = catalog
+                .table(&name.dataset, &name.name)
+                .or_else(|| catalog.table_of_calls(&name.dataset, &name.name))
+                .filter(|table| table.kind == kind)
             {
                 found.push(Self::stored(context.node, catalog, table).await?);
             }
+        }
+        for Self { table, files, undefined, .. } in found.iter_mut().filter(|_| kind == TableKind::Variants) {
+            let headers = Vec::from_iter(files.iter().map(|file| file.header.as_slice()));
+            undefined.extend(table.iter().flat_map(|table| missing_definitions(&headers, &table.schema)));
         }
         let mut found = found.into_iter();
         let first = found.next().unwrap_or_default();
@@ -119,6 +132,7 @@ impl Origins {
             is_sorted: true,
             lacks_index: false,
             used: if table.is_linked() { declared_names(table) } else { UsedNames::default() },
+            undefined: Vec::new(),
         })
     }
 
@@ -153,7 +167,16 @@ impl Origins {
                 files.iter().all(|file| kind != TableKind::Alignments || is_by_coordinate(&file.header));
             let used = declared_names(&entry);
             let (table, contigs) = (Some(TableEntry::clone(&entry)), entry.contigs.clone());
-            Ok(Some(Self { table, contigs, files, has_one_order, is_sorted, lacks_index, used }))
+            Ok(Some(Self {
+                table,
+                contigs,
+                files,
+                has_one_order,
+                is_sorted,
+                lacks_index,
+                used,
+                undefined: Vec::new(),
+            }))
         });
         ended(work).await.unwrap_or(Ok(None))
     }
@@ -167,6 +190,7 @@ impl Origins {
         for file in &mut self.files {
             (file.contigs, file.listed) = (self.contigs.clone(), self.contigs.ids().collect());
         }
+        self.undefined.extend(other.undefined);
         self.used.info.extend(other.used.info);
         self.used.format.extend(other.used.format);
         Ok(Self { table: None, has_one_order: false, ..self })
@@ -189,6 +213,60 @@ impl Origins {
             file.keep_lines(|line| !starts_with_any(line, &KEYS) && Note::Circular.of(line).is_none());
             (file.contigs, file.listed) = Default::default();
         }
+    }
+
+    /// Gives the contigs of variants the names that the rows have for them, if the query has renamed any. Those without
+    /// rows go, since their new names are unknown. Otherwise, the headers get the names of the table if it `is_for_table`.
+    pub(super) fn rename_contigs(&mut self, seen: &Seen, is_for_table: bool) -> Result<(), QueryError> {
+        let known = |name: &str| {
+            self.contigs.id(name).and_then(|id| self.contigs.get(id)).or_else(|| self.contigs.alias(name))
+        };
+        let pairs = Vec::from_iter(seen.contigs.in_order.iter().map(|new| {
+            let mut old = seen
+                .old_contigs
+                .get(new)
+                .unwrap_or(&BTreeSet::from([new.clone()]))
+                .clone()
+                .into_iter()
+                .map(|name| known(&name));
+            let first = old.next().flatten();
+            // Contigs of different lengths under one name are another sequence.
+            (
+                new,
+                first
+                    .filter(|first| old.all(|other| other.is_some_and(|other| other.length == first.length))),
+            )
+        }));
+        let is_renamed = pairs.iter().any(|(new, old)| old.is_some_and(|old| *old.name != ***new));
+        if !is_renamed && !is_for_table {
+            return Ok(());
+        }
+        let mut new_names = HashMap::<&str, Vec<String>>::new();
+        for (new, old) in pairs.iter().filter_map(|(new, old)| Some((*new, (*old)?))) {
+            new_names.entry(&old.name).or_default().push(new.clone());
+        }
+        for Origin { header, contigs, .. } in &mut self.files {
+            *header = with_contig_names(header, |name| {
+                let name = contigs.id(name).and_then(|id| self.contigs.get(id)).map_or(name, |own| &own.name);
+                if is_renamed {
+                    new_names.get(name).cloned().unwrap_or_default()
+                } else {
+                    vec![name.to_owned()]
+                }
+            });
+        }
+        if is_renamed {
+            let new = pairs.iter().map(|(new, old)| Contig {
+                name: new.as_str().into(),
+                length: old.and_then(|old| old.length),
+                md5: old.and_then(|old| old.md5.clone()),
+            });
+            self.contigs = Contigs::new(new).map_err(refused)?;
+            for file in &mut self.files {
+                (file.contigs, file.listed) = (self.contigs.clone(), self.contigs.ids().collect());
+            }
+        }
+        Ok(())
     }
 
     /// Leaves one file that has neither the name nor the samples of any, but the definitions of the first.

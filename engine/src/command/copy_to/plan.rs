@@ -6,7 +6,7 @@ use datafusion::{
 };
 use genomdb_executor::{Executor, Prepared};
 use genomdb_formats::{ColumnUse, RecordFormat, renamed_info_line, without_history};
-use genomdb_genome::feature::FeatureFormat;
+use genomdb_genome::{feature::FeatureFormat, notes::Note};
 use genomdb_grammar::ast::Query;
 use genomdb_layout::catalog::TableKind;
 use genomdb_planner::{
@@ -15,7 +15,7 @@ use genomdb_planner::{
 
 use super::{
     Options, Working, cram_options,
-    layout::Records,
+    layout::{AlleleCounts, Records},
     origins::{Origin, Origins},
     refused,
     sink::{Content, Sink},
@@ -57,7 +57,9 @@ pub(super) async fn begin(
             if target.is_bedgraph() && !planner.has_value_first(&plan, kind).await? {
                 (format, plan) = (TRACK, planned(TRACK)?);
             }
-            planner.records(plan, format, kind).await?
+            let has = |name| plan.schema().index_of(name).is_ok();
+            let are_pairs = target.is_bedpe() && (has("chrom2") || !has("attributes"));
+            if are_pairs { None } else { planner.records(plan, format, kind).await? }
         }
         None => None,
     };
@@ -134,13 +136,16 @@ impl Planner<'_> {
 
     /// Plans a file of rows with any columns.
     fn rows(&self) -> Result<(Prepared, Content), QueryError> {
-        let format = self.target.format()?;
+        let format = if self.target.is_bedpe() { ResultFormat::Bed } else { self.target.format()? };
         self.options.check(None)?;
         let (name, value) = TABLE_ORDER_SETTING;
         let executor = executor_with(self.context, format.setting())?.with_setting(name, value)?;
         let mut plan = executor.plan(self.pin.catalog(), self.query.0, self.query.1)?;
         if let Some(source) = &self.options.source {
             plan = of_source(plan, source)?;
+        }
+        if self.target.is_bedpe() {
+            plan = super::pairs::in_order(plan)?;
         }
         let prepared = executor.optimize(self.pin.catalog(), plan)?;
         format.check(prepared.schema()).map_err(refused)?;
@@ -225,8 +230,10 @@ impl Planner<'_> {
             && (kind == TableKind::Alignments || (format == BED && is_changed));
         let (prepared, is_sorted) =
             self.arrange(&executor, &plan, arrangement, (&origins, keeps_its_order)).await?;
+        self.warn_of_names(&plan, &origins, kind)?;
         let records = Records {
             format,
+            allele_counts: self.allele_counts(&plan, &origins),
             definitions,
             added: columns.added,
             origins,
@@ -241,6 +248,33 @@ impl Planner<'_> {
             plan,
         };
         Ok(Some((prepared, records)))
+    }
+
+    fn allele_counts(&self, plan: &RecordPlan, origins: &Origins) -> AlleleCounts {
+        let is_noted = || origins.files.iter().any(|file| Note::Subset.all(&file.header).next().is_some());
+        match &self.target.sources {
+            _ if self.target.is_plink || !(plan.lacks_calls() || !plan.is_cohort() && is_noted()) => {
+                AlleleCounts::Kept
+            }
+            Some(sources) if sources.is_copy => AlleleCounts::Noted,
+            _ => AlleleCounts::Recounted,
+        }
+    }
+
+    /// Warns if the variants of one file get its names of contigs, and the table shows those of a reference.
+    fn warn_of_names(&self, plan: &RecordPlan, origins: &Origins, kind: TableKind) -> Result<(), QueryError> {
+        let ([file], TableKind::Variants, None) = (&origins.files[..], kind, &self.target.sources) else {
+            return Ok(());
+        };
+        let mut names = file.contigs.iter().zip(origins.contigs.iter()).filter(|_| !plan.changes("chrom"));
+        let Some((own, shown)) = names.find(|(own, shown)| own.name != shown.name) else { return Ok(()) };
+        let message = format!(
+            "the file has the contig names of '{}', such as `{}` for `{}`",
+            file.summary.name, own.name, shown.name
+        );
+        let warning = Warning::new(WarningCode::ContigAlias, message)
+            .with_hint("a copy made with CREATE TABLE … AS is exported with the names of the reference");
+        Ok(self.context.registration.usage().warnings().report(warning)?)
     }
 
     /// Sorts out the columns of a plan; `None` if they are no records, and the file `takes_any_rows`.

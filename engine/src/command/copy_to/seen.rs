@@ -7,7 +7,10 @@ use arrow::{
     compute::cast,
     datatypes::DataType,
 };
-use genomdb_genome::{schema::ROW_SOURCE, variant::Roster};
+use genomdb_genome::{
+    schema::{ROW_CONTIG, ROW_SOURCE},
+    variant::Roster,
+};
 use genomdb_planner::{PARTITION, genotypes::PackedArray};
 
 use super::refused;
@@ -46,6 +49,8 @@ pub(super) struct Seen {
     pub(super) genes: std::sync::Arc<genomdb_formats::Genes>,
     pub(super) sources: Distinct,
     pub(super) contigs: Distinct,
+    /// By contig, the names that its rows had before the query renamed them.
+    pub(super) old_contigs: HashMap<String, BTreeSet<String>>,
     pub(super) filters: Distinct,
     /// The keys of `genotypes`.
     pub(super) samples: Distinct,
@@ -111,7 +116,15 @@ impl Seen {
         let (sources, samples) = (sources?, samples?);
         self.sources.add(sources.iter().flatten().flatten());
         self.samples_of_reads.add(samples.iter().flatten().flatten());
-        self.contigs.add(contigs?.iter().flatten().flatten());
+        let (contigs, old, mut last) = (contigs?, strings(batch, ROW_CONTIG)?, None);
+        self.contigs.add(contigs.iter().flatten().flatten());
+        for (old, new) in
+            old.iter().flatten().zip(contigs.iter().flatten()).filter_map(|(old, new)| old.zip(new))
+        {
+            if last.replace((old, new)) != Some((old, new)) {
+                self.old_contigs.entry(new.to_owned()).or_default().insert(old.to_owned());
+            }
+        }
         self.filters.add(filters?.iter().flatten().flatten().flat_map(|names| names.split(';')));
         let files = strings(batch, PARTITION)?;
         samples_of_rows(batch, files.as_ref(), |row, sample| {

@@ -16,8 +16,8 @@ use futures::StreamExt as _;
 use genomdb_formats::{Genes, RecordFormat};
 use genomdb_genome::schema::ROW_SOURCE;
 use genomdb_loader::{CancelToken, LoadError};
-use genomdb_planner::{PARTITION, Warning, WarningCode, Warnings};
-use indexmap::IndexSet;
+use genomdb_planner::{PARTITION, Warning, WarningCode, Warnings, alleles::SharedSamples};
+use indexmap::{IndexMap, IndexSet};
 use tokio::{runtime::Handle, task::JoinHandle};
 
 use super::{
@@ -26,9 +26,10 @@ use super::{
     indexes_of,
     layout::{Layout, Records},
     matrix,
+    origins::Origin,
     partition::{Names, divide, divide_by, with_renamed_groups},
     refused,
-    seen::Seen,
+    seen::{Seen, strings},
     spool::{Batches, Spool, joined},
     target::{AnalysisFile, Target},
 };
@@ -96,6 +97,14 @@ impl Sink {
             if !records.plan.tables.is_empty() && !records.plan.changes("chrom") {
                 let warnings = self.target.sources.is_none().then(|| self.warnings.clone());
                 rows = Box::new(rows.map(move |batch| with_records(batch?, warnings.as_ref())));
+            }
+            let pools_files =
+                self.target.sources.is_none() && self.options.partition.as_deref() != Some("source");
+            if pools_files
+                && records.format == RecordFormat::Variants
+                && records.plan.schema().index_of("genotypes").is_ok()
+            {
+                rows = with_shared_samples(rows, &records.origins.files, self.warnings.clone());
             }
             let ahead = read_ahead(
                 records,
@@ -165,6 +174,36 @@ fn with_losses(rows: Batches<'_>, format: ResultFormat, warnings: Warnings) -> B
     Box::new(rows.map(move |batch| {
         batch.iter().filter_map(|batch| format.loss(batch)).try_for_each(|loss| warnings.report(loss))?;
         batch
+    }))
+}
+
+/// Warns if records of two `files` on one contig go into the column of one sample.
+fn with_shared_samples<'a>(rows: Batches<'a>, files: &[Origin], warnings: Warnings) -> Batches<'a> {
+    let mut names = HashSet::new();
+    if files.len() < 2 || files.iter().flat_map(|file| &file.summary.samples).all(|name| names.insert(name)) {
+        return rows;
+    }
+    let files: IndexMap<_, _> =
+        files.iter().map(|file| (file.summary.name.clone(), file.summary.samples.clone())).collect();
+    let mut shared = SharedSamples::default();
+    Box::new(rows.map(move |batch| {
+        let (batch, mut last) = (batch?, None);
+        let (contigs, sources) = (strings(&batch, "chrom")?, strings(&batch, ROW_SOURCE)?);
+        let describe = |index| {
+            files
+                .get_index(index)
+                .map(|(name, own)| (&**name, own.iter().map(String::as_str).collect()))
+                .unwrap_or_default()
+        };
+        let mut records = contigs
+            .iter()
+            .flatten()
+            .zip(sources.iter().flatten())
+            .filter(|own| last.replace(*own) != Some(*own));
+        let warning = records
+            .find_map(|(contig, source)| shared.add((contig?, files.get_index_of(source?)?), describe));
+        warning.map_or(Ok(()), |warning| warnings.report(warning))?;
+        Ok(batch)
     }))
 }
 
@@ -310,17 +349,7 @@ impl Files<'_> {
 
     /// Returns the indexes of the samples that the statement chooses, if it does.
     fn chosen(&self, layout: &Layout) -> Result<Option<Vec<usize>>, QueryError> {
-        let named = self
-            .sink
-            .options
-            .samples
-            .as_deref()
-            .map(|names| indexes_of(names, &layout.samples))
-            .transpose()?;
-        // The writer counts the alleles of chosen samples anew.
-        let lacks_calls = matches!(&self.sink.content, Content::Records(records) if records.plan.lacks_calls())
-            && !self.sink.target.sources.as_ref().is_some_and(|sources| sources.is_copy);
-        Ok(named.or_else(|| lacks_calls.then(|| (0..layout.samples.len()).collect())))
+        self.sink.options.samples.as_deref().map(|names| indexes_of(names, &layout.samples)).transpose()
     }
 
     /// Opens the next file; `value` is that of the column which divides the rows.

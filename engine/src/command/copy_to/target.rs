@@ -161,6 +161,10 @@ impl Target {
             && self.kind.is_some_and(|kind| kind.format.features() == Some(FeatureFormat::BedGraph))
     }
 
+    pub(super) fn is_bedpe(&self) -> bool {
+        self.kind.is_some_and(|kind| kind.format.features() == Some(FeatureFormat::Bedpe))
+    }
+
     /// Whether the header keeps its notes, because it is not written as it is (NOTE-1).
     pub(super) const fn takes_notes(&self) -> bool {
         self.is_plink || self.sources.is_some()

@@ -7,6 +7,7 @@ mod input;
 mod open_records;
 mod parts;
 mod ploidy;
+mod provisional;
 mod rows;
 mod sites;
 mod small_batches;
@@ -51,6 +52,8 @@ const JOB_RECORD_PARTS: usize = 8;
 /// The rows of one cohort, or of a task's pieces of it.
 pub(crate) struct Cohort {
     pub(crate) options: Arc<CohortOptions>,
+    /// Whether records with different ALTs may share a row.
+    pub(crate) is_multiallelic: bool,
     pub(crate) karyotype: Arc<Karyotype>,
     /// Positions that get a row even without a record. Rows that overlap none need not be returned.
     pub(crate) positions: Option<Arc<dyn ExecutionPlan>>,
@@ -96,12 +99,13 @@ impl Cohort {
         let has_positions = positions.is_some();
         Ok(Jobs {
             input: Some(input),
-            divider: Divider::new(&self, wanted, (memory, row_bytes)),
+            divider: Divider::new(&self, wanted, (memory, row_bytes), warnings.clone()),
             walk: Walk::new(positions, (rows.job_sites(), job_records), options.has_blocks),
             sources: Arc::default(),
             ploidies: (options.is_absent_reference == Some(true)).then(|| Ploidies::new(&self)),
             shared: Arc::new(Shared {
                 options,
+                is_multiallelic: self.is_multiallelic,
                 warnings,
                 rows,
                 has_positions,
@@ -126,7 +130,7 @@ struct Jobs {
 impl Jobs {
     async fn next(mut self) -> Result<Option<(impl Future<Output = Result<Vec<RecordBatch>>>, Self)>> {
         let job = loop {
-            if let Some(job) = self.walk.next(self.input.is_none()) {
+            if let Some(job) = self.walk.next(self.input.is_none(), &self.sources) {
                 break job;
             }
             let Some(input) = &mut self.input else {

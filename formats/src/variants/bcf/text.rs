@@ -51,13 +51,13 @@ fn put_of_width<const WIDTH: usize>(kind: Kind, values: &[u8], out: &mut Vec<u8>
 
 /// Writes the genotypes of all samples at once, each after a tab, if each takes three characters.
 #[multiversion::multiversion(targets("x86_64+avx2"))]
-pub(super) fn put_diploid(calls: &[[u8; 2]], out: &mut Vec<u8>) -> bool {
+pub(super) fn put_diploid(calls: &[[u8; 2]], has_first_phase: bool, out: &mut Vec<u8>) -> bool {
     // Whole words without branches become vector instructions.
     let alleles = |call: &[u8; 2]| (u16::from_le_bytes(*call) & 0xff, u16::from_le_bytes(*call) >> 8);
-    let are_short =
-        calls.iter().map(alleles).fold(0, |any, (first, second)| {
-            any | ((first + 234) | (second + 234)) >> 8 | first & !second & 1
-        }) == 0;
+    let are_short = calls.iter().map(alleles).fold(0, |any, (first, second)| {
+        any | ((first + 234) | (second + 234)) >> 8
+            | (first ^ second) & (first & 1 | u16::from(has_first_phase))
+    }) == 0;
     let letter = |allele: u16| u16::from(b'.') + (allele >> 1) + u16::from(allele >= 2);
     let start = out.len();
     out.resize(start + 4 * calls.len() * usize::from(are_short), 0);
@@ -73,10 +73,10 @@ pub(super) fn put_diploid(calls: &[[u8; 2]], out: &mut Vec<u8>) -> bool {
 }
 
 /// Writes the alleles of a genotype: each number is the allele plus one, twice, and odd if it is phased.
-pub(super) fn put_genotype(typed: Typed, values: &[u8], out: &mut Vec<u8>) {
-    // Two alleles below 10, of which the first has no phase.
+pub(super) fn put_genotype(typed: Typed, values: &[u8], has_first_phase: bool, out: &mut Vec<u8>) {
+    // Two alleles below 10, of which the first needs no indicator.
     if let (Kind::Integer(1), &[first @ 0..22, second @ 0..22]) = (typed.kind, values)
-        && first & 1 == 0
+        && first & 1 == second & u8::from(has_first_phase)
     {
         let letter = |allele: u8| if allele < 2 { b'.' } else { b'0' + (allele >> 1) - 1 };
         return out.extend_from_slice(&[
@@ -91,10 +91,16 @@ pub(super) fn put_genotype(typed: Typed, values: &[u8], out: &mut Vec<u8>) {
             Number::End => None,
             _ => Some(0),
         });
-    // An unphased first allele before phased ones is not marked: older writers never set its phase.
-    let mut phases = alleles.clone().map(|allele| allele & 1 == 1);
-    if phases.next() == Some(true) && !phases.all(|is_phased| is_phased) {
-        out.push(b'|');
+    // VCF 4.4 § 1.6.2: without an indicator, the first allele is phased unless another one is not. Writers of older
+    // versions never set its phase.
+    let mut others = alleles.clone();
+    let (first, is_lone) = (others.next(), others.clone().next().is_none());
+    match (first, others.all(|allele| allele & 1 == 1)) {
+        (Some(first), false) if first & 1 == 1 => out.push(b'|'),
+        (Some(first), true) if first & 1 == 0 && has_first_phase && !(is_lone && first == 0) => {
+            out.push(b'/')
+        }
+        _ => {}
     }
     let start = out.len();
     for allele in alleles {

@@ -4,12 +4,13 @@ use std::{collections::BTreeSet, io::Write, sync::Arc};
 
 use arrow_array::{Array as _, StringArray};
 use genomdb_formats::{
-    Format, IndexedFormat, LineEnds, LineFile, LineWriter, SidecarFile, UsedNames, put_feature,
+    Format, IndexedFormat, LineEnds, LineFile, LineWriter, SidecarFile, UsedNames, missing_definitions,
+    put_feature, with_definitions,
 };
 use genomdb_genome::{
     Contigs, Line, LineHead, Lines,
     feature::{FeatureColumns, FeatureFormat},
-    notes::without_notes,
+    notes::{Note, without_notes},
     pseudonyms::Pseudonyms,
 };
 use genomdb_layout::{
@@ -42,7 +43,12 @@ pub(super) fn write(
         entry.header.splitn(if table.kind == TableKind::Variants { 1 } else { 2 }, |&byte| byte == 0);
     let format = indexed(summary, matches!(form, SourceForm::Bcf));
     let header = named_header_within(pseudonyms, table.kind, summary, around.next().unwrap_or_default());
-    let header = if recipient != Recipient::User { header.as_ref().into() } else { without_notes(&header) };
+    let recounts = recipient == Recipient::User && Note::Subset.all(&header).next().is_some();
+    let mut header =
+        if recipient != Recipient::User { header.as_ref().into() } else { without_notes(&header) };
+    if format == Some(IndexedFormat::Bcf) {
+        header = with_definitions(&header, &missing_definitions(&[&header], &table.schema)).into();
+    }
     let file = LineFile {
         format,
         header: &header,
@@ -62,8 +68,9 @@ pub(super) fn write(
     let line_ends = if samples.is_none() && !is_packed { line_ends } else { LineEnds::default() };
     let shortcut = if is_plink && samples.is_none() { Shortcut::Plink } else { Shortcut::PackedLine };
     let records = trailer.is_empty().then_some(summary.records);
-    let mut writer =
-        LineWriter::with_line_ends(output, file, line_ends, records)?.keeping_packed_lines(is_packed);
+    let mut writer = LineWriter::with_line_ends(output, file, line_ends, records)?
+        .keeping_packed_lines(is_packed)
+        .recounting(recounts);
     let (names, known, encoder) = (contigs.clone(), summary.clone(), writer.bcf_encoder());
     let is_encoded = encoder.is_some();
     let decode: Decode<LineHead> = Arc::new(move |block, rows, lines, ordinals| {

@@ -134,7 +134,8 @@ impl<'a> Grouping<'a> {
             .unwrap_or(Class::Reference)
     }
 
-    pub(super) fn rows(&self) -> Vec<Row> {
+    /// Returns the rows. Unless these may be `multiallelic`, none has more ALTs than one of its records.
+    pub(super) fn rows(&self, is_multiallelic: bool) -> Vec<Row> {
         let mut groups = vec![Vec::new(); self.alleles.len()];
         (0..).zip(&self.alleles).for_each(|(index, own)| {
             groups.get_mut(own.group).into_iter().for_each(|group| group.push(index))
@@ -146,7 +147,11 @@ impl<'a> Grouping<'a> {
             let has_one_end =
                 row.records.len() == 1 || ends.next().is_none_or(|first| ends.all(|end| end == first));
             drop(ends);
-            match has_one_end && self.has_each_source_once(&row) {
+            let has_all = |(_, own): (_, &[Option<usize>])| own.iter().flatten().count() == row.alleles.len();
+            match has_one_end
+                && (is_multiallelic || self.records_of(&row).any(has_all))
+                && self.has_each_source_once(&row)
+            {
                 true => parts.push(row),
                 false => parts.extend(row.alleles.iter().map(|allele| self.row(vec![*allele]))),
             }
@@ -155,7 +160,9 @@ impl<'a> Grouping<'a> {
         let mut rows = Vec::<Row>::new();
         for part in parts {
             let class = self.class(&part);
-            let mut alike = rows.iter_mut().filter(|row| class <= Class::Indel && self.class(row) == class);
+            let mut alike = rows
+                .iter_mut()
+                .filter(|row| is_multiallelic && class <= Class::Indel && self.class(row) == class);
             let joined = alike.find_map(|row| {
                 let mut both = self.row([&row.alleles[..], &part.alleles].concat());
                 both.alleles.sort_unstable();

@@ -51,6 +51,11 @@ pub(super) fn info(merging: &Fields<'_>, index: usize, field: &FieldRef, sites: 
         }
         _ => return merging.first(index, field),
     };
+    let is_lost = |values: &Values| values.len() > 1 && values.iter().any(Option::is_some);
+    if field.data_type().is_numeric() && field_id(field.name()) == field.name() && values.iter().any(is_lost)
+    {
+        merging.warn_of_several(field.name())?;
+    }
     in_type(&values, field.data_type())
 }
 

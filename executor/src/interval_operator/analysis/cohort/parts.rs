@@ -12,18 +12,23 @@ use std::{
 
 use arrow::{
     array::{
-        Array as _, ArrayRef, AsArray as _, LargeBinaryArray, ListArray, RecordBatch, StringArray,
-        UInt32Array,
+        Array as _, ArrayRef, AsArray as _, BooleanArray, LargeBinaryArray, ListArray, RecordBatch,
+        StringArray, UInt32Array,
     },
     compute::{cast, take},
-    datatypes::{DataType, Int32Type, UInt8Type},
+    datatypes::{DataType, Int32Type, Int64Type, UInt8Type},
 };
 use datafusion::{
     common::{Result, exec_err},
     execution::memory_pool::MemoryReservation,
 };
-use genomdb_genome::variant::{Allele, Calls, RecordKind, Site};
-use genomdb_planner::genotypes::PackedArray;
+use genomdb_genome::variant::{Allele, Calls, RecordKind, Site, spans_bases};
+use genomdb_planner::{
+    Warnings,
+    alleles::{SharedSamples, elements},
+    genotypes::PackedArray,
+    table_functions::CohortOptions,
+};
 
 use super::{Cohort, input::SiteIntervals};
 use crate::{
@@ -56,7 +61,9 @@ pub(super) struct Part {
     calls: LargeBinaryArray,
     references: StringArray,
     alternatives: ListArray,
-    /// The columns that are merged. Blocks have only `genotypes`.
+    /// The length of each sample's reference block, if the table has such.
+    lengths: Option<ListArray>,
+    /// The columns that are merged. Blocks have only `genotypes` and `filter`.
     pub(super) columns: Vec<Option<ArrayRef>>,
     _memory: MemoryReservation,
 }
@@ -70,6 +77,9 @@ pub(super) struct Head {
     pub(super) kind: RecordKind,
     /// Whether its site is returned; if not, it only reaches over others.
     pub(super) is_selected: bool,
+    pub(super) is_provisional: bool,
+    /// Whether each sample has a reference block of its own length (VCF 4.5 § 1.6.2).
+    pub(super) has_lengths: bool,
 }
 
 /// A record, or neighbouring blocks with the same genotypes.
@@ -78,6 +88,8 @@ pub(super) struct Record {
     pub(super) head: Head,
     pub(super) part: Arc<Part>,
     pub(super) row: usize,
+    /// REF and ALT, if the provisional REF has become the ALT.
+    pub(super) exchanged: Option<Arc<[String; 2]>>,
 }
 
 impl Record {
@@ -86,7 +98,9 @@ impl Record {
     }
 
     pub(super) fn reference(&self) -> &str {
-        self.part.references.value(self.row)
+        self.exchanged
+            .as_deref()
+            .map_or_else(|| self.part.references.value(self.row), |[reference, _]| reference)
     }
 
     pub(super) fn alleles(&self) -> impl Iterator<Item = Allele<'_>> {
@@ -94,8 +108,33 @@ impl Record {
     }
 
     pub(super) fn alternatives(&self) -> impl ExactSizeIterator<Item = &str> + Clone {
-        alternatives(&self.part.alternatives, self.row)
+        let exchanged = self.exchanged.as_deref().map(|[_, alternative]| alternative.as_str());
+        // A record without ALT, whose only allele becomes one, has no element to map.
+        let own = alternatives(&self.part.alternatives, self.row);
+        (0..exchanged.map_or(own.len(), |_| 1))
+            .map(move |index| exchanged.or(own.clone().nth(index)).unwrap_or("."))
     }
+
+    /// Returns the values of the alleles, REF first, in the order of the numbers in the record's calls.
+    pub(super) fn as_called<T>(&self, mut values: Vec<T>) -> Vec<T> {
+        if self.exchanged.is_some() {
+            values.reverse();
+            values.truncate(1 + alternatives(&self.part.alternatives, self.row).len());
+        }
+        values
+    }
+
+    /// Iterates over the length of each sample's block.
+    pub(super) fn lengths(&self) -> impl Iterator<Item = Option<i64>> {
+        lengths(self.part.lengths.as_ref(), self.row)
+    }
+}
+
+fn lengths(lists: Option<&ListArray>, row: usize) -> impl Iterator<Item = Option<i64>> {
+    lists.into_iter().flat_map(move |lists| {
+        let values = lists.values().as_primitive::<Int64Type>();
+        elements(lists, row).map(|index| values.is_valid(index).then(|| values.value(index)))
+    })
 }
 
 /// The records of a part that are still to come, ordered by the next one's start.
@@ -116,8 +155,12 @@ impl Cursor {
     }
 
     pub(super) fn advance(&mut self) -> Option<Record> {
-        let record =
-            Record { head: *self.heads.get(self.next)?, part: Arc::clone(&self.part), row: self.next };
+        let record = Record {
+            head: *self.heads.get(self.next)?,
+            part: Arc::clone(&self.part),
+            row: self.next,
+            exchanged: None,
+        };
         self.next += 1;
         self.start = self.heads.get(self.next).map_or(self.start, |head| head.start);
         Some(record)
@@ -154,8 +197,11 @@ pub(super) struct Step {
 /// Makes the parts of a cohort.
 pub(super) struct Divider {
     samples: HashMap<String, u32>,
-    /// The index of `genotypes` among the merged columns.
-    genotypes: Option<usize>,
+    options: Arc<CohortOptions>,
+    /// The indexes of the merged columns that blocks need.
+    of_blocks: Vec<usize>,
+    shared_samples: SharedSamples,
+    warnings: Warnings,
     /// Whether only the packed genotypes of blocks matter, so that equal neighbours are one.
     joins_blocks: bool,
     site_intervals: Option<SiteIntervals>,
@@ -176,6 +222,30 @@ struct Input<'a> {
     packed: PackedArray,
     kinds: &'a [u8],
     sources: Vec<usize>,
+    references: &'a StringArray,
+    alternatives: &'a ListArray,
+    provisional: &'a BooleanArray,
+    lengths: Option<&'a ListArray>,
+}
+
+impl Input<'_> {
+    /// Returns the head of a row, which is not selected.
+    fn head(&self, row: usize, (kind, source): (u8, usize)) -> Head {
+        let kind = [RecordKind::Site, RecordKind::Block].into_iter().find(|known| *known as u8 == kind);
+        let (kind, (start, mut end)) = (kind.unwrap_or(RecordKind::Variant), self.coordinates.interval(row));
+        let own_end = start + i64::from(self.references.value_length(row));
+        // Before VCF 4.5, a field of that name does not extend its record.
+        let has_lengths = (kind == RecordKind::Block || end > own_end)
+            && lengths(self.lengths, row).flatten().max().is_some_and(|longest| longest <= end - start);
+        if has_lengths
+            && kind == RecordKind::Variant
+            && !alternatives(self.alternatives, row).any(|own| spans_bases(own.as_bytes()))
+        {
+            end = own_end;
+        }
+        let is_provisional = self.provisional.is_valid(row) && self.provisional.value(row);
+        Head { start, end, source, kind, is_selected: false, is_provisional, has_lengths }
+    }
 }
 
 impl Divider {
@@ -183,6 +253,7 @@ impl Divider {
         cohort: &Cohort,
         site_intervals: Option<SiteIntervals>,
         (memory, row_bytes): (MemoryReservation, Arc<AtomicUsize>),
+        warnings: Warnings,
     ) -> Self {
         let (samples, genotypes) = (
             cohort.options.samples.iter().cloned().zip(0..).collect(),
@@ -190,10 +261,14 @@ impl Divider {
         );
         let (joins_blocks, pieces) =
             (genotypes.is_none() && !cohort.options.has_blocks, cohort.pieces.clone());
-        let (rosters, sources, parts, totals) = Default::default();
+        let (rosters, sources, parts, totals, shared_samples) = Default::default();
+        let filter = cohort.schema.index_of("filter").ok().filter(|_| cohort.options.has_blocks);
         Self {
             samples,
-            genotypes,
+            options: Arc::clone(&cohort.options),
+            of_blocks: genotypes.into_iter().chain(filter).collect(),
+            shared_samples,
+            warnings,
             joins_blocks,
             site_intervals,
             pieces,
@@ -213,14 +288,18 @@ impl Divider {
         start: Option<i64>,
         sources: &mut Arc<Vec<Source>>,
     ) -> Result<Vec<Step>> {
-        let ([.., packed, kinds, references, alternatives, names], merged) = columns::<9>(batch)?;
+        let ([.., packed, kinds, references, alternatives, names, provisional, lengths], merged) =
+            columns::<11>(batch)?;
         let packed = PackedArray::of(packed)?;
-        let sources = self.sources_of(&packed, names, sources)?;
         let input = Input {
             coordinates: IntervalColumns::from_batch(batch)?,
+            sources: self.sources_of(&packed, names, sources)?,
             packed,
             kinds: kinds.as_primitive::<UInt8Type>().values(),
-            sources,
+            references: references.as_string(),
+            alternatives: alternatives.as_list(),
+            provisional: provisional.as_boolean(),
+            lengths: lengths.as_list_opt(),
         };
         let mut steps = Vec::new();
         for (contig, rows) in input.coordinates.contigs() {
@@ -231,39 +310,64 @@ impl Divider {
             };
             let (complete, mut cursors) =
                 (start.unwrap_or_else(|| input.coordinates.interval(rows.end - 1).0), Vec::new());
+            self.check_samples((contig, input.sources.get(rows.clone()).unwrap_or_default()), sources)?;
             for (are_blocks, (heads, rows)) in [false, true].into_iter().zip(self.heads(&input, contig, rows))
             {
                 let Some(&Head { start, .. }) = heads.first() else { continue };
-                let (rows, memory) = (UInt32Array::from(rows), self.memory.new_empty());
-                let kept = |column: &dyn arrow::array::Array| {
-                    let kept = take(column, &rows, None)?;
-                    memory.try_grow(kept.get_array_memory_size()).map(|()| kept)
-                };
-                memory.try_grow(heads.capacity() * size_of::<Head>())?;
-                let columns = merged.iter().enumerate().map(|(index, column)| {
-                    (!are_blocks || self.genotypes == Some(index)).then(|| kept(column)).transpose()
-                });
-                let columns = columns.collect::<Result<_>>()?;
-                let (calls, references) =
-                    (kept(&input.packed.calls)?.as_binary().clone(), kept(references)?.as_string().clone());
-                let alternatives = kept(alternatives)?.as_list().clone();
-                self.parts += 1;
-                self.totals.1 += memory.size();
-                let part = Arc::new(Part {
-                    number: self.parts,
-                    calls,
-                    references,
-                    alternatives,
-                    columns,
-                    _memory: memory,
-                });
-                cursors.push(Cursor { part, heads, next: 0, start });
+                let part = self.part(&input, (merged, are_blocks), (rows, heads.capacity()))?;
+                cursors.push(Cursor { part: Arc::new(part), heads, next: 0, start });
             }
             steps.push(Step { contig: contig.to_owned(), cursors, complete });
         }
         self.totals.0 += batch.num_rows();
         self.row_bytes.store(self.totals.1 / self.totals.0.max(1), atomic::Ordering::Relaxed);
         Ok(steps)
+    }
+
+    /// Warns if two of the files with records on a contig have a sample in common; `rows` has the source of each record.
+    fn check_samples(&mut self, (contig, rows): (&str, &[usize]), sources: &[Source]) -> Result<()> {
+        let describe = |index: usize| {
+            let (name, samples) = sources.get(index).map_or(("", &[][..]), |own| (&*own.name, &*own.samples));
+            (
+                name,
+                samples
+                    .iter()
+                    .flatten()
+                    .filter_map(|own| Some(&**self.options.samples.get(*own as usize)?))
+                    .collect(),
+            )
+        };
+        let mut files = rows.chunk_by(|a, b| a == b).filter_map(<[usize]>::first);
+        files
+            .find_map(|file| self.shared_samples.add((contig, *file), describe))
+            .map_or(Ok(()), |own| self.warnings.report(own))
+    }
+
+    /// Keeps some `rows` of a batch, for which room for so many `heads` is in use.
+    fn part(
+        &mut self,
+        input: &Input<'_>,
+        (merged, are_blocks): (&[ArrayRef], bool),
+        (rows, heads): (Vec<u32>, usize),
+    ) -> Result<Part> {
+        let (rows, memory) = (UInt32Array::from(rows), self.memory.new_empty());
+        let kept = |column: &dyn arrow::array::Array| {
+            let kept = take(column, &rows, None)?;
+            memory.try_grow(kept.get_array_memory_size()).map(|()| kept)
+        };
+        memory.try_grow(heads * size_of::<Head>())?;
+        let columns = merged.iter().enumerate();
+        let columns = columns.map(|(index, column)| {
+            (!are_blocks || self.of_blocks.contains(&index)).then(|| kept(column)).transpose()
+        });
+        let columns = columns.collect::<Result<_>>()?;
+        let (calls, references) =
+            (kept(&input.packed.calls)?.as_binary().clone(), kept(input.references)?.as_string().clone());
+        let alternatives = kept(input.alternatives)?.as_list().clone();
+        let lengths = input.lengths.map(|own| kept(own)).transpose()?.map(|own| own.as_list().clone());
+        self.parts += 1;
+        self.totals.1 += memory.size();
+        Ok(Part { number: self.parts, calls, references, alternatives, lengths, columns, _memory: memory })
     }
 
     /// Returns the wanted variants among some rows, and the blocks: their heads, and their rows.
@@ -287,24 +391,22 @@ impl Divider {
         for (row, (kind, source)) in
             input.kinds.iter().zip(&input.sources).enumerate().take(rows.end).skip(rows.start)
         {
-            let kind = [RecordKind::Site, RecordKind::Block]
-                .into_iter()
-                .find(|known| *known as u8 == *kind)
-                .unwrap_or(RecordKind::Variant);
-            let (start, end) = input.coordinates.interval(row);
+            let head @ Head { start, end, kind, has_lengths, .. } = input.head(row, (*kind, *source));
             let (heads, rows) = if kind == RecordKind::Block { &mut blocks } else { &mut variants };
             match heads.last_mut().zip(rows.last()).filter(|_| kind == RecordKind::Block && self.joins_blocks)
             {
                 Some((last, first))
                     if (last.end, last.source) == (start, *source)
+                        && !(has_lengths || last.has_lengths)
                         && calls(*first as usize) == calls(row) =>
                 {
                     last.end = end
                 }
-                _ if kind != RecordKind::Block && end - start <= 1 && !is_selected(start) => {}
+                _ if kind != RecordKind::Block && end - start <= 1 && !has_lengths && !is_selected(start) => {
+                }
                 _ => {
                     let is_selected = kind != RecordKind::Block && is_selected(start);
-                    heads.push(Head { start, end, source: *source, kind, is_selected });
+                    heads.push(Head { is_selected, ..head });
                     rows.push(row as u32);
                 }
             }

@@ -4,20 +4,22 @@ use std::{collections::HashMap, sync::Arc};
 
 use arrow::{
     array::{
-        Array as _, ArrayRef, AsArray as _, BinaryArray, DictionaryArray, Float64Array, Int32Array,
-        Int64Array, ListBuilder, MapArray, RecordBatch, StringArray, StringBuilder, StructArray, UInt32Array,
+        Array as _, ArrayRef, AsArray as _, BinaryArray, BooleanArray, DictionaryArray, Float64Array,
+        Int32Array, Int64Array, ListBuilder, MapArray, RecordBatch, StringArray, StringBuilder, StructArray,
+        UInt32Array,
     },
     buffer::OffsetBuffer,
-    compute::{cast, take},
+    compute::{cast, kernels::zip::zip, take},
     datatypes::{DataType, FieldRef, Float64Type, SchemaRef},
 };
 use datafusion::common::{Result, internal_err};
 use genomdb_genome::variant::{
-    Calls, CallsBuilder, GenotypeDictionary, Renumbering, Roster, Section, alleles,
+    Calls, CallsBuilder, GenotypeDictionary, RecordKind, Renumbering, Roster, Section, alleles,
 };
 use genomdb_planner::{
     Warnings,
     alleles::{FieldRules, Fields, Origin},
+    functions::calls_of,
     genotypes::{PackedArray, gt_array},
     table_functions::CohortOptions,
 };
@@ -27,6 +29,7 @@ use super::{
     info::info,
     parts::{Part, Record, Source},
 };
+use crate::interval_operator::analysis::united;
 
 /// The most sites of a batch, and the most calls of one that has a value for each.
 const SITES_MAX: usize = 4096;
@@ -49,17 +52,24 @@ pub(super) struct Alleles {
 
 impl Alleles {
     /// Returns the mapping of a record whose ALTs have some `indexes` among those of its position.
-    pub(super) fn renumbering(&self, row: &Row, indexes: &[Option<usize>]) -> Renumbering {
+    pub(super) fn renumbering(
+        &self,
+        row: &Row,
+        (record, indexes): (&Record, &[Option<usize>]),
+    ) -> Renumbering {
         let number = |index: usize| Some(row.alleles.binary_search(&index).map_or(0, |own| own + 1));
         let numbers = indexes.iter().map(|index| index.map_or(self.placeholder, number));
-        Renumbering::new([Some(0)].into_iter().chain(numbers).collect(), self.alternatives.len() + 1)
+        Renumbering::new(
+            record.as_called([Some(0)].into_iter().chain(numbers).collect()),
+            self.alternatives.len() + 1,
+        )
     }
 
     /// Adds the alleles of a record, and these, to its mapping.
     pub(super) fn named(&self, renumbering: Renumbering, record: &Record) -> Renumbering {
         let old = [record.reference()].into_iter().chain(record.alleles().map(|allele| allele.text));
         renumbering.with_alleles(
-            old.map(str::to_owned).collect(),
+            record.as_called(old.map(str::to_owned).collect()),
             [&self.reference].into_iter().chain(&self.alternatives).cloned().collect(),
         )
     }
@@ -70,6 +80,8 @@ impl Alleles {
 pub(super) struct Member {
     pub(super) record: Record,
     pub(super) renumbering: Arc<Renumbering>,
+    /// The index of the only call of the record that counts.
+    pub(super) only: Option<usize>,
 }
 
 impl Member {
@@ -92,6 +104,11 @@ pub(super) struct Site {
 impl Site {
     pub(super) fn records(&self) -> &[Member] {
         self.members.get(..self.records).unwrap_or_default()
+    }
+
+    /// Returns the members that give the site its ID, QUAL and FILTER: its records, or else its blocks.
+    fn authors(&self) -> &[Member] {
+        if self.records == 0 { &self.members } else { self.records() }
     }
 
     /// Returns how often each allele is called.
@@ -137,8 +154,9 @@ impl Rows {
         Ok(Self { schema, names, roster, rules, has_genotypes, warnings, sites: Vec::new(), bytes: 0 })
     }
 
-    pub(super) const fn has_genotypes(&self) -> bool {
-        self.has_genotypes
+    /// Whether a column needs the blocks over a site that has so many `records`.
+    pub(super) fn needs_blocks(&self, records: usize) -> bool {
+        self.has_genotypes || records == 0 && self.schema.index_of("filter").is_ok()
     }
 
     /// Whether INFO has an annotation, which names alleles.
@@ -235,7 +253,7 @@ impl Rows {
         let converted =
             |data_type| columns.iter().map(|column| cast(column, &data_type)).collect::<Result<Vec<_>, _>>();
         let values = |site: &'_ Site, columns: &[ArrayRef]| {
-            let found = site.records().iter().filter_map(|member| {
+            let found = site.authors().iter().filter_map(|member| {
                 origin(member).and_then(|(slot, row)| Some((Arc::clone(columns.get(slot)?), row)))
             });
             found.filter(|(column, row)| column.is_valid(*row)).collect::<Vec<_>>()
@@ -291,18 +309,18 @@ impl Rows {
         (sites, sources): (&[Site], &[Source]),
         origin: &dyn Fn(&Member) -> Option<(usize, usize)>,
     ) -> Result<ArrayRef> {
-        let (DataType::Map(entry, _), [_, Some(rules)]) = (field.data_type(), &*self.rules) else {
-            return internal_err!("genotypes are not a map");
+        let (DataType::Map(entry, _), [_, Some(rules)], Some(DataType::Struct(fields))) =
+            (field.data_type(), &*self.rules, calls_of(field.data_type()).map(|call| call.data_type()))
+        else {
+            return internal_err!("genotypes are not a map of calls");
         };
-        let DataType::Struct(entry_fields) = entry.data_type() else {
-            return internal_err!("a map has no entries");
-        };
-        let [key, call] = &entry_fields[..] else { return internal_err!("a map has no values") };
-        let DataType::Struct(fields) = call.data_type() else { return internal_err!("a call has no fields") };
         let (width, mut dictionary) = (self.names.len(), GenotypeDictionary::default());
         let (mut origins, mut numbers) =
             (vec![None; sites.len() * width], Vec::with_capacity(sites.len() * width));
-        for (site, origins) in sites.iter().zip(origins.chunks_mut(width.max(1))) {
+        let mut blocks = vec![false; origins.len()];
+        for ((site, origins), blocks) in
+            sites.iter().zip(origins.chunks_mut(width.max(1))).zip(blocks.chunks_mut(width.max(1)))
+        {
             for (member, (slot, row)) in
                 site.members.iter().filter_map(|member| Some((member, origin(member)?)))
             {
@@ -314,7 +332,14 @@ impl Rows {
                     .get(member.record.head.source)
                     .into_iter()
                     .flat_map(|source| source.samples.iter().flatten());
-                for (sample, entry) in samples.zip(first..) {
+                let calls = samples
+                    .zip(first..)
+                    .skip(member.only.unwrap_or(0))
+                    .take(member.only.map_or(usize::MAX, |_| 1));
+                for (sample, entry) in calls {
+                    let is_block =
+                        member.record.head.kind == RecordKind::Block || member.record.head.has_lengths;
+                    blocks.get_mut(*sample as usize).into_iter().for_each(|own| *own = is_block);
                     origins
                         .get_mut(*sample as usize)
                         .into_iter()
@@ -331,35 +356,33 @@ impl Rows {
         let structs: Vec<ArrayRef> = maps.iter().map(|map| Arc::clone(map.as_map().values())).collect();
         let merging =
             Fields::new(&structs, origins.iter().map(Option::as_slice).collect(), rules, &self.warnings);
-        let arrays = fields.iter().enumerate().map(|(index, field)| {
-            if field.name() == "GT" { Ok(Arc::clone(&texts)) } else { merging.first(index, field) }
+        let arrays = fields.iter().enumerate().map(|(index, field)| match field.name().as_str() {
+            "GT" => Ok(Arc::clone(&texts)),
+            "LEN" if field.data_type().is_integer() => lengths(&merging.first(index, field)?, sites, &blocks),
+            _ => merging.first(index, field),
         });
         let calls = Arc::new(StructArray::try_new(fields.clone(), arrays.collect::<Result<_>>()?, None)?);
-        let names = take(
-            &self.names,
-            &(0..sites.len()).flat_map(|_| 0..width as u32).collect::<UInt32Array>(),
-            None,
-        )?;
-        let entries =
-            StructArray::try_new(entry_fields.clone(), vec![cast(&names, key.data_type())?, calls], None)?;
-        Ok(Arc::new(MapArray::try_new(
-            Arc::clone(entry),
-            OffsetBuffer::from_repeated_length(width, sites.len()),
-            entries,
-            None,
-            false,
-        )?))
+        self.maps(entry, calls, sites.len())
+    }
+
+    /// Returns the map of so many `sites`, with the `calls` of all samples; `entry` is the field of its entries.
+    fn maps(&self, entry: &FieldRef, calls: ArrayRef, sites: usize) -> Result<ArrayRef> {
+        let (DataType::Struct(fields), width) = (entry.data_type(), self.names.len()) else {
+            return internal_err!("a map has no entries");
+        };
+        let names =
+            take(&self.names, &(0..sites).flat_map(|_| 0..width as u32).collect::<UInt32Array>(), None)?;
+        let names = cast(&names, fields.first().map_or(&DataType::Utf8, |key| key.data_type()))?;
+        let entries = StructArray::try_new(fields.clone(), vec![names, calls], None)?;
+        let offsets = OffsetBuffer::from_repeated_length(width, sites);
+        Ok(Arc::new(MapArray::try_new(Arc::clone(entry), offsets, entries, None, false)?))
     }
 }
 
-/// Returns the distinct names of lists with semicolons; among filters, PASS counts only alone.
-fn united<'a>(lists: impl Iterator<Item = &'a str>, are_filters: bool) -> Option<String> {
-    let mut names = Vec::new();
-    for name in lists.flat_map(|list| list.split(';')) {
-        names.extend((!names.contains(&name)).then_some(name));
-    }
-    if are_filters && names.len() > 1 {
-        names.retain(|name| *name != "PASS");
-    }
-    (!names.is_empty()).then(|| names.join(";"))
+/// Returns FORMAT/LEN, given its `old` values, and whether each call comes from a block. A block is as long as its row,
+/// and does not extend the row of a variant.
+fn lengths(old: &ArrayRef, sites: &[Site], blocks: &[bool]) -> Result<ArrayRef> {
+    let of_sites = sites.iter().map(|site| (site.records == 0).then_some(site.end - site.start));
+    let new = of_sites.flat_map(|length| std::iter::repeat_n(length, blocks.len() / sites.len()));
+    Ok(zip(&BooleanArray::from(blocks.to_vec()), &cast(&new.collect::<Int64Array>(), old.data_type())?, old)?)
 }

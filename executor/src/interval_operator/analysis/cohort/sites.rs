@@ -24,10 +24,12 @@ use super::{
     rows::{Alleles, Member, Rows},
     walk::{Event, Job},
 };
+use crate::interval_operator::analysis::renumbered;
 
 /// The state that all jobs of a cohort share.
 pub(super) struct Shared {
     pub(super) options: Arc<CohortOptions>,
+    pub(super) is_multiallelic: bool,
     pub(super) warnings: Warnings,
     /// Has no sites.
     pub(super) rows: Rows,
@@ -51,6 +53,8 @@ pub(super) struct Sites {
     names_alleles: bool,
     /// The number of absent calls whose ploidy is in doubt.
     assumed: u64,
+    /// The rows in which absent samples have got a provisional REF.
+    provisional: u64,
     builder: CallsBuilder,
     /// For each sample at the current site, the source that calls it and the number of its genotype.
     calls: Vec<Option<(u32, u32)>>,
@@ -79,33 +83,29 @@ fn reference_call(ploidy: u32, missing: u32, builder: &mut CallsBuilder) -> u32 
     builder.dictionary.number(Vec::from_iter(alleles).join("/").as_bytes())
 }
 
-/// Returns the number of the genotype of each position of a record.
-fn numbers(record: &Record, renumbering: &Renumbering, builder: &mut CallsBuilder) -> Vec<u32> {
-    let (calls, mut renumbered) = (record.calls(), Vec::new());
-    let of_codes = calls.genotypes().map(|(text, _)| {
-        renumbered.clear();
-        renumbering.put_genotype(text, &mut renumbered);
-        builder.dictionary.number(&renumbered)
-    });
-    let of_codes: Vec<u32> = of_codes.collect();
-    let mut numbers = vec![of_codes.first().copied().unwrap_or_default(); calls.samples()];
-    calls.each(|position, code| {
-        numbers.get_mut(position).zip(of_codes.get(code)).into_iter().for_each(|(number, own)| *number = *own)
-    });
-    numbers
-}
-
 impl Sites {
     /// Returns the rows of a job.
     pub(super) fn of_job(
-        Job { contig, open, events, .. }: Job,
+        Job { contig, open, events, ambiguous, .. }: Job,
         (sources, ploidies): (Arc<Vec<Source>>, Option<KnownPloidies>),
         shared: Arc<Shared>,
     ) -> Result<Vec<RecordBatch>> {
+        ambiguous.report(&shared.warnings)?;
         let (rows, calls) = (shared.rows.clone(), vec![None; shared.options.samples.len()]);
         let (names_alleles, builder) = (rows.names_alleles(), CallsBuilder::default());
-        let mut own =
-            Self { shared, contig, sources, rows, open, ploidies, names_alleles, assumed: 0, builder, calls };
+        let mut own = Self {
+            shared,
+            contig,
+            sources,
+            rows,
+            open,
+            ploidies,
+            names_alleles,
+            assumed: 0,
+            provisional: 0,
+            builder,
+            calls,
+        };
         let mut batches = Vec::new();
         for event in events {
             match event {
@@ -143,7 +143,7 @@ impl Sites {
                 warning.with_hint(format!("as at {}:{}", self.contig, start + 1)).with_count(count as u64),
             )?;
         }
-        for row in grouping.rows() {
+        for row in grouping.rows(self.shared.is_multiallelic) {
             let of_references =
                 grouping.records_of(&row).map(|(record, _)| start + record.reference().len() as i64);
             let end = grouping.alleles_of(&row).map(|allele| allele.end).chain(of_references).max();
@@ -180,11 +180,13 @@ impl Sites {
         };
         let [first, second] = [usual, other]
             .map(|record| format!("{} in '{}'", record.reference(), self.name(record.head.source)));
-        Err(exec_datafusion_err!(
-            "REF at {}:{} is {first}, but {second}; were the files called against different assemblies?",
-            self.contig,
-            start + 1
-        ))
+        let cause = match usual.head.is_provisional || other.head.is_provisional {
+            true => {
+                "is one of the files of the opposite strand? If the site has three alleles, normalize the files first"
+            }
+            false => "were the files called against different assemblies?",
+        };
+        Err(exec_datafusion_err!("REF at {}:{} is {first}, but {second}; {cause}", self.contig, start + 1))
     }
 
     /// Adds the rows of the intervals before a position that only blocks cover, if such are wanted.
@@ -224,7 +226,7 @@ impl Sites {
     fn add_site(&mut self, (start, end): (i64, i64), grouping: &Grouping<'_>, row: &Row) -> Result<()> {
         let (alleles, mut is_member) = (self.alleles(start, grouping, row), vec![false; self.sources.len()]);
         let renumbering =
-            |record: &Record| alleles.renumbering(row, &vec![None; record.alternatives().len()]);
+            |record: &Record| alleles.renumbering(row, (record, &vec![None; record.alternatives().len()]));
         self.calls.fill(None);
         let mut twice = None;
         let mut call = |source: usize, numbers: &[u32]| {
@@ -241,14 +243,14 @@ impl Sites {
         };
         let mut members = Vec::new();
         for (record, indexes) in grouping.records_of(row) {
-            let renumbering = alleles.renumbering(row, indexes);
+            let renumbering = alleles.renumbering(row, (record, indexes));
             let renumbering =
                 Arc::new(if self.names_alleles { alleles.named(renumbering, record) } else { renumbering });
-            call(record.head.source, &numbers(record, &renumbering, &mut self.builder));
+            call(record.head.source, &renumbered(record.calls(), &renumbering, &mut self.builder));
             is_member.get_mut(record.head.source).into_iter().for_each(|is_member| *is_member = true);
-            members.push(Member { record: record.clone(), renumbering });
+            members.push(Member { record: record.clone(), renumbering, only: None });
         }
-        let mut of_covers = HashMap::new();
+        let (mut of_covers, needs_blocks) = (HashMap::new(), self.rows.needs_blocks(members.len()));
         for (source, covers) in self
             .open
             .covers
@@ -260,23 +262,35 @@ impl Sites {
             let Some(Cover { record, numbers: known, .. }) = covers.last_mut() else { continue };
             // Only the number of a placeholder differs between sites.
             if known.is_empty() || self.shared.options.has_blocks {
-                *known = numbers(record, &renumbering(record), &mut self.builder);
+                *known = renumbered(record.calls(), &renumbering(record), &mut self.builder);
             }
             call(source, known);
-            if self.rows.has_genotypes() {
+            if needs_blocks {
                 let shared = of_covers
                     .entry(record.alternatives().len())
                     .or_insert_with(|| Arc::new(renumbering(record)));
-                members.push(Member { record: record.clone(), renumbering: Arc::clone(shared) });
+                members.push(Member { record: record.clone(), renumbering: Arc::clone(shared), only: None });
             }
         }
         if let Some((sample, sources)) = twice {
             return Err(self.called_twice(sample, sources, start));
         }
+        members.extend(self.call_own_blocks(start, &renumbering)?.into_iter().filter(|_| needs_blocks));
+        let is_provisional =
+            !row.records.is_empty() && grouping.records_of(row).all(|(own, _)| own.head.is_provisional);
+        self.provisional +=
+            u64::from(is_provisional && self.ploidies.is_some() && self.calls.contains(&None));
         self.call_absent_samples(start);
         if !row.records.is_empty() || self.shared.has_positions {
             self.call_overlapped_samples(start, &is_member);
         }
+        self.pack_calls();
+        self.rows.push((start, end), alleles, (members, row.records.len()), &mut self.builder);
+        Ok(())
+    }
+
+    /// Sets the calls of all samples in the builder.
+    fn pack_calls(&mut self) {
         let missing = self.builder.dictionary.number(b"./.");
         self.builder.begin(self.calls.first().copied().flatten().map_or(missing, |(_, number)| number));
         let mut has_absent = false;
@@ -287,8 +301,47 @@ impl Sites {
         if has_absent {
             self.shared.has_absent.store(true, Ordering::Relaxed);
         }
-        self.rows.push((start, end), alleles, (members, row.records.len()), &mut self.builder);
-        Ok(())
+    }
+
+    /// Gives a sample that has no genotype at a position that of its own block. Returns these blocks.
+    fn call_own_blocks(
+        &mut self,
+        position: i64,
+        renumbering: &dyn Fn(&Record) -> Renumbering,
+    ) -> Result<Vec<Member>> {
+        self.open.of_samples.retain(|_, cover| cover.end > position);
+        let (mut members, mut text) = (Vec::new(), Vec::new());
+        for (source, Source { samples, .. }) in
+            self.sources.iter().enumerate().take_while(|_| !self.open.of_samples.is_empty())
+        {
+            let samples =
+                samples.iter().enumerate().filter_map(|(column, sample)| Some((column, (*sample)? as usize)));
+            for (index, (column, sample)) in samples.enumerate() {
+                let Some((Cover { record, .. }, call)) =
+                    self.open.of_samples.get(&(source, index)).zip(self.calls.get_mut(sample))
+                else {
+                    continue;
+                };
+                match call.map(|(other, number)| {
+                    (other as usize, Genotype::of(self.builder.dictionary.text(number)))
+                }) {
+                    Some((other, _)) if other != source => {
+                        return Err(self.called_twice(sample, [other, source], position));
+                    }
+                    Some((_, own)) if own.missing < own.ploidy => continue,
+                    _ => {}
+                }
+                let (calls, renumbering) = (record.calls(), Arc::new(renumbering(record)));
+                text.clear();
+                renumbering.put_genotype(
+                    calls.genotypes().nth(calls.code(column)).map_or(b"", |(own, _)| own),
+                    &mut text,
+                );
+                *call = Some((source as u32, self.builder.dictionary.number(&text)));
+                members.push(Member { record: record.clone(), renumbering, only: Some(index) });
+            }
+        }
+        Ok(members)
     }
 
     /// Gives the samples without a call the reference allele, if the query says so.
@@ -350,6 +403,14 @@ impl Sites {
             Warning::new(WarningCode::AssumedInput, "`cohort` had to guess the ploidy of absent calls");
         let hint = "a sample has the ploidy of its first call on autosomes, X, Y or MT; karyotype => names such contigs";
         self.shared.warnings.report(warning.with_hint(hint).with_count(std::mem::take(&mut self.assumed)))?;
+        let warning = Warning::new(
+            WarningCode::AssumedInput,
+            "`cohort` gave absent samples a provisional REF, which may be an ALT",
+        );
+        let hint = "correct REF first, as in cohort(normalize(t, reference => …), …)";
+        self.shared
+            .warnings
+            .report(warning.with_hint(hint).with_count(std::mem::take(&mut self.provisional)))?;
         self.rows.take(&self.contig, &self.sources)
     }
 }

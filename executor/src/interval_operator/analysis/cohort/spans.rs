@@ -42,7 +42,7 @@ impl Spans {
             let is_earlier = record.head.start < position;
             let altering = record
                 .alleles()
-                .zip(1..)
+                .zip(i64::from(record.exchanged.is_none())..)
                 .filter(|(own, _)| (is_earlier || own.kind == AlleleKind::Mnv) && own.alters(position));
             let (altering, calls) = (Vec::from_iter(altering.map(|(_, number)| number)), record.calls());
             let is_gvcf = record.alternatives().any(is_placeholder);

@@ -9,11 +9,13 @@ use std::{
 };
 
 use genomdb_genome::variant::RecordKind;
+use genomdb_planner::alleles::Ambiguous;
 
 use super::{
     input::SiteIntervals,
     open_records::OpenRecords,
-    parts::{Cursor, Record, Step},
+    parts::{Cursor, Record, Source, Step},
+    provisional,
 };
 
 /// Neighbouring positions of one contig.
@@ -23,6 +25,7 @@ pub(super) struct Job {
     /// The records that began before them.
     pub(super) open: OpenRecords,
     pub(super) events: Vec<Event>,
+    pub(super) ambiguous: Ambiguous,
     sites: usize,
     records: usize,
 }
@@ -68,7 +71,7 @@ impl Walk {
     }
 
     /// Returns the next job; `None` if more records are needed, or if there are none after the `last`.
-    pub(super) fn next(&mut self, is_last: bool) -> Option<Job> {
+    pub(super) fn next(&mut self, is_last: bool, sources: &[Source]) -> Option<Job> {
         loop {
             let ends_contig = self.steps.front().map_or(is_last, |step| step.contig != self.job.contig);
             let start = self.cursors.peek().map(|cursor| cursor.0.start());
@@ -82,7 +85,7 @@ impl Walk {
                 self.job.sites += 1;
                 self.job.events.push(Event::Position(position));
             } else if let Some(start) = start {
-                self.add_records(start);
+                self.add_records(start, sources);
             } else if ends_contig && (self.open.take().is_some() || !self.job.events.is_empty()) {
                 self.job.events.push(Event::EndOfContig);
                 return Some(self.take());
@@ -95,7 +98,7 @@ impl Walk {
         }
     }
 
-    fn add_records(&mut self, start: i64) {
+    fn add_records(&mut self, start: i64, sources: &[Source]) {
         let mut records = Vec::new();
         while let Some(mut cursor) = self.cursors.peek_mut().filter(|cursor| cursor.0.start() == start) {
             records.extend(cursor.0.advance());
@@ -103,6 +106,7 @@ impl Walk {
                 PeekMut::pop(cursor);
             }
         }
+        provisional::align(&mut records, sources, &mut self.job.ambiguous);
         let has_site = records.iter().any(|record| record.head.is_selected);
         if has_site {
             self.next_position(start + 1);

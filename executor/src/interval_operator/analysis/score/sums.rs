@@ -25,8 +25,11 @@ pub(super) struct Genotypes {
 impl Genotypes {
     pub(super) fn new(packed: &ArrayRef, maps: Option<&ArrayRef>) -> Result<Self> {
         let dosages = maps.and_then(|maps| {
+            // If the first file has single dosages, only a view has the lists of the others.
+            let (calls, names) =
+                (maps.as_map().values().as_struct(), ["DS:Float[]", "DS:Integer[]", "DS:Float", "DS"]);
             let lists = cast(
-                maps.as_map().values().as_struct().column_by_name("DS")?,
+                names.into_iter().find_map(|name| calls.column_by_name(name))?,
                 &DataType::new_list(DataType::Float64, true),
             );
             Some(lists.map(|lists| (maps.as_map().offsets().clone(), lists.as_list().clone())))
