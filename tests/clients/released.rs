@@ -157,6 +157,26 @@ fn the_publication_and_the_source_file_of_2027_01_04() {
     assert_eq!(alleles("p.kg"), "n\n402152\n");
 }
 
+#[test]
+fn a_deletion_that_2027_01_04_stored_as_one_base_gets_a_warning_until_it_is_loaded_again() {
+    let unpacked = unpack_file(&released("2027-01-04", "deletions.tar.zst"));
+    let data = unpacked.path().join("data");
+    let found = |table| {
+        let query = format!("SELECT count(*) FROM {table} WHERE interval INTERSECTS 'chr1:140-141'");
+        let output = Command::new(GENOMDB)
+            .args(["query", "--no-header", &query, "--data"])
+            .arg(&data)
+            .output()
+            .unwrap();
+        let has_warned = String::from_utf8_lossy(&output.stderr).contains("stored as one base long");
+        (String::from_utf8(output.stdout).unwrap(), has_warned)
+    };
+    assert_eq!([found("short"), found("whole")], [("0\n".into(), true), ("1\n".into(), false)]);
+    let file = unpacked.path().join("short.vcf");
+    output_of(GENOMDB, &data, &["load", "--replace", "--into", "short", file.to_str().unwrap()]);
+    assert_eq!(found("short"), ("1\n".into(), false));
+}
+
 /// `erasures.sh` has erased the people with the depths 100, after a swap, and 300, and has renamed the one with 400.
 #[test]
 fn the_erasures_of_2027_01_04_still_apply() {
