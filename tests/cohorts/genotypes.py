@@ -29,11 +29,13 @@ def both_vcfs(sides: Sides) -> tuple[str, str]:
     return sides.shell.run(f"bcftools view {sides.written('vcf')}"), theirs
 
 
-def same_vcf(sides: Sides) -> int:
+def same_vcf(sides: Sides, is_phased: bool = True) -> int:
     """Compares records, whatever their order and that of their INFO and FORMAT fields."""
 
     def read(text: str) -> Iterable[list[Any]]:
         for line, calls in records(text):
+            for call in [] if is_phased else calls.values():
+                call["GT"] = "/".join(sorted(re.split("[/|]", call["GT"])))
             fields = ((name, sorted(call.items())) for name, call in calls.items())
             yield [*line[:7], sorted(line[7].split(";")), *fields]
 

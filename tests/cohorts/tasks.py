@@ -1,5 +1,7 @@
 """For each tool and task of docs/guides/coming-from.md: how the results of the two sides are compared."""
 
+from functools import partial
+
 from comparisons import Comparison, same_as_duckdb, same_file, same_file_as_duckdb, same_rows
 from genotypes import same_alleles, same_association, same_genotypes, same_kinship, same_plink_files, same_vcf
 from reports import same_flagstat, same_header, same_pileup, same_read_stats, same_report, same_variant_counts
@@ -64,8 +66,6 @@ BCFTOOLS = {
         "select the samples in a file",
         "drop a sample from the table",
         "split multiallelic records",
-        "join split records",
-        "join split records of one type",
         "left-align indels",
         "warn of a wrong REF",
         "skip records with a wrong REF",
@@ -99,6 +99,8 @@ BCFTOOLS = {
     "count records, SNVs, indels and transitions": same_variant_counts,
     "compare cases with controls": same_association,
     "find Mendel errors": same_rows(r"bcftools query -f '%ID\n'", "id"),
+    # bcftools 1.16 does not keep the order or the phase of the alleles that it joins.
+    **each(partial(same_vcf, is_phased=False), "join split records", "join split records of one type"),
     "merge gVCFs": same_alleles,
     "apply the alleles of a haplotype": same_file("fa", "head -n 1 {}; tail -n +2 {} | tr -d '\\n'"),
 }

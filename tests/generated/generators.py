@@ -168,6 +168,7 @@ GENERATORS: dict[str, tuple[int, Generator]] = {
     "header": (1, _from_relation(table_functions.header)),
     "trim_alleles": (2, _from_relation(variants.trim_alleles)),
     "split_multiallelic": (4, _from_relation(variants.split_multiallelic)),
+    "join_multiallelic": (4, _from_relation(variants.join_multiallelic)),
     "normalize": (1, _from_relation(variants.normalize)),
     "samples": (2, _from_relation(variants.samples)),
     "masked": (1, _from_relation(variants.masked)),

@@ -1,5 +1,7 @@
 """Operations on the alleles and the fields of public files equal those of bcftools."""
 
+import re
+
 import pytest
 from simulated import public
 
@@ -22,24 +24,30 @@ def printed(here, name, pattern):
     return sorted(here.shell(f"bcftools query -f '{pattern}\\n' {name}").splitlines())
 
 
-def assert_same(here, query, command, pattern):
+def unphased(line):
+    return re.sub(r"[\d.]+[/|][\d.]+", lambda own: "/".join(sorted(re.split("[/|]", own[0]))), line)
+
+
+def assert_same(here, query, command, pattern, read=str):
     here.shell(f"{command} > peer.vcf")
     here.rows(f"COPY ({query}) TO 'ours.vcf'")
-    expected = printed(here, "peer.vcf", pattern)
-    assert expected and printed(here, "ours.vcf", pattern) == expected
+    found, expected = (list(map(read, printed(here, name, pattern))) for name in ["ours.vcf", "peer.vcf"])
+    assert expected and found == expected
 
 
 @pytest.mark.parametrize("name", CALLS)
 @pytest.mark.parametrize(("mixed", "option"), [("true", "+any"), ("false", "+both")])
 def test_joined_records(here, name, mixed, option):
-    here.shell(f"bcftools norm --force -m- {indexed(here, name)} > in.vcf; genomdb load in.vcf")
+    # bcftools 1.16 joins `*` with any type, and does not keep the order or the phase of the alleles that it joins.
+    is_old = here.shell("bcftools --version-only").startswith("1.16")
+    kept = r"grep -vP '\t\*\t'" if is_old else "cat"
+    here.shell(f"bcftools norm --force -m- {indexed(here, name)} | {kept} > in.vcf; genomdb load in.vcf")
     query, command = (
         f"FROM join_multiallelic(variants, mixed => {mixed})",
         f"bcftools norm --force -s -m{option} in.vcf",
     )
-    assert_same(
-        here, query, command, f"{SITE} %QUAL{'[ %GT]' if name == 'phased' else ' %AC %AF[ %GT:%AD:%PL]'}"
-    )
+    pattern = f"{SITE} %QUAL{'[ %GT]' if name == 'phased' else ' %AC %AF[ %GT:%AD:%PL]'}"
+    assert_same(here, query, command, pattern, unphased if is_old else str)
 
 
 @pytest.mark.parametrize("name", CALLS)
@@ -98,7 +106,7 @@ def test_a_wrong_ref(here, action, letter):
 @pytest.mark.parametrize(
     ("arguments", "options"),
     [
-        ("", "-s -"),
+        ("", ""),
         (", sample => 'HG00096'", "-s HG00096 -I"),
         (", sample => 'HG00096', haplotype => 1", "-s HG00096 -H 1"),
         (", sample => 'NA19017', haplotype => 2", "-s NA19017 -H 2"),
@@ -106,7 +114,8 @@ def test_a_wrong_ref(here, action, letter):
 )
 def test_the_sequence_of_a_sample(here, arguments, options):
     here.rows(f"COPY (FROM consensus('in.vcf.gz', 'r.fa', '22'{arguments})) TO 'ours.fa'")
-    here.shell(f"bcftools consensus -f r.fa {options} in.vcf.gz > peer.fa")
+    here.shell("bcftools view -G -Oz -o sites.vcf.gz in.vcf.gz; tabix sites.vcf.gz")
+    here.shell(f"bcftools consensus -f r.fa {options} {'in' if options else 'sites'}.vcf.gz > peer.fa")
     ours, peer, old = (
         here.shell(f"tail -n +2 {name}.fa | tr -d '\\n' | md5sum") for name in ["ours", "peer", "r"]
     )
