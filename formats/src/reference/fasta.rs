@@ -174,7 +174,9 @@ impl FastaFile {
     pub fn bases(&self, name: &str, bases: Range<u64>) -> Result<String, String> {
         let sequence = self.named(name).and_then(|name| self.0.by_name(name));
         let sequence = sequence.ok_or_else(|| format!("there is no sequence `{name}`"))?;
-        sequence.bases_verbatim(bases).map(|characters| String::from_utf8_lossy(&characters).into_owned())
+        let lossy =
+            |error: std::string::FromUtf8Error| String::from_utf8_lossy(error.as_bytes()).into_owned();
+        sequence.bases_verbatim(bases).map(|characters| String::from_utf8(characters).unwrap_or_else(lossy))
     }
 }
 

@@ -6,7 +6,7 @@ use arrow::{
     array::{Array as _, ArrayRef, BinaryBuilder, StringArray},
     datatypes::Fields,
 };
-use datafusion::common::Result;
+use datafusion::common::{Result, internal_err};
 use genomdb_genome::{
     schema::variant::field_id,
     variant::{FieldMerger, FieldRule, Quantity, Renumbering},
@@ -128,17 +128,18 @@ pub fn joined_line(
             out.push(if end.is_none() { b'\t' } else { b':' });
             let texts = indexes.iter().zip(&calls).map(|(index, call)| call.get((*index)?).copied());
             let is_written = texts.clone().any(|text| text.is_some());
-            values.clear();
-            for (text, (.., renumbering)) in texts.zip(&records).filter_map(|(text, own)| Some((text?, own)))
-            {
-                let start = values.len();
-                values.extend(text.split(|byte| *byte == b',').filter(|_| text != b"."));
-                let mapping = (rule.unwrap_or_default(), *renumbering);
-                merger.add(mapping, (0, start..values.len()), &[], |index| {
-                    values.get(index) != Some(&&b"."[..])
-                });
+            let texts =
+                texts.zip(&records).filter_map(|(text, (.., renumbering))| Some((text?, *renumbering)));
+            match *rule {
+                Some(rule) => put_joined_values((rule, merger), texts, &mut values, &mut out),
+                None => {
+                    let has_value = |text: &&[u8]| !text.iter().all(|byte| matches!(byte, b'.' | b','));
+                    genomdb_kernels::append(
+                        texts.map(|(text, _)| text).find(has_value).unwrap_or(b"."),
+                        &mut out,
+                    );
+                }
             }
-            merger.put_finished(&values, &mut out);
             end = if is_written || end.is_none() { Some(out.len()) } else { end };
         }
         out.truncate(end.unwrap_or(out.len()));
@@ -146,7 +147,24 @@ pub fn joined_line(
     for (id, (rule, ..)) in ids.iter().zip(&fields).filter(|(_, (.., merger))| merger.has_misfit()) {
         warnings.map_or(Ok(()), |warnings| warn_of_misfit(id, rule.unwrap_or_default(), warnings))?;
     }
-    Ok(String::from_utf8_lossy(&out).into_owned())
+    String::from_utf8(out).or_else(|_| internal_err!("a joined line is not UTF-8"))
+}
+
+/// Appends the values of one field of a joined call, given its `texts` in the records; `values` is a buffer.
+fn put_joined_values<'a, 't>(
+    (rule, merger): (FieldRule, &mut FieldMerger<'a>),
+    texts: impl Iterator<Item = (&'t [u8], &'a Renumbering)>,
+    values: &mut Vec<&'t [u8]>,
+    out: &mut Vec<u8>,
+) {
+    values.clear();
+    for (text, renumbering) in texts.filter(|(text, _)| !matches!(text, [b'.'])) {
+        let start = values.len();
+        values.extend(text.split(|byte| *byte == b','));
+        let is_present = |index: usize| !matches!(values.get(index), Some([b'.']));
+        merger.add((rule, renumbering), (0, start..values.len()), &[], is_present);
+    }
+    merger.put_finished(values, out);
 }
 
 /// A field of one line whose values depend on the alleles.

@@ -140,7 +140,7 @@ impl Request {
                 .iter()
                 .try_for_each(|records| self.apply(records.as_struct(), &mut consensus, &mut doubts))?;
             doubts.report(warnings)?;
-            Ok(Some(String::from_utf8_lossy(&consensus.finish()).into_owned()))
+            String::from_utf8(consensus.finish()).map(Some).or_else(|_| internal_err!("bases are ASCII"))
         });
         Ok(Arc::new(sequences.collect::<Result<StringArray>>()?))
     }
