@@ -182,7 +182,7 @@ fn several_files_become_one_or_one_for_each_value() {
     assert_eq!(lines(&path("all.vcf"), "##INFO"), ["##INFO=<ID=X,Number=.,Type=Float,Description=\"x\">"]);
     let by_sample =
         format!("COPY (SELECT * FROM variants WHERE pos < 50) TO '{}' PARTITION BY sample", path("by.vcf"));
-    assert_eq!(said(directory.path(), &["query", &by_sample]), "COPY 4\n");
+    assert_eq!(said(directory.path(), &["query", &by_sample]), message);
     assert_eq!(lines(&path("by.b.vcf"), "chr1")[1], "chr1\t11\t.\tA\tC\t5\tlow\tX=1\tGT\t0|0");
     said(
         directory.path(),
