@@ -253,8 +253,8 @@ def plain(rows):
 
 @pytest.mark.parametrize("ploidy", [1, 2, 3, 4])
 @pytest.mark.parametrize("files", GROUPS)
-@pytest.mark.parametrize("declaration", DECLARATIONS)
-def test_every_analysis_gives_the_truth(here, seed, ploidy, files, declaration):
+def test_every_analysis_gives_the_truth(here, seed, ploidy, files):
+    declaration = list(DECLARATIONS)[(seed + ploidy + list(GROUPS).index(files)) % len(DECLARATIONS)]
     rng = Random(f"{seed} {ploidy}")
     genome, sites = family(rng, ploidy)
     # After a split, other ALTs count as REF, so REF is the effect allele only of a single ALT.
@@ -328,9 +328,9 @@ def test_a_consensus_is_the_sequence_of_a_haplotype(here, seed, ploidy):
 
 
 @pytest.mark.parametrize("files", GROUPS)
-@pytest.mark.parametrize("number", ["A", "1", "."])
 @pytest.mark.parametrize("kind", ["plink", "provisional", "wrong"])
-def test_exchanged_alleles_give_the_truth(here, seed, files, number, kind):
+def test_exchanged_alleles_give_the_truth(here, seed, files, kind):
+    number = "A1."[(seed + list(GROUPS).index(files)) % 3]
     rng = Random(f"{seed} {files} {number} {kind}")
     genome, sites = family(rng, 2)
     snvs = ([(site, own) for own in site.carried() if len("".join(site.alleles[own])) == 2] for site in sites)

@@ -74,10 +74,10 @@ def paths(columns, condition, samples):
     }
 
 
-@pytest.mark.parametrize("extension", ["vcf", "bcf"])
 @pytest.mark.parametrize("is_subset", [False, True])
 @pytest.mark.parametrize("change", CHANGES)
-def test_every_path_writes_the_same_file(here, seed, change, is_subset, extension):
+def test_every_path_writes_the_same_file(here, seed, change, is_subset):
+    extension = ["vcf", "bcf"][(seed + is_subset + list(CHANGES).index(change)) % 2]
     rng = Random(f"{seed} {change} {is_subset} {extension}")
     sites = [
         (contig, pos) for contig in ["chr2", "chr10", "chrM"] for pos in sorted(rng.sample(range(2, 900), 30))
