@@ -2,7 +2,7 @@
 
 use super::Section;
 
-/// What a field measures of each ALT. It determines the value for a REF that becomes an ALT.
+/// The quantity that a field measures for each ALT. It determines the value for a REF that becomes an ALT.
 #[derive(Clone, Debug, PartialEq, Eq)]
 #[doc(hidden)]
 pub enum Quantity {

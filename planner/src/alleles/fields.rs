@@ -7,8 +7,7 @@ use std::sync::{Arc, LazyLock};
 
 use arrow::{
     array::{
-        Array, ArrayRef, AsArray as _, BooleanArray, Int64Array, ListArray, ListBuilder, StringArray,
-        StringBuilder, new_null_array,
+        Array, ArrayRef, AsArray as _, BooleanArray, Int64Array, ListArray, StringArray, new_null_array,
     },
     buffer::OffsetBuffer,
     compute::{cast, interleave},
@@ -365,15 +364,7 @@ impl<'a> Fields<'a> {
             }
             merger.finish_string()
         });
-        if !data_type.is_list() {
-            return Ok(cast(&texts.collect::<StringArray>(), data_type)?);
-        }
-        let mut lists = ListBuilder::new(StringBuilder::new());
-        for text in texts {
-            lists.append_option(
-                text.as_ref().map(|text| text.split(',').map(|part| (part != ".").then_some(part))),
-            );
-        }
-        Ok(cast(&lists.finish(), data_type)?)
+        let texts: ArrayRef = Arc::new(texts.collect::<StringArray>());
+        Ok(if data_type.is_list() { cast(&as_lists(&texts)?, data_type)? } else { cast(&texts, data_type)? })
     }
 }

@@ -97,10 +97,10 @@ fn aligned_records(batch: &Batch, references: &dyn References) -> Result<(ArrayR
     Ok((NewRecord::column(&new)?, lengths))
 }
 
-/// What the comparison with the reference has found so far.
+/// The wrong and the ambiguous REFs that the comparison with the reference has found so far.
 #[derive(Default)]
 struct Findings {
-    /// The number of records that contradict it, and a description of the first.
+    /// The number of records that contradict the reference, and a description of the first.
     wrong: u64,
     first_wrong: String,
     ambiguous: Ambiguous,

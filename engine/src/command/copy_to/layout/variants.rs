@@ -28,9 +28,9 @@ use crate::QueryError;
 #[derive(Clone, Copy, PartialEq, Eq)]
 pub(in super::super) enum AlleleCounts {
     Kept,
-    /// They count the calls that are written.
+    /// AC and AN count the calls that are written.
     Recounted,
-    /// They count other calls, but a copy keeps the values of its query. A note makes its exports count anew.
+    /// AC and AN keep their old values in a copy, whose header gets a note that makes its exports recount them.
     Noted,
 }
 

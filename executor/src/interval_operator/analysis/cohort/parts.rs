@@ -109,10 +109,11 @@ impl Record {
 
     pub(super) fn alternatives(&self) -> impl ExactSizeIterator<Item = &str> + Clone {
         let exchanged = self.exchanged.as_deref().map(|[_, alternative]| alternative.as_str());
-        // A record without ALT, whose only allele becomes one, has no element to map.
-        let own = alternatives(&self.part.alternatives, self.row);
-        (0..exchanged.map_or(own.len(), |_| 1))
-            .map(move |index| exchanged.or(own.clone().nth(index)).unwrap_or("."))
+        let texts = self.part.alternatives.values().as_string::<i32>();
+        let text = |index| if texts.is_valid(index) { texts.value(index) } else { "." };
+        // An exchanged record has one ALT, even if it was stored without any.
+        let indexes = if exchanged.is_some() { 0..1 } else { elements(&self.part.alternatives, self.row) };
+        indexes.map(move |index| exchanged.unwrap_or_else(|| text(index)))
     }
 
     /// Returns the values of the alleles, REF first, in the order of the numbers in the record's calls.

@@ -25,6 +25,9 @@ use genomdb_planner::{
 use super::groups::{Group, Row};
 use crate::interval_operator::analysis::{renumbered, united};
 
+const DIFFERENT_SAMPLES: &str =
+    "`join_multiallelic` found records of one position with different samples; merge them with cohort(…)";
+
 /// The rows of one batch of the result.
 pub(super) struct Joined<'a> {
     rows: &'a [Row],
@@ -212,9 +215,7 @@ impl<'a> Joined<'a> {
         for group in self.indexed() {
             let first = group.first().map_or(0, |(index, _)| *index);
             if group.iter().skip(1).any(|(index, _)| *names(*index) != *names(first)) {
-                return exec_err!(
-                    "`join_multiallelic` found records of one position with different samples; merge them with cohort(…)"
-                );
+                return exec_err!("{DIFFERENT_SAMPLES}");
             }
             for offset in 0..entries(first).len() {
                 origins.extend(
@@ -317,9 +318,7 @@ impl<'a> Joined<'a> {
             true
         });
         if has_others {
-            return exec_err!(
-                "`join_multiallelic` found records of one position with different samples; merge them with cohort(…)"
-            );
+            return exec_err!("{DIFFERENT_SAMPLES}");
         }
         pairs.report(self.warnings)?;
         let keys = take(&old.keys, &self.first_rows(), None)?.as_primitive().clone();
