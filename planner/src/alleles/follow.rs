@@ -7,7 +7,7 @@ use arrow::{
         Array as _, ArrayRef, AsArray as _, BooleanArray, Int64Array, LargeBinaryArray, MapArray,
         StringArray, StructArray,
     },
-    buffer::OffsetBuffer,
+    buffer::{BooleanBuffer, OffsetBuffer},
     compute::{cast, kernels::zip::zip},
     datatypes::DataType,
 };
@@ -18,7 +18,7 @@ use datafusion::{
 };
 use genomdb_genome::{
     schema::ROW_LINE,
-    variant::{Calls, Section},
+    variant::{Calls, PROVISIONAL, Section},
 };
 
 use super::{FieldRules, Fields, Origin, lines, records::NewRecord};
@@ -37,6 +37,18 @@ pub(crate) const FOLLOW_ALLELES: &str = "follow_alleles";
 
 pub(crate) fn function(rules: FieldRules) -> Internal {
     Internal::new(FOLLOW_ALLELES, move |batch| follow(batch, &rules))
+}
+
+/// As [`function`], for an INFO whose REF has been compared with a reference, and so is no longer provisional.
+pub(crate) fn confirming(rules: FieldRules) -> Internal {
+    Internal::new(FOLLOW_ALLELES, move |batch| {
+        let (fields, mut columns, nulls) = follow(batch, &rules)?.as_struct().clone().into_parts();
+        if let Some(flags) = fields.find(PROVISIONAL).and_then(|(index, _)| columns.get_mut(index)) {
+            *flags =
+                Arc::new(BooleanArray::new(BooleanBuffer::new_unset(flags.len()), flags.nulls().cloned()));
+        }
+        Ok(Arc::new(StructArray::try_new(fields, columns, nulls)?))
+    })
 }
 
 /// Returns the call for packed genotypes.

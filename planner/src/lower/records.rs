@@ -175,10 +175,9 @@ impl Lower<'_> {
         let (record, replaced) = self.new_record(columns, step, &call, span)?;
         let own = columns.iter().map(|(own, _)| sql::SelectItem::UnnamedExpr(column(&own.name)));
         let inner = sql::Select { projection: own.chain([item(record, ADDED)]).collect(), ..all_of(table) };
+        let confirms = matches!(step, Step::LeftAlign(..)) && may_be_provisional(columns);
         let renumbers = match step {
-            Step::LeftAlign(_, check) => {
-                CheckRef::parse(check) == Some(CheckRef::Swap) || may_be_provisional(columns)
-            }
+            Step::LeftAlign(_, check) => confirms || CheckRef::parse(check) == Some(CheckRef::Swap),
             _ => true,
         };
         let has_source = columns.iter().any(|(own, _)| own.name == "source");
@@ -186,8 +185,10 @@ impl Lower<'_> {
             let expr = match rules {
                 Some(rules) if renumbers || depends_on_position(rules, data_type) => {
                     let source = (has_source && rules.declared.depend_on_source()).then_some("source");
+                    let function =
+                        if confirms && name == "info" { follow::confirming } else { follow::function };
                     call(
-                        follow::function(rules.clone()),
+                        function(rules.clone()),
                         [name, ADDED].into_iter().chain(source).map(column).collect(),
                     )
                 }

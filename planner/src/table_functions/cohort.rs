@@ -32,8 +32,6 @@ use super::{
 use crate::{
     alleles::describe::{described, has_provisional},
     column_metadata::field_keys::MERGED,
-    expressions::has_expr,
-    functions::references::{LEFT_ALIGNED, LEFT_ALIGNED_OR_SKIPPED},
     functions::{calls_of, internal::Internal},
     interval_node::{
         IntervalNode,
@@ -143,11 +141,7 @@ fn needs_single_alts(rows: &LogicalPlan, [info, format]: &[FieldDefinitions; 2])
 }
 
 fn is_provisional(rows: &LogicalPlan) -> Expr {
-    let normalizes = |expr: &Expr| matches!(expr, Expr::ScalarFunction(call) if [LEFT_ALIGNED, LEFT_ALIGNED_OR_SKIPPED].contains(&call.func.name()));
-    let has = |test: &dyn Fn(&LogicalPlan) -> Result<bool>| rows.exists(test).unwrap_or(false);
-    let is_checked =
-        has(&|node| has_expr(node, &normalizes)) && !has(&|node| Ok(matches!(node, LogicalPlan::Union(_))));
-    let info = column(rows, "info").filter(|_| !is_checked && has_provisional(&fields_of(rows, "info")));
+    let info = column(rows, "info").filter(|_| has_provisional(&fields_of(rows, "info")));
     info.map_or(lit(false), |info| get_field(info, PROVISIONAL))
 }
 
