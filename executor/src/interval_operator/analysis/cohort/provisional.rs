@@ -17,37 +17,49 @@ pub(super) fn align(records: &mut [Record], sources: &[Source], ambiguous: &mut 
         let order = sources.get(head.source).map(Source::order);
         (head.is_provisional, head.kind != RecordKind::Variant, order, head.source, part.number, *row)
     });
-    let (mut strands, mut indels) = (false, false);
-    for index in 1..records.len() {
-        let (earlier, [record, ..]) = records.split_at_mut(index) else { break };
-        let others = Vec::from_iter(earlier.iter().filter(|other| other.head.source != record.head.source));
-        if !record.head.is_provisional || others.is_empty() || record.alternatives().len() > 1 {
-            continue;
-        }
-        let known = || others.iter().flat_map(|other| other.alleles());
-        let own = record.alleles().next();
-        let is_new = own.is_some_and(|own| !known().any(|other| other.is_same(&own)));
-        strands |= own.is_some_and(|own| own.is_strand_ambiguous());
-        let reference = match others
-            .iter()
-            .find(|other| !agree(other.reference().as_bytes(), record.reference().as_bytes()))
+    let (mut found, mut distinct) = (Ambiguous::default(), Vec::<Record>::new());
+    for record in records.iter_mut() {
+        let others = Vec::from_iter(distinct.iter().filter(|other| other.head.source != record.head.source));
+        if record.head.is_provisional
+            && !others.is_empty()
+            && record.alternatives().len() <= 1
+            && let Some(reference) = new_reference(record, &others, &mut found)
         {
-            Some(other) => other_reference(record, other),
-            None => own.filter(|_| is_new).and_then(|own| {
-                indels |= known().any(|other| other.is_inverse(&own));
-                known().any(|other| other.is_exchanged(&own)).then(|| own.text.to_owned())
-            }),
-        };
-        if let Some(reference) = reference {
             (record.head.kind, record.head.end) =
                 (RecordKind::Variant, record.head.start + reference.len() as i64);
             record.exchanged = Some(Arc::new([reference, record.reference().to_owned()]));
         }
+        // Two equal records of different files stand for all: one of them is of another file than any later record.
+        let mut equal = distinct.iter().filter(|other| has_same_alleles(other, record));
+        if equal.next().is_none_or(|first| first.head.source != record.head.source) && equal.next().is_none()
+        {
+            distinct.push(record.clone());
+        }
     }
     if records.iter().any(|record| record.head.is_selected) {
-        ambiguous.strands += u64::from(strands);
-        ambiguous.indels += u64::from(indels);
+        ambiguous.strands += found.strands.min(1);
+        ambiguous.indels += found.indels.min(1);
     }
+}
+
+fn has_same_alleles(one: &Record, other: &Record) -> bool {
+    (one.head.kind, one.head.is_provisional, one.reference())
+        == (other.head.kind, other.head.is_provisional, other.reference())
+        && one.alternatives().eq(other.alternatives())
+}
+
+/// Returns the REF that a provisional record needs to agree with the `others`, unless it has that one.
+fn new_reference(record: &Record, others: &[&Record], found: &mut Ambiguous) -> Option<String> {
+    let own = record.alleles().next();
+    found.strands += u64::from(own.is_some_and(|own| own.is_strand_ambiguous()));
+    let contradicts = |other: &&&Record| !agree(other.reference().as_bytes(), record.reference().as_bytes());
+    if let Some(other) = others.iter().find(contradicts) {
+        return other_reference(record, other);
+    }
+    let known = || others.iter().flat_map(|other| other.alleles());
+    let own = own.filter(|own| !known().any(|other| other.is_same(own)))?;
+    found.indels += u64::from(known().any(|other| other.is_inverse(&own)));
+    known().any(|other| other.is_exchanged(&own)).then(|| own.text.to_owned())
 }
 
 /// Returns the new REF of a record that contradicts an `other`; `None` if an exchange does not explain that.
