@@ -9,7 +9,10 @@ use arrow::{
     datatypes::{DataType, Float64Type, SchemaRef},
 };
 use datafusion::common::{Result, exec_err};
-use genomdb_genome::variant::{Calls, Genotype, Roster, alleles};
+use genomdb_genome::{
+    schema::variant::field_id,
+    variant::{Calls, Genotype, Roster, Shape, ValueKind, alleles},
+};
 use genomdb_planner::{alleles::elements, genotypes::PackedArray, table_functions::WeightModel};
 
 use super::matching::Effect;
@@ -25,13 +28,15 @@ pub(super) struct Genotypes {
 impl Genotypes {
     pub(super) fn new(packed: &ArrayRef, maps: Option<&ArrayRef>) -> Result<Self> {
         let dosages = maps.and_then(|maps| {
-            // If the first file has single dosages, only a view has the lists of the others.
-            let (calls, names) =
-                (maps.as_map().values().as_struct(), ["DS:Float[]", "DS:Integer[]", "DS:Float", "DS"]);
-            let lists = cast(
-                names.into_iter().find_map(|name| calls.column_by_name(name))?,
-                &DataType::new_list(DataType::Float64, true),
-            );
+            // Files that declare DS differently give it several views, and the widest has the values of all.
+            let calls = maps.as_map().values().as_struct();
+            let views =
+                calls.fields().iter().zip(calls.columns()).filter(|(own, _)| field_id(own.name()) == "DS");
+            let (_, widest) = views.max_by_key(|(own, _)| {
+                let Shape { kind, is_list } = Shape::of(own.data_type());
+                (kind != ValueKind::Text, is_list, kind)
+            })?;
+            let lists = cast(widest, &DataType::new_list(DataType::Float64, true));
             Some(lists.map(|lists| (maps.as_map().offsets().clone(), lists.as_list().clone())))
         });
         Ok(Self { packed: PackedArray::of(packed)?, dosages: dosages.transpose()? })
