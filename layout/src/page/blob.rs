@@ -1,6 +1,6 @@
 //! Bytes inside a page: as they are, or through zstd where that is smaller.
 
-use std::cell::RefCell;
+use std::{borrow::Cow, cell::RefCell};
 
 use crate::{
     LayoutError,
@@ -22,10 +22,15 @@ thread_local! {
 
 /// Appends `bytes`, compressed at `level` where it helps.
 pub(crate) fn encode(bytes: &[u8], level: i32, out: &mut Vec<u8>) {
+    encode_below(bytes, level, bytes.len(), out);
+}
+
+/// Appends `bytes`, compressed at `level` if they then take less than a `size`.
+pub(crate) fn encode_below(bytes: &[u8], level: i32, size: usize, out: &mut Vec<u8>) {
     if bytes.len() >= ZSTD_FROM
         && !super::Uncompressed::is_enabled()
         && let Some(compressed) = compress(bytes, level)
-        && compressed.len() < bytes.len()
+        && compressed.len() < size
     {
         out.push(ZSTD);
         put_varint(out, bytes.len() as u64);
@@ -53,10 +58,15 @@ fn compress(bytes: &[u8], level: i32) -> Option<Vec<u8>> {
 
 /// Reads what [`encode`] wrote, which must not be longer than `max`.
 pub(crate) fn decode(cursor: &mut Cursor<'_>, max: usize) -> Result<Vec<u8>, LayoutError> {
+    read(cursor, max).map(Cow::into_owned)
+}
+
+/// As [`decode`], without a copy of bytes that are not compressed.
+pub(crate) fn read<'a>(cursor: &mut Cursor<'a>, max: usize) -> Result<Cow<'a, [u8]>, LayoutError> {
     match cursor.u8()? {
         RAW => {
             let bytes = cursor.bytes()?;
-            if bytes.len() > max { Err(cursor.corrupt("its bytes are too many")) } else { Ok(bytes.to_vec()) }
+            if bytes.len() > max { Err(cursor.corrupt("its bytes are too many")) } else { Ok(bytes.into()) }
         }
         ZSTD => {
             let length = cursor.number(max.min(COLUMN_BYTES_MAX))?;
@@ -65,7 +75,7 @@ pub(crate) fn decode(cursor: &mut Cursor<'_>, max: usize) -> Result<Vec<u8>, Lay
                 return Err(cursor.corrupt("its length is impossible"));
             }
             let bytes = decompress(compressed, length).filter(|bytes| bytes.len() == length);
-            bytes.ok_or_else(|| cursor.corrupt("its compressed bytes are damaged"))
+            bytes.map(Cow::Owned).ok_or_else(|| cursor.corrupt("its compressed bytes are damaged"))
         }
         _ => Err(cursor.corrupt("its compression is unknown")),
     }

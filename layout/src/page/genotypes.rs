@@ -5,6 +5,8 @@
 
 mod encode;
 
+use std::borrow::Cow;
+
 use arrow_array::LargeBinaryArray;
 use arrow_buffer::OffsetBuffer;
 pub(crate) use encode::{encode_codes, encode_counts};
@@ -85,11 +87,11 @@ impl Counts {
         page: Option<&mut Cursor<'_>>,
         subset: Option<&SampleSubset>,
     ) -> Result<LargeBinaryArray, LayoutError> {
-        let mut streams = [Vec::new(), Vec::new(), Vec::new()];
+        let mut streams = <[Cow<'_, [u8]>; 3]>::default();
         if let Some(page) = page {
             streams
                 .iter_mut()
-                .try_for_each(|stream| blob::decode(page, COLUMN_BYTES_MAX).map(|bytes| *stream = bytes))?;
+                .try_for_each(|stream| blob::read(page, COLUMN_BYTES_MAX).map(|bytes| *stream = bytes))?;
         }
         let [numbers, codes, words] = streams.each_ref().map(|stream| Cursor::new("genotypes", stream));
         let (numbers, codes) = (numbers.small_varints()?, codes.small_varints()?);

@@ -17,6 +17,8 @@ const COMPARED_MAX: usize = 96;
 const DIFFERING_ONE_IN: usize = 8;
 /// The words by which two planes are compared first.
 const PROBES: usize = 4;
+/// So many bytes of words stay uncompressed unless that saves a quarter: decompression would take most of a scan's time.
+const MANY_WORD_BYTES: usize = 32 << 10;
 const ZSTD_LEVEL: i32 = 1;
 
 /// Appends the palettes and counts of packed `rows`.
@@ -64,8 +66,13 @@ pub(crate) fn encode_codes(rows: &Strings, is_small: bool, out: &mut Vec<u8>) ->
             planes.push(own);
         }
     }
-    for stream in [&numbers, &codes, &words] {
-        if is_small { blob::encode(stream, ZSTD_LEVEL, out) } else { blob::encode_fast(stream, out) }
+    let worthwhile = if words.len() < MANY_WORD_BYTES { words.len() } else { words.len() / 4 * 3 };
+    for (stream, size) in [(&numbers, numbers.len()), (&codes, codes.len()), (&words, worthwhile)] {
+        if is_small {
+            blob::encode_below(stream, ZSTD_LEVEL, size, out)
+        } else {
+            blob::encode_fast(stream, out)
+        }
     }
     !numbers.is_empty()
 }
