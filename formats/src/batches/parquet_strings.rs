@@ -72,7 +72,12 @@ fn strings(coded: &DictionaryArray<Int32Type>) -> Result<StringArray, ArrowError
                 while bytes.len() < end {
                     bytes.extend_from_within(start..bytes.len().min(start + end - bytes.len()));
                 }
-                ends.extend((1..keys.len() + 1).map(|count| (start + count * length) as i32));
+                // Sums of 32 bits become vector instructions. An overflow is refused below.
+                let mut last = start as i32;
+                ends.extend(keys.iter().map(|_| {
+                    last = last.wrapping_add(length as i32);
+                    last
+                }));
             }
             _ => ends.extend(keys.iter().zip(first..).map(|(key, row)| {
                 if nulls.as_ref().is_none_or(|nulls| nulls.is_valid(row)) {

@@ -3,7 +3,7 @@
 use std::{ops::Range, sync::Arc};
 
 use arrow_array::{Array, Int32Array, Int64Array, StringArray, UInt8Array, UInt16Array, UInt64Array};
-use arrow_buffer::{Buffer, NullBuffer, OffsetBuffer, ScalarBuffer};
+use arrow_buffer::{BooleanBuffer, Buffer, NullBuffer, OffsetBuffer, ScalarBuffer};
 use genomdb_genome::{alignment::Cigar, put_decimal};
 
 use super::{BlockReader, Column, RowRanges, reader::offsets};
@@ -295,7 +295,17 @@ fn position_nulls(values: &[i64]) -> Option<NullBuffer> {
 /// Returns a validity buffer; `None` where every row is valid.
 pub(super) fn nulls(valid: impl Iterator<Item = bool> + Clone) -> Option<NullBuffer> {
     // A loop without an early end is vectorised.
-    (!valid.clone().fold(true, |all, valid| all & valid)).then(|| valid.collect())
+    if valid.clone().fold(true, |all, valid| all & valid) {
+        return None;
+    }
+    let mut flags = Vec::from_iter(valid.map(u8::from));
+    let rows = flags.len();
+    flags.resize(rows.next_multiple_of(8), 0);
+    // The product gathers the lowest bit of each of eight bytes in its highest byte.
+    let bits =
+        flags.as_chunks().0.iter().map(|own| u64::from_le_bytes(*own).wrapping_mul(0x0102_0408_1020_4080));
+    let bytes = Vec::from_iter(bits.map(|bits| (bits >> 56) as u8));
+    Some(BooleanBuffer::new(Buffer::from_vec(bytes), 0, rows).into())
 }
 
 /// Returns the offsets of an Arrow array; `None` where they are beyond its 2^31.

@@ -195,6 +195,7 @@ fn decode_plain<T: Whole>(cursor: &mut Cursor<'_>, count: usize) -> Result<Vec<T
 }
 
 /// Adds the least value to each distance; where the largest fits, all do, and no more is checked.
+#[multiversion::multiversion(targets("x86_64+avx2"))]
 fn lift<T: Whole, D: Copy + Ord>(
     cursor: &Cursor<'_>,
     min: i64,

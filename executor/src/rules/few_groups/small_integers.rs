@@ -51,6 +51,10 @@ impl SmallIntegers {
                 .filter(|(_, is_valid)| !is_valid)
                 .for_each(|(group, _)| *group = UNKNOWN);
         }
+        // A loop without an early end is vectorised. No group has the highest bit.
+        if groups.iter().fold(0, |bits, group| bits | group) != UNKNOWN {
+            return Ok(true);
+        }
         let unknown =
             Vec::from_iter((0..).zip(&*groups).filter(|(_, own)| **own == UNKNOWN).map(|(row, _)| row));
         let slot_of = |row: u32| key.is_valid(row as usize).then(|| slot(key.value(row as usize)));
