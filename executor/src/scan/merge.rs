@@ -1,6 +1,6 @@
 //! Blocks of several sources, in order of their first starts, merged into rows in order of (contig, start).
 
-use std::sync::Arc;
+use std::{ops::Range, sync::Arc};
 
 use arrow::{
     array::{Array, Int64Array, RecordBatch},
@@ -160,32 +160,36 @@ fn flush(
     bound: Option<(SortKey, usize)>,
     schema: &SchemaRef,
 ) -> Result<Option<RecordBatch>> {
-    let mut rows: Vec<((SortKey, usize), usize, usize)> = Vec::new();
+    // The rows of a block that have one position stay together, as the calls of a variant do.
+    let mut runs: Vec<((SortKey, usize), usize, Range<usize>)> = Vec::new();
     for (number, Pending { rows: block, next }) in pending.iter_mut().enumerate() {
         while *next < block.starts.len() {
-            let sort_key = (sort_key(block.contig, start(&block.starts, *next)), block.source);
+            let (first, position) = (*next, start(&block.starts, *next));
+            let sort_key = (sort_key(block.contig, position), block.source);
             // At the same position in the same source, the earlier block comes first.
             if bound.is_some_and(|bound| bound < sort_key) {
                 break;
             }
-            rows.push((sort_key, number, *next));
-            *next += 1;
+            *next +=
+                (first..block.starts.len()).take_while(|row| start(&block.starts, *row) == position).count();
+            runs.push((sort_key, number, first..*next));
         }
     }
-    if rows.is_empty() {
+    if runs.is_empty() {
         return Ok(None);
     }
     // The sort is stable: rows of one block are in order already.
-    rows.sort_by_key(|&(sort_key, number, _)| (sort_key, number));
+    runs.sort_by_key(|&(sort_key, number, _)| (sort_key, number));
+    let count = runs.iter().map(|(.., rows)| rows.len()).sum();
     let merged = if schema.fields().is_empty() {
-        let options = arrow::array::RecordBatchOptions::new().with_row_count(Some(rows.len()));
+        let options = arrow::array::RecordBatchOptions::new().with_row_count(Some(count));
         RecordBatch::try_new_with_options(Arc::clone(schema), Vec::new(), &options)?
     } else {
         // Of many blocks few may have rows that leave.
         let mut positions: Vec<Option<usize>> = vec![None; pending.len()];
         let mut batches: Vec<&RecordBatch> = Vec::new();
-        let mut indices = Vec::with_capacity(rows.len());
-        for (_, number, row) in rows {
+        let mut indices = Vec::with_capacity(count);
+        for (_, number, rows) in runs {
             let (Some(position), Some(block)) = (positions.get_mut(number), pending.get(number)) else {
                 continue;
             };
@@ -193,7 +197,7 @@ fn flush(
                 batches.push(&block.rows.batch);
                 batches.len() - 1
             });
-            indices.push((position, row));
+            indices.extend(rows.map(|row| (position, row)));
         }
         interleave_record_batch(&batches, &indices)?
     };

@@ -1,9 +1,10 @@
 //! Functions of the alleles of a variant.
 
-use std::{fmt::Write as _, sync::Arc};
+use std::sync::Arc;
 
 use arrow::{
-    array::{Array, ArrayRef, AsArray, BooleanArray, ListArray, StringArray, StringBuilder},
+    array::{Array, ArrayRef, AsArray, BooleanArray, ListArray, StringArray},
+    buffer::{NullBuffer, OffsetBuffer},
     compute::cast,
     datatypes::DataType,
 };
@@ -226,29 +227,52 @@ fn normalized(arguments: &Arguments<'_>) -> Result<ArrayRef> {
 fn genotype_bases(arguments: &Arguments<'_>) -> Result<ArrayRef> {
     let (genotypes, Alleles { references, lists, strings }) =
         (arguments.text(0)?, Alleles::new(arguments, 1)?);
-    let mut texts = StringBuilder::with_capacity(genotypes.len(), genotypes.value_data().len());
+    let (mut bytes, mut lengths) =
+        (Vec::with_capacity(genotypes.value_data().len()), Vec::with_capacity(genotypes.len()));
     for (row, (genotype, reference)) in genotypes.iter().zip(&references).enumerate() {
-        let Some((genotype, reference)) = genotype.zip(reference) else {
-            texts.append_null();
-            continue;
-        };
-        for part in genotype.split_inclusive(['/', '|']) {
-            let (number, separator) = part.split_at(part.trim_end_matches(['/', '|']).len());
-            let allele = match number
-                .parse::<usize>()
-                .map(|own| own.checked_sub(1).map(|own| elements(&lists, row).nth(own)))
+        let start = bytes.len();
+        if let Some((genotype, reference)) = genotype.zip(reference) {
+            let alternative =
+                |number: usize| Some(value(&strings, elements(&lists, row).nth(number - 1)?).unwrap_or("."));
+            if put_bases(
+                genotype.as_bytes(),
+                |number| if number == 0 { Some(reference) } else { alternative(number) },
+                &mut bytes,
+            )
+            .is_none()
             {
-                Err(_) => number,
-                Ok(None) => reference,
-                Ok(Some(Some(index))) => value(&strings, index).unwrap_or("."),
-                Ok(Some(None)) => return exec_err!("the genotype `{genotype}` has an allele that ALT lacks"),
-            };
-            // Writing into memory does not fail.
-            _ = texts.write_str(allele).and_then(|()| texts.write_str(separator));
+                return exec_err!("the genotype `{genotype}` has an allele that ALT lacks");
+            }
         }
-        texts.append_value("");
+        lengths.push(bytes.len() - start);
     }
-    Ok(Arc::new(texts.finish()))
+    let Ok(offsets) = OffsetBuffer::try_from_lengths(lengths) else {
+        return exec_err!("the genotypes are too long");
+    };
+    let nulls = NullBuffer::union(genotypes.nulls(), references.nulls());
+    Ok(Arc::new(StringArray::try_new(offsets, bytes.into(), nulls)?))
+}
+
+/// Appends a genotype with each number replaced by its `allele`; `None` if one has none.
+#[inline]
+fn put_bases<'a>(
+    genotype: &[u8],
+    allele: impl Fn(usize) -> Option<&'a str>,
+    out: &mut Vec<u8>,
+) -> Option<()> {
+    let mut number = None;
+    for &byte in genotype {
+        if byte.is_ascii_digit() {
+            number = Some(number.unwrap_or(0_usize).saturating_mul(10).saturating_add((byte - b'0').into()));
+            continue;
+        }
+        if let Some(number) = number.take() {
+            genomdb_kernels::append(allele(number)?.as_bytes(), out);
+        }
+        out.push(byte);
+    }
+    genomdb_kernels::append(number.map_or(Some(""), allele)?.as_bytes(), out);
+    Some(())
 }
 
 fn matches(arguments: &Arguments<'_>) -> Result<ArrayRef> {
