@@ -13,7 +13,7 @@ use arrow_array::{
 use arrow_cast::{CastOptions, cast_with_options};
 use arrow_schema::DataType;
 use genomdb_genome::{
-    put_integer,
+    put_decimal, put_integer,
     variant::{Shape, ValueKind},
 };
 
@@ -160,6 +160,7 @@ impl Cells {
     }
 
     /// Whether a row has neither a value nor a list of some.
+    #[inline(always)]
     pub(super) fn is_missing(&self, row: usize) -> bool {
         match self {
             Self::Flags(flags) => flags.is_null(row),
@@ -199,7 +200,7 @@ impl Cells {
             Self::Flags(flags) => out.push(b'0' + u8::from(flags.value(row))),
             Self::Integers(integers) => put_integer(integers.value(row), out),
             Self::Singles(floats) => put_float(floats.value(row), out),
-            Self::Doubles(floats) => put_float(floats.value(row), out),
+            Self::Doubles(floats) => put_double(floats.value(row), out),
             Self::Strings(strings) => return put_string(strings.value(row).as_bytes(), reserved, out),
             Self::Lists(lists, cells) => {
                 let items = items(lists.value_offsets(), row);
@@ -254,6 +255,26 @@ impl Cells {
     }
 }
 
+/// As [`put_float`], but faster for a number with at most four decimals, as most of those in files are.
+fn put_double(value: f64, out: &mut Vec<u8>) {
+    const UNIT: u64 = 10_000;
+    // Below this size, no two numbers with four decimals are read as the same one.
+    const SIZE_MAX: f64 = 1e11;
+    let scaled = (value.abs() * UNIT as f64 + 0.5) as u64;
+    if value.abs() >= SIZE_MAX || scaled as f64 / UNIT as f64 != value.abs() {
+        return put_float(value, out);
+    }
+    out.extend(value.is_sign_negative().then_some(b'-'));
+    put_decimal(scaled / UNIT, out);
+    if !scaled.is_multiple_of(UNIT) {
+        // The leading 1 keeps the zeros after the point, and becomes the point.
+        let point = out.len();
+        put_decimal(UNIT + scaled % UNIT, out);
+        out.get_mut(point).into_iter().for_each(|byte| *byte = b'.');
+        while out.pop_if(|byte| *byte == b'0').is_some() {}
+    }
+}
+
 /// Appends the fewest digits that are read as the same number.
 fn put_float<T: Copy + Into<f64> + Display + LowerExp>(value: T, out: &mut Vec<u8>) {
     let size = value.into().abs();
@@ -292,6 +313,19 @@ mod tests {
     use arrow_array::types::Float64Type;
 
     use super::*;
+
+    #[test]
+    fn a_short_number_is_written_as_any_other() {
+        let short = (0..30_000_i64)
+            .flat_map(|own| [own, -own * 37, own * 33_333_333_343])
+            .map(|own| own as f64 / 1e4);
+        for value in short.chain([-0.0, 5e-5, 0.1 + 0.2, 1e11, 1e300, f64::INFINITY, f64::NAN]) {
+            let (mut fast, mut general) = (Vec::new(), Vec::new());
+            put_double(value, &mut fast);
+            put_float(value, &mut general);
+            assert_eq!(fast, general, "{value}");
+        }
+    }
 
     #[test]
     fn a_spelling_stays_only_with_its_value() {
