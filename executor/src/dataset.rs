@@ -12,11 +12,11 @@ use std::{
 
 use arrow::array::{ArrayRef, StringArray};
 use datafusion::{common::Result, logical_expr::Expr};
-use genomdb_genome::notes::Note;
+use genomdb_genome::{notes::Note, variant::Section};
 use genomdb_layout::{
     LayoutError,
     block::BlockReader,
-    block::{BlockEntry, Field, SampleParts},
+    block::{BlockEntry, Field, NamedColumn, SampleParts},
     catalog::{SourceSummary, TableEntry, TableKind},
     index::{IndexPage, IndexSummary},
     key::SourceId,
@@ -33,6 +33,14 @@ use crate::{
     columns::{Columns, View, name_selection::NameSelection},
     error::{ExecutorError, HexKey},
 };
+
+/// The part of the calls that an export takes from the lines of its variants.
+#[derive(Clone, Copy)]
+pub(crate) enum LineCalls<'a> {
+    None,
+    /// All but the values of the FORMAT fields with these IDs.
+    Without(&'a [String]),
+}
 
 /// A table of one catalog version.
 #[derive(Debug)]
@@ -55,6 +63,10 @@ pub(crate) struct Dataset {
     /// The names that bigBed sources give their own columns.
     column_names: OnceLock<BTreeMap<usize, Vec<String>>>,
     metadata: OnceLock<TableMetadata>,
+    /// The results of [`short_extents`](crate::scan::short_extents) for the sources that were searched.
+    pub(crate) short_extents: Arc<Mutex<BTreeMap<usize, Option<bool>>>>,
+    /// The stored names of the FORMAT fields whose values lines may lack.
+    pub(crate) omitted_fields: Vec<u64>,
     /// The files, if the rows are not stored but read directly.
     pub(crate) files: Option<Arc<dyn FileTable>>,
 }
@@ -98,6 +110,8 @@ impl Dataset {
             samples: Mutex::default(),
             column_names: OnceLock::new(),
             metadata: OnceLock::new(),
+            short_extents: Arc::default(),
+            omitted_fields: Vec::new(),
             files,
             entry,
             store,
@@ -107,10 +121,13 @@ impl Dataset {
     }
 
     /// Returns the same records with the columns from which files are written again; for calls, their variants.
-    pub(crate) fn with_lines(&self, needs_calls: bool) -> Self {
-        let sites = self.store.sites.filter(|_| !needs_calls);
+    pub(crate) fn with_lines(&self, calls: LineCalls<'_>) -> Self {
+        let sites = self.store.sites.filter(|_| matches!(calls, LineCalls::None));
         let mut raw = self.seen_as(if sites.is_some() { View::Sites } else { View::Written });
         raw.store.lines = sites.or(raw.store.packed_lines).unwrap_or(raw.store.lines);
+        if let LineCalls::Without(ids) = calls {
+            raw.omitted_fields = ids.iter().map(|id| NamedColumn::of(Section::Format, id).name).collect();
+        }
         raw
     }
 
@@ -120,6 +137,7 @@ impl Dataset {
         Self {
             contigs: Arc::clone(&self.contigs),
             value_indexes: self.value_indexes.clone(),
+            short_extents: Arc::clone(&self.short_extents),
             ..Self::new((Arc::clone(&self.entry), None), store, view, self.files.clone())
         }
     }

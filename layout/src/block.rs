@@ -26,6 +26,7 @@ mod records;
 mod rows;
 mod selection;
 mod tags;
+mod texts;
 mod typed;
 mod values;
 
@@ -44,6 +45,7 @@ pub use reader::BlockReader;
 pub use rows::RowRanges;
 pub use selection::Selection;
 pub(crate) use tags::put_tag_column;
+pub use texts::Texts;
 pub use typed::IntegerLists;
 
 #[cfg(test)]

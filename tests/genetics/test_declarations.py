@@ -1,5 +1,7 @@
 """What a field or a record means does not depend on how its file declares it."""
 
+import random
+
 import pytest
 
 CHAIN = [["chain 100 1 20 + 0 20 1 20 + 0 20 1"], ["20"], [""]]
@@ -136,8 +138,13 @@ def test_a_provisional_ref_in_a_gap_is_reported(here):
     assert (
         here.values(query.format("variants")) == ["G", "0/0"] and "a provisional REF, which" in here.warnings
     )
-    assert here.values(query.format("normalize(variants, reference => 'r.fa')")) == ["C", "0/0"]
-    assert "a provisional REF, which" not in here.warnings
+    normalized = "normalize(variants, reference => 'r.fa')"
+    here.rows(f"CREATE TABLE copied AS FROM {normalized}")
+    here.rows(f"COPY (FROM {normalized} WHERE pos = 5) TO 'c.vcf'")
+    for table in [normalized, "copied"]:
+        assert here.values(query.format(table)) == ["C", "0/0"]
+        assert "a provisional REF, which" not in here.warnings
+    assert here.values("SELECT ref, info.PR FROM 'c.vcf'") == ["C", False]
 
 
 def test_joined_structural_variants_get_their_ends_back(here):
@@ -172,3 +179,40 @@ def test_a_join_declares_the_fields_that_it_lengthens(here):
 def test_an_added_format_field_must_fit_the_alleles(here, column, reason):
     here.vcf("v.vcf", "a", "1 5 A C,G . GT:AD 0/1:1,2,3", fields="FORMAT/AD,R,Integer")
     assert reason in here.refusal(f"COPY (SELECT *, {column} FROM calls('v.vcf')) TO 'o.vcf'")
+
+
+def test_any_format_fields_are_changed_and_removed_in_calls_of_any_length(here, seed):
+    rng, samples, ids = (
+        random.Random(seed),
+        [f"s{index}" for index in range(20)],
+        ["GT", "AD", "DP", "GQ", "PL"],
+    )
+
+    def call():
+        numbers = [",".join(str(rng.randrange(200)) for _ in range(count)) for count in (2, 1, 1, 3)]
+        return dict(zip(ids, [rng.choice(["0/0", "0|1", "1"]), *numbers[: rng.randrange(5)]], strict=False))
+
+    sites = [[call() for _ in samples] for _ in range(30)]
+    texts = (" ".join(":".join(own.values()) for own in site) for site in sites)
+    records = (f"1 {pos} A G . {':'.join(ids)} {text}" for pos, text in enumerate(texts, 1))
+    here.vcf("v.vcf", " ".join(samples), *records)
+    here.shell("genomdb load v.vcf")
+    for table in ["variants_calls", "calls('v.vcf')", "calls(join_multiallelic(variants))"]:
+        changed, *removed = rng.sample(["DP", "GQ"], 1) + rng.sample(["AD", "PL"], rng.randrange(1, 3))
+        columns = [
+            f'nullif(format.{changed} % 3, 0) AS "{changed}"',
+            *(f'NULL AS "{own}"' for own in removed),
+        ]
+        found = here.export(f"SELECT *, {', '.join(columns)} FROM {table}", "o.vcf")
+        for site, record in zip(sites, found, strict=True):
+            keys, *written = (column.split(":") for column in record.split()[8:])
+            assert not set(keys) & set(removed)
+            for old, new in zip(site, written, strict=True):
+                expected = (
+                    old | {changed: str(int(old.get(changed, 0)) % 3 or ".")} | dict.fromkeys(removed, ".")
+                )
+                assert "" not in new
+                assert (
+                    dict.fromkeys(ids, ".") | dict(zip(keys, new, strict=False))
+                    == dict.fromkeys(ids, ".") | expected
+                )

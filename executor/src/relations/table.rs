@@ -25,7 +25,7 @@ use genomdb_planner::{
 
 use crate::{
     columns::View,
-    dataset::Dataset,
+    dataset::{Dataset, LineCalls},
     scan::{
         TableScanExec, indexed_values, reading_less,
         selection::{Lookup, Selection, sources},
@@ -51,12 +51,12 @@ impl StoredTable {
         self.dataset.is_direct().then(|| (self.dataset.entry.name.as_str(), self))
     }
 
-    /// Returns the table as a file of its records needs it, if these are of a `kind`. Its lines may lack their calls
-    /// unless the file `needs_calls`.
-    pub(crate) fn for_file(&self, kind: TableKind, needs_calls: bool) -> Option<RecordTable> {
+    /// Returns the table as a file of its records needs it, if these are of a `kind`. Its lines may lack whatever
+    /// is not among the `calls`.
+    pub(crate) fn for_file(&self, kind: TableKind, calls: LineCalls<'_>) -> Option<RecordTable> {
         let entry = Some(&self.dataset.entry).filter(|entry| entry.kind == kind)?;
         let dataset = if self.dataset.is_direct() { FILES } else { &entry.dataset };
-        let table = Self::new(Arc::new(self.dataset.with_lines(needs_calls)), self.pushdown);
+        let table = Self::new(Arc::new(self.dataset.with_lines(calls)), self.pushdown);
         let name = TableName { dataset: dataset.to_owned(), name: entry.name.clone() };
         Some(RecordTable { name, source: provider_as_source(Arc::new(table)) })
     }

@@ -45,6 +45,9 @@ pub(super) fn column(
             let Some(summary) = dataset.source(source) else {
                 return Ok(internal_err!("a row has no source")?);
             };
+            let omitted = &dataset.omitted_fields;
+            let narrowed = (!omitted.is_empty()).then(|| reader.omitting(omitted));
+            let reader = narrowed.as_ref().unwrap_or(reader);
             return Ok(Arc::new((dataset.store.lines)(&dataset.entry, summary, reader, rows)?));
         }
         Some(Origin::LongFields(_)) => return Ok(Arc::new(reader.long_fields(rows)?)),

@@ -33,7 +33,10 @@ pub(crate) fn check(selection: &Selection, warnings: &Warnings) -> Result<()> {
         return Ok(());
     }
     for source in selection.names().0.iter() {
-        let verb = match has_short_extent(dataset, *source)? {
+        let known = dataset.short_extents.lock().get(source).copied();
+        let found = known.map_or_else(|| has_short_extent(dataset, *source), Ok)?;
+        dataset.short_extents.lock().insert(*source, found);
+        let verb = match found {
             Some(false) => continue,
             Some(true) => "has",
             None => "may have",

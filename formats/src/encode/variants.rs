@@ -224,6 +224,23 @@ impl<'a> Rows<'a> {
     }
 }
 
+/// Returns the number of ALT alleles of a line.
+fn alt_count(line: &[u8]) -> usize {
+    let alt = line.split(|byte| *byte == b'\t').nth(4).filter(|alt| *alt != b".");
+    alt.map_or(0, |alt| alt.split(|byte| *byte == b',').count())
+}
+
+/// Refuses a `count` of values that does not fit a record with so many ALT `alleles`, if it has any.
+fn check_count(number: Number, alleles: usize, count: usize) -> Result<(), String> {
+    if alleles > 0 && number.value_indexes(1, alleles, count).is_none() {
+        return Err(format!(
+            "{count} values do not fit Number={} with {alleles} alternate alleles",
+            number.letter()
+        ));
+    }
+    Ok(())
+}
+
 /// An INFO or FORMAT field, which has one column for each type that its sources give it.
 struct Field {
     id: String,

@@ -25,6 +25,8 @@ pub struct BlockReader {
     mate_starts: OnceCell<Vec<i64>>,
     pub(super) lists: OnceCell<super::decode_tags::TagLists>,
     pub(super) calls: SharedCalls,
+    /// The stored names of the fields whose texts are not decoded.
+    pub(super) omitted: Vec<u64>,
 }
 
 impl BlockReader {
@@ -40,7 +42,16 @@ impl BlockReader {
             mate_starts: OnceCell::new(),
             lists: OnceCell::new(),
             calls: SharedCalls::default(),
+            omitted: Vec::new(),
         }
+    }
+
+    /// Returns a reader of the same pieces, whose [texts](Self::field_texts) are empty for the fields of some stored `names`.
+    #[doc(hidden)]
+    #[must_use]
+    pub fn omitting(&self, names: &[u64]) -> Self {
+        let (pieces, calls) = (self.pieces.clone(), self.calls.clone());
+        Self { pieces, calls, omitted: names.to_vec(), ..Self::new(self.entry.clone()) }
     }
 
     /// Returns the index's entry for the block.

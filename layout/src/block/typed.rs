@@ -30,7 +30,7 @@ use crate::{
 
 /// The strings of a column, each of which may be a list with commas.
 #[derive(Debug)]
-enum Stored {
+pub(super) enum Stored {
     Strings(StringRows),
     Decimals(DecimalRows),
 }
@@ -328,7 +328,7 @@ impl BlockReader {
     }
 
     /// Reads the page of a column, which must have the rows of which some are selected.
-    fn stored(&self, column: Column, rows: &RowRanges) -> Result<Option<Stored>, LayoutError> {
+    pub(super) fn stored(&self, column: Column, rows: &RowRanges) -> Result<Option<Stored>, LayoutError> {
         if let Column::Named(NamedColumn { name: GT, part }) = column
             && let Some(strings) = self.genotype_strings(part, rows)?
         {

@@ -99,8 +99,8 @@ pub fn joined_line(
     let mut records = Vec::from_iter(lines.iter().filter_map(|(line, renumbering)| {
         // A line with packed genotypes has no columns of samples.
         let mut columns = line.splitn(10, '\t').skip(8);
-        let (ids, calls) = (Vec::from_iter(columns.next()?.split(':')), columns.next()?);
-        Some((ids, genomdb_kernels::split(calls.as_bytes(), b'\t'), *renumbering))
+        let (ids, calls) = (Vec::from_iter(columns.next()?.split(':')), columns.next()?.as_bytes());
+        Some((ids, (calls, genomdb_kernels::positions(calls, *b":\t").chain([calls.len()]), 0), *renumbering))
     }));
     let mut ids = vec!["GT"];
     for id in records.iter().flat_map(|(own, ..)| own) {
@@ -118,9 +118,15 @@ pub fn joined_line(
     let mut out =
         Vec::from_iter(first.split('\t').take(8).chain([ids.join(":").as_str()])).join("\t").into_bytes();
     let (mut calls, mut values) = (vec![Vec::new(); records.len()], Vec::new());
-    while records.iter_mut().zip(&mut calls).all(|((_, columns, _), call)| {
+    out.reserve(lines.iter().map(|(line, _)| line.len()).sum());
+    while records.iter_mut().zip(&mut calls).all(|((_, (bytes, ends, start), _), call)| {
         call.clear();
-        call.extend(columns.next().into_iter().flat_map(|column| genomdb_kernels::split(column, b':')));
+        for end in ends {
+            call.extend(bytes.get(std::mem::replace(start, end + 1)..end));
+            if bytes.get(end) != Some(&b':') {
+                break;
+            }
+        }
         !call.is_empty()
     }) {
         let mut end = None;
@@ -158,7 +164,7 @@ fn put_joined_values<'a, 't>(
     out: &mut Vec<u8>,
 ) {
     values.clear();
-    for (text, renumbering) in texts.filter(|(text, _)| !matches!(text, [b'.'])) {
+    for (text, renumbering) in texts.filter(|(text, _)| !matches!(text, [] | [b'.'])) {
         let start = values.len();
         values.extend(text.split(|byte| *byte == b','));
         let is_present = |index: usize| !matches!(values.get(index), Some([b'.']));

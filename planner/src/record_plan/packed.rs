@@ -7,7 +7,10 @@ use datafusion::{
     common::Result,
     logical_expr::{Expr, LogicalPlan, Projection, expr::ScalarFunction},
 };
-use genomdb_genome::{schema::ROW_LINE, variant::Section};
+use genomdb_genome::{
+    schema::{ROW_FORMATS, ROW_LINE},
+    variant::Section,
+};
 
 use super::RecordPlan;
 use crate::{
@@ -33,6 +36,16 @@ impl RecordPlan {
         let has_only_gt =
             matches!(calls.map(|calls| calls.data_type()), Some(DataType::Struct(own)) if own.len() == 1);
         !(self.is_packed && self.changes("genotypes") && has_only_gt)
+    }
+
+    /// Returns the IDs of the FORMAT fields that the query sets or removes, whatever a line has for them.
+    #[doc(hidden)]
+    pub fn replaced_fields(&self) -> Vec<String> {
+        let added = self.schema().field_with_name(ROW_FORMATS).ok().and_then(|own| calls_of(own.data_type()));
+        match added.map(|call| call.data_type()) {
+            Some(DataType::Struct(fields)) => fields.iter().map(|field| field.name().clone()).collect(),
+            _ => Vec::new(),
+        }
     }
 
     /// Gives the writer packed genotypes, if the calls are those of the scan at the end of a `path`.

@@ -1,11 +1,11 @@
 //! The FORMAT fields that a query adds to the calls of a VCF, changes or removes.
 
-use std::collections::HashMap;
+use std::{collections::HashMap, ops::Range};
 
 use arrow_array::RecordBatch;
 use genomdb_genome::{schema::ROW_FORMATS, variant::Number};
 
-use super::{Field, calls::put_column, samples::Samples};
+use super::{Field, alt_count, calls::put_column, check_count, samples::Samples};
 use crate::{Fault, encode::cells::Maps, packed_line};
 
 /// The added fields of a batch.
@@ -15,10 +15,10 @@ pub(super) struct AddedFields<'a> {
     fields: Vec<Field>,
 }
 
-/// The origin of one field of the new calls.
+/// The origin of some fields of the new calls.
 enum Origin<'a> {
-    /// The index in the old FORMAT.
-    Line(usize),
+    /// The indexes in the old FORMAT.
+    Line(Range<usize>),
     Added(&'a Field),
 }
 
@@ -38,23 +38,16 @@ impl<'a> AddedFields<'a> {
         line: &[u8],
         numbers: &HashMap<String, Number>,
     ) -> Result<(), Fault> {
-        let alt = genomdb_kernels::split(line, b'\t').nth(4).filter(|alt| *alt != b".");
-        let (alleles, mut text) =
-            (alt.map_or(0, |alt| genomdb_kernels::split(alt, b',').count()), Vec::new());
+        let (alleles, mut text) = (alt_count(line), Vec::new());
         for field in &self.fields {
-            let (number, mut checked) = (numbers.get(&field.id).filter(|_| alleles > 0), None);
+            let (number, mut checked) = (numbers.get(&field.id), None);
             let fault = |reason| Err(Fault::new(format!("FORMAT/{}", field.id), reason));
             for entry in self.maps.entries(row).take_while(|_| number.is_some() || field.id == "GT") {
                 let Some(cells) = field.view(|cells| !cells.is_missing(entry)) else { continue };
                 let count = cells.items(entry).1.len();
                 if let Some(number) = number {
-                    if checked.replace(count) != Some(count)
-                        && number.value_indexes(1, alleles, count).is_none()
-                    {
-                        let letter = number.letter();
-                        return fault(format!(
-                            "{count} values do not fit Number={letter} with {alleles} alternate alleles"
-                        ));
+                    if checked.replace(count) != Some(count) {
+                        check_count(*number, alleles, count).or_else(fault)?;
                     }
                     continue;
                 }
@@ -73,51 +66,35 @@ impl<'a> AddedFields<'a> {
     pub(super) fn put_line(&self, row: usize, line: &[u8], out: &mut Vec<u8>) -> Result<(), Fault> {
         let mut buffer = Vec::new();
         let line = packed_line::unpacked(line, self.samples.len(), &mut buffer);
-        let site = genomdb_kernels::positions(line, *b"\t").nth(7).unwrap_or(line.len());
-        let mut columns = genomdb_kernels::split(line.get(site + 1..).unwrap_or_default(), b'\t');
-        let fields = self.fields_of(row, columns.next().unwrap_or_default());
+        let mut tabs = genomdb_kernels::positions(line, *b"\t").skip(7);
+        let [site, format] = [(); 2].map(|()| tabs.next().unwrap_or(line.len()));
+        let (ids, origins) = self.fields_of(row, line.get(site + 1..format).unwrap_or_default());
         out.extend_from_slice(line.split_at(site).0);
-        let ids = Vec::from_iter(fields.iter().map(|(id, _)| *id)).join(&b':');
         put_column(if ids.is_empty() { b"." } else { &ids }, out);
-        let entries =
-            self.samples.indexes(self.maps.entries(row).map(|entry| (self.maps.keys.value(entry), entry)))?;
-        let mut values = Vec::new();
-        for (entry, call) in entries.into_iter().zip(columns) {
-            values.clear();
-            values.extend(genomdb_kernels::split(call, b':'));
-            out.push(b'\t');
-            // Missing fields at the end of a call are left out, unless the line has them.
-            let mut end = out.len() + 1;
-            for (_, origin) in &fields {
-                match origin {
-                    Origin::Line(index) if let Some(value) = values.get(*index) => {
-                        genomdb_kernels::append(value, out)
-                    }
-                    Origin::Added(field)
-                        if let Some(entry) = entry
-                            && let Some(cells) = field.view(|cells| !cells.is_missing(entry)) =>
-                    {
-                        cells
-                            .put(entry, b":", out)
-                            .map_err(|reason| Fault::new(format!("FORMAT/{}", field.id), reason))?;
-                    }
-                    _ => {
-                        out.extend_from_slice(b".:");
-                        continue;
-                    }
-                }
-                end = out.len();
-                out.push(b':');
+        let has_added = origins.iter().any(|origin| matches!(origin, Origin::Added(_)));
+        let named = self
+            .maps
+            .entries(row)
+            .take_while(|_| has_added)
+            .map(|entry| (self.maps.keys.value(entry), entry));
+        let mut entries = self.samples.indexes(named)?.into_iter();
+        let Some(calls) = line.get(format + 1..) else { return Ok(()) };
+        let mut starts = vec![0];
+        for end in genomdb_kernels::positions(calls, *b":\t").chain([calls.len()]) {
+            starts.push(end + 1);
+            if calls.get(end) != Some(&b':') {
+                put_call(&origins, (calls, &starts), entries.next().flatten(), out)?;
+                starts.clear();
+                starts.push(end + 1);
             }
-            out.resize(end, b'.');
         }
         Ok(())
     }
 
-    /// Returns the IDs and the origins of a row's fields, given the FORMAT of its line.
-    fn fields_of<'f>(&'f self, row: usize, format: &'f [u8]) -> Vec<(&'f [u8], Origin<'f>)> {
+    /// Returns the new FORMAT of a row and the origins of its fields, given the FORMAT of its line.
+    fn fields_of(&self, row: usize, format: &[u8]) -> (Vec<u8>, Vec<Origin<'_>>) {
         let old = format.split(|byte| *byte == b':').enumerate().filter(|(_, id)| !matches!(*id, b"" | b"."));
-        let mut fields: Vec<_> = old.map(|(index, id)| (id, Origin::Line(index))).collect();
+        let mut fields: Vec<_> = old.map(|(index, id)| (id, Origin::Line(index..index + 1))).collect();
         for field in &self.fields {
             let id = field.id.as_bytes();
             let known = fields.iter().position(|(known, _)| *known == id);
@@ -129,6 +106,57 @@ impl<'a> AddedFields<'a> {
                 has_value.then_some((id, Origin::Added(field))),
             );
         }
-        fields
+        let (ids, mut origins): (Vec<_>, Vec<_>) = fields.into_iter().unzip();
+        origins.dedup_by(|next, last| match (last, next) {
+            (Origin::Line(last), Origin::Line(next)) if last.end == next.start => {
+                last.end = next.end;
+                true
+            }
+            _ => false,
+        });
+        (ids.join(&b':'), origins)
     }
+}
+
+/// Appends a tab and a call. `starts` are the offsets of its old fields in `calls`, and that of the next call.
+#[inline]
+fn put_call(
+    origins: &[Origin<'_>],
+    (calls, starts): (&[u8], &[usize]),
+    entry: Option<usize>,
+    out: &mut Vec<u8>,
+) -> Result<(), Fault> {
+    // Missing fields at the end of a call are left out, unless the line has them.
+    let (mut separator, mut missing) = (b'\t', 0);
+    let mut begin_field = |missing: &mut usize, out: &mut Vec<u8>| {
+        (0..std::mem::take(missing))
+            .for_each(|_| out.extend([std::mem::replace(&mut separator, b':'), b'.']));
+        out.push(std::mem::replace(&mut separator, b':'));
+    };
+    for origin in origins {
+        match origin {
+            Origin::Line(indexes) => {
+                let own = starts.get(indexes.start..starts.len().min(indexes.end + 1)).unwrap_or_default();
+                if let [start, .., end] = *own {
+                    begin_field(&mut missing, out);
+                    genomdb_kernels::append_range(calls, start..end - 1, out);
+                }
+                missing += indexes.len() - own.len().saturating_sub(1);
+            }
+            Origin::Added(field)
+                if let Some(entry) = entry
+                    && let Some(cells) = field.view(|cells| !cells.is_missing(entry)) =>
+            {
+                begin_field(&mut missing, out);
+                cells
+                    .put(entry, b":", out)
+                    .map_err(|reason| Fault::new(format!("FORMAT/{}", field.id), reason))?;
+            }
+            Origin::Added(_) => missing += 1,
+        }
+    }
+    if separator == b'\t' {
+        out.extend_from_slice(b"\t.");
+    }
+    Ok(())
 }

@@ -5,7 +5,7 @@ use std::collections::HashMap;
 use arrow_array::RecordBatch;
 use genomdb_genome::variant::Number;
 
-use super::Field;
+use super::{Field, alt_count, check_count};
 use crate::{
     Fault,
     encode::{RowLayout, cells::Cells},
@@ -45,19 +45,9 @@ impl Info {
             let Some(cells) = field.and_then(|field| field.view(|cells| !cells.is_missing(row))) else {
                 continue;
             };
-            let alt = line.split(|byte| *byte == b'\t').nth(4).filter(|alt| *alt != b".");
-            let (Some(alleles), count) =
-                (alt.map(|alt| alt.split(|byte| *byte == b',').count()), cells.items(row).1.len())
-            else {
-                continue;
-            };
-            if number.value_indexes(1, alleles, count).is_none() {
-                let reason = format!(
-                    "{count} values do not fit Number={} with {alleles} alternate alleles; split_multiallelic gives each a record",
-                    number.letter()
-                );
-                return Err(Fault::new(format!("INFO/{id}"), reason));
-            }
+            check_count(*number, alt_count(line), cells.items(row).1.len()).map_err(|reason| {
+                Fault::new(format!("INFO/{id}"), format!("{reason}; split_multiallelic gives each a record"))
+            })?;
         }
         Ok(())
     }

@@ -35,7 +35,8 @@ pub(super) fn put_records(
     let sites = Sites::read((block, rows), contigs, (samples, Shortcut::None))?;
     let fields = Fields::read(sites.formats(), Section::Format, |id| {
         let integers = if encoder.takes_integers(id) { integers(block, id, samples)? } else { None };
-        let strings = || sites.strings(Section::Format, id, samples).map(Values::Strings);
+        let strings =
+            || sites.read_parts((Section::Format, id), samples, BlockReader::strings).map(Values::Strings);
         Ok(vec![integers.map_or_else(strings, |parts| Ok(Values::Integers(parts)))?])
     })?;
     let (mut line, mut record) = (Vec::new(), Vec::new());

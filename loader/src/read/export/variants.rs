@@ -9,8 +9,11 @@ use genomdb_genome::{
     Contigs, Line, Lines,
     variant::{Calls, STRING_COLUMNS, Section},
 };
-use genomdb_kernels::{append, append_range};
-use genomdb_layout::block::{BlockReader, Column, NamedColumn, RowRanges, SampleParts};
+use genomdb_kernels::append;
+use genomdb_layout::{
+    LayoutError,
+    block::{BlockReader, Column, NamedColumn, RowRanges, SampleParts, Texts},
+};
 
 use super::lines::text_of;
 use crate::LoadError;
@@ -75,10 +78,12 @@ impl<'a> Sites<'a> {
         mut take: impl FnMut(Site<'_>, &mut Lines),
     ) -> Result<(), LoadError> {
         let ([.., keys, _, _], [starts, ends]) = (&self.fixed, &self.bounds);
-        let info = Fields::read(keys, Section::Info, |id| self.strings(Section::Info, id, 1))?;
-        let strings = self.fixed.iter().chain(&info.pages).map(|page| page.value_data().len() + page.len());
+        let info = Fields::read(keys, Section::Info, |id| {
+            self.read_parts((Section::Info, id), 1, BlockReader::field_texts)
+        })?;
+        let strings = self.fixed.iter().map(|page| page.value_data().len() + page.len());
+        let strings = strings.chain(info.pages.iter().map(Texts::size));
         lines.reserve(strings.sum::<usize>() + 64 * self.rows.len() + call_bytes);
-        let pages = Vec::from_iter(info.pages.iter().map(Page::new));
         for (row, index) in self.rows.iter().enumerate() {
             // A position before the first base is NULL.
             let (start, end) =
@@ -90,7 +95,7 @@ impl<'a> Sites<'a> {
                     self.name.as_bytes(),
                     start,
                     &strings,
-                    |out| put_info(info.get(keys), &pages, row, out),
+                    |out| put_info(info.get(keys), &info.pages, row, out),
                     out,
                 );
             };
@@ -102,18 +107,18 @@ impl<'a> Sites<'a> {
         Ok(())
     }
 
-    /// Returns the strings of a field in each part of so many `samples`.
-    pub(super) fn strings(
+    /// Reads the values of a field in each part of so many `samples`.
+    pub(super) fn read_parts<T>(
         &self,
-        section: Section,
-        id: &str,
+        field: (Section, &str),
         samples: usize,
-    ) -> Result<Vec<StringArray>, LoadError> {
-        let strings = pages_of(self.block, (section, id), samples).map(|(column, width)| {
+        read: impl Fn(&BlockReader, Column, &RowRanges) -> Result<T, LayoutError>,
+    ) -> Result<Vec<T>, LoadError> {
+        let parts = pages_of(self.block, field, samples).map(|(column, width)| {
             let ranges = self.rows.ranges().iter().map(|rows| rows.start * width..rows.end * width);
-            Ok(self.block.strings(column, &RowRanges::from_ranges(self.rows.total() * width, ranges))?)
+            Ok(read(self.block, column, &RowRanges::from_ranges(self.rows.total() * width, ranges))?)
         });
-        strings.collect()
+        parts.collect()
     }
 }
 
@@ -154,15 +159,15 @@ pub(super) fn put_variants(
             lines.extend_last(|out| (site.put)(out));
         });
     }
-    let calls =
-        Fields::read(sites.formats(), Section::Format, |id| sites.strings(Section::Format, id, samples))?;
+    let calls = Fields::read(sites.formats(), Section::Format, |id| {
+        sites.read_parts((Section::Format, id), samples, BlockReader::field_texts)
+    })?;
     let is_packed = shortcut != Shortcut::None && samples >= packed_line::SAMPLES_MIN;
     let of_genotypes = sites
         .genotypes
         .filter(|_| is_packed && calls.pages.is_empty())
         .map_or(4 * samples, |all| 3 * all.value_data().len() / all.len().max(1) / 2);
-    let strings: usize = calls.pages.iter().map(|page| page.value_data().len() + page.len()).sum();
-    let pages = Vec::from_iter(calls.pages.iter().map(Page::new));
+    let strings: usize = calls.pages.iter().map(Texts::size).sum();
     let (mut plink, mut line) = (PlinkEncoder::default(), Vec::new());
     sites.each((lines, strings + rows.len() * of_genotypes), |site, lines| {
         lines.push(&site.line);
@@ -180,9 +185,12 @@ pub(super) fn put_variants(
                 b"" => {}
                 b"GT" if is_packed => packed_line::put(site.genotypes, out),
                 b"GT" => Calls::of(site.genotypes).put_columns(out),
-                format => {
-                    put_calls((calls.get(format), &pages), (Calls::of(site.genotypes), parts), site.row, out)
-                }
+                format => put_calls(
+                    (calls.get(format), &calls.pages),
+                    (Calls::of(site.genotypes), parts),
+                    site.row,
+                    out,
+                ),
             }
         });
     })
@@ -234,23 +242,7 @@ impl<'a, P> Fields<'a, P> {
     }
 }
 
-/// The offsets and the bytes of some strings.
-struct Page<'a>(&'a [i32], &'a [u8]);
-
-impl<'a> Page<'a> {
-    fn new(strings: &'a StringArray) -> Self {
-        Self(strings.value_offsets(), strings.value_data())
-    }
-
-    #[inline(always)]
-    fn put(&self, index: usize, out: &mut Vec<u8>) {
-        if let Some(&[start, end]) = self.0.get(index..index + 2) {
-            append_range(self.1, start as usize..end as usize, out);
-        }
-    }
-}
-
-fn put_info(keys: &[Key<'_>], pages: &[Page<'_>], row: usize, out: &mut Vec<u8>) {
+fn put_info(keys: &[Key<'_>], pages: &[Texts], row: usize, out: &mut Vec<u8>) {
     for (index, (key, page)) in keys.iter().enumerate() {
         if index > 0 {
             out.push(b';');
@@ -262,8 +254,9 @@ fn put_info(keys: &[Key<'_>], pages: &[Page<'_>], row: usize, out: &mut Vec<u8>)
     }
 }
 
+#[inline(never)]
 fn put_calls(
-    (keys, pages): (&[Key<'_>], &[Page<'_>]),
+    (keys, pages): (&[Key<'_>], &[Texts]),
     (genotypes, parts): (Calls<'_>, SampleParts),
     row: usize,
     out: &mut Vec<u8>,
