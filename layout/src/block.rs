@@ -16,6 +16,7 @@ mod decode_tags;
 mod directory;
 mod entry;
 mod field_page;
+mod field_strings;
 pub(crate) mod gather;
 mod genotypes;
 mod long_fields;
@@ -26,7 +27,6 @@ mod records;
 mod rows;
 mod selection;
 mod tags;
-mod texts;
 mod typed;
 mod values;
 
@@ -38,6 +38,7 @@ pub use column::{Column, ColumnGroup, NamedColumn, TagColumn};
 pub(crate) use decode_tags::tag_column;
 pub use directory::{PageDirectory, PageLocation, Piece};
 pub use entry::{BlockEntry, Field};
+pub use field_strings::FieldStrings;
 pub use genotypes::SharedCalls;
 pub use part_rows::PartRows;
 pub use pieces::{PIECE_BYTES_MAX, PieceRule, cut};
@@ -45,7 +46,6 @@ pub use reader::BlockReader;
 pub use rows::RowRanges;
 pub use selection::Selection;
 pub(crate) use tags::put_tag_column;
-pub use texts::Texts;
 pub use typed::IntegerLists;
 
 #[cfg(test)]

@@ -25,7 +25,7 @@ pub struct BlockReader {
     mate_starts: OnceCell<Vec<i64>>,
     pub(super) lists: OnceCell<super::decode_tags::TagLists>,
     pub(super) calls: SharedCalls,
-    /// The stored names of the fields whose texts are not decoded.
+    /// The stored names of the fields whose strings are not decoded.
     pub(super) omitted: Vec<u64>,
 }
 
@@ -46,7 +46,7 @@ impl BlockReader {
         }
     }
 
-    /// Returns a reader of the same pieces, whose [texts](Self::field_texts) are empty for the fields of some stored `names`.
+    /// Returns a reader of the same pieces, whose [strings](Self::field_strings) are empty for the fields of some stored `names`.
     #[doc(hidden)]
     #[must_use]
     pub fn omitting(&self, names: &[u64]) -> Self {

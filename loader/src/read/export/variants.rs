@@ -12,7 +12,7 @@ use genomdb_genome::{
 use genomdb_kernels::append;
 use genomdb_layout::{
     LayoutError,
-    block::{BlockReader, Column, NamedColumn, RowRanges, SampleParts, Texts},
+    block::{BlockReader, Column, FieldStrings, NamedColumn, RowRanges, SampleParts},
 };
 
 use super::lines::text_of;
@@ -79,10 +79,10 @@ impl<'a> Sites<'a> {
     ) -> Result<(), LoadError> {
         let ([.., keys, _, _], [starts, ends]) = (&self.fixed, &self.bounds);
         let info = Fields::read(keys, Section::Info, |id| {
-            self.read_parts((Section::Info, id), 1, BlockReader::field_texts)
+            self.read_parts((Section::Info, id), 1, BlockReader::field_strings)
         })?;
         let strings = self.fixed.iter().map(|page| page.value_data().len() + page.len());
-        let strings = strings.chain(info.pages.iter().map(Texts::size));
+        let strings = strings.chain(info.pages.iter().map(FieldStrings::size));
         lines.reserve(strings.sum::<usize>() + 64 * self.rows.len() + call_bytes);
         for (row, index) in self.rows.iter().enumerate() {
             // A position before the first base is NULL.
@@ -160,14 +160,14 @@ pub(super) fn put_variants(
         });
     }
     let calls = Fields::read(sites.formats(), Section::Format, |id| {
-        sites.read_parts((Section::Format, id), samples, BlockReader::field_texts)
+        sites.read_parts((Section::Format, id), samples, BlockReader::field_strings)
     })?;
     let is_packed = shortcut != Shortcut::None && samples >= packed_line::SAMPLES_MIN;
     let of_genotypes = sites
         .genotypes
         .filter(|_| is_packed && calls.pages.is_empty())
         .map_or(4 * samples, |all| 3 * all.value_data().len() / all.len().max(1) / 2);
-    let strings: usize = calls.pages.iter().map(Texts::size).sum();
+    let strings: usize = calls.pages.iter().map(FieldStrings::size).sum();
     let (mut plink, mut line) = (PlinkEncoder::default(), Vec::new());
     sites.each((lines, strings + rows.len() * of_genotypes), |site, lines| {
         lines.push(&site.line);
@@ -242,7 +242,7 @@ impl<'a, P> Fields<'a, P> {
     }
 }
 
-fn put_info(keys: &[Key<'_>], pages: &[Texts], row: usize, out: &mut Vec<u8>) {
+fn put_info(keys: &[Key<'_>], pages: &[FieldStrings], row: usize, out: &mut Vec<u8>) {
     for (index, (key, page)) in keys.iter().enumerate() {
         if index > 0 {
             out.push(b';');
@@ -256,7 +256,7 @@ fn put_info(keys: &[Key<'_>], pages: &[Texts], row: usize, out: &mut Vec<u8>) {
 
 #[inline(never)]
 fn put_calls(
-    (keys, pages): (&[Key<'_>], &[Texts]),
+    (keys, pages): (&[Key<'_>], &[FieldStrings]),
     (genotypes, parts): (Calls<'_>, SampleParts),
     row: usize,
     out: &mut Vec<u8>,

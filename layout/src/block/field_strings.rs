@@ -3,26 +3,26 @@
 use super::{BlockReader, Column, RowRanges, typed::Stored};
 use crate::{LayoutError, page::decimals::Decimal};
 
-/// The bytes after the last text, which let every short one be copied in one step.
+/// The bytes after the last string, which let every short one be copied in one step.
 const PADDING: usize = 32;
 
-/// A text for each of some rows. It is quicker to make than an array of strings.
+/// A string for each of some rows. It is quicker to make than an Arrow array.
 #[derive(Debug, Default)]
 #[doc(hidden)]
-pub struct Texts {
-    /// A comma follows each text that is not empty.
+pub struct FieldStrings {
+    /// A comma follows each string that is not empty.
     bytes: Vec<u8>,
     /// The start of each row, and the end of the last.
     offsets: Vec<usize>,
 }
 
-impl Texts {
-    /// Returns the number of bytes that the texts take with a separator after each, or a few more.
+impl FieldStrings {
+    /// Returns the number of bytes that the strings take with a separator after each, or a few more.
     pub const fn size(&self) -> usize {
         self.bytes.len()
     }
 
-    /// Appends the text of a row.
+    /// Appends the string of a row.
     #[inline(always)]
     pub fn put(&self, row: usize, out: &mut Vec<u8>) {
         if let Some(&[start, end]) = self.offsets.get(row..).and_then(<[_]>::first_chunk) {
@@ -45,17 +45,17 @@ fn put_numbers(numbers: &[Decimal], bytes: &mut Vec<u8>, ends: &mut Vec<usize>) 
 }
 
 impl BlockReader {
-    /// Returns the texts of a column, which are empty where [`BlockReader::strings`] has NULL, and for a field that the
+    /// Returns the strings of a column, which are empty where [`BlockReader::strings`] has NULL, and for a field that the
     /// reader [omits](BlockReader::omitting).
     ///
     /// # Errors
     ///
     /// If a piece is missing or damaged.
     #[doc(hidden)]
-    pub fn field_texts(&self, column: Column, rows: &RowRanges) -> Result<Texts, LayoutError> {
+    pub fn field_strings(&self, column: Column, rows: &RowRanges) -> Result<FieldStrings, LayoutError> {
         let is_omitted = matches!(column, Column::Named(own) if self.omitted.contains(&own.name));
         let stored = if is_omitted { None } else { self.stored(column, rows)? };
-        let Some(stored) = stored else { return Ok(Texts::default()) };
+        let Some(stored) = stored else { return Ok(FieldStrings::default()) };
         let (mut bytes, mut offsets, mut ends) = (Vec::new(), Vec::with_capacity(rows.len() + 1), Vec::new());
         offsets.push(0);
         for range in rows.ranges() {
@@ -90,6 +90,6 @@ impl BlockReader {
             }
         }
         bytes.extend_from_slice(&[0; PADDING]);
-        Ok(Texts { bytes, offsets })
+        Ok(FieldStrings { bytes, offsets })
     }
 }
