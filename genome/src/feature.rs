@@ -1,5 +1,6 @@
 //! Features: intervals with names and attributes, as BED, GFF3 and GTF have them.
 
+mod ancestry;
 mod gene_model;
 mod parts;
 
@@ -7,6 +8,7 @@ use std::borrow::Cow;
 
 #[expect(deprecated)]
 pub use crate::compat::{FEATURE_TEXTS as TEXTS, FeatureTexts};
+pub use ancestry::{Ancestry, gene_names};
 pub use gene_model::{GeneModel, Role};
 pub use parts::{DEPENDENT_ATTRIBUTES, IntervalChange, attribute, blocks, set_attribute};
 

@@ -16,6 +16,7 @@ mod exact_tests;
 mod feature_blocks;
 mod flag;
 mod frequencies;
+mod genes;
 mod genotype;
 mod genotype_class;
 mod genotype_counts;
@@ -355,6 +356,7 @@ fn scalar() -> impl Iterator<Item = &'static Function> {
         aligned_base::FUNCTIONS,
         &attributes::FUNCTIONS,
         &feature_blocks::FUNCTIONS,
+        &genes::FUNCTIONS,
         &blocks::FUNCTIONS,
         &soft_clips::FUNCTIONS,
         &base_mods::FUNCTIONS,

@@ -2,33 +2,42 @@
 
 use std::collections::{HashMap, HashSet};
 
-use super::attribute;
+use super::{
+    ancestry::{GENE_IDS, GENE_NAMES},
+    attribute,
+};
 
 type Pairs = Vec<(String, String)>;
 
-/// The most ancestors of a feature that are followed, so that a cycle ends.
-const DEPTH_MAX: usize = 16;
+/// The attributes that link features, besides those of genes.
+const LINKS: [&str; 4] = ["ID", "Parent", "Name", "transcript_id"];
 
-/// A feature of GFF3 that may be a parent.
-#[derive(Debug, Default)]
-struct Node {
-    parent: Option<String>,
-    gene_id: Option<String>,
-    transcript_id: Option<String>,
-    name: Option<String>,
-    is_gene: bool,
+/// A feature that may be a parent, with the attributes that the model keeps.
+#[derive(Debug)]
+pub(super) struct Node {
+    attributes: Pairs,
+    pub(super) is_gene: bool,
+}
+
+impl Node {
+    pub(super) fn value(&self, key: &str) -> Option<&str> {
+        value(&self.attributes, key)
+    }
 }
 
 /// The links between all features of a file.
 #[derive(Debug, Default)]
 pub struct GeneModel {
-    nodes: HashMap<String, Node>,
+    /// The features of GFF3, by their IDs.
+    pub(super) nodes: HashMap<String, Node>,
     /// The IDs of the parents of exons and coding sequences.
     transcripts: HashSet<String>,
     /// The values of `gene_id`.
     genes: HashSet<String>,
-    /// The values of `transcript_id` that have a line of their own, and the same for `gene_id`.
-    lines: [HashSet<String>; 2],
+    /// The transcripts by `transcript_id`, and the genes by `gene_id`.
+    pub(super) rows_of_gtf: [HashMap<String, Node>; 2],
+    /// The attribute that is kept besides those which identify and name genes.
+    wanted: Option<String>,
 }
 
 /// The role of a feature in a transcript.
@@ -62,7 +71,7 @@ impl Role {
     }
 }
 
-fn is_gene(kind: &str) -> bool {
+pub(super) fn is_gene(kind: &str) -> bool {
     kind.ends_with("gene")
 }
 
@@ -74,11 +83,11 @@ fn is_transcript(kind: &str) -> bool {
     Role::of(kind) == Some(Role::Transcript)
 }
 
-fn value<'a>(attributes: &'a [(String, String)], key: &str) -> Option<&'a str> {
+pub(super) fn value<'a>(attributes: &'a [(String, String)], key: &str) -> Option<&'a str> {
     attribute(attributes, key).filter(|value| !value.is_empty())
 }
 
-fn parents(attributes: &[(String, String)]) -> impl Iterator<Item = &str> {
+pub(super) fn parents(attributes: &[(String, String)]) -> impl Iterator<Item = &str> {
     attributes
         .iter()
         .filter(|(key, value)| key == "Parent" && !value.is_empty())
@@ -95,6 +104,19 @@ fn with_links(links: &[(&str, Option<&str>)], attributes: &[(String, String)]) -
 }
 
 impl GeneModel {
+    /// Returns an empty model, in which features also inherit an `attribute`.
+    #[doc(hidden)]
+    pub fn keeping(attribute: &str) -> Self {
+        Self { wanted: Some(attribute.to_owned()), ..Self::default() }
+    }
+
+    /// Whether the model reads an attribute.
+    #[doc(hidden)]
+    pub fn keeps(&self, key: &str) -> bool {
+        [&LINKS[..], &GENE_IDS, &GENE_NAMES].iter().any(|keys| keys.contains(&key))
+            || self.wanted.as_deref() == Some(key)
+    }
+
     /// Adds a feature by its type and its attributes.
     pub fn add(&mut self, kind: &str, attributes: &[(String, String)]) {
         let of = |key| value(attributes, key).map(str::to_owned);
@@ -102,19 +124,18 @@ impl GeneModel {
         if is_part(kind) {
             self.transcripts.extend(parents(attributes).map(str::to_owned));
         }
-        self.lines[0].extend(of("transcript_id").filter(|_| is_transcript(kind)));
-        self.lines[1].extend(of("gene_id").filter(|_| is_gene(kind)));
-        if let Some(id) = of("ID").filter(|_| kind != "exon") {
-            let [parent, gene_id, transcript_id, name] =
-                ["Parent", "gene_id", "transcript_id", "Name"].map(of);
-            self.nodes.entry(id).or_insert(Node {
-                parent,
-                gene_id,
-                transcript_id,
-                name,
-                is_gene: is_gene(kind),
-            });
+        let is_linked = value(attributes, "ID").is_some();
+        let node = |model: &Self, has_attributes: bool| {
+            let kept = attributes.iter().filter(|(key, _)| has_attributes && key != "ID" && model.keeps(key));
+            Node { attributes: kept.cloned().collect(), is_gene: is_gene(kind) }
+        };
+        if let Some(id) = of("ID").filter(|id| kind != "exon" && !self.nodes.contains_key(id)) {
+            self.nodes.insert(id, node(self, true));
         }
+        let ids =
+            [of("transcript_id").filter(|_| is_transcript(kind)), of("gene_id").filter(|_| is_gene(kind))];
+        let rows = ids.map(|id| Some((id?, node(self, !is_linked))));
+        self.rows_of_gtf.iter_mut().zip(rows).for_each(|(all, row)| all.extend(row));
     }
 
     /// Returns the attributes in GFF3. A transcript with the name of a gene gets the prefix `transcript:`.
@@ -141,9 +162,10 @@ impl GeneModel {
     pub fn missing_parents(&self, attributes: &[(String, String)]) -> Vec<(&'static str, Pairs)> {
         let links = ["gene_id", "transcript_id"].map(|key| (key, value(attributes, key)));
         let levels =
-            [("gene", &links[..1], &self.lines[1]), ("transcript", &links[..], &self.lines[0])].into_iter();
-        let missing =
-            levels.filter(|(_, links, lines)| matches!(links, [.., (_, Some(id))] if !lines.contains(*id)));
+            [("gene", &links[..1], &self.rows_of_gtf[1]), ("transcript", &links[..], &self.rows_of_gtf[0])]
+                .into_iter();
+        let missing = levels
+            .filter(|(_, links, lines)| matches!(links, [.., (_, Some(id))] if !lines.contains_key(*id)));
         let is_linked = attribute(attributes, "ID").or(attribute(attributes, "Parent")).is_some();
         missing
             .filter(|_| !is_linked)
@@ -157,24 +179,25 @@ impl GeneModel {
     ///
     /// With the reason, if the gene cannot be determined.
     pub fn in_gtf(&self, kind: &str, attributes: &[(String, String)]) -> Result<Vec<Pairs>, String> {
-        let (own, mut all) = (value(attributes, "ID"), Vec::from_iter(parents(attributes).map(Some)));
-        all.resize(all.len().max(1), None);
-        let lines = all.iter().map(|parent| {
-            let up = |id: &&str| self.nodes.get(*id).filter(|node| !node.is_gene)?.parent.as_deref();
-            let ancestors: Vec<&str> = std::iter::successors(parent.filter(|_| !is_gene(kind)), up).take(DEPTH_MAX).collect();
-            let top = ancestors.last().copied();
-            let (gene, name) = match (value(attributes, "gene_id"), top.map(|id| (id, self.nodes.get(id)))) {
-                (gene, Some((id, Some(node)))) => (gene.or(node.gene_id.as_deref()).or(Some(id)), node.name.as_deref().filter(|_| gene.is_none())),
-                (None, Some((id, None))) => return Err(format!("GTF needs the attribute `gene_id`, and no row is the parent `{id}`; select genes and transcripts, too")),
-                (gene, _) => (gene.or(own), None),
-            };
-            let is_own = own.is_some_and(|id| !is_gene(kind) && self.transcripts.contains(id)) || is_transcript(kind) || is_part(kind) && top.is_none();
-            let transcript = own.filter(|_| is_own).or_else(|| ancestors.iter().copied().find(|id| is_part(kind) || self.transcripts.contains(*id)));
-            let transcript = transcript.map(|id| self.nodes.get(id).and_then(|node| node.transcript_id.as_deref()).unwrap_or(id));
-            let gene = gene.or((!self.nodes.is_empty()).then_some(""));
+        let (own, has_gene) = (value(attributes, "ID"), value(attributes, "gene_id").is_some());
+        let lines = self.ancestries(kind, attributes).into_iter().map(|ancestry| {
+            if let Some(id) = ancestry.lacks_row().filter(|_| !has_gene) {
+                return Err(format!("GTF needs the attribute `gene_id`, and no row is the parent `{id}`; select genes and transcripts, too"));
+            }
+            let parent = ancestry.parent();
+            let mut ancestors = ancestry.ancestors.iter().map(|(id, _)| *id).filter(|_| parent.is_some()).peekable();
+            let name = ancestry.gene_name().filter(|_| !has_gene && ancestors.peek().is_some());
+            let is_own = own.is_some_and(|id| !is_gene(kind) && self.transcripts.contains(id))
+                || is_transcript(kind)
+                || is_part(kind) && ancestors.peek().is_none();
+            let transcript =
+                own.filter(|_| is_own).or_else(|| ancestors.find(|id| is_part(kind) || self.transcripts.contains(*id)));
+            let transcript =
+                transcript.map(|id| self.nodes.get(id).and_then(|node| node.value("transcript_id")).unwrap_or(id));
+            let gene = ancestry.gene().or((!self.nodes.is_empty()).then_some(""));
             gene.ok_or("GTF needs the attribute `gene_id`; add a column of that name")?;
             let mut pairs = with_links(&[("gene_id", gene), ("transcript_id", transcript), ("gene_name", name)], attributes);
-            pairs.retain(|(key, value)| key != "Parent" || Some(value.as_str()) == *parent);
+            pairs.retain(|(key, value)| key != "Parent" || Some(value.as_str()) == parent);
             Ok(pairs)
         });
         lines.collect()

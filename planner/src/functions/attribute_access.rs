@@ -126,13 +126,24 @@ impl<'a> Maps<'a> {
         row: usize,
         name: &'a str,
     ) -> impl Iterator<Item = Option<&'a str>> + use<'a> {
-        let Self { maps, names, values } = *self;
-        let entries = match maps.value_offsets().get(row..row + 2) {
-            Some(&[start, end]) if maps.is_valid(row) => start as usize..end as usize,
-            _ => 0..0,
-        };
-        let entries = entries.filter(move |&entry| names.value(entry) == name);
+        let Self { names, values, .. } = *self;
+        let entries = self.indexes(row).filter(move |&entry| names.value(entry) == name);
         entries.map(move |entry| values.is_valid(entry).then(|| values.value(entry)))
+    }
+
+    /// Returns the names and the values of a row, unless a value is NULL.
+    pub(crate) fn entries(&self, row: usize) -> impl Iterator<Item = (&'a str, &'a str)> + use<'a> {
+        let Self { names, values, .. } = *self;
+        self.indexes(row)
+            .filter(|entry| values.is_valid(*entry))
+            .map(|entry| (names.value(entry), values.value(entry)))
+    }
+
+    fn indexes(&self, row: usize) -> std::ops::Range<usize> {
+        match self.maps.value_offsets().get(row..row + 2) {
+            Some(&[start, end]) if self.maps.is_valid(row) => start as usize..end as usize,
+            _ => 0..0,
+        }
     }
 }
 
