@@ -21,6 +21,7 @@ mod mates;
 mod merge;
 mod nearest;
 mod order;
+mod pairs;
 mod pieces;
 mod pileup;
 mod planner;
@@ -138,7 +139,8 @@ impl IntervalExec {
             let (features, options, context) = (Arc::clone(features), options.clone(), Arc::clone(context));
             let exons = async move {
                 let memory = MemoryConsumer::new("Exons").register(context.memory_pool());
-                read_counts::Exons::read(features.execute(0, context)?, options, memory).await
+                let warnings = Usage::from_context(&context).warnings().clone();
+                read_counts::Exons::read(features.execute(0, context)?, options, (memory, &warnings)).await
             };
             exons.map(|exons| exons.map(Arc::new).map_err(Arc::new)).boxed().shared()
         };
@@ -191,6 +193,11 @@ impl ExecutionPlan for IntervalExec {
     }
 
     fn required_input_ordering(&self) -> Vec<Option<OrderingRequirements>> {
+        if self.spec.computation == Computation::ReadPairs {
+            let order =
+                PhysicalSortExpr::new_default(Arc::new(Column::new(pairs::ROW, 0))).asc().nulls_last();
+            return vec![Some(OrderingRequirements::from(LexOrdering::from([order]))); self.inputs.len()];
+        }
         let order = self.sort_columns().filter(|_| self.needs_sort).map(OrderingRequirements::from);
         let others = self.inputs.iter().skip(1).map(|_| None);
         std::iter::once(order).chain(others).collect()
@@ -243,6 +250,12 @@ impl ExecutionPlan for IntervalExec {
             .batches(context);
             let sites = sites.map_ok(move |batch| batch.record_output(&metrics));
             return Ok(make_cooperative(Box::pin(RecordBatchStreamAdapter::new(self.schema(), sites))));
+        }
+        if spec.computation == Computation::ReadPairs {
+            let inputs = self.inputs.iter().map(|input| input.execute(0, Arc::clone(&context)));
+            let pairs = pairs::paired(inputs.collect::<Result<_>>()?, schema);
+            let pairs = pairs.map_ok(move |batch| batch.record_output(&metrics));
+            return Ok(make_cooperative(Box::pin(RecordBatchStreamAdapter::new(self.schema(), pairs))));
         }
         let (exons, regions) = (self.exons(&context), self.regions.clone());
         let second = self.inputs.get(1).filter(|_| exons.is_none()).map(Arc::clone);

@@ -6,6 +6,7 @@
 mod annotation;
 mod arguments;
 mod assignment;
+mod barcodes;
 mod calls;
 mod cohort;
 mod consensus;
@@ -17,6 +18,7 @@ mod liftover;
 mod list;
 mod methylation;
 mod nearest;
+mod pairs;
 mod read_counts;
 mod read_stats;
 mod reads;
@@ -53,12 +55,15 @@ pub use crate::interval_node::{
 pub use assignment::{Assignment, Mate, Status};
 pub(crate) use calls::{CALLS, UNNESTED_CALLS};
 pub use cohort::with_cohort_filters;
+pub use coordinates::coordinate_order;
 pub(crate) use dependents::with_parts;
 pub(crate) use liftover::is_lifted;
 pub use list::FUNCTIONS;
 pub(crate) use relation::{BoundTableFunctions, ContigsOf};
 pub use score::WeightModel;
 pub(crate) use score::score_columns;
+#[doc(hidden)]
+pub use support::VARIANT_REACH;
 
 /// One table function: its name, parameters and purpose, with an example.
 #[derive(Debug)]

@@ -13,9 +13,6 @@ use super::{
     interval_columns::{IntervalColumns, value},
 };
 
-/// The attributes that link features.
-const LINKS: [&str; 5] = ["ID", "Parent", "gene_id", "transcript_id", "Name"];
-
 pub(super) type Pairs = Vec<(String, String)>;
 
 /// A row of an annotation.
@@ -29,7 +26,11 @@ pub(super) struct Feature<'a> {
     /// `None` in BED and in plain tables.
     pub(super) kind: Option<&'a str>,
     pub(super) phase: Option<i64>,
+    /// The columns `gene` and `gene_name`.
     pub(super) gene: Option<&'a str>,
+    pub(super) gene_name: Option<&'a str>,
+    /// The contig as its table names it; `contig` may be another table's alias.
+    own_contig: &'a str,
     name: Option<&'a str>,
     blocks: Option<&'a str>,
     attributes: Option<&'a MapArray>,
@@ -37,13 +38,13 @@ pub(super) struct Feature<'a> {
 
 /// Visits the features of a batch.
 pub(super) fn features(batch: &RecordBatch, mut visit: impl FnMut(Feature<'_>) -> Result<()>) -> Result<()> {
-    let Some([strands, kinds, phases, genes, names, blocks, attributes, ..]) =
+    let Some([strands, kinds, phases, genes, gene_names, own_contigs, names, blocks, attributes, ..]) =
         batch.columns().get(COORDINATE_COLUMNS.len()..)
     else {
         return internal_err!("features lack their columns");
     };
-    let [strands, kinds, genes, names, blocks] =
-        [strands, kinds, genes, names, blocks].map(|own| own.as_string::<i32>());
+    let [strands, kinds, genes, gene_names, own_contigs, names, blocks] =
+        [strands, kinds, genes, gene_names, own_contigs, names, blocks].map(|own| own.as_string::<i32>());
     let (coordinates, phases, attributes) =
         (IntervalColumns::from_batch(batch)?, phases.as_primitive::<Int64Type>(), attributes.as_map_opt());
     for (contig, rows) in coordinates.contigs().filter_map(|(contig, rows)| Some((contig?, rows))) {
@@ -58,6 +59,8 @@ pub(super) fn features(batch: &RecordBatch, mut visit: impl FnMut(Feature<'_>) -
                 kind: value(kinds, row),
                 phase: value(phases, row),
                 gene: value(genes, row),
+                gene_name: value(gene_names, row),
+                own_contig: value(own_contigs, row).unwrap_or(contig),
                 name: value(names, row),
                 blocks: value(blocks, row),
                 attributes: attributes.filter(|maps| maps.is_valid(row)),
@@ -68,7 +71,7 @@ pub(super) fn features(batch: &RecordBatch, mut visit: impl FnMut(Feature<'_>) -
 }
 
 impl<'a> Feature<'a> {
-    fn attributes(&self) -> impl Iterator<Item = (&'a str, &'a str)> + use<'a> {
+    pub(super) fn attributes(&self) -> impl Iterator<Item = (&'a str, &'a str)> + use<'a> {
         let row = self.row;
         self.attributes.into_iter().flat_map(move |maps| {
             let (names, values) = (maps.keys().as_string::<i32>(), maps.values().as_string::<i32>());
@@ -95,7 +98,7 @@ impl<'a> Feature<'a> {
     }
 
     pub(super) fn region(&self) -> String {
-        format!("{}:{}-{}", self.contig, self.start + 1, self.end)
+        format!("{}:{}-{}", self.own_contig, self.start + 1, self.end)
     }
 
     /// Returns its role if it is a part of a transcript.
@@ -112,20 +115,21 @@ impl<'a> Feature<'a> {
         Ok(())
     }
 
+    /// Returns the attributes that a model reads.
+    pub(super) fn links(&self, model: &GeneModel) -> Pairs {
+        let links = self.attributes().filter(|(name, _)| model.keeps(name));
+        links.map(|(name, value)| (name.to_owned(), value.to_owned())).collect()
+    }
+
     /// Adds it to the features that may be parents; returns the bytes that this takes.
     pub(super) fn add_to(&self, model: &mut GeneModel) -> usize {
-        let Some(kind) = self.kind.filter(|_| self.part().is_none() && self.attribute("ID").is_some()) else {
-            return 0;
-        };
-        let links = self.attributes().filter(|(name, _)| LINKS.contains(name));
-        let links = Pairs::from_iter(links.map(|(name, value)| (name.to_owned(), value.to_owned())));
+        let Some(kind) = self.kind.filter(|_| self.part().is_none()) else { return 0 };
+        let links = self.links(model);
         model.add(kind, &links);
-        links.iter().map(|(_, value)| 64 + 2 * value.len()).sum()
+        size_of_pairs(&links)
     }
 }
 
-/// Returns an attribute that a GTF would give to an exon of a parent, such as `gene_id`.
-pub(super) fn inherited(model: &GeneModel, parent: &str, attribute: &str) -> Option<String> {
-    let lines = model.in_gtf("exon", &[("Parent".to_owned(), parent.to_owned())]).ok()?;
-    lines.into_iter().flatten().find(|(name, _)| name == attribute).map(|(_, value)| value)
+pub(super) fn size_of_pairs(pairs: &Pairs) -> usize {
+    pairs.iter().map(|(name, value)| 96 + name.len() + value.len()).sum()
 }

@@ -27,7 +27,7 @@ use super::{
     merge::Merge,
     nearest::Nearest,
     pileup::Pileup,
-    read_counts::{Exons, ReadCounts},
+    read_counts::{Exons, GeneDetails, ReadCounts},
     read_stats::{ReadCounters, ReadStats},
     signal::Signal,
     subtract::Subtract,
@@ -111,8 +111,9 @@ pub(super) fn start(
             Begun::Staged(Box::new(Linkage::new(schema, window, f64::from_bits(min), (memory, warnings))))
         }
         Computation::JoinAlleles(options) => Begun::Staged(Box::new(Join::new(schema, &options, warnings)?)),
-        // `begin` starts the one, and `IntervalExec::execute` the other.
-        Computation::Nearest(_) | Computation::Cohort { .. } => {
+        Computation::GeneDetails(options) => swept(GeneDetails::new(schema, options, memory)),
+        // `begin` starts the first, and `IntervalExec::execute` the others.
+        Computation::Nearest(_) | Computation::Cohort { .. } | Computation::ReadPairs => {
             return internal_err!("no kernel computes {}", spec.name);
         }
     })

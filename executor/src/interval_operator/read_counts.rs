@@ -12,7 +12,7 @@ use datafusion::common::{HashMap, Result, ScalarValue, internal_err};
 use genomdb_planner::table_functions::{Assignment, COORDINATE_COLUMNS, CountOptions, Mate, Status};
 use xxhash_rust::xxh3::xxh3_128_with_seed;
 
-pub(super) use self::exons::Exons;
+pub(super) use self::exons::{Exons, GeneDetails};
 use super::{
     depth_counter::aligned,
     flags::{MATE_UNMAPPED, PAIRED, READ_1, READ_2, REVERSE, SECONDARY, UNMAPPED},

@@ -1,6 +1,7 @@
 //! The reads of each allele, from reads in genome order.
 
 mod alleles;
+mod haplotypes;
 
 use std::sync::Arc;
 
@@ -12,10 +13,17 @@ use datafusion::{
     common::{HashMap, Result},
     execution::memory_pool::MemoryReservation,
 };
-use genomdb_planner::{Warnings, functions::steps, table_functions::COORDINATE_COLUMNS};
+use genomdb_planner::{
+    Warnings,
+    functions::steps,
+    table_functions::{COORDINATE_COLUMNS, VARIANT_REACH},
+};
 use xxhash_rust::xxh3::xxh3_64;
 
-use self::alleles::{Read, Seen, Variant, is_sequence};
+use self::{
+    alleles::{Read, Seen, Variant, is_sequence},
+    haplotypes::{Change, Flanks, Window},
+};
 use super::{
     interval_columns::{IntervalColumns, text, value},
     sweep::{Finished, Sweep},
@@ -28,8 +36,34 @@ pub(super) struct Support {
     counts: Vec<u32>,
     /// The reads whose mates may cover the same variant, by its row and the hash of their name.
     waiting: HashMap<(usize, u64), Observation>,
+    /// The variants, by their rows, whose reads are counted once all have shown the flanks.
+    open: HashMap<usize, Site>,
     contig: Option<String>,
-    _memory: MemoryReservation,
+    memory: MemoryReservation,
+}
+
+/// The reads so far at an indel or a complex variant.
+struct Site {
+    flanks: Flanks,
+    reads: Vec<SiteRead>,
+    /// The size of their windows.
+    bytes: usize,
+}
+
+struct SiteRead {
+    observation: Observation,
+    window: Window,
+    /// Whether its aligned bases overlap the variant. Otherwise, it counts only if its clipped bases have an allele.
+    overlaps: bool,
+    mate: Option<Mate>,
+}
+
+/// The pair of a read whose mate may cover the same variant.
+#[derive(Clone, Copy)]
+struct Mate {
+    name_hash: u64,
+    prefers_first: bool,
+    may_come_later: bool,
 }
 
 struct Variants {
@@ -69,7 +103,7 @@ impl Support {
             let alleles = std::iter::once(reference)
                 .chain(others)
                 .map(|own| own.unwrap_or_default().to_ascii_uppercase());
-            let variant = Variant { start: *start, alleles: alleles.map(String::into_bytes).collect() };
+            let variant = Variant::new(start + VARIANT_REACH, alleles.map(String::into_bytes).collect());
             let own = 2 + 2 * variant.alleles.len();
             all.push((variant, counts));
             counts += own;
@@ -88,8 +122,9 @@ impl Support {
             counts: vec![0; variants.counts],
             variants,
             waiting: HashMap::default(),
+            open: HashMap::default(),
             contig: None,
-            _memory: memory,
+            memory,
         })
     }
 
@@ -113,6 +148,12 @@ impl Support {
                 for (index, (variant, _)) in
                     search.find(start, end).filter_map(|index| Some((*index, variants.all.get(*index)?)))
                 {
+                    let (overlaps, is_counted) =
+                        (start < variant.end() && variant.start < end, value(counted, row) == Some(true));
+                    let is_compared = is_counted && variant.change != Change::Plain;
+                    if !overlaps && !is_compared {
+                        continue;
+                    }
                     if alignment.is_empty() {
                         steps(value(&cigars, row).unwrap_or("*"), start)
                             .try_for_each(|step| step.map(|step| alignment.push(step)))?;
@@ -120,34 +161,58 @@ impl Support {
                     let [seq, qual] =
                         [&seqs, &quals].map(|own| value(own, row).unwrap_or_default().as_bytes());
                     let read = Read { steps: &alignment, seq, qual };
-                    let Some((seen, offset)) = variant.seen_in(&read) else { continue };
+                    let Some((seen, offset)) =
+                        variant.seen_in(&read).or((!overlaps).then_some((Seen::Unclear, None)))
+                    else {
+                        continue;
+                    };
                     let at = |text: &[u8]| text.get(offset?).copied();
                     let observation = Observation {
-                        seen: if value(counted, row) == Some(true) { seen } else { Seen::Unclear },
+                        seen: if is_counted && overlaps { seen } else { Seen::Unclear },
                         base: at(seq),
                         quality: at(qual).map_or(255, |own| i64::from(own) - 33),
                         is_reverse: value(reversed, row) == Some(true),
                         start,
                     };
-                    match value(&names, row)
-                        .zip(value(mate_starts, row))
-                        .filter(|_| observation.seen != Seen::Unclear)
-                    {
-                        Some((name, mate)) => self.add_mate((index, name), observation, start <= mate),
-                        None => variants.count(&mut self.counts, index, observation),
+                    let mate = value(&names, row).zip(value(mate_starts, row)).map(|(name, mate)| Mate {
+                        name_hash: xxh3_64(name.as_bytes()),
+                        prefers_first: prefers_first(name),
+                        may_come_later: start <= mate,
+                    });
+                    match is_compared.then(|| Window::new(variant, &read)).flatten() {
+                        Some(window) => {
+                            let site = self.open.entry(index).or_insert_with(|| Site {
+                                flanks: Flanks::new(),
+                                reads: Vec::new(),
+                                bytes: 0,
+                            });
+                            site.flanks.add(variant, &read);
+                            site.bytes += window.bytes() + 2 * size_of::<SiteRead>();
+                            site.reads.push(SiteRead { observation, window, overlaps, mate });
+                        }
+                        None if overlaps => self.count(index, observation, mate),
+                        None => {}
                     }
                 }
             }
             self.settle(coordinates.interval(rows.end - 1).0);
         }
-        Ok(())
+        let open: usize = self.open.values().map(|site| size_of::<Site>() + site.bytes).sum();
+        self.memory.try_resize(variants.counts * size_of::<u32>() + open)
+    }
+
+    fn count(&mut self, variant: usize, observation: Observation, mate: Option<Mate>) {
+        match mate.filter(|_| observation.seen != Seen::Unclear) {
+            Some(mate) => self.add_mate(variant, observation, mate),
+            None => self.variants.count(&mut self.counts, variant, observation),
+        }
     }
 
     /// Counts a read of a pair. If both mates cover the variant, one of them counts, as in htslib.
-    fn add_mate(&mut self, (variant, name): (usize, &str), second: Observation, may_wait: bool) {
-        let key = (variant, xxh3_64(name.as_bytes()));
+    fn add_mate(&mut self, variant: usize, second: Observation, mate: Mate) {
+        let key = (variant, mate.name_hash);
         let Some(first) = self.waiting.remove(&key) else {
-            return match may_wait {
+            return match mate.may_come_later {
                 true => drop(self.waiting.insert(key, second)),
                 false => self.variants.count(&mut self.counts, variant, second),
             };
@@ -158,7 +223,7 @@ impl Support {
         let is_tie = first.base == second.base
             || first.quality == second.quality
             || first.base.and(second.base).is_none();
-        let takes_first = if is_tie { prefers_first(name) } else { first.quality > second.quality };
+        let takes_first = if is_tie { mate.prefers_first } else { first.quality > second.quality };
         let (kept, other) = if takes_first { (first, second) } else { (second, first) };
         let quality =
             if first.base == second.base { kept.quality + other.quality } else { kept.quality * 4 / 5 };
@@ -166,11 +231,23 @@ impl Support {
         self.variants.count(&mut self.counts, variant, Observation { seen: Seen::Unclear, ..other });
     }
 
-    /// Counts the reads that wait at the variants which begin before a position.
+    /// Counts the reads that wait at the variants which no read from a position on can reach.
     fn settle(&mut self, position: i64) {
-        let Self { variants, counts, waiting, .. } = self;
-        let is_past =
-            |index: usize| variants.all.get(index).is_none_or(|(variant, _)| variant.start < position);
+        let variants = Arc::clone(&self.variants);
+        let is_past = |index: usize| {
+            variants.all.get(index).is_none_or(|(own, _)| own.end() + VARIANT_REACH <= position)
+        };
+        for (index, site) in Vec::from_iter(self.open.extract_if(|index, _| is_past(*index))) {
+            let haplotypes =
+                variants.all.get(index).map(|(own, _)| site.flanks.haplotypes(own)).unwrap_or_default();
+            for SiteRead { observation, window, overlaps, mate } in site.reads {
+                let seen = window.seen(&haplotypes, observation.seen);
+                if overlaps || seen != Seen::Unclear {
+                    self.count(index, Observation { seen, ..observation }, mate);
+                }
+            }
+        }
+        let Self { counts, waiting, .. } = self;
         for ((index, _), observation) in waiting.extract_if(|(index, _), _| is_past(*index)) {
             variants.count(counts, index, observation);
         }

@@ -16,7 +16,7 @@ use genomdb_planner::Warnings;
 use indexmap::IndexMap;
 
 use super::{
-    annotation::{Feature, features, inherited},
+    annotation::{Feature, Pairs, features, size_of_pairs},
     interval_columns::merge_intervals,
     sweep::{Finished, Sweep},
 };
@@ -28,6 +28,9 @@ pub(super) struct Transcripts {
     /// By contig, name and strand; each line of a BED has a number of its own.
     all: IndexMap<(String, String, Option<bool>, usize), Transcript>,
     model: GeneModel,
+    /// Whether some row has a type, and the number of rows without one.
+    has_types: bool,
+    untyped: u64,
     memory: MemoryReservation,
     warnings: Warnings,
 }
@@ -36,8 +39,13 @@ pub(super) struct Transcripts {
 struct Transcript {
     gene: Option<String>,
     gene_name: Option<String>,
+    /// The attributes that lead to its gene: the first of each key among its rows.
+    links: Pairs,
+    /// Whether a part has it as its only parent.
+    has_own_part: bool,
     /// The interval of its own line.
     whole: Option<(i64, i64)>,
+    is_reverse: bool,
     exons: Intervals,
     coding: Intervals,
     /// The phase at the lowest start of a coding part, and that at the highest end.
@@ -46,7 +54,15 @@ struct Transcript {
 
 impl Transcripts {
     pub(super) fn new(schema: SchemaRef, memory: MemoryReservation, warnings: Warnings) -> Self {
-        Self { schema, all: IndexMap::new(), model: GeneModel::default(), memory, warnings }
+        Self {
+            schema,
+            all: IndexMap::new(),
+            model: GeneModel::default(),
+            has_types: false,
+            untyped: 0,
+            memory,
+            warnings,
+        }
     }
 
     fn add(&mut self, batch: &RecordBatch) -> Result<()> {
@@ -54,6 +70,9 @@ impl Transcripts {
         features(batch, |feature| {
             bytes += feature.add_to(&mut self.model);
             let names = transcripts_of(&feature);
+            self.has_types |= feature.kind.is_some();
+            self.untyped += u64::from(feature.kind.is_none());
+            let is_only = names.len() == 1;
             lost += u64::from(names.is_empty() && feature.part().is_some());
             for name in names {
                 let (known, size) = (self.all.len(), 400 + 4 * name.len());
@@ -62,6 +81,8 @@ impl Transcripts {
                     .all
                     .entry((feature.contig.to_owned(), name, feature.is_reverse, number))
                     .or_default();
+                transcript.has_own_part |= is_only;
+                bytes += transcript.add_links(&feature, &self.model);
                 transcript.add(&feature)?;
                 bytes += 48 + (self.all.len() - known) * size;
             }
@@ -73,10 +94,16 @@ impl Transcripts {
 
     fn finish(&mut self) -> Result<RecordBatch> {
         let mut all = Vec::from_iter(std::mem::take(&mut self.all));
-        for ((_, name, _, number), own) in &mut all {
-            let from_parents = |attribute| inherited(&self.model, name, attribute).filter(|_| *number == 0);
-            own.gene = own.gene.take().or_else(|| from_parents("gene_id"));
-            own.gene_name = own.gene_name.take().or_else(|| from_parents("gene_name"));
+        if self.has_types {
+            all.retain(|((.., number), _)| *number == 0);
+            self.warnings.skipped(
+                "`transcripts` skipped features without a type, such as the rows of a BED among those of a GTF",
+                self.untyped,
+                Some("select those by their `source`, or write by => source"),
+            )?;
+        }
+        all.retain_mut(|((_, name, _, number), own)| *number > 0 || own.find_gene(name, &self.model));
+        for (_, own) in &mut all {
             own.exons.extend(own.whole.filter(|_| own.exons.is_empty()));
             merge_intervals(&mut own.exons, 0);
             merge_intervals(&mut own.coding, 0);
@@ -116,6 +143,11 @@ impl Transcripts {
             numbers(&|own, is_reverse| {
                 if is_reverse { own.phases[1] } else { own.phases[0] }.map(|(_, phase)| phase)
             }),
+            lists(|own| own.untranslated(true))?,
+            lists(|own| own.untranslated(false))?,
+            numbers(&|own, _| {
+                own.coding.iter().map(|(start, end)| end - start).reduce(|sum, more| sum + more)
+            }),
         ];
         Ok(RecordBatch::try_new(Arc::clone(&self.schema), columns)?)
     }
@@ -134,13 +166,59 @@ fn transcripts_of(feature: &Feature<'_>) -> Vec<String> {
 }
 
 impl Transcript {
+    /// Keeps the attributes of a row that tell its gene; returns their size.
+    fn add_links(&mut self, feature: &Feature<'_>, model: &GeneModel) -> usize {
+        let is_new = |key: &str| {
+            !matches!(key, "ID" | "Parent" | "Name")
+                && model.keeps(key)
+                && self.links.iter().all(|(known, _)| known != key)
+        };
+        let new = feature.attributes().filter(|(key, _)| is_new(key));
+        let mut new = Pairs::from_iter(new.map(|(key, value)| (key.to_owned(), value.to_owned())));
+        let is_named_as_parent = feature.attribute("Parent").is_some()
+            || feature.part().is_none() && feature.attribute("ID").is_some();
+        if self.exons.is_empty() && self.whole.is_none() {
+            let key = if is_named_as_parent { Some("Parent") } else { feature.attribute("ID").map(|_| "ID") };
+            new.extend(key.map(|key| (key.to_owned(), String::new())));
+        }
+        let size = size_of_pairs(&new);
+        self.links.extend(new);
+        size
+    }
+
+    /// Takes its gene from a model; returns false if its parts belong to other transcripts, and it belongs to no gene.
+    fn find_gene(&mut self, name: &str, model: &GeneModel) -> bool {
+        self.links
+            .iter_mut()
+            .filter(|(_, value)| value.is_empty())
+            .for_each(|(_, value)| name.clone_into(value));
+        let Some(ancestry) = model.ancestries("exon", &self.links).pop() else { return true };
+        self.gene = self.gene.take().or_else(|| ancestry.gene().map(str::to_owned));
+        self.gene_name = self.gene_name.take().or_else(|| ancestry.gene_name().map(str::to_owned));
+        self.has_own_part || ancestry.is_in_gene() || ancestry.lacks_row().is_some()
+    }
+
+    /// Returns the parts of its exons before or after the coding sequence, as it is read.
+    fn untranslated(&self, is_before: bool) -> Intervals {
+        let Some(((first, _), (_, last))) = self.coding.first().zip(self.coding.last()) else {
+            return Vec::new();
+        };
+        let (from, to) = if is_before == self.is_reverse { (*last, i64::MAX) } else { (i64::MIN, *first) };
+        self.exons
+            .iter()
+            .map(|(start, end)| (from.max(*start), to.min(*end)))
+            .filter(|(start, end)| start < end)
+            .collect()
+    }
+
     fn add(&mut self, feature: &Feature<'_>) -> Result<()> {
         let Feature { start, end, .. } = *feature;
-        self.gene = self
-            .gene
-            .take()
-            .or_else(|| feature.gene.or_else(|| feature.attribute("gene_id")).map(str::to_owned));
-        self.gene_name = self.gene_name.take().or_else(|| feature.attribute("gene_name").map(str::to_owned));
+        self.is_reverse = feature.is_reverse == Some(true);
+        let given = |own: Option<&str>, key| {
+            own.or_else(|| feature.attribute(key).filter(|_| feature.kind.is_none())).map(str::to_owned)
+        };
+        self.gene = self.gene.take().or_else(|| given(feature.gene, "gene_id"));
+        self.gene_name = self.gene_name.take().or_else(|| given(feature.gene_name, "gene_name"));
         match (feature.kind, feature.part()) {
             (None, _) => {
                 let thick = ["thickStart", "thickEnd"]

@@ -12,6 +12,9 @@ const DELIMITERS: [u8; 4] = *b"\t;,|";
 /// read. It ends at the next line with the first character of its title.
 const SECTIONS: [&[u8]; 4] = [b"## METRICS CLASS", b"[Data]", b"[BCLConvert_Data]", b"[Cloud_Data]"];
 
+/// The most words of an entry in a list of one column.
+const WORDS_MAX: usize = 3;
+
 /// The form of a tabular text.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) struct Dialect {
@@ -37,6 +40,9 @@ impl Dialect {
             _ => (None, first),
         };
         let (plain, lines) = Self::table_lines(first)?;
+        if named.is_none() && are_regions(&lines) {
+            return None;
+        }
         let text = lines.concat();
         let mut best: Option<(usize, Self)> = None;
         for delimiter in named.map_or(DELIMITERS.to_vec(), |named| vec![named]) {
@@ -77,12 +83,16 @@ impl Dialect {
     /// Returns the form of a text with one value in each line, such as a list of genes.
     pub(crate) fn detect_one_column(first: &[u8]) -> Option<Self> {
         let (plain, lines) = Self::table_lines(first)?;
-        let is_value = |line: &&[u8]| {
-            let line = line.trim_ascii();
-            line.starts_with(b"\"") && line.ends_with(b"\"")
-                || !line.iter().any(|byte| b"\t;, ".contains(byte))
-        };
-        lines.iter().skip(1).all(is_value).then_some(plain).filter(|_| lines.len() > 1)
+        let values = if lines.len() > 1 { lines.get(1..)? } else { &lines };
+        let values = values.iter().map(|line| line.trim_ascii());
+        let unquoted = values.filter(|line| !(line.starts_with(b"\"") && line.ends_with(b"\"")));
+        let has_delimiter = unquoted.clone().any(|line| line.iter().any(|byte| b"\t;,".contains(byte)));
+        // Prose has spaces in most lines, and a list only in some.
+        let spaces = unquoted.map(|line| line.iter().filter(|byte| **byte == b' ').count());
+        let is_prose = spaces.clone().any(|count| count >= WORDS_MAX)
+            || 2 * spaces.filter(|count| *count > 0).count() > lines.len().max(2);
+        let has_value = lines.iter().any(|line| !line.trim_ascii().is_empty());
+        (are_regions(&lines) || has_value && !has_delimiter && !is_prose).then_some(plain)
     }
 
     /// Returns the form of one column, and the lines without leading comments and other sections; `None` for binary data.
@@ -119,8 +129,13 @@ impl Dialect {
     /// Sets the number of columns that most rows have; also returns how many of a thousand rows have it.
     fn fitted(self, text: &[u8], has_quotes: bool) -> Option<(usize, Self)> {
         let mut reader = self.options().quoting(has_quotes).from_reader(text);
-        let mut lengths: Vec<usize> =
-            reader.byte_records().map_while(Result::ok).map(|row| row.len()).collect();
+        let rows = Vec::from_iter(reader.byte_records().map_while(Result::ok));
+        let mut lengths = Vec::from_iter(rows.iter().map(csv::ByteRecord::len));
+        // A spreadsheet leaves delimiters after the entries of a list.
+        let is_list = rows.iter().flat_map(|row| row.iter().skip(1)).all(|cell| cell.trim_ascii().is_empty());
+        if is_list && lengths.iter().any(|length| *length > 1) {
+            return Some((1000, Self { columns: 1, ..self }));
+        }
         // The last row may be cut off, and does not count unless it is alone.
         if !text.ends_with(&[self.line_end]) && lengths.len() > 1 {
             lengths.pop();
@@ -159,6 +174,32 @@ impl Dialect {
     }
 }
 
+/// Whether each line is a region such as `chr20:1,000-2,000`, except perhaps a first line without commas.
+fn are_regions(lines: &[&[u8]]) -> bool {
+    let number = |text: &str| {
+        let (first, others) =
+            text.split_once(',').map_or((text, None), |(first, others)| (first, Some(others)));
+        let is_grouped =
+            first.len() <= 3 && others.is_none_or(|own| own.split(',').all(|group| group.len() == 3));
+        text.replace(',', "").parse::<u64>().ok().filter(|_| is_grouped)
+    };
+    let is_region = |line: &str| {
+        let (contig, interval) = line.rsplit_once(':')?;
+        let (start, end) = interval.split_once('-').unwrap_or((interval, interval));
+        (!contig.contains([',', ';', '\t', ' ', '|']) && number(start)? <= number(end)?).then_some(())
+    };
+    let (whole, has_comma) =
+        (lines.iter().map(|line| String::from_utf8_lossy(line.trim_ascii())), |line: &str| {
+            line.contains(',')
+        });
+    // The last line of a long file may be cut off.
+    let mut whole = whole.take(lines.len().min(100));
+    whole.clone().any(|line| has_comma(&line))
+        && whole.all(|line| {
+            if has_comma(&line) { is_region(&line).is_some() } else { !line.contains(['\t', ';', '|']) }
+        })
+}
+
 #[cfg(test)]
 mod tests {
     use super::*;
@@ -174,6 +215,10 @@ mod tests {
             ("a|b\n1|2", Some((b'|', 2))),
             (" a   b\n 1   2\n", Some((b'\t', 2))),
             ("NA12878\nNA12891\n", None),
+            ("region\nchr20:1,000-2,000\nchrX\n", None),
+            ("chr20:1000-2000,500\nchr20:10-20,7\n", Some((b',', 2))),
+            ("region,count\nchr20:100-200,500\n", Some((b',', 2))),
+            ("a\t\nb\t\n", Some((b'\t', 1))),
             ("One sentence, and\nanother.\nThe end.\n", None),
             ("a,b\n1,2\0\n", None),
             ("", None),

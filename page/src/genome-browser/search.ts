@@ -9,10 +9,8 @@ import { bounds } from "./intervals";
 import type { Track } from "./tracks";
 
 const FIRST_BASES = 2000;
-const NAMES = [
-  "name",
-  ...["gene_name", "Name", "gene", "gene_id", "transcript_id", "ID"].map((key) => `attributes['${key}']`),
-];
+/** The names of a feature itself. The server knows which attributes name its gene. */
+const NAMES = ["name", ...["Name", "transcript_id", "ID"].map((key) => `attributes['${key}']`)];
 
 /** Finds a locus. Names are looked for in the tracks that are `shown`, and then in `all`. */
 export async function find(text: string, shown: Track[], all: Track[]): Promise<Locus> {
@@ -38,9 +36,14 @@ export async function find(text: string, shown: Track[], all: Track[]): Promise<
   );
 }
 
-/** Returns the condition for the features that have a name or an id, in any case. */
+/** Returns the condition for the features that give their gene a name or an id, in any case. */
+function isOfGene(text: string): string {
+  return `list_has(list_transform(gene_names(type, attributes), own -> upper(own)), upper(${literal(text)}))`;
+}
+
+/** Returns the condition for the features that have a name or an id, or whose gene has it. */
 export function isNamed(text: string): string {
-  return `upper(${literal(text)}) IN (${NAMES.map((name) => `upper(${name})`)})`;
+  return `(${isOfGene(text)} OR upper(${literal(text)}) IN (${NAMES.map((name) => `upper(${name})`)}))`;
 }
 
 /** Returns the kinds of tables in which a name is looked for, in turn, each with what follows WHERE. */
@@ -48,7 +51,7 @@ function searches(text: string): [kind: string, condition: string][] {
   const isRsId = /^rs\d+$/i.test(text);
   const id = literal(isRsId ? text.toLowerCase() : text);
   // Of a gene and its transcripts and exons, which share its name, the gene is the longest.
-  const gene = `${isNamed(text)} ORDER BY "end" - start DESC`;
+  const gene = `${isNamed(text)} ORDER BY ${isOfGene(text)} DESC, "end" - start DESC`;
   // An index of `id` serves the first condition; the second finds one of several ids.
   const variants: [string, string][] = [
     ["variants", `id = ${id}`],

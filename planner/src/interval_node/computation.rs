@@ -138,6 +138,11 @@ pub enum Computation {
     Transcripts,
     /// Joins the records of a file at one position: coordinates, the number of the row, REF, ALT, source.
     JoinAlleles(JoinOptions),
+    /// The name and the exonic length of each gene that reads are counted for.
+    GeneDetails(CountOptions),
+    /// Puts mates side by side: the number of the row, the name. Without a second input, they alternate in the first,
+    /// which has each other column twice.
+    ReadPairs,
 }
 
 impl Computation {

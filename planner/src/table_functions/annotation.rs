@@ -7,7 +7,7 @@ use arrow::{
     datatypes::{DataType, Field, Int64Type},
 };
 use datafusion::{
-    common::{Result, exec_err},
+    common::{Column, Result, exec_err},
     logical_expr::{Expr, ExprSchemable as _, LogicalPlan, LogicalPlanBuilder, cast, lit, when},
 };
 use genomdb_genome::schema::alignment::dictionary;
@@ -15,8 +15,8 @@ use genomdb_genome::schema::alignment::dictionary;
 use super::{
     Arguments, TableFunctionDef,
     coordinates::{column, interval, optional, strand, with_coordinates_at},
-    list::{BY, REFERENCE, table},
-    reads::by_key,
+    list::{BY, DETAILS, REFERENCE, table},
+    reads::{are_alignments, assume, by_key},
     variants::named,
 };
 use crate::{
@@ -37,9 +37,12 @@ use crate::{
     },
 };
 
-/// The number of columns after the coordinates: strand, type, phase, `gene`, `name`, the blocks of a BED12 or the
-/// `exons` as a CIGAR, and the attributes.
-pub(super) const FEATURE_COLUMNS: usize = 7;
+/// The number of columns after the coordinates: strand, type, phase, `gene`, `gene_name`, `chrom`, `name`, the blocks
+/// of a BED12 or the `exons` as a CIGAR, and the attributes.
+pub(super) const FEATURE_COLUMNS: usize = 9;
+
+/// The columns of `transcripts` that `details` adds.
+const DETAILED_COLUMNS: [&str; 3] = ["utr5", "utr3", "coding_length"];
 
 /// Returns the features of a table, followed by a key.
 pub(super) fn rows(table: LogicalPlan, interval: [Expr; 3], key: Option<Expr>) -> Result<LogicalPlan> {
@@ -59,6 +62,8 @@ pub(super) fn rows(table: LogicalPlan, interval: [Expr; 3], key: Option<Expr>) -
         ("type", text("type")),
         ("phase", optional(&table, "phase", DataType::Int64)),
         ("gene", text("gene")),
+        ("gene_name", text("gene_name")),
+        ("contig", text("chrom")),
         ("name", text("name")),
         ("blocks", blocks.transpose()?.unwrap_or_else(|| cast(Expr::default(), DataType::Utf8))),
         ("attributes", attributes.unwrap_or_else(|| lit(false))),
@@ -96,9 +101,10 @@ fn exon_cigar() -> Internal {
 
 pub(super) const TRANSCRIPTS: TableFunctionDef = TableFunctionDef {
     name: "transcripts",
-    parameters: &[table("table"), REFERENCE, BY],
+    parameters: &[table("table"), REFERENCE, BY, DETAILS],
     purpose: "Assembles the transcripts of a GTF, GFF3 or BED12, as gffread does; a `reference` adds their sequences.",
     columns: "chrom, start, end, strand, transcript, gene, gene_name, tss, length, exons, introns, coding, phase; with \
+              `details` also utr5, utr3, coding_length; with \
               `reference` also cdna, cds, protein",
     example: "transcripts(peaks)",
     reads_genotypes: false,
@@ -109,12 +115,17 @@ fn transcripts(arguments: &mut Arguments) -> Result<LogicalPlan> {
     use DataType::{Int64, Utf8};
     let table = arguments.table("table")?;
     let own = interval(&table, arguments.function())?;
+    if are_alignments(arguments, &table) || column(&table, "ref").and(column(&table, "alt")).is_some() {
+        let message = "`transcripts` gets no annotation, so it takes each row for a transcript of one exon";
+        assume(arguments, message.to_owned(), "give it the features of a GTF, GFF3 or BED12".to_owned())?;
+    }
     let columns = [("chrom", dictionary()), ("start", Int64), ("end", Int64)].into_iter();
     let columns = columns
         .chain(["strand", "transcript", "gene", "gene_name"].map(|name| (name, Utf8)))
         .chain([("tss", Int64), ("length", Int64)])
         .chain(["exons", "introns", "coding"].map(|name| (name, intervals())))
-        .chain([("phase", Int64)]);
+        .chain([("phase", Int64)])
+        .chain(DETAILED_COLUMNS.into_iter().zip([intervals(), intervals(), Int64]));
     let spec = OperatorSpec::new(
         "Transcripts",
         Computation::Transcripts,
@@ -128,7 +139,12 @@ fn transcripts(arguments: &mut Arguments) -> Result<LogicalPlan> {
     let order = key
         .chain([contig_rank(named("chrom"))])
         .chain(["chrom", "start", "end", "transcript", "strand"].map(named));
-    let found = LogicalPlanBuilder::from(found).sort(order.map(|own| own.sort(true, false)))?.build()?;
+    let is_shown = |own: &Column| arguments.is("details") || !DETAILED_COLUMNS.contains(&own.name.as_str());
+    let shown = found.schema().columns().into_iter().filter(is_shown).map(Expr::Column);
+    let found = LogicalPlanBuilder::from(found)
+        .project(shown)?
+        .sort(order.map(|own| own.sort(true, false)))?
+        .build()?;
     let Some(spliced) = spliced(arguments) else { return Ok(found) };
     let sequence = |parts, skipped| spliced().call([named("chrom"), named("strand"), named(parts), skipped]);
     let own = Vec::from_iter(found.schema().columns().into_iter().map(Expr::Column));

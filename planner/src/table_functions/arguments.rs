@@ -20,6 +20,7 @@ use genomdb_grammar::suggest;
 
 use super::{
     ParameterDef, ParameterType, TableFunctionDef,
+    barcodes::{check_cells, without_dashes},
     coordinates::{column, interval, needed},
     reads::check_samples,
     relation::BoundTableFunctions,
@@ -53,6 +54,8 @@ pub(super) struct Arguments {
     values: Vec<(&'static str, ScalarValue)>,
     /// The values of the arguments that are columns.
     columns: Vec<(&'static str, Expr)>,
+    /// The values of the argument `by`.
+    key: Option<Expr>,
     planner: BoundTableFunctions,
     /// The tables before a lateral call.
     pub(super) before: Option<Before>,
@@ -78,7 +81,7 @@ impl Arguments {
         before: Option<Before>,
     ) -> Result<Self> {
         let (tables, values, columns, mut keys) = (Vec::new(), Vec::new(), Vec::new(), Vec::new());
-        let mut read = Self { function, tables, values, columns, planner, before };
+        let mut read = Self { function, tables, values, columns, key: None, planner, before };
         for (index, argument) in arguments.into_iter().enumerate() {
             let (parameter, value) = read.parameter(index, argument, context)?;
             if read.gives(parameter.name) || keys.iter().any(|(name, _)| *name == parameter.name) {
@@ -116,7 +119,9 @@ impl Arguments {
                 let name = key.default.filter(|name| *name != "NULL" && read.column(key.name).is_none());
                 read.columns.extend(name.and_then(|name| column(table, name)).map(|own| (key.name, own)));
             }
+            read.key = read.column("by").map(|key| without_dashes(key, table.schema())).transpose()?;
             check_samples(&read, table)?;
+            check_cells(&read, table)?;
         }
         for (_, table) in
             read.tables.iter().filter(|_| !function.reads_genotypes && function.name != "contigs")
@@ -230,7 +235,7 @@ impl Arguments {
 
     /// Returns the argument `by`, if there is one.
     pub(super) fn key(&self) -> Option<Expr> {
-        self.column("by")
+        self.key.clone()
     }
 
     /// Tells whether the call gives an argument, or leaves it to its default.

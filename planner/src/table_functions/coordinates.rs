@@ -5,7 +5,7 @@ use datafusion::{
     common::{Column, Result, plan_err},
     functions::core::expr_fn::get_field,
     functions_window::expr_fn::row_number,
-    logical_expr::{Expr, ExprSchemable, LogicalPlan, LogicalPlanBuilder, case, cast, lit, when},
+    logical_expr::{Expr, ExprSchemable, LogicalPlan, LogicalPlanBuilder, SortExpr, case, cast, lit, when},
 };
 use genomdb_genome::schema::alignment::dictionary;
 
@@ -100,6 +100,13 @@ pub(super) fn coordinate_columns(plan: &LogicalPlan, [chrom, start, end]: [Expr;
         cast(start, DataType::Int64).alias(start_name),
         cast(end, DataType::Int64).alias(end_name),
     ])
+}
+
+/// Returns the sort keys of a file with an index, if the rows have coordinates.
+#[doc(hidden)]
+pub fn coordinate_order(plan: &LogicalPlan) -> Option<Vec<SortExpr>> {
+    let [chrom, start, end] = interval(plan, "").ok()?;
+    Some([functions::contig_rank(chrom.clone()), chrom, start, end].map(|key| key.sort(true, false)).into())
 }
 
 /// The column that [`numbered`] adds.

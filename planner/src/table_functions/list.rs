@@ -9,7 +9,7 @@ use super::{
     Arguments, ParameterDef, ParameterType, TableFunctionDef, annotation, calls, cohort, consensus,
     coordinates::{column, interval, strand, with_coordinates, with_coordinates_at},
     dependents::{Resize, resized},
-    fragments, join, liftover, methylation, nearest, read_counts, read_stats,
+    fragments, join, liftover, methylation, nearest, pairs, read_counts, read_stats,
     reads::{by_key, coverage, depth, pileup},
     resize, score, signal, statistics, support, trios,
 };
@@ -37,6 +37,7 @@ pub(super) const FLAGS: ParameterDef =
 const DELETIONS: ParameterDef = parameter("deletions", ParameterType::Truth, "false");
 const BASE_QUALITY: ParameterDef = parameter("min_baseq", ParameterType::Number, "0");
 pub(super) const BY: ParameterDef = parameter("by", ParameterType::Key, "NULL");
+pub(super) const DETAILS: ParameterDef = parameter("details", ParameterType::Truth, "false");
 const MATES: ParameterDef = parameter("mates", ParameterType::Word(&["twice", "once"]), "'twice'");
 
 /// Every table function, sorted by name.
@@ -212,6 +213,7 @@ pub const FUNCTIONS: &[TableFunctionDef] = &[
         plan: pileup,
     },
     score::FUNCTION,
+    pairs::FUNCTION,
     read_stats::FUNCTION,
     statistics::SAMPLE_QC,
     signal::FUNCTION,

@@ -6,16 +6,21 @@ use arrow::{array::StringArray, datatypes::DataType};
 use datafusion::{
     common::{Result, plan_err},
     functions_aggregate::expr_fn::{count_distinct, max, min, sum},
-    logical_expr::{Expr, LogicalPlan, LogicalPlanBuilder, cast, lit, when},
+    logical_expr::{Expr, JoinType, LogicalPlan, LogicalPlanBuilder, cast, lit, when},
 };
+use genomdb_genome::feature::FeatureFormat;
 
 use super::{
     Arguments, ParameterType, TableFunctionDef,
     annotation::{self, FEATURE_COLUMNS},
     assignment::{Assignment, Mate, Status},
+    barcodes::without_dash,
     coordinates::{column, coordinate_columns, integer_tag, interval, needed, optional, strand},
-    list::{BY, MAPQ, parameter, table},
-    reads::{check_column, cigar, key_name, known_samples, template_name},
+    list::{BY, DETAILS, MAPQ, parameter, table},
+    reads::{
+        are_alignments, check_column, cigar, have_format, key_name, known_samples, template_name,
+        warn_of_order,
+    },
     variants::named,
 };
 use crate::{
@@ -45,10 +50,11 @@ pub(super) const FUNCTION: TableFunctionDef = TableFunctionDef {
         parameter("zeros", ParameterType::Truth, "true"),
         parameter("summary", ParameterType::Truth, "false"),
         BY,
+        DETAILS,
     ],
     purpose: "Counts the reads, pairs or molecules of each gene, as featureCounts does; `summary` counts the assigned \
               reads, and the others by their reason.",
-    columns: "gene, count; with `summary`: status, count",
+    columns: "gene, count; with `details` also gene_name, length; with `summary`: status, count",
     example: "count_reads(peaks, reads)",
     reads_genotypes: false,
     plan,
@@ -64,6 +70,8 @@ const MATE: &str = "__mate";
 const KEY: &str = "__key";
 const UMI: &str = "__umi";
 const GIVEN_GENE: &str = "__given_gene";
+/// The columns that `details` adds.
+const DETAILED_COLUMNS: [&str; 2] = ["gene_name", "length"];
 
 fn plan(arguments: &mut Arguments) -> Result<LogicalPlan> {
     let (gene, umi) = (arguments.column("gene"), arguments.column("umi"));
@@ -73,16 +81,20 @@ fn plan(arguments: &mut Arguments) -> Result<LogicalPlan> {
              count_reads(table => reads, gene => tags.GX)"
         );
     }
-    let of_features = ["type", "attribute", "strand", "pairs"].into_iter().find(|name| arguments.gives(name));
+    let of_features =
+        ["type", "attribute", "strand", "pairs", "details"].into_iter().find(|name| arguments.gives(name));
     if let Some(name) = of_features.filter(|_| gene.is_some()) {
         return plan_err!("`{name}` of `count_reads` needs features instead of `gene`");
     }
     let (has_gene, has_umi, is_summary) = (gene.is_some(), umi.is_some(), arguments.is("summary"));
     let options = options(arguments, !has_umi && !is_summary)?;
-    let keys =
-        [(KEY, arguments.key()), (UMI, umi), (GIVEN_GENE, gene.map(|gene| cast(gene, DataType::Utf8)))];
+    let reads = arguments.table("table")?;
+    let [umi, gene] = [umi, gene.map(|gene| cast(gene, DataType::Utf8))]
+        .map(|own| Some(without_dash(own?, reads.schema())));
+    let keys = [(KEY, arguments.key()), (UMI, umi), (GIVEN_GENE, gene)];
     let keys = Vec::from_iter(keys.into_iter().filter_map(|(name, key)| Some((name, key?))));
-    let mut rows = counted(arguments, &options, &keys)?;
+    let (own, features) = features(arguments, &reads, &options)?;
+    let mut rows = counted(arguments, (reads, own), features.clone(), (&options, &keys))?;
     if options.pairs {
         rows = with_mates(rows, Vec::from_iter(keys.iter().map(|(name, _)| named(name))))?;
     }
@@ -105,11 +117,72 @@ fn plan(arguments: &mut Arguments) -> Result<LogicalPlan> {
             (named(if has_gene { GIVEN_GENE } else { GENE }), "gene")
         }
     };
-    let key = key_name(arguments, &[name, "count"])?;
+    let details = features.filter(|_| arguments.is("details"));
+    if details.is_some() && is_summary {
+        return plan_err!("a summary of `count_reads` has no genes, and so no `details`");
+    }
+    let key = key_name(
+        arguments,
+        &[&[name, "count"][..], if details.is_some() { &DETAILED_COLUMNS } else { &[] }].concat(),
+    )?;
     let groups = key.iter().map(|key| named(KEY).alias(key)).chain([group.alias(name)]);
     let total = if has_umi && !is_summary { count_distinct(named(UMI)) } else { sum(named(COUNT)) };
     let order = key.iter().map(String::as_str).chain([name]).map(|name| named(name).sort(true, false));
-    rows.aggregate(groups, [total.alias("count")])?.sort(order)?.build()
+    let counts = rows.aggregate(groups, [total.alias("count")])?;
+    match details {
+        Some(features) => with_details(counts, features, options)?.sort(order)?.build(),
+        None => counts.sort(order)?.build(),
+    }
+}
+
+/// Adds the name and the exonic length of each gene to its counts.
+fn with_details(
+    counts: LogicalPlanBuilder,
+    features: LogicalPlan,
+    options: CountOptions,
+) -> Result<LogicalPlanBuilder> {
+    let [name, length] = DETAILED_COLUMNS;
+    let columns = [(GENE, DataType::Utf8), (name, DataType::Utf8), (length, DataType::Int64)];
+    let own_columns = COORDINATE_COLUMNS.len() + FEATURE_COLUMNS;
+    let spec = OperatorSpec::new("GeneDetails", Computation::GeneDetails(options), own_columns, columns);
+    let shown = counts.schema().columns().into_iter().map(Expr::Column).chain(DETAILED_COLUMNS.map(named));
+    counts
+        .join_on(IntervalNode::plan(spec, vec![features])?, JoinType::Inner, [named("gene").eq(named(GENE))])?
+        .project(shown)
+}
+
+/// Returns the interval of each read, and the rows of the features if the call has any.
+fn features(
+    arguments: &mut Arguments,
+    reads: &LogicalPlan,
+    options: &CountOptions,
+) -> Result<([Expr; 3], Option<LogicalPlan>)> {
+    let function = arguments.function();
+    let own = interval(reads, function)?;
+    if !arguments.gives("features") {
+        return Ok((own, None));
+    }
+    let table = arguments.table("features")?;
+    let is_annotation =
+        |rows| have_format(arguments, rows, FeatureFormat::is_gff) || column(rows, "exons").is_some();
+    if are_alignments(arguments, &table) && !are_alignments(arguments, reads)
+        || is_annotation(reads) && !is_annotation(&table)
+    {
+        warn_of_order(arguments, "the features first, and then the reads")?;
+    }
+    check_column(arguments, reads, &["cigar"], "takes their introns for aligned bases")?;
+    if options.is_same_strand.is_some() {
+        strand(&table, function)?;
+    }
+    let [of_reads, of_features] = arguments.matched_intervals((reads, own), &table)?;
+    Ok((of_reads, Some(annotation::rows(table, of_features, None)?)))
+}
+
+/// Returns NH. For cells, it is 1 if Cell Ranger has rescued the read: only one of its alignments is in a gene.
+fn alignments(reads: &LogicalPlan, are_cells: bool) -> Result<Expr> {
+    let [count, marks, moved] = ["NH", "xf", "mm"].map(|key| integer_tag(reads, key));
+    let is_rescued = (marks & lit(1_i64)).eq(lit(1_i64)).or(moved.eq(lit(1_i64)));
+    if are_cells { when(is_rescued, lit(1_i64)).otherwise(count) } else { Ok(count) }
 }
 
 fn options(arguments: &Arguments, may_have_zeros: bool) -> Result<CountOptions> {
@@ -128,21 +201,12 @@ fn options(arguments: &Arguments, may_have_zeros: bool) -> Result<CountOptions> 
 
 /// Returns the rows of the kernel, which counts for each value of some `keys`.
 fn counted(
-    arguments: &mut Arguments,
-    options: &CountOptions,
-    keys: &[(&str, Expr)],
+    arguments: &Arguments,
+    (reads, own): (LogicalPlan, [Expr; 3]),
+    features: Option<LogicalPlan>,
+    (options, keys): (&CountOptions, &[(&str, Expr)]),
 ) -> Result<LogicalPlanBuilder> {
-    let (reads, function) = (arguments.table("table")?, arguments.function());
-    let (mut own, mut features) = (interval(&reads, function)?, None);
-    if arguments.gives("features") {
-        check_column(arguments, &reads, &["cigar"], "takes their introns for aligned bases")?;
-        let table = arguments.table("features")?;
-        if options.is_same_strand.is_some() {
-            strand(&table, function)?;
-        }
-        let [of_reads, of_features] = arguments.matched_intervals((&reads, own), &table)?;
-        (own, features) = (of_reads, Some(annotation::rows(table, of_features, None)?));
-    }
+    let (function, are_cells) = (arguments.function(), keys.iter().any(|(name, _)| *name != KEY));
     check_column(arguments, &reads, &["flag"], "also counts unmapped reads that have a position")?;
     if !options.multi_mapping {
         check_column(
@@ -163,7 +227,7 @@ fn counted(
         cast(flag, DataType::UInt16),
         cast(mapq, DataType::Int64),
         cast(cigar(arguments, &reads, false)?.unwrap_or_default(), DataType::Utf8),
-        integer_tag(&reads, "NH"),
+        alignments(&reads, are_cells)?,
     ];
     if options.pairs {
         needed(&reads, function, "mate_start")?;
@@ -181,7 +245,11 @@ fn counted(
         own_columns,
         shown: [Shown::Unchanged, Shown::No],
         division: Division::ByPartition,
-        tags: if options.pairs { &["NH", "HI"] } else { &["NH"] },
+        tags: match (are_cells, options.pairs) {
+            (true, _) => &["NH", "HI", "xf", "mm"],
+            (_, true) => &["NH", "HI"],
+            _ => &["NH"],
+        },
         keys: samples.map(|samples| samples.names),
         ..OperatorSpec::new("CountReads", Computation::CountReads(options.clone()), 0, computed)
     };

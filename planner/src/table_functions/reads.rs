@@ -17,7 +17,7 @@ use super::{
     dependents::fitting_cigar,
 };
 use crate::{
-    Warning, WarningCode, deduplicate_names,
+    ContigNames, Warning, WarningCode, deduplicate_names,
     expressions::string_literal,
     functions::call,
     interval_node::{
@@ -68,20 +68,57 @@ pub(super) struct KnownSamples {
 
 /// Returns the samples of the headers, if they are the key and the query does not choose among them.
 pub(super) fn known_samples(arguments: &Arguments, reads: &LogicalPlan) -> Result<Option<KnownSamples>> {
-    let chooses = |node: &LogicalPlan| match node {
+    let metadata = sample_key(arguments).and_then(|key| arguments.metadata(&key, reads));
+    let samples = metadata.and_then(|metadata| {
+        let unnamed = metadata.samples_by_source().filter(|own| own.is_empty()).count();
+        Some(KnownSamples { names: metadata.distinct_samples()?.into(), unnamed })
+    });
+    Ok(if chooses_samples(reads)? { None } else { samples })
+}
+
+/// Whether a query may select only some samples or sources of its table.
+pub(super) fn chooses_samples(reads: &LogicalPlan) -> Result<bool> {
+    has_node(reads, |node: &LogicalPlan| match node {
         LogicalPlan::Filter(filter) => filter
             .predicate
             .column_refs()
             .iter()
             .any(|column| ["sample", "source"].contains(&column.name.as_str())),
         other => matches!(other, LogicalPlan::Join(_)),
-    };
-    let metadata = sample_key(arguments).and_then(|key| arguments.metadata(&key, reads));
-    let samples = metadata.and_then(|metadata| {
-        let unnamed = metadata.samples_by_source().filter(|own| own.is_empty()).count();
-        Some(KnownSamples { names: metadata.distinct_samples()?.into(), unnamed })
-    });
-    Ok(if has_node(reads, chooses)? { None } else { samples })
+    })
+}
+
+/// Returns the stored table of which a plan has the records.
+fn loaded(arguments: &Arguments, rows: &LogicalPlan) -> Option<Arc<ContigNames>> {
+    arguments.contigs(rows).ok().filter(|contigs| !contigs.is_copy() && is_loaded(rows, &["start", "end"]))
+}
+
+pub(super) fn are_alignments(arguments: &Arguments, rows: &LogicalPlan) -> bool {
+    column(rows, "flag").is_some()
+        || loaded(arguments, rows).is_some_and(|own| own.table().kind == TableKind::Alignments)
+}
+
+/// Whether the rows are loaded features, and the format of each source of their table passes a test.
+pub(super) fn have_format(
+    arguments: &Arguments,
+    rows: &LogicalPlan,
+    test: fn(FeatureFormat) -> bool,
+) -> bool {
+    loaded(arguments, rows).is_some_and(|contigs| {
+        let sources = &contigs.table().sources;
+        !sources.is_empty()
+            && sources.iter().all(|source| FeatureFormat::of_name(&source.format).is_some_and(test))
+    })
+}
+
+pub(super) const fn is_signal(format: FeatureFormat) -> bool {
+    matches!(format, FeatureFormat::BedGraph | FeatureFormat::Wiggle)
+}
+
+/// Warns that the tables of a call seem to be exchanged; `order` names them as they should be.
+pub(super) fn warn_of_order(arguments: &Arguments, order: &str) -> Result<()> {
+    let message = format!("`{}` takes {order}, and its tables seem to be exchanged", arguments.function());
+    assume(arguments, message, "exchange the first two arguments".to_owned())
 }
 
 /// Warns if the key is the sample, and several sources name none.
@@ -100,22 +137,20 @@ pub(super) fn check_column(
     names: &[&str],
     instead: &str,
 ) -> Result<()> {
-    let are_alignments = column(reads, "flag").is_some()
-        || is_loaded(reads, &["start", "end"])
-            && arguments.contigs(reads).is_ok_and(|contigs| contigs.table().kind == TableKind::Alignments);
-    let is_missing = are_alignments && names.iter().all(|name| column(reads, name).is_none());
+    let is_missing =
+        are_alignments(arguments, reads) && names.iter().all(|name| column(reads, name).is_none());
     let Some(name) = names.first().filter(|_| is_missing) else { return Ok(()) };
     let message = format!("`{}` gets alignments without `{name}`, so it {instead}", arguments.function());
     assume(arguments, message, format!("select `{name}` too"))
 }
 
-fn assume(arguments: &Arguments, message: String, hint: String) -> Result<()> {
+pub(super) fn assume(arguments: &Arguments, message: String, hint: String) -> Result<()> {
     arguments.report(Some(Warning::new(WarningCode::AssumedInput, message).with_hint(hint)))
 }
 
 /// Returns the name of the column that the argument `by` adds to some others.
 pub(super) fn key_name(arguments: &Arguments, others: &[&str]) -> Result<Option<String>> {
-    let (Some(key), function) = (arguments.key(), arguments.function()) else { return Ok(None) };
+    let (Some(key), function) = (arguments.column("by"), arguments.function()) else { return Ok(None) };
     let name = match key.clone().unalias() {
         Expr::Column(column) => column.name,
         _ if !key.any_column_refs() => {
@@ -194,7 +229,7 @@ fn check_signal(arguments: &Arguments, table: &LogicalPlan) -> Result<()> {
     };
     let mut formats =
         contigs.table().sources.iter().filter_map(|source| FeatureFormat::of_name(&source.format));
-    let is_signal = formats.any(|own| matches!(own, FeatureFormat::BedGraph | FeatureFormat::Wiggle));
+    let is_signal = formats.any(is_signal);
     let message =
         format!("`{}` counts each row of a signal once, whatever its `score`", arguments.function());
     let hint = "write signal_by(signal, regions) for its values; or leave `score` out";

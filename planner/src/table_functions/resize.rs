@@ -7,7 +7,7 @@ use arrow::{
     datatypes::DataType,
 };
 use datafusion::{
-    common::{Result, exec_err, utils::take_function_args},
+    common::{Result, exec_err, tree_node::Transformed, utils::take_function_args},
     functions_nested::expr_fn::make_array,
     logical_expr::{
         ColumnarValue, Expr, LogicalPlan, LogicalPlanBuilder, Volatility, cast, col, create_udf, lit, when,
@@ -21,6 +21,7 @@ use super::{
     dependents::{Resize, resized},
     list::{parameter, table},
 };
+use crate::{bind::joined_alleles::carry, functions::internal::Internal, traversal::Traversal as _};
 
 const PARAMETERS: &[ParameterDef] = &[
     table("table"),
@@ -87,11 +88,41 @@ fn bounds(arguments: &mut Arguments, table: &LogicalPlan) -> Result<[Expr; 4]> {
         );
     }
     let (first, last, length) = (start.clone() - left, end.clone() + right, length(arguments, table, chrom)?);
-    let first = when(first.clone().lt(lit(0_i64)), lit(0_i64)).otherwise(first)?;
     // A row that reaches beyond its contig, as one across the origin does, is not cut.
-    let last = when(last.clone().gt(length.clone()).and(end.clone().lt_eq(length.clone())), length)
-        .otherwise(last)?;
-    Ok([first, start, end, last])
+    let limit = when(end.clone().lt_eq(length.clone()), length).end()?;
+    Ok([within_contig(first, lit(i64::MAX)), start, end, within_contig(last, limit)])
+}
+
+const WITHIN_CONTIG: &str = "within_contig";
+
+/// Returns a position that is at least 0, and at most a `limit` unless that is NULL.
+fn within_contig(position: Expr, limit: Expr) -> Expr {
+    let function = Internal::new(WITHIN_CONTIG, |batch| {
+        let (positions, limits) = (batch.integers(0)?, batch.integers(1)?);
+        let within = positions
+            .iter()
+            .zip(&limits)
+            .map(|(own, limit)| Some(own?.min(limit.unwrap_or(i64::MAX)).max(0)));
+        Ok(Arc::new(within.collect::<Int64Array>()))
+    });
+    function.returning(DataType::Int64).with_key(()).call([position, limit])
+}
+
+/// Returns a plan with one more column, if `slop` or `flank` has cut a column of positions at the ends of contigs: the
+/// positions before that cut, under the name `uncut`.
+pub(super) fn with_uncut(rows: &LogicalPlan, name: &str, uncut: &str) -> Result<Option<LogicalPlan>> {
+    let values = |node: &LogicalPlan, index: usize| {
+        let LogicalPlan::Projection(projection) = node else { return None };
+        let own = projection.expr.get(index)?.clone().unalias().rewrite_up(|part| match part {
+            Expr::ScalarFunction(mut call) if call.name() == WITHIN_CONTIG => {
+                Ok(Transformed::yes(call.args.swap_remove(0)))
+            }
+            part => Ok(Transformed::no(part)),
+        });
+        own.ok().filter(|own| own.transformed).map(|own| vec![own.data])
+    };
+    let index = rows.schema().index_of_column_by_name(None, name);
+    index.map_or(Ok(None), |index| carry(rows, index, &[uncut.to_owned()], &values))
 }
 
 /// Returns the length of a row's contig. If it is not known, that is NULL, or an error if the call has a `genome`.

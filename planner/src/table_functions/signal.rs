@@ -3,14 +3,16 @@
 use arrow::datatypes::DataType;
 use datafusion::{
     common::{Result, plan_err},
-    logical_expr::{ExprSchemable as _, LogicalPlan, cast},
+    logical_expr::{Expr, ExprSchemable as _, LogicalPlan, LogicalPlanBuilder, cast},
 };
 
 use super::{
     Arguments, ParameterType, TableFunctionDef,
-    coordinates::{interval, optional, strand, with_coordinates_at},
+    coordinates::{coordinate_columns, interval, optional, strand, with_coordinates_at},
     list::{BY, parameter, table},
-    reads::by_key,
+    reads::{by_key, have_format, is_signal, warn_of_order},
+    resize::with_uncut,
+    variants::named,
 };
 use crate::{
     functions::attribute_access::make_number,
@@ -57,6 +59,9 @@ fn plan(arguments: &mut Arguments) -> Result<LogicalPlan> {
     };
     let function = arguments.function();
     let [own, targets] = arguments.matched_intervals((&signal, interval(&signal, function)?), &regions)?;
+    if have_format(arguments, &regions, is_signal) && !have_format(arguments, &signal, is_signal) {
+        warn_of_order(arguments, "the signal first, and then the regions")?;
+    }
     let strand = strand(&regions, function).unwrap_or_else(|_| optional(&regions, "strand", DataType::Utf8));
     let others = [("value", Some(cast(value, DataType::Float64))), ("key", arguments.key())];
     let others = others.into_iter().filter_map(|(name, own)| Some((name, own?))).collect();
@@ -73,7 +78,25 @@ fn plan(arguments: &mut Arguments) -> Result<LogicalPlan> {
     };
     let inputs = vec![
         with_coordinates_at(signal, own, others, false)?,
-        with_coordinates_at(regions, targets, vec![("strand", strand)], true)?,
+        region_rows(regions, targets, strand, bins.is_some())?,
     ];
     by_key(arguments, spec, inputs)
+}
+
+/// Returns the second input. Bins divide the whole window of `slop` or `flank`, even if it passes the end of a contig.
+fn region_rows(
+    mut regions: LogicalPlan,
+    mut interval: [Expr; 3],
+    strand: Expr,
+    has_bins: bool,
+) -> Result<LogicalPlan> {
+    let shown = regions.schema().columns().into_iter().map(Expr::Column);
+    let bounds = interval.iter_mut().skip(1).zip([("start", "__uncut_start"), ("end", "__uncut_end")]);
+    for (bound, (name, uncut)) in bounds.filter(|_| has_bins) {
+        if let Some(rows) = with_uncut(&regions, name, uncut)? {
+            (regions, *bound) = (rows, named(uncut));
+        }
+    }
+    let own = coordinate_columns(&regions, interval)?.into_iter().chain([strand.alias("__strand")]);
+    LogicalPlanBuilder::from(regions).project(own.chain(shown))?.build()
 }

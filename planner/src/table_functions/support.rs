@@ -43,6 +43,9 @@ pub(super) const FUNCTION: TableFunctionDef = TableFunctionDef {
     plan,
 };
 
+/// The kernel gets each variant with so many more bases on both sides: the clipped bases of a read there may reach it.
+pub const VARIANT_REACH: i64 = 10;
+
 fn plan(arguments: &mut Arguments) -> Result<LogicalPlan> {
     let (variants, reads) = (arguments.table("variants")?, arguments.table("table")?);
     if column(&variants, "flag").is_some() && column(&reads, "flag").is_none() {
@@ -59,8 +62,8 @@ fn plan(arguments: &mut Arguments) -> Result<LogicalPlan> {
     let flag = read("flag")?;
     let [chrom, read_start, read_end] = interval(&reads, arguments.function())?;
     let [chrom, contig] = arguments.matched_contigs([(chrom, &reads), (variant("chrom")?, &variants)])?;
-    let own =
-        coordinate_columns(&variants, [contig, start.clone(), start + character_length(reference.clone())])?;
+    let end = start.clone() + character_length(reference.clone());
+    let own = coordinate_columns(&variants, [contig, start - lit(VARIANT_REACH), end + lit(VARIANT_REACH)])?;
     let alleles = [
         reference.alias("__ref"),
         cast(alternatives, DataType::new_list(DataType::Utf8, true)).alias("__alt"),

@@ -17,9 +17,8 @@ use crate::interval_operator::{
 
 /// The share of the pairs, from the shortest on, whose insert sizes are summarized.
 const BULK: f64 = 0.99;
-/// The first line of a report. MultiQC searches for its last words.
-const TITLE: &str =
-    "# Written by GenomDB, in the format that is recognized by: This file was produced by samtools stats";
+/// The first line of a report. MultiQC and plot-bamstats accept only one that begins with these words.
+const TITLE: &str = "# This file was produced by samtools stats emulation in GenomDB";
 
 pub(in crate::interval_operator) struct ReadStats {
     section: StatsSection,

@@ -1,14 +1,16 @@
-//! The allele of a variant that one read has. No reference is needed: the read itself shows where a repeat ends.
+//! The allele of a variant that the alignment of one read shows. No reference is needed: the read itself shows where a repeat ends.
 
 use genomdb_planner::functions::Step;
+
+use super::haplotypes::Change;
 
 /// The aligned bases that a read must have on both sides of an indel to show that it lacks it. Nearer to its end, an
 /// aligner would have taken mismatches for a gap.
 const MARGIN: usize = 5;
 /// One in so many bases of an indel's allele may be misread.
-const BASES_PER_ERROR: usize = 20;
+pub(super) const BASES_PER_ERROR: usize = 20;
 /// The least character of QUAL with which a base after an allele ends its repeat: quality 10.
-const TRUSTED: u8 = b'+';
+pub(super) const TRUSTED: u8 = b'+';
 
 /// The allele that a read has at a variant.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -24,6 +26,7 @@ pub(super) enum Seen {
 pub(super) struct Variant {
     pub(super) start: i64,
     pub(super) alleles: Vec<Vec<u8>>,
+    pub(super) change: Change,
 }
 
 /// A read with its bases.
@@ -40,7 +43,7 @@ pub(super) fn is_sequence(allele: &[u8]) -> bool {
 
 impl Read<'_> {
     /// Returns the operations from the one that covers a position.
-    fn from(&self, position: i64) -> &[Step] {
+    pub(super) fn from(&self, position: i64) -> &[Step] {
         self.steps.get(self.steps.partition_point(|step| step.end <= position)..).unwrap_or_default()
     }
 
@@ -61,6 +64,10 @@ impl Read<'_> {
 }
 
 impl Variant {
+    pub(super) fn new(start: i64, alleles: Vec<Vec<u8>>) -> Self {
+        Self { start, change: Change::new(&alleles), alleles }
+    }
+
     /// Whether no indel could move to the left, as one could whose shorter allele is the end of the longer.
     pub(super) fn is_left_aligned(&self) -> bool {
         let mut alleles = self.alleles.iter().filter(|allele| is_sequence(allele));
@@ -180,7 +187,7 @@ mod tests {
 
     /// The variant is at the T of `GGCCGTACACAGGCCTT`. Bases in lower case have a low quality.
     fn seen(alleles: &str, cigar: &str, seq: &str) -> Option<Seen> {
-        let variant = Variant { start: 5, alleles: alleles.split(',').map(Vec::from).collect() };
+        let variant = Variant::new(5, alleles.split(',').map(Vec::from).collect());
         let steps = Vec::from_iter(steps(cigar, 0).map(Result::unwrap));
         let qual =
             Vec::from_iter(seq.bytes().map(|base| if base.is_ascii_lowercase() { b'#' } else { b'I' }));

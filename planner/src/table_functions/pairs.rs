@@ -1,0 +1,65 @@
+//! `read_pairs(r1, r2)`: one row for each pair of reads.
+
+use arrow::datatypes::DataType;
+use datafusion::{
+    common::{Result, plan_datafusion_err, plan_err},
+    logical_expr::{Expr, LogicalPlan, LogicalPlanBuilder, cast},
+};
+
+use super::{
+    Arguments, ParameterType, TableFunctionDef,
+    coordinates::{ROW_NUMBER, column, numbered},
+    list::{parameter, table},
+    variants::named,
+};
+use crate::interval_node::{
+    IntervalNode,
+    computation::Computation,
+    operator_spec::{OperatorSpec, Shown},
+};
+
+const NAME: &str = "read_pairs";
+
+pub(super) const FUNCTION: TableFunctionDef = TableFunctionDef {
+    name: NAME,
+    parameters: &[table("table"), parameter("mates", ParameterType::Table, "NULL")],
+    purpose: "Returns one row for each pair of reads, from the files R1 and R2 or from one interleaved file. Mates whose \
+              names differ are an error.",
+    columns: "all of the first mate with the suffix 1, and all of the second with the suffix 2",
+    example: "read_pairs((FROM reads WHERE flag = 99 ORDER BY qname), (FROM reads WHERE flag = 147 ORDER BY qname))",
+    reads_genotypes: false,
+    plan,
+};
+
+fn plan(arguments: &mut Arguments) -> Result<LogicalPlan> {
+    let first = arguments.table("table")?;
+    let inputs = match arguments.gives("mates") {
+        true => vec![input(first, &[1])?, input(arguments.table("mates")?, &[2])?],
+        false => vec![input(first, &[1, 2])?],
+    };
+    let spec = OperatorSpec {
+        own_columns: [2; 2],
+        shown: [Shown::Unchanged; 2],
+        ..OperatorSpec::new("ReadPairs", Computation::ReadPairs, 0, [(); 0].map(|()| ("", DataType::Null)))
+    };
+    IntervalNode::plan(spec, inputs)
+}
+
+/// Returns the number and the name of each row, and all of its columns for each of some `mates`.
+fn input(reads: LogicalPlan, mates: &[u8]) -> Result<LogicalPlan> {
+    let name = column(&reads, "qname").or_else(|| column(&reads, "name"));
+    let name =
+        name.ok_or_else(|| plan_datafusion_err!("`{NAME}` needs reads with the column `name` or `qname`"))?;
+    if column(&reads, "seq").is_none()
+        && column(&reads, "chrom").is_some()
+        && column(&reads, "flag").is_none()
+    {
+        return plan_err!("`{NAME}` needs reads, as from a FASTQ file, and not features");
+    }
+    let columns = reads.schema().columns();
+    let shown = mates.iter().flat_map(|mate| {
+        columns.iter().map(move |own| Expr::Column(own.clone()).alias(format!("{}{mate}", own.name)))
+    });
+    let own = [named(ROW_NUMBER), cast(name, DataType::Utf8).alias("__name")];
+    LogicalPlanBuilder::from(numbered(reads)?).project(own.into_iter().chain(shown))?.build()
+}
