@@ -12,6 +12,7 @@ mod heading;
 mod json;
 mod loss;
 mod markdown;
+pub(crate) mod mates;
 mod nested;
 mod parquet_file;
 mod portable;
@@ -38,6 +39,7 @@ use arrow::{
 use genomdb_planner::deduplicate_names;
 use parquet::errors::ParquetError;
 
+pub(crate) use bed::is_bedmethyl;
 pub(crate) use delimited::writer_of_dialect;
 pub(crate) use dialect::Dialect;
 pub(crate) use file_name::extension;

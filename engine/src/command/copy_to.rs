@@ -2,6 +2,7 @@
 
 mod client;
 mod file;
+mod indexed_bed;
 mod layout;
 mod matrix;
 mod origins;

@@ -14,12 +14,37 @@ use super::{
 };
 
 const COORDINATES: [&str; 3] = ["chrom", "start", "end"];
+/// The other columns of `methylation`, in the order of bedMethyl. Four counts follow them there, which it does not have.
+const METHYLATION: [&str; 11] = [
+    "name",
+    "score",
+    "strand",
+    "thick_start",
+    "thick_end",
+    "color",
+    "coverage",
+    "percent",
+    "modified",
+    "canonical",
+    "other",
+];
+
+/// Whether rows have all columns of `methylation`, and no counts of their own after these.
+pub(crate) fn is_bedmethyl(schema: &Schema) -> bool {
+    let numbers = schema.fields().iter().filter(|field| field.data_type().is_numeric());
+    METHYLATION.iter().all(|name| schema.index_of(name).is_ok())
+        && numbers
+            .filter(|field| !COORDINATES.iter().chain(&METHYLATION).any(|name| name == field.name()))
+            .count()
+            < 4
+}
 
 /// Writes a line for each row, without a header.
 pub(super) struct BedWriter<W: Write> {
     schema: SchemaRef,
     /// The columns of the rows, in the order of the line.
     columns: Vec<usize>,
+    is_bedmethyl: bool,
     output: W,
     lines: String,
     rows: usize,
@@ -33,10 +58,12 @@ impl<W: Write> BedWriter<W> {
         let missing =
             |missing| OutputError::NoColumn { format: "BED", columns: "`chrom`, `start`, `end`", missing };
         let mut columns = place.into_iter().collect::<Result<Vec<_>, _>>().map_err(missing)?;
+        let is_bedmethyl = is_bedmethyl(&schema);
+        columns.extend(METHYLATION.iter().filter(|_| is_bedmethyl).flat_map(|name| schema.index_of(name)));
         let others: Vec<usize> =
             (0..schema.fields().len()).filter(|index| !columns.contains(index)).collect();
         columns.extend(others);
-        Ok(Self { schema, columns, output, lines: String::new(), rows: 0 })
+        Ok(Self { schema, columns, is_bedmethyl, output, lines: String::new(), rows: 0 })
     }
 }
 
@@ -75,6 +102,9 @@ impl<W: Write + Send> ResultWriter for BedWriter<W> {
                     return Err(OutputError::NoValue { row: self.rows, column, format: "BED" });
                 } else {
                     self.lines.push('.');
+                }
+                if self.is_bedmethyl && place + 1 == COORDINATES.len() + METHYLATION.len() {
+                    self.lines.push_str("\t0\t0\t0\t0");
                 }
             }
             self.lines.push('\n');

@@ -16,9 +16,7 @@ use super::{
     json::{Integers, JsonWriter},
     markdown,
     parquet_file::Parquet,
-    sam,
-    sequences::SequenceWriter,
-    table, vertical, xlsx,
+    sam, sequences, table, vertical, xlsx,
 };
 
 /// The setting with which rows are written in the order of their table.
@@ -172,13 +170,13 @@ const TABLE: [Row; ResultFormat::Bytes as usize + 1] = [
         format: ResultFormat::Fasta, name: "fasta",
         extensions: &["fasta", "fa", "fna", "faa"], media_type: "text/x-fasta; charset=utf-8", encoding: Encoding::Text,
         description: "FASTA, of rows with `seq` and `name` or `qname`",
-        writer: |schema, output| Ok(Box::new(SequenceWriter::new(&schema, output, false)?)),
+        writer: |schema, output| sequences::writer(schema, output, false),
     },
     Row {
         format: ResultFormat::Fastq, name: "fastq",
         extensions: &["fastq", "fq"], media_type: "text/x-fastq; charset=utf-8", encoding: Encoding::Text,
         description: "FASTQ, of rows with `seq`, `qual` and `name` or `qname`",
-        writer: |schema, output| Ok(Box::new(SequenceWriter::new(&schema, output, true)?)),
+        writer: |schema, output| sequences::writer(schema, output, true),
     },
     Row {
         format: ResultFormat::Xlsx, name: "xlsx",

@@ -5,22 +5,35 @@ use std::{io::Write, sync::Arc};
 use arrow::{
     array::{Array as _, ArrayRef, AsArray as _, BooleanArray, RecordBatch, StringArray},
     compute::{cast, filter_record_batch},
-    datatypes::{DataType, Int64Type, Schema},
+    datatypes::{DataType, Int64Type, Schema, SchemaRef},
     error::ArrowError,
 };
 use genomdb_formats::{put_sequences, tags_as_text};
 use genomdb_planner::functions::reverse_complement;
 
-use super::{OutputError, ResultWriter};
+use super::{OutputError, ResultWriter, mates};
 
 /// The bit of FLAG of a read whose bases are stored as those of the other strand.
 const REVERSE: i64 = 0x10;
 /// The bits of a secondary or supplementary alignment, which repeats a read or a part of it.
 pub(super) const NOT_PRIMARY: i64 = 0x900;
 
+/// Returns the writer of FASTQ or FASTA. The mates of a pair follow one another.
+pub(super) fn writer<'a>(
+    schema: SchemaRef,
+    output: impl Write + Send + 'a,
+    has_qualities: bool,
+) -> Result<Box<dyn ResultWriter + 'a>, OutputError> {
+    if !mates::are_pairs(&schema) {
+        return Ok(Box::new(SequenceWriter::new(&schema, output, has_qualities)?));
+    }
+    let [reads, _] = mates::split(&RecordBatch::new_empty(schema))?;
+    Ok(Box::new(mates::Interleaved(SequenceWriter::new(reads.schema_ref(), output, has_qualities)?)))
+}
+
 /// Writes a sequence for each row. Reads that have their `flag` come out as the sequencer read them, whatever the
 /// strand to which they were mapped, and once, however many alignments they have.
-pub(super) struct SequenceWriter<W: Write> {
+struct SequenceWriter<W: Write> {
     format: &'static str,
     /// The columns `qname`, or else `name`, and `seq`.
     name: usize,
@@ -35,7 +48,7 @@ pub(super) struct SequenceWriter<W: Write> {
 
 impl<W: Write> SequenceWriter<W> {
     /// Creates the writer, unless a column is missing.
-    pub(super) fn new(schema: &Schema, output: W, has_qualities: bool) -> Result<Self, OutputError> {
+    fn new(schema: &Schema, output: W, has_qualities: bool) -> Result<Self, OutputError> {
         let (format, columns) = match has_qualities {
             true => ("FASTQ", "`seq`, `qual`, and `name` or `qname`"),
             false => ("FASTA", "`seq`, and `name` or `qname`"),

@@ -7,7 +7,8 @@ use std::{
 
 use arrow::{array::RecordBatch, datatypes::SchemaRef};
 use genomdb_formats::{
-    AlignmentFile, AlignmentForm, AlignmentWriter, BigFile, BigWriter, LineFile, LineWriter, UsedNames,
+    AlignmentFile, AlignmentForm, AlignmentWriter, BigFile, BigWriter, LineFile, LineWriter, SidecarFile,
+    UsedNames,
 };
 use genomdb_genome::notes::{Note, without_notes};
 use genomdb_genome::{Lines, alignment::Records};
@@ -15,6 +16,7 @@ use parking_lot::Mutex;
 
 use super::{
     failed, finish,
+    indexed_bed::IndexedBed,
     layout::{Encoder, Layout},
     not_delimited,
     sink::Sink,
@@ -26,10 +28,27 @@ use crate::{
 };
 
 /// A file that is shared with the writer of its format.
-#[derive(Clone)]
-struct Shared(Arc<Mutex<ResultFile>>);
+struct Shared<W = ResultFile>(Arc<Mutex<W>>);
 
-impl Write for Shared {
+impl<W> Shared<W> {
+    fn new(file: W) -> Self {
+        Self(Arc::new(Mutex::new(file)))
+    }
+
+    fn into_inner(self) -> Result<W, QueryError> {
+        Arc::into_inner(self.0)
+            .map(Mutex::into_inner)
+            .ok_or_else(|| QueryError::invalid("the file is still being written"))
+    }
+}
+
+impl<W> Clone for Shared<W> {
+    fn clone(&self) -> Self {
+        Self(Arc::clone(&self.0))
+    }
+}
+
+impl<W: Write> Write for Shared<W> {
     fn write(&mut self, new: &[u8]) -> io::Result<usize> {
         self.0.lock().write(new)
     }
@@ -48,7 +67,8 @@ pub(super) enum Piece {
 
 /// The writer of a file's format.
 enum Writer {
-    Rows(Box<dyn ResultWriter>),
+    /// With the index of a BED, through which its lines pass.
+    Rows(Box<dyn ResultWriter>, Option<Shared<IndexedBed<Shared>>>),
     Reads(Box<AlignmentWriter<Shared>>),
     Lines(Box<LineWriter<Shared>>),
     Big(Box<BigWriter<Shared>>),
@@ -58,6 +78,8 @@ enum Writer {
 pub(super) struct OpenFile {
     file: Shared,
     writer: Writer,
+    /// The file of the second mates, if this one has the first mates of pairs.
+    mates: Option<Box<Self>>,
     /// `None` for rows of any columns.
     pub(super) layout: Option<Arc<Layout>>,
 }
@@ -69,9 +91,13 @@ impl OpenFile {
         (format, Sink { target, options, .. }): (ResultFormat, &Sink),
         schema: SchemaRef,
     ) -> Result<Self, QueryError> {
-        let file = Shared(Arc::new(Mutex::new(file)));
+        let file = Shared::new(file);
         let dialect = &options.dialect;
+        let has_index = format == ResultFormat::Bed && !target.is_bedpe() && target.has_index(options);
+        let index =
+            has_index.then(|| IndexedBed::new(file.clone()).map(Shared::new)).transpose().map_err(failed)?;
         let writer = match *dialect == Dialect::default() {
+            true if let Some(index) = &index => format.writer(schema, index.clone()),
             _ if target.analysis == Some(AnalysisFile::Report) => {
                 ReportWriter::new(&schema, file.clone()).map(|own| Box::new(own) as _)
             }
@@ -79,8 +105,13 @@ impl OpenFile {
             false => output::writer_of_dialect((format, dialect), &schema, file.clone())
                 .ok_or_else(not_delimited)?,
         };
-        let writer = Writer::Rows(writer.map_err(failed)?);
-        Ok(Self { file, writer, layout: None })
+        let writer = Writer::Rows(writer.map_err(failed)?, index);
+        Ok(Self { file, writer, mates: None, layout: None })
+    }
+
+    /// Makes this the file of the first mates of pairs.
+    pub(super) fn with_mates(self, second: Self) -> Self {
+        Self { mates: Some(Box::new(second)), ..self }
     }
 
     /// Begins a file of records, which has only some `samples` of its layout if these are given.
@@ -89,11 +120,11 @@ impl OpenFile {
         (layout, used, samples): (Arc<Layout>, &UsedNames, Option<Vec<usize>>),
         Sink { target, options, spill_folder, .. }: &Sink,
     ) -> Result<Self, QueryError> {
-        let file = Shared(Arc::new(Mutex::new(file)));
+        let file = Shared::new(file);
         let Layout { header, contigs, listed, encoder, .. } = &*layout;
         let [columns] = Vec::from_iter(Note::Columns.all(header)).try_into().unwrap_or_default();
         let header = &if target.takes_notes() { header.into() } else { without_notes(header) };
-        let has_index = target.can_have_index() && options.index != Some(false);
+        let has_index = target.has_index(options);
         let writer = if let (Some(format), Encoder::Features(encoder, _)) = (target.big, encoder) {
             let own = columns.into_iter().skip_while(|name| name.is_empty()).map(str::to_owned);
             let names: Vec<_> = own.chain(encoder.layout.added.clone()).collect();
@@ -119,13 +150,18 @@ impl OpenFile {
             let reads = AlignmentFile { form, header, contigs, listed, tags, has_index };
             Writer::Reads(Box::new(AlignmentWriter::new(file.clone(), reads).map_err(failed)?))
         };
-        Ok(Self { file, writer, layout: Some(layout) })
+        Ok(Self { file, writer, mates: None, layout: Some(layout) })
     }
 
     /// Writes rows; returns the number of records.
     pub(super) fn write(&mut self, piece: &Piece) -> Result<u64, QueryError> {
         match (&mut self.writer, piece, &self.layout) {
-            (Writer::Rows(writer), Piece::Rows(batch), _) => {
+            (Writer::Rows(writer, _), Piece::Rows(pairs), _) if let Some(mates) = &mut self.mates => {
+                let [first, second] = output::mates::split(pairs).map_err(failed)?;
+                writer.write(&first).map_err(failed)?;
+                mates.write(&Piece::Rows(second))
+            }
+            (Writer::Rows(writer, _), Piece::Rows(batch), _) => {
                 let before = writer.skipped_rows();
                 writer.write(batch).map_err(failed)?;
                 Ok(batch.num_rows() as u64 - (writer.skipped_rows() - before))
@@ -152,17 +188,29 @@ impl OpenFile {
 
     /// Ends the format; returns the step that gives the file its name, and its index if that is `wanted` or possible.
     pub(super) fn end(
-        self,
+        mut self,
         wanted: Option<bool>,
-    ) -> Result<impl FnOnce() -> Result<(), QueryError>, QueryError> {
+    ) -> Result<Box<dyn FnOnce() -> Result<(), QueryError>>, QueryError> {
+        let (mates, (file, index)) = (self.mates.take(), self.close()?);
+        let Some(mates) = mates else { return Ok(Box::new(move || finish(file, index, wanted))) };
+        if wanted == Some(true) {
+            return Err(QueryError::invalid("the files of mates cannot have an index"));
+        }
+        let files = [file, mates.close()?.0];
+        Ok(Box::new(move || ResultFile::finish_all(files).map_err(failed)))
+    }
+
+    /// Ends the format; returns the file and its index.
+    fn close(self) -> Result<(ResultFile, Option<SidecarFile>), QueryError> {
         let index = match self.writer {
-            Writer::Rows(writer) => writer.finish().map(|()| None).map_err(failed)?,
+            Writer::Rows(writer, index) => {
+                writer.finish().map_err(failed)?;
+                index.map_or(Ok(None), |index| index.into_inner()?.finish().map_err(failed))?
+            }
             Writer::Reads(writer) => writer.finish().map_err(failed)?,
             Writer::Lines(writer) => writer.finish(b"").map_err(failed)?,
             Writer::Big(writer) => writer.finish().map(|()| None).map_err(failed)?,
         };
-        let file = Arc::into_inner(self.file.0).map(Mutex::into_inner);
-        let file = file.ok_or_else(|| QueryError::invalid("the file is still being written"))?;
-        Ok(move || finish(file, index, wanted))
+        Ok((self.file.into_inner()?, index))
     }
 }

@@ -24,7 +24,7 @@ use super::{
 use crate::{
     Context, QueryError,
     catalog::Pin,
-    output::{ResultFormat, TABLE_ORDER_SETTING},
+    output::{ResultFormat, TABLE_ORDER_SETTING, is_bedmethyl},
     queries::Started,
 };
 
@@ -59,7 +59,8 @@ pub(super) async fn begin(
             }
             let has = |name| plan.schema().index_of(name).is_ok();
             let are_pairs = target.is_bedpe() && (has("chrom2") || !has("attributes"));
-            if are_pairs { None } else { planner.records(plan, format, kind).await? }
+            let is_methylation = format == BED && target.big.is_none() && is_bedmethyl(plan.schema());
+            if are_pairs || is_methylation { None } else { planner.records(plan, format, kind).await? }
         }
         None => None,
     };
@@ -136,7 +137,8 @@ impl Planner<'_> {
 
     /// Plans a file of rows with any columns.
     fn rows(&self) -> Result<(Prepared, Content), QueryError> {
-        let format = if self.target.is_bedpe() { ResultFormat::Bed } else { self.target.format()? };
+        let is_bed = self.target.is_bedpe() || self.target.ending == "bedmethyl";
+        let format = if is_bed { ResultFormat::Bed } else { self.target.format()? };
         self.options.check(None)?;
         let (name, value) = TABLE_ORDER_SETTING;
         let executor = executor_with(self.context, format.setting())?.with_setting(name, value)?;
@@ -146,6 +148,11 @@ impl Planner<'_> {
         }
         if self.target.is_bedpe() {
             plan = super::pairs::in_order(plan)?;
+        } else if format == ResultFormat::Bed
+            && self.target.has_index(self.options)
+            && !self.query.0.is_ordered()
+        {
+            plan = super::indexed_bed::sorted(plan)?;
         }
         let prepared = executor.optimize(self.pin.catalog(), plan)?;
         format.check(prepared.schema()).map_err(refused)?;

@@ -2,7 +2,7 @@
 
 use std::{
     collections::{HashMap, HashSet, VecDeque},
-    path::PathBuf,
+    path::{Path, PathBuf},
     sync::Arc,
 };
 
@@ -27,7 +27,7 @@ use super::{
     layout::{Layout, Records},
     matrix,
     origins::Origin,
-    partition::{Names, divide, divide_by, with_renamed_groups},
+    partition::{Names, divide, divide_by, of_mates, with_renamed_groups},
     refused,
     seen::{Seen, strings},
     spool::{Batches, Spool, joined},
@@ -35,7 +35,7 @@ use super::{
 };
 use crate::{
     QueryError,
-    output::{ResultFile, ResultFormat},
+    output::{ResultFile, ResultFormat, mates},
     queries::admission::Permit,
     runtime::blocking::ended,
 };
@@ -150,7 +150,7 @@ fn read_ahead(
     records: &mut Records,
     (rows, seen): (&mut Batches<'_>, &mut Seen),
     (target, options): (&Target, &Options),
-    spill_folder: &std::path::Path,
+    spill_folder: &Path,
 ) -> Result<Spool, QueryError> {
     let (mut ahead, reader) = (Spool::new(spill_folder), records.reader_of_genes());
     let mut genes = if records.plan.has_all_records() && options.partition.is_none() {
@@ -373,13 +373,29 @@ impl Files<'_> {
                 return self.open_records(file, (records, Arc::new(layout)), samples);
             }
         };
-        let mut file = target.open(&path, Some(format))?;
-        file.stop_with(self.cancel);
-        if options.index == Some(true) && format == ResultFormat::Fasta {
-            file.index_sequences();
-        }
-        let schema = self.own_columns(&RecordBatch::new_empty(Arc::clone(&self.schema)))?.schema();
-        self.open.push(OpenFile::of_rows(file, (format, self.sink), schema)?);
+        let columns = self.own_columns(&RecordBatch::new_empty(Arc::clone(&self.schema)))?;
+        let open = |path: &Path, schema| {
+            let mut file = target.open(path, Some(format))?;
+            file.stop_with(self.cancel);
+            if options.index == Some(true) && format == ResultFormat::Fasta {
+                file.index_sequences();
+            }
+            OpenFile::of_rows(file, (format, self.sink), schema)
+        };
+        let file = match of_mates(&path)
+            .filter(|_| matches!(format, ResultFormat::Fasta | ResultFormat::Fastq))
+        {
+            Some([first, second]) if mates::are_pairs(columns.schema_ref()) => {
+                let [reads, _] = mates::split(&columns).map_err(refused)?;
+                open(&first, reads.schema())?.with_mates(open(&second, reads.schema())?)
+            }
+            Some(_) => {
+                let message = "a name with {1,2} needs pairs of reads, with the columns `seq1` and `seq2`";
+                return Err(QueryError::invalid(message).with_hint("read_pairs(r1, r2) has these"));
+            }
+            None => open(&path, columns.schema())?,
+        };
+        self.open.push(file);
         Ok(())
     }
 

@@ -10,7 +10,7 @@ use genomdb_genome::feature::FeatureFormat;
 use genomdb_layout::catalog::{SourceSummary, TableKind};
 use parking_lot::Mutex;
 
-use super::{client::Chunks, failed, refused, table::Sources};
+use super::{Options, client::Chunks, failed, refused, table::Sources};
 use crate::{
     QueryError,
     output::{self, ResultFile, ResultFileFormat, ResultFormat},
@@ -120,6 +120,11 @@ impl Target {
     /// Tells whether the format has an index.
     pub(super) fn can_have_index(&self) -> bool {
         self.is_compressed || self.ending == "cram"
+    }
+
+    /// Tells whether the file gets an index, if its records are coordinate-sorted.
+    pub(super) fn has_index(&self, options: &Options) -> bool {
+        self.can_have_index() && options.index != Some(false)
     }
 
     /// Tells whether the file goes to the client.
