@@ -29,6 +29,7 @@ BIOBANK_SAMPLES, BIOBANK_SITES = 500_000, 20_000
 # The number of consecutive sites that a sample of the biobank takes from one real person.
 MOSAIC_SITES = 100
 GVCFS, GVCF_SITES = 5_000, 16_000
+PAIRS = 10_000_000
 SITES = 100_000_000
 SITES_HEADER = """##fileformat=VCFv4.3
 ##INFO=<ID=AC,Number=A,Type=Integer,Description="Count of the allele">
@@ -197,11 +198,32 @@ def sites(sources: Path, scale: float) -> str:
     return f"{(copies - left) * each:,} sites"
 
 
+def pairs(sources: Path, scale: float) -> str:
+    """The real pairs lose their ends of the lowest quality, as by trimming. Each copy has names of its own."""
+    run(
+        f"samtools sort -n '{find(sources, BAM)}' | samtools fastq -n -1 1.fq -2 2.fq -s /dev/null -0 /dev/null"
+    )
+    count = round(PAIRS * scale)
+    for mate in 1, 2:
+        lines = Path(f"{mate}.fq").read_text().splitlines()
+        records = []
+        for name, bases, qualities in zip(lines[::4], lines[1::4], lines[3::4], strict=True):
+            length = max(1, len(qualities.rstrip("#")))
+            records.append(f"{name[1:]}\n{bases[:length]}\n+\n{qualities[:length]}\n")
+        with open(f"R{mate}.fq", "w") as file:
+            file.writelines(
+                f"@{number // len(records)}:{records[number % len(records)]}" for number in range(count)
+            )
+    run("gzip -1 R1.fq & gzip -1 R2.fq; wait $!")
+    return f"{count:,} pairs of reads"
+
+
 # The inputs, by the topics of `large_workloads.toml`.
 INPUTS: dict[str, Callable[[Path, float], str]] = {
     "sites": sites,
     "biobank": biobank,
     "gvcfs": gvcfs,
+    "pairs": pairs,
     "reads": part_of_genome,
     "cluster": cluster,
     "genome": whole_genome,

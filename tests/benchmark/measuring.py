@@ -27,7 +27,7 @@ def run(command: str) -> str:
 
 def time_command(command: str, output: str) -> float:
     # The start of a shell would hide that of the program.
-    needs_shell = " | " in command or "<(" in command
+    needs_shell = any(mark in command for mark in [" | ", " && ", "<("])
     words = ["bash", "-o", "pipefail", "-c", command] if needs_shell else shlex.split(command)
     with open(output, "wb") as file:
         start = time.perf_counter()

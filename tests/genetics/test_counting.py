@@ -224,3 +224,61 @@ def test_real_transcripts_equal_those_of_gffread(here, annotation, reference):
         f"zcat {public(annotation)} | sed 's/transposable_element/ncRNA/' > {own}; zcat {public(reference)} > own.fa"
     )
     check_transcripts(here, own, "own.fa")
+
+
+def cells(here, name, sample, *reads):
+    """Each read is its tags."""
+    lines = (f"r{n} 0 c 10 255 50M * 0 0 * * RG:Z:{sample} {tags}" for n, tags in enumerate(reads))
+    here.write(name, "@SQ SN:c LN:900", f"@RG ID:{sample} SM:{sample}", *lines)
+
+
+def test_a_dash_is_no_cell_umi_or_gene(here):
+    cells(
+        here,
+        "a.sam",
+        "a",
+        *(f"CB:Z:{cell} UB:Z:{umi} GX:Z:{gene}" for cell in "A-" for umi in "CG-" for gene in "g-"),
+    )
+    call = "FROM count_reads(table => 'a.sam', gene => tags.GX, umi => tags.UB, by => {})"
+    assert here.rows(call.format("tags.CB")) == [["A", "g", 2]]
+    assert here.rows(call.format("sample || '_' || tags.CB")) == [["a_A", "g", 2]]
+    assert here.rows(call.format("'-' || repeat('x', flag)")) == [["-", "g", 2]]
+
+
+def test_rescued_reads_count_only_for_cells(here):
+    tags = ["NH:i:1 UB:Z:A xf:i:25", "NH:i:2 UB:Z:C xf:i:25", "NH:i:2 UB:Z:G mm:i:1", "NH:i:2 UB:Z:T xf:i:0"]
+    cells(here, "a.sam", "a", *(f"GX:Z:g {own}" for own in tags))
+    here.write("g.bed", "c 0 900 g")
+    assert here.rows("FROM count_reads(table => 'a.sam', gene => tags.GX, umi => tags.UB)") == [["g", 3]]
+    assert here.rows("FROM count_reads('g.bed', 'a.sam', umi => tags.UB)") == [["g", 3]]
+    assert here.rows("FROM count_reads('g.bed', 'a.sam')") == [["g", 1]]
+
+
+def test_one_barcode_in_two_samples_is_reported(here):
+    for sample in "ab":
+        cells(here, f"{sample}.sam", sample, "CB:Z:A UB:Z:C GX:Z:g")
+    here.shell("genomdb load a.sam b.sam")
+    for table, key, warns in [
+        ("reads", "tags.CB", True),
+        ("reads", "sample || tags.CB", False),
+        ("(FROM reads WHERE sample = 'a')", "tags.CB", False),
+    ]:
+        here.rows(f"FROM count_reads(table => {table}, gene => tags.GX, umi => tags.UB, by => {key})")
+        assert ("for one cell" in here.warnings) == warns
+
+
+def test_peaks_of_a_query_keep_their_contig_names(here, seed):
+    spliced_pairs(here, seed, 50)
+    here.shell("genomdb load rna.bam")
+    here.rows(
+        "CREATE TABLE frags AS FROM fragments(reads); CREATE TABLE peaks AS SELECT chrom, start, end FROM merge(frags)"
+    )
+    found = here.values("SELECT gene FROM count_reads(peaks, frags)")
+    assert not here.warnings
+    assert found == here.values("SELECT concat(chrom, ':', start + 1, '-', end) FROM peaks ORDER BY 1")
+
+
+def test_one_gene_of_pairs_by_sample(here, seed):
+    spliced_pairs(here, seed, 200)
+    query = "FROM count_reads('genes.gtf', 'rna.bam', pairs => true, by => sample)"
+    assert here.rows(f"{query} WHERE gene = 'g1'") == [row for row in here.rows(query) if row[1] == "g1"]

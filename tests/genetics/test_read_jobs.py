@@ -200,6 +200,29 @@ def test_real_signal_equals_that_of_pybigwig_and_deeptools(here):
     assert dict(found) == {name: pytest.approx(means, abs=1e-4) for name, means in expected.items()}
 
 
+@pytest.mark.parametrize("function", ["slop", "flank"])
+def test_bins_keep_their_width_at_the_ends_of_a_contig(here, function):
+    sites = [(start, strand) for start in (30, 500, 970) for strand in "+-"]
+    here.write(
+        "sites.bed", *(["c", start, start + 1, f"{start}{strand}", 0, strand] for start, strand in sites)
+    )
+    here.write("signal.bedgraph", *(["c", start, start + 1, start] for start in range(1000)))
+    here.write("c.sizes", "c 1000")
+    regions = f"{function}('sites.bed', left => 100, right => {99 * (function == 'slop')}, stranded => true, genome => 'c.sizes')"
+    width, expected = 50 if function == "slop" else 25, []
+    for site, strand in sites:
+        for number in range(4):
+            start = site - 100 + width * number if strand == "+" else site + 101 - width * (number + 1)
+            inside = range(max(start, 0), min(start + width, 1000))
+            expected.append(
+                [f"{site}{strand}", number + 1, start, start + width, sum(inside) if inside else None]
+            )
+    for table in [regions, "w", "v"]:
+        found = here.rows(f"""CREATE OR REPLACE VIEW v AS FROM {regions}; WITH w AS (FROM {regions} WHERE name <> '')
+            SELECT name, bin, bin_start, bin_end, sum FROM signal_by('signal.bedgraph', {table}, bins => 4)""")
+        assert sorted(found) == sorted(expected), table
+
+
 def from_pysam(reads, least):
     counts = defaultdict(Counter)
     for read in pysam.AlignmentFile(str(reads)):
