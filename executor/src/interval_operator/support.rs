@@ -161,14 +161,12 @@ impl Support {
                     let [seq, qual] =
                         [&seqs, &quals].map(|own| value(own, row).unwrap_or_default().as_bytes());
                     let read = Read { steps: &alignment, seq, qual };
-                    let Some((seen, offset)) =
-                        variant.seen_in(&read).or((!overlaps).then_some((Seen::Unclear, None)))
-                    else {
-                        continue;
-                    };
+                    let aligned = variant.seen_in(&read).filter(|_| overlaps);
+                    let (overlaps, (seen, offset)) =
+                        (aligned.is_some(), aligned.unwrap_or((Seen::Unclear, None)));
                     let at = |text: &[u8]| text.get(offset?).copied();
                     let observation = Observation {
-                        seen: if is_counted && overlaps { seen } else { Seen::Unclear },
+                        seen: if is_counted { seen } else { Seen::Unclear },
                         base: at(seq),
                         quality: at(qual).map_or(255, |own| i64::from(own) - 33),
                         is_reverse: value(reversed, row) == Some(true),

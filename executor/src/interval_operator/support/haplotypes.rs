@@ -16,6 +16,8 @@ const NEAR: usize = 4;
 const SUPPORT: i64 = 8;
 /// A comparison of fewer bases is ignored.
 const COMPARED_MIN: usize = 12;
+/// The bases of each flank that must be compared across an intron.
+const SPLICED_MIN: usize = 8;
 /// One in so many compared bases may differ.
 const FLANK_BASES_PER_ERROR: usize = 16;
 /// Longer alleles are judged by their alignment alone.
@@ -64,6 +66,8 @@ pub(super) struct Window {
     /// The index of an allele, and an offset at which it may begin.
     offsets: Vec<(usize, isize)>,
     has_gap: bool,
+    /// The bases of the exon that has all of the variant, if any.
+    exon: Range<usize>,
 }
 
 /// Returns the operations of a read that reach into the flanks of a variant.
@@ -120,7 +124,7 @@ impl Flanks {
 }
 
 impl Window {
-    /// Returns `None` if the read has an intron within the variant.
+    /// Returns `None` if the read has no aligned base near the variant.
     pub(super) fn new(variant: &Variant, read: &Read<'_>) -> Option<Self> {
         let (steps, start, end) = (steps_near(variant, read), variant.start, variant.end());
         let mut exon = 0..read.seq.len();
@@ -128,11 +132,11 @@ impl Window {
             match (intron.end <= start, end <= intron.start) {
                 (true, _) => exon.start = intron.offset,
                 (_, true) => exon.end = exon.end.min(intron.offset),
-                _ => return None,
+                _ => exon.end = 0,
             }
         }
         let mut offsets = Vec::new();
-        for step in steps.iter().filter(|step| step.is_aligned() && exon.contains(&step.offset)) {
+        for step in steps.iter().filter(|step| step.is_aligned()) {
             // Without a gap, the step would have a position at this offset.
             let offset_of = |position: i64| step.offset as isize + (position - step.start) as isize;
             for (index, allele) in variant.alleles.iter().enumerate().filter(|(_, own)| is_sequence(own)) {
@@ -145,11 +149,13 @@ impl Window {
         let ends = offsets
             .iter()
             .map(|(index, offset)| offset + variant.alleles.get(*index).map_or(0, Vec::len) as isize);
-        let first = (offsets.iter().map(|own| own.1).min()? - FLANK as isize).max(exon.start as isize);
-        let last = (ends.max()? + FLANK as isize).min(exon.end as isize);
+        let first = (offsets.iter().map(|own| own.1).min()? - FLANK as isize).max(0);
+        let last = (ends.max()? + FLANK as isize).min(read.seq.len() as isize);
         offsets.iter_mut().for_each(|(_, offset)| *offset -= first);
         let bases = (first..last).map(|offset| base(read, offset as usize)).collect();
-        Some(Self { bases, offsets, has_gap: steps.iter().any(|step| matches!(step.letter, b'I' | b'D')) })
+        let has_gap = steps.iter().any(|step| matches!(step.letter, b'I' | b'D'));
+        let within = |offset: usize| (offset as isize).min(last).saturating_sub(first).max(0) as usize;
+        Some(Self { bases, offsets, has_gap, exon: within(exon.start)..within(exon.end) })
     }
 
     pub(super) const fn bytes(&self) -> usize {
@@ -162,36 +168,26 @@ impl Window {
         if self.has_gap && matches!(aligned, Seen::Allele(_)) {
             return aligned;
         }
-        let fits = self
-            .offsets
-            .iter()
-            .filter_map(|(index, offset)| Some((*index, self.fit(haplotypes.get(*index)?, *offset)?)));
-        let fits = Vec::from_iter(fits);
-        let Some((allele, best)) = fits.iter().min_by_key(|(_, fit)| (fit.errors, !fit.is_whole)) else {
-            return aligned;
-        };
-        // Each error makes it likelier that the read has a third allele.
-        let is_clear = fits.iter().all(|(other, fit)| other == allele || fit.errors >= 3 * best.errors + 2);
-        if best.is_whole && is_clear { Seen::Allele(*allele) } else { aligned }
+        // An aligner may invent an intron instead of a gap. But a few bases of another exon could be equal by chance.
+        let all = 0..self.bases.len();
+        let across_introns =
+            || (self.exon != all).then(|| self.allele(haplotypes, &all, SPLICED_MIN)).flatten();
+        self.allele(haplotypes, &self.exon, 0).or_else(across_introns).map_or(aligned, Seen::Allele)
     }
 
-    /// Compares the bases with a haplotype whose allele begins at an offset; `None` if few are known in both.
-    fn fit(&self, haplotype: &[u8], offset: isize) -> Option<Fit> {
-        let pairs = |indexes: Range<usize>| {
-            let own = move |index: usize| self.bases.get(index.checked_add_signed(offset - FLANK as isize)?);
-            indexes
-                .filter_map(move |index| own(index).zip(haplotype.get(index)))
-                .filter(|(own, wanted)| ![own, wanted].contains(&&&UNKNOWN))
-        };
-        let errors = |indexes| pairs(indexes).filter(|(own, wanted)| own != wanted).count();
-        let (end, compared, all) =
-            (haplotype.len() - FLANK, pairs(0..haplotype.len()).count(), errors(0..haplotype.len()));
-        let is_whole = offset > 0
-            && offset.unsigned_abs() + end - FLANK < self.bases.len()
-            && all <= compared / FLANK_BASES_PER_ERROR
-            && errors(FLANK..end) <= (end - FLANK) / BASES_PER_ERROR
-            && errors(FLANK - NEAR..FLANK) + errors(end..end + NEAR) == 0;
-        (compared >= COMPARED_MIN).then_some(Fit { errors: all, is_whole })
+    /// Returns the allele that some of the bases clearly have, with at least `flank_min` bases of each flank.
+    fn allele(&self, haplotypes: &[Vec<u8>], range: &Range<usize>, flank_min: usize) -> Option<usize> {
+        let bases = self.bases.get(range.clone())?;
+        let fits = Vec::from_iter(self.offsets.iter().filter_map(|(index, offset)| {
+            Some((
+                *index,
+                Fit::new(bases, haplotypes.get(*index)?, offset - range.start as isize, flank_min)?,
+            ))
+        }));
+        let (allele, best) = fits.iter().min_by_key(|(_, fit)| (fit.errors, !fit.is_whole))?;
+        // Each error makes it likelier that the read has a third allele.
+        let is_clear = fits.iter().all(|(other, fit)| other == allele || fit.errors >= 3 * best.errors + 2);
+        (best.is_whole && is_clear).then_some(*allele)
     }
 }
 
@@ -200,6 +196,30 @@ struct Fit {
     errors: usize,
     /// Whether the read has all of the allele and a base on each side, with no more errors than sequencing explains.
     is_whole: bool,
+}
+
+impl Fit {
+    /// Compares bases with a haplotype whose allele begins at an offset; `None` if few are known in both.
+    fn new(bases: &[u8], haplotype: &[u8], offset: isize, flank_min: usize) -> Option<Self> {
+        let pairs = |indexes: Range<usize>| {
+            let own = move |index: usize| bases.get(index.checked_add_signed(offset - FLANK as isize)?);
+            indexes
+                .filter_map(move |index| own(index).zip(haplotype.get(index)))
+                .filter(|(own, wanted)| ![own, wanted].contains(&&&UNKNOWN))
+        };
+        let errors = |indexes| pairs(indexes).filter(|(own, wanted)| own != wanted).count();
+        let (end, compared, all) =
+            (haplotype.len() - FLANK, pairs(0..haplotype.len()).count(), errors(0..haplotype.len()));
+        let is_whole = offset > 0
+            && offset.unsigned_abs() + end - FLANK < bases.len()
+            && all <= compared / FLANK_BASES_PER_ERROR
+            && errors(FLANK..end) <= (end - FLANK) / BASES_PER_ERROR
+            && errors(FLANK - NEAR..FLANK) + errors(end..end + NEAR) == 0
+            && [0..FLANK, end..end + FLANK]
+                .into_iter()
+                .all(|flank| pairs(flank).take(flank_min).count() == flank_min);
+        (compared >= COMPARED_MIN).then_some(Self { errors: all, is_whole })
+    }
 }
 
 #[cfg(test)]
@@ -219,7 +239,10 @@ mod tests {
             let steps = Vec::from_iter(steps(cigar, *start).map(Result::unwrap));
             let read = Read { steps: &steps, seq: seq.as_bytes(), qual: b"" };
             flanks.add(&variant, &read);
-            windows.push((Window::new(&variant, &read).unwrap(), variant.seen_in(&read).unwrap().0));
+            windows.push((
+                Window::new(&variant, &read).unwrap(),
+                variant.seen_in(&read).map_or(Seen::Unclear, |own| own.0),
+            ));
         }
         let haplotypes = flanks.haplotypes(&variant);
         assert_eq!(
@@ -245,6 +268,16 @@ mod tests {
         let right = (39, "9S32M", format!("GACTTAGCA{AFTER}"));
         let expected = [Seen::Allele(1), Seen::Unclear, Seen::Allele(1), Seen::Allele(0)];
         check("ATTCGCC,A", &[clipped("GTCAATGC"), clipped("AGATCGGA"), right, whole], &expected);
+    }
+
+    #[test]
+    fn an_intron_hides_an_allele_unless_both_flanks_follow_it() {
+        let spliced = |bases: &str| (0, "34M900N12M", format!("{BEFORE}AT{bases}"));
+        let (invented, real) = (spliced("GGGTCAATGCCT"), spliced("GGGTCTTTACAC"));
+        let whole = (0, "71M", format!("{BEFORE}ATTCGCC{AFTER}"));
+        let expected = [Seen::Allele(1), Seen::Unclear, Seen::Allele(0)];
+        check("ATTCGCC,ATGG", &[invented.clone(), real, whole], &expected);
+        check("ATTCGCC,ATGG", &[invented], &[Seen::Unclear]);
     }
 
     #[test]
