@@ -21,6 +21,7 @@ const COLUMNS: [[&str; 2]; 10] = [
     ["strand2", "strand2"],
 ];
 const MANDATORY: usize = 6;
+const STRAND: usize = 8;
 
 /// Puts the columns of a query into the order of BEDPE; any others follow the tenth.
 pub(super) fn in_order(query: LogicalPlan) -> Result<LogicalPlan, QueryError> {
@@ -35,7 +36,9 @@ pub(super) fn in_order(query: LogicalPlan) -> Result<LogicalPlan, QueryError> {
         let message = format!("BEDPE needs the columns chrom, start, end, chrom2, start2, end2: no `{name}`");
         return Err(QueryError::invalid(message).with_hint("name, score, strand and strand2 are optional"));
     }
-    while others.is_empty() && own.pop_if(|last| last.is_none()).is_some() {}
+    // bedtools refuses one strand without the other.
+    let has_strand = own.get(STRAND).is_some_and(Option::is_some);
+    while others.is_empty() && !has_strand && own.pop_if(|last| last.is_none()).is_some() {}
     let own =
         own.into_iter().zip(COLUMNS).map(|(column, [name, _])| match (column.unwrap_or(lit(".")), name) {
             // The second interval may be unknown.
