@@ -208,7 +208,8 @@ fn shared_service() {
 /// Values follow their alleles (ALLELE-1), parts their intervals (INTERVAL-1), and no file has notes (NOTE-1).
 #[test]
 fn alleles_ploidies_and_intervals() {
-    if ["samtools", "bcftools", "bedtools", "featureCounts", "gffread"].into_iter().all(has_program) {
+    if ["samtools", "bcftools", "bedtools", "featureCounts", "gffread", "seqkit"].into_iter().all(has_program)
+    {
         pytest("tests/genetics");
     }
 }

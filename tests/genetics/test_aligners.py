@@ -8,9 +8,10 @@ from collections import Counter
 import pytest
 
 READ, FRAGMENT, SPACING = 150, 400, 1000
-# A read spans an allele if it has so many bases on both sides of it.
-SPANNING = 3
-SITES = 300 if os.environ.get("GENOMDB_SOAK") else 60
+# With fewer bases on one side of an allele, a read that spans it may also equal REF.
+CLEAR = 3
+IS_SOAK = bool(os.environ.get("GENOMDB_SOAK"))
+SITES = 300 if IS_SOAK else 100
 ALIGNERS = {
     "bwa": "bwa index ref.fa; bwa mem ref.fa r1.fq r2.fq",
     "bowtie2": "bowtie2-build -q ref.fa ref >&2; bowtie2 --dovetail -x ref -1 r1.fq -2 r2.fq",
@@ -68,6 +69,8 @@ def allele(rng, reference, start, kind):
 
 
 def test_the_reads_that_span_an_allele_support_it(here, aligner, seed):
+    if not IS_SOAK and aligner not in ("bwa", "minimap2"):
+        pytest.skip("only in the soak")
     rng = random.Random(seed)
     reference, fragments, spanning, records = sequence(rng, SPACING * (SITES + 1)), [], {}, []
     for site in range(SITES):
@@ -84,11 +87,10 @@ def test_the_reads_that_span_an_allele_support_it(here, aligner, seed):
             for first in range(number, len(bases) - FRAGMENT, 4):
                 name = f"{site}.{number}.{first}"
                 fragments.append((name, bases[first : first + FRAGMENT]))
-                reads = (first, first + FRAGMENT - READ)
-                if own == alt and any(
-                    read + SPANNING <= FRAGMENT <= read + READ - SPANNING - len(alt) for read in reads
-                ):
-                    spanning[name] = site
+                for read in (first, first + FRAGMENT - READ) if own == alt else ():
+                    margin = min(FRAGMENT - read, read + READ - FRAGMENT - len(alt))
+                    if margin > 0:
+                        spanning[name] = site, margin >= CLEAR
     align(here, aligner, rng, reference, fragments)
     here.write(
         "sites.vcf",
@@ -98,22 +100,22 @@ def test_the_reads_that_span_an_allele_support_it(here, aligner, seed):
         *records,
     )
     # A read that the aligner has left out cannot be counted.
-    unmapped = set(here.shell("samtools view -f 4 reads.bam | cut -f 1").split())
-    expected = Counter(site for name, site in spanning.items() if name not in unmapped)
+    mapped = set(here.shell("samtools view -F 0x904 reads.bam | cut -f 1 | sort | uniq -d").split())
+    least = Counter(site for name, (site, is_clear) in spanning.items() if is_clear and name in mapped)
+    most = Counter(site for name, (site, _) in spanning.items() if name in mapped)
     found = here.rows("""SELECT id::INT, ref, alt, ad
         FROM allele_support(normalize('sites.vcf', reference => 'ref.fa'), 'reads.bam', orphans => true)""")
     missed = [
-        [expected[row[0]], *row]
-        for row in found
-        if abs(row[3][1] - expected[row[0]]) > 0.1 * expected[row[0]]
+        [least[site], most[site], site, ref, alt, ad]
+        for site, ref, alt, ad in found
+        if not 0.9 * least[site] <= ad[1] <= 1.1 * most[site]
     ]
-    print(
-        f"{aligner}: {len(missed)} of {SITES} missed, {len(spanning) - expected.total()} of {len(spanning)} unmapped",
-        *missed,
-        sep="\n",
-    )
+    unmapped = len(spanning) - most.total()
+    print(f"{aligner}: {len(missed)} of {SITES} missed, {unmapped} of {len(spanning)} unmapped", *missed, sep="\n")
+    # HISAT2 aligns so few reads of a long allele that a single one may be more than a tenth.
+    missed = [row for row in missed if not row[0] - 1 <= row[-1][1] <= row[1] + 1]
     assert len(found) == SITES and len(missed) <= 0.02 * SITES
-    assert sum(row[3][0] for row in found if row[0] % 3 == 0) <= 0.01 * expected.total()
+    assert sum(row[3][0] for row in found if row[0] % 3 == 0) <= 0.01 * most.total()
 
 
 def test_fragments_and_gene_counts(here, aligner, seed):

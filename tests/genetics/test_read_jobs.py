@@ -262,7 +262,7 @@ def test_methylation_equals_the_calls_of_pysam(here, name):
             [chrom, start, start + 1, code, sum(counts), strand, start, start + 1, "255,0,0", sum(counts)],
         )
     )
-    assert list(map(float, line[10:])) == [100 * counts[0] / sum(counts), *counts]
+    assert list(map(float, line[10:])) == [100 * counts[0] / sum(counts), *counts, 0, 0, 0, 0]
 
 
 def check_snvs(here, reads, reference, ours="", theirs="", except_at=()):
@@ -314,7 +314,9 @@ def test_a_real_insertion_has_only_its_own_reads(here):
         "(FROM (VALUES ('20', 1596, 'A', 'AAGGCT'), ('20', 1596, 'A', 'AAGGCA')) v (chrom, pos, ref, alt))"
     )
     homozygous, absent = here.values(f"SELECT ad FROM allele_support({sites}, '{reads}')")
-    assert (homozygous, absent[1]) == ([0, 42], 0)
+    # The aligner has clipped some of the reads that have the insertion between its neighbours.
+    carriers = int(here.shell(f"samtools view -f 2 -F 0x704 {reads} | grep -c AAAGGCTAGGCTA"))
+    assert (homozygous, absent[1]) == ([0, carriers], 0)
 
 
 def test_a_sample_without_reads_has_zeros_and_every_read_is_accounted_for(here):

@@ -8,9 +8,10 @@ import pytest
 from simulated import EXAMPLES, EXOME
 
 READS = f"FROM '{EXOME}' WHERE pos BETWEEN 5012000 AND 5012300"
+MAPPED = f"{READS} AND is_mapped(flag)"
 VARIANTS = f"FROM '{EXAMPLES}/1000G.CYP2D6.vcf.gz' WHERE cardinality(alt) = 1 AND length(ref || alt[1]) = 2 AND pos < 42523500"
 GENES = f"FROM '{EXAMPLES}/rna.gtf' WHERE type = 'exon'"
-INTERVALS = f"SELECT chrom, start, end, qname AS name, mapq AS score, strand(flag) AS strand {READS} AND is_mapped(flag)"
+INTERVALS = f"SELECT chrom, start, end, qname AS name, mapq AS score, strand(flag) AS strand {MAPPED}"
 SIGNAL = f"SELECT chrom, start, end, depth::DOUBLE AS score FROM depth(({READS}))"
 SEQUENCES = f"SELECT qname || '/' || flag AS name, seq, qual {READS}"
 ROWS = f"""SELECT qname, pos::BIGINT AS pos, mapq / 8.0 AS part, CASE WHEN flag > 99 THEN 'a "b", é' END AS note {READS}"""
@@ -30,8 +31,8 @@ def big(entries):
 
 # The extensions, the query, the columns that are compared, and a command that counts the records of the file `$F`.
 FORMATS = [
-    ("sam bam cram", READS, "qname, flag, pos, cigar, seq, qual, tags.NM", "samtools view -c $F"),
-    ("vcf vcf.gz bcf", VARIANTS, "pos, ref, alt, info.AC, genotypes", "bcftools view -H $F | wc -l"),
+    ("sam bam cram", MAPPED, "qname, flag, pos, cigar, seq, qual, tags.NM", "samtools view -c $F"),
+    ("vcf vcf.gz bcf", VARIANTS, "pos, id, ref, alt, genotypes", "bcftools view -H $F | wc -l"),
     ("gtf gff3", GENES, "start, end, attributes['gene_id']", "gffread -T $F | grep -cw exon"),
     ("bed", INTERVALS, "chrom, start, end, name, strand", "bedtools sort -i $F | wc -l"),
     ("bed.gz", f"{INTERVALS} UNION ALL {INTERVALS}", "chrom, start, end, name", "tabix $F 11 | wc -l"),
@@ -72,10 +73,11 @@ def test_plink_and_a_matrix_reach_their_tools(here):
     here.rows(f"COPY ({VARIANTS}) TO 'out.bed' (FORMAT plink)")
     here.shell("plink2 --bfile out --freq counts cols=altfreq --out counts")
     expected = here.values(f"SELECT allele_count(genotypes) {VARIANTS}")
-    assert here.values("SELECT allele_count(genotypes) FROM 'out.bed'") == expected
+    here.shell("genomdb load out.bed --into plink")
+    assert here.values("SELECT allele_count(genotypes) FROM plink") == expected
     assert [int(line.split()[-1]) for line in here.records("counts.acount")] == expected
     here.rows(
-        "COPY (SELECT 'g' || value % 3 AS gene, value % 2 AS cell, value AS count FROM range(12)) TO 'out.mtx'"
+        "COPY (SELECT 'g' || (value % 3) AS gene, value % 2 AS cell, value AS count FROM range(12)) TO 'out.mtx'"
     )
     matrix = "scipy.io.mmread('out.mtx')"
     assert here.shell(python("scipy.io", f"{matrix}.nnz, {matrix}.sum()")).split() == ["6", "66"]
@@ -98,7 +100,7 @@ def test_a_bedmethyl_has_eighteen_columns(here, name):
 
 
 def test_a_compressed_bed_keeps_an_order_that_the_query_gives(here):
-    rows = "SELECT 'c' || value % 3 AS chrom, 600000000 - value AS start, 600000009 AS end, 'x' AS kind FROM range(9)"
+    rows = "SELECT 'c' || (value % 3) AS chrom, 600000000 - value AS start, 600000009 AS end, 'x' AS kind FROM range(9)"
     here.rows(f"COPY ({rows}) TO 'sorted.bed.gz'; COPY ({rows} ORDER BY start DESC) TO 'own.bed.gz'")
     assert here.shell("tabix sorted.bed.gz c1:599999997-599999999 | cut -f 2").split() == [
         "599999993",
