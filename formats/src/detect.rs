@@ -219,6 +219,10 @@ fn known(first: &[u8], extension: &str) -> Option<Format> {
     if first.starts_with(b"PK\x03\x04") && memchr::memmem::find(first, b"xl/").is_some() {
         return Some(Format::Xlsx);
     }
+    let of_extension = FileType::of_extension(extension).map(|known| known.format);
+    if first.is_empty() && matches!(of_extension, Some(Format::Fasta | Format::Fastq)) {
+        return of_extension;
+    }
     let text = first.trim_ascii_start();
     if text.strip_prefix(b"{").is_some_and(|rest| rest.trim_ascii_start().starts_with(b"\"")) {
         return Some(Format::Json);

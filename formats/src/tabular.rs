@@ -8,6 +8,7 @@ mod cells;
 mod dialect;
 mod gene_dates;
 mod lines;
+mod list;
 mod parts;
 mod reader;
 mod rows;
@@ -90,8 +91,10 @@ impl TabularLayout {
             findings.check_length(&first)?;
         }
         let has_names = header.or(has_row_names.then_some(true)).or_else(|| match table {
-            None => has_names(&first, &columns),
-            Some(table) => Some(names_columns(&first, table) || has_names(&first, &columns) == Some(true)),
+            None => is_header(&first, &columns, &mut findings),
+            Some(table) => {
+                Some(names_columns(&first, table) || is_header(&first, &columns, &mut findings) == Some(true))
+            }
         });
         let has_names = has_names.ok_or_else(|| findings.wrong(ambiguous(&first)))?;
         let named = first.cells.iter().filter(|name| !name.is_empty()).count();
@@ -271,6 +274,25 @@ fn has_names(first: &Row, columns: &[Column]) -> Option<bool> {
         (true, false) => Some(false),
         (false, true) => Some(true),
         _ => None,
+    }
+}
+
+/// As [`has_names`], but a list of one column keeps a first line that merely differs from the others.
+fn is_header(first: &Row, columns: &[Column], findings: &mut Findings) -> Option<bool> {
+    let by_shapes = has_names(first, columns);
+    let ([line, ..], [column], None | Some(true)) = (&first.cells[..], columns, by_shapes) else {
+        return by_shapes;
+    };
+    let is_text = column.is_empty() || column.meaning().is_ok_and(|own| own == Meaning::Text);
+    match list::FirstLine::new(line, !is_text) {
+        list::FirstLine::Name => Some(true),
+        list::FirstLine::Entry => Some(false),
+        list::FirstLine::Unclear => by_shapes.inspect(|_| {
+            let reason = || {
+                format!("`{line}` is taken for the name of the column; HEADER FALSE (--header no) keeps it")
+            };
+            findings.warnings.note("header", reason);
+        }),
     }
 }
 

@@ -111,7 +111,11 @@ def test_the_reads_that_span_an_allele_support_it(here, aligner, seed):
         if not 0.9 * least[site] <= ad[1] <= 1.1 * most[site]
     ]
     unmapped = len(spanning) - most.total()
-    print(f"{aligner}: {len(missed)} of {SITES} missed, {unmapped} of {len(spanning)} unmapped", *missed, sep="\n")
+    print(
+        f"{aligner}: {len(missed)} of {SITES} missed, {unmapped} of {len(spanning)} unmapped",
+        *missed,
+        sep="\n",
+    )
     # HISAT2 aligns so few reads of a long allele that a single one may be more than a tenth.
     missed = [row for row in missed if not row[0] - 1 <= row[-1][1] <= row[1] + 1]
     assert len(found) == SITES and len(missed) <= 0.02 * SITES

@@ -246,3 +246,13 @@ def test_wrong_tables_are_reported(here, call, warning):
     here.write("signal.bedgraph", "chr2 0 10 2.5")
     here.rows(f"FROM {call}")
     assert warning in here.warnings
+
+
+def test_transcripts_of_refseq_share_names_and_slip(here):
+    rows = [("A", 101, 400), ("A", 400, 699), ("B", 1001, 1300)]
+    attributes = 'gene_id "{}"; transcript_id "unknown_transcript_1";'
+    here.write(
+        "a.gtf", *(["c", "x", "CDS", *own, ".", "+", 0, attributes.format(gene)] for gene, *own in rows)
+    )
+    found = here.rows("SELECT gene, length, coding_length FROM transcripts('a.gtf', details => true)")
+    assert found == [["A", 599, 600], ["B", 300, 300]]

@@ -138,6 +138,15 @@ def test_a_list_has_one_column(here, entries, tail):
     assert here.rows("FROM read_file('a.list', header => false)") == [[entry.strip('"')] for entry in entries]
 
 
+@pytest.mark.parametrize("entries", ["KRAS TP53 CDK4", "20 11:5,012,000-5,012,100", "chrX 1 2", "NA12878"])
+def test_a_list_keeps_its_first_entry(here, entries):
+    here.write("a.txt", *entries.split())
+    here.write("b.txt", "Name", *entries.split())
+    assert here.values("FROM 'a.txt'") == here.values("FROM 'b.txt'") == entries.split()
+    here.write("c.txt", "control", "S1", "S2")
+    assert here.values("FROM 'c.txt'") == ["S1", "S2"] and "`control` is taken for the name" in here.warnings
+
+
 def mates(here, rng, count):
     """Writes r1.fq, r2.fq.gz and both.fq; returns the records of each pair."""
 
@@ -187,14 +196,23 @@ def test_mates_that_disagree_are_refused_with_their_record(here):
     here.shell(
         "zcat r2.fq.gz | sed 36001,36004d > gap.fq; head -n 400 r1.fq > short.fq; head -n 12 both.fq > odd.fq"
     )
+    here.shell("sed 's,/1 , ,' r1.fq > a.fq; zcat r2.fq.gz | sed 's,/2 , ,' > b.fq")
     for tables, message in [
         ("'r1.fq', 'gap.fq'", "record 9001: `r9000/1` and `r9001/2`"),
         ("'short.fq', 'r2.fq.gz'", "record 101, `r100/2`, has no mate"),
         ("'r2.fq.gz', 'r1.fq'", "record 1: `r0/2` and `r0/1`"),
         ("'r1.fq', 'r1.fq'", "record 1: `r0/1` and `r0/1`"),
         ("'r1.fq'", "records 1 and 2: `r0/1` and `r1/1`"),
+        ("'b.fq', 'a.fq'", "record 1: `r0` and `r0` are not a first and a second mate, by their"),
+        (f"(FROM '{EXOME}' WHERE qname = 'SRR098401.87471069' ORDER BY flag & 64)", "by their flags"),
         ("'odd.fq'", "record 3, `r1/1`, has no mate"),
     ]:
         assert message in here.refusal(f"COPY (FROM read_pairs({tables})) TO 'out_R{{1,2}}.fq'")
     assert "needs pairs" in here.refusal("COPY (FROM 'r1.fq') TO 'out_R{1,2}.fq'")
     assert not list(here.path.glob("*out_R*"))
+
+
+def test_no_pairs_are_two_empty_files(here):
+    mates(here, random.Random(1), 3)
+    here.run("genomdb", "query", "--output", "R{1,2}.fq.gz", "FROM read_pairs('both.fq') LIMIT 0")
+    assert here.values("SELECT count(qual2) FROM read_pairs('R1.fq.gz', 'R2.fq.gz')") == [0]

@@ -40,12 +40,13 @@ use crate::{
 };
 use target::{FileKind, Target};
 
-/// Tells whether a file, by its name, holds records with their header, which only `COPY … TO` writes.
+/// Tells whether a file, by its name, holds records with their header or stands for two files of mates, which only `COPY … TO` writes.
 pub fn is_record_format(path: &Path) -> bool {
     let kind = output::extension(path).0.and_then(|ending| FileKind::of(&ending));
-    kind.is_some_and(|kind| {
-        kind.kind == TableKind::Alignments || ResultFileFormat::parse(path, None).is_err()
-    })
+    output::mates::paths(path, None).is_some()
+        || kind.is_some_and(|kind| {
+            kind.kind == TableKind::Alignments || ResultFileFormat::parse(path, None).is_err()
+        })
 }
 
 /// The options of the statement.

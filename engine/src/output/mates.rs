@@ -1,6 +1,9 @@
 //! Rows that are pairs of reads, with `seq1` and `seq2`, as the rows of single reads.
 
-use std::sync::Arc;
+use std::{
+    path::{Path, PathBuf},
+    sync::Arc,
+};
 
 use arrow::{
     array::{ArrayRef, AsArray as _, RecordBatch},
@@ -8,7 +11,15 @@ use arrow::{
     datatypes::{DataType, Int64Type, Schema},
 };
 
-use super::{OutputError, ResultWriter, sequences::NOT_PRIMARY};
+use super::{OutputError, ResultFileFormat, ResultFormat, ResultWriter, sequences::NOT_PRIMARY};
+
+/// Returns the paths of R1 and R2, if a FASTQ or FASTA file has `{1,2}` in its name.
+pub(crate) fn paths(path: &Path, format: Option<ResultFormat>) -> Option<[PathBuf; 2]> {
+    let (before, after) = path.file_name()?.to_str()?.split_once("{1,2}")?;
+    let format = format.or_else(|| ResultFileFormat::parse(path, None).ok()?.format)?;
+    matches!(format, ResultFormat::Fasta | ResultFormat::Fastq)
+        .then(|| [1, 2].map(|mate| path.with_file_name(format!("{before}{mate}{after}"))))
+}
 
 pub(crate) fn are_pairs(schema: &Schema) -> bool {
     ["seq", "seq1", "seq2"].map(|name| schema.index_of(name).is_ok()) == [false, true, true]

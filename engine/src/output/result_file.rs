@@ -93,6 +93,12 @@ impl ResultFile {
         name: &Path,
         ResultFileFormat { format, is_compressed }: ResultFileFormat,
     ) -> Result<Self, ResultFileError> {
+        if super::mates::paths(name, format).is_some() {
+            return Err(unwritable(
+                name,
+                io::Error::other("only COPY … TO in a local database writes the two files of {1,2}"),
+            ));
+        }
         let (file, naming) = Unfinished::begin(name).map_err(|source| unwritable(name, source))?;
         let output = Output::new(file, is_compressed);
         Ok(Self {

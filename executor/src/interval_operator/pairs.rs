@@ -3,7 +3,7 @@
 use std::sync::Arc;
 
 use arrow::{
-    array::{ArrayRef, AsArray as _, RecordBatch, RecordBatchOptions, UInt32Array},
+    array::{Array as _, ArrayRef, AsArray as _, RecordBatch, RecordBatchOptions, UInt32Array},
     compute::{concat_batches, take},
     datatypes::{SchemaRef, UInt64Type},
 };
@@ -13,9 +13,9 @@ use datafusion::{
 };
 use futures::{Stream, TryStreamExt as _};
 
-/// The first column of each input, which numbers its rows from 1. The second has their names.
+/// The first column of each input, which numbers its rows from 1. The second has their names, and the third their mates.
 pub(super) const ROW: &str = "__row";
-const OWN_COLUMNS: usize = 2;
+const OWN_COLUMNS: usize = 3;
 
 /// An input, with the rows that have come and are not yet paired.
 struct Input {
@@ -52,6 +52,14 @@ impl Input {
 fn record(columns: &[ArrayRef], row: usize) -> (u64, &str) {
     let [numbers, names, ..] = columns else { return (0, "") };
     (numbers.as_primitive::<UInt64Type>().value(row), names.as_string::<i32>().value(row))
+}
+
+/// Returns the digit of the mate that a read states to be.
+fn mate(columns: &[ArrayRef], row: usize) -> Option<u8> {
+    match columns.get(2).filter(|own| own.is_valid(row))?.as_string::<i32>().value(row).as_bytes() {
+        [digit @ b'1'..=b'4', b':', b'N' | b'Y'] => Some(*digit),
+        _ => None,
+    }
 }
 
 pub(super) fn paired(
@@ -110,16 +118,20 @@ async fn of_one(input: &mut Input) -> Result<Option<[Vec<ArrayRef>; 2]>> {
 /// Returns the rows of the result, after it has compared the names of the mates.
 fn joined([first, second]: [Vec<ArrayRef>; 2], schema: &SchemaRef) -> Result<RecordBatch> {
     let count = first.first().map_or(0, |column| column.len());
-    let mut mates = (0..count).map(|row| (record(&first, row), record(&second, row)));
-    if let Some(((number, name), (other_number, other))) =
-        mates.find(|(one, other)| !are_mates(one.1, other.1))
-    {
+    let is_wrong = |row: usize| {
+        let are_exchanged =
+            mate(&first, row).zip(mate(&second, row)).is_some_and(|(one, other)| other <= one);
+        are_exchanged || !are_mates(record(&first, row).1, record(&second, row).1)
+    };
+    if let Some(row) = (0..count).find(|row| is_wrong(*row)) {
+        let [(number, name), (other_number, other)] = [&first, &second].map(|own| record(own, row));
         let records = if number == other_number {
             format!("record {number}")
         } else {
             format!("records {number} and {other_number}")
         };
-        return exec_err!("{records}: `{name}` and `{other}` are not a first and a second mate");
+        let reason = if are_mates(name, other) { ", by their flags or descriptions" } else { "" };
+        return exec_err!("{records}: `{name}` and `{other}` are not a first and a second mate{reason}");
     }
     let columns = [first, second].into_iter().flat_map(|columns| columns.into_iter().skip(OWN_COLUMNS));
     let options = RecordBatchOptions::new().with_row_count(Some(count));
@@ -130,8 +142,9 @@ fn joined([first, second]: [Vec<ArrayRef>; 2], schema: &SchemaRef) -> Result<Rec
 fn are_mates(first: &str, second: &str) -> bool {
     match (first.as_bytes(), second.as_bytes()) {
         ([.., b'/', b'1' | b'2'], _) if first == second => false,
-        ([one @ .., b'1'], [other @ .., b'2']) => {
-            one == other && matches!(one.last(), Some(b'/' | b'.' | b'_'))
+        ([one @ .., b'1'], [other @ .., b'2' | b'3']) => {
+            one == other
+                && matches!((one.last(), second.ends_with('2')), (Some(b'/'), _) | (Some(b'.' | b'_'), true))
         }
         _ => first == second,
     }

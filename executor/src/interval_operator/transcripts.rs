@@ -22,11 +22,13 @@ use super::{
 };
 
 type Intervals = Vec<(i64, i64)>;
+/// A contig, a name, a strand, the gene in a GTF, and a number of its own for each line of a BED. RefSeq names the
+/// transcripts of many genes `unknown_transcript_1`.
+type Key = (String, String, Option<bool>, Option<String>, usize);
 
 pub(super) struct Transcripts {
     schema: SchemaRef,
-    /// By contig, name and strand; each line of a BED has a number of its own.
-    all: IndexMap<(String, String, Option<bool>, usize), Transcript>,
+    all: IndexMap<Key, Transcript>,
     model: GeneModel,
     /// Whether some row has a type, and the number of rows without one.
     has_types: bool,
@@ -74,12 +76,20 @@ impl Transcripts {
             self.untyped += u64::from(feature.kind.is_none());
             let is_only = names.len() == 1;
             lost += u64::from(names.is_empty() && feature.part().is_some());
+            let is_linked = feature.attribute("Parent").or(feature.attribute("ID")).is_some();
+            let gene = feature.attribute("gene_id").filter(|_| !is_linked);
             for name in names {
                 let (known, size) = (self.all.len(), 400 + 4 * name.len());
                 let number = if feature.kind.is_none() { known + 1 } else { 0 };
                 let transcript = self
                     .all
-                    .entry((feature.contig.to_owned(), name, feature.is_reverse, number))
+                    .entry((
+                        feature.contig.to_owned(),
+                        name,
+                        feature.is_reverse,
+                        gene.map(str::to_owned),
+                        number,
+                    ))
                     .or_default();
                 transcript.has_own_part |= is_only;
                 bytes += transcript.add_links(&feature, &self.model);
@@ -102,11 +112,11 @@ impl Transcripts {
                 Some("select those by their `source`, or write by => source"),
             )?;
         }
-        all.retain_mut(|((_, name, _, number), own)| *number > 0 || own.find_gene(name, &self.model));
+        all.retain_mut(|((_, name, .., number), own)| *number > 0 || own.find_gene(name, &self.model));
         for (_, own) in &mut all {
             own.exons.extend(own.whole.filter(|_| own.exons.is_empty()));
             merge_intervals(&mut own.exons, 0);
-            merge_intervals(&mut own.coding, 0);
+            merge_coding(&mut own.coding);
         }
         let numbers = |of: &dyn Fn(&Transcript, bool) -> Option<i64>| -> ArrayRef {
             Arc::new(all.iter().map(|(key, own)| of(own, key.2 == Some(true))).collect::<Int64Array>())
@@ -151,6 +161,17 @@ impl Transcripts {
         ];
         Ok(RecordBatch::try_new(Arc::clone(&self.schema), columns)?)
     }
+}
+
+/// Merges coding parts, except where a ribosome slips and reads one or two bases again.
+fn merge_coding(parts: &mut Intervals) {
+    parts.sort_unstable();
+    parts.dedup_by(|next, last| {
+        let is_slip = matches!(last.1 - next.0, 1 | 2) && [&next, &last].iter().all(|own| own.1 - own.0 > 3);
+        let is_merged = next.0 <= last.1 && !is_slip;
+        last.1 = if is_merged { last.1.max(next.1) } else { last.1 };
+        is_merged
+    });
 }
 
 /// Returns the names of the transcripts that a feature is, or is a part of.

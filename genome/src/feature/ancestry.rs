@@ -42,6 +42,11 @@ impl GeneModel {
         if all.is_empty() {
             let named = ["transcript_id", "gene_id"].into_iter().zip(&self.rows_of_gtf).filter(|_| !is_gene);
             let rows = named.filter_map(|(key, rows)| rows.get_key_value(value(attributes, key)?));
+            let rows = rows.filter(|(_, node)| {
+                node.value("gene_id")
+                    .zip(value(attributes, "gene_id"))
+                    .is_none_or(|(one, other)| one == other)
+            });
             all.push(with(rows.map(|(id, node)| (id.as_str(), Some(node))).collect()));
         }
         all

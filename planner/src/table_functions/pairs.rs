@@ -3,7 +3,8 @@
 use arrow::datatypes::DataType;
 use datafusion::{
     common::{Result, plan_datafusion_err, plan_err},
-    logical_expr::{Expr, LogicalPlan, LogicalPlanBuilder, cast},
+    functions::unicode::expr_fn::left,
+    logical_expr::{Expr, LogicalPlan, LogicalPlanBuilder, cast, lit, when},
 };
 
 use super::{
@@ -38,14 +39,14 @@ fn plan(arguments: &mut Arguments) -> Result<LogicalPlan> {
         false => vec![input(first, &[1, 2])?],
     };
     let spec = OperatorSpec {
-        own_columns: [2; 2],
+        own_columns: [3; 2],
         shown: [Shown::Unchanged; 2],
         ..OperatorSpec::new("ReadPairs", Computation::ReadPairs, 0, [(); 0].map(|()| ("", DataType::Null)))
     };
     IntervalNode::plan(spec, inputs)
 }
 
-/// Returns the number and the name of each row, and all of its columns for each of some `mates`.
+/// Returns the number, the name and the mate of each row, and all of its columns for each of some `mates`.
 fn input(reads: LogicalPlan, mates: &[u8]) -> Result<LogicalPlan> {
     let name = column(&reads, "qname").or_else(|| column(&reads, "name"));
     let name =
@@ -60,6 +61,21 @@ fn input(reads: LogicalPlan, mates: &[u8]) -> Result<LogicalPlan> {
     let shown = mates.iter().flat_map(|mate| {
         columns.iter().map(move |own| Expr::Column(own.clone()).alias(format!("{}{mate}", own.name)))
     });
-    let own = [named(ROW_NUMBER), cast(name, DataType::Utf8).alias("__name")];
+    let own = [named(ROW_NUMBER), cast(name, DataType::Utf8).alias("__name"), mate(&reads)?.alias("__mate")];
     LogicalPlanBuilder::from(numbered(reads)?).project(own.into_iter().chain(shown))?.build()
+}
+
+/// Returns a string that begins with `1:` or `2:` if a read states which mate it is, as Illumina's descriptions do.
+fn mate(reads: &LogicalPlan) -> Result<Expr> {
+    let mate = match (column(reads, "flag"), column(reads, "description")) {
+        (Some(flag), _) => {
+            let bits = cast(flag, DataType::Int64) & lit(0xc0_i64);
+            when(bits.clone().eq(lit(0x40_i64)), lit("1:N"))
+                .when(bits.eq(lit(0x80_i64)), lit("2:N"))
+                .otherwise(lit(""))?
+        }
+        (None, Some(description)) => left(cast(description, DataType::Utf8), lit(3_i64)),
+        (None, None) => lit(""),
+    };
+    Ok(cast(mate, DataType::Utf8))
 }

@@ -52,12 +52,6 @@ fn named(path: &Path, value: String) -> PathBuf {
     path.with_file_name(format!("{stem}.{value}{ending}"))
 }
 
-/// Returns the paths of R1 and R2, if the name of a file has `{1,2}`.
-pub(super) fn of_mates(path: &Path) -> Option<[PathBuf; 2]> {
-    let (before, after) = path.file_name()?.to_str()?.split_once("{1,2}")?;
-    Some([1, 2].map(|mate| path.with_file_name(format!("{before}{mate}{after}"))))
-}
-
 /// Divides the name of a file: `calls`, and `.vcf.gz`.
 fn divided(path: &Path) -> (String, String) {
     let name = path.file_name().unwrap_or_default().to_string_lossy();

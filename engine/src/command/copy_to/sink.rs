@@ -27,7 +27,7 @@ use super::{
     layout::{Layout, Records},
     matrix,
     origins::Origin,
-    partition::{Names, divide, divide_by, of_mates, with_renamed_groups},
+    partition::{Names, divide, divide_by, with_renamed_groups},
     refused,
     seen::{Seen, strings},
     spool::{Batches, Spool, joined},
@@ -382,9 +382,7 @@ impl Files<'_> {
             }
             OpenFile::of_rows(file, (format, self.sink), schema)
         };
-        let file = match of_mates(&path)
-            .filter(|_| matches!(format, ResultFormat::Fasta | ResultFormat::Fastq))
-        {
+        let file = match mates::paths(&path, Some(format)) {
             Some([first, second]) if mates::are_pairs(columns.schema_ref()) => {
                 let [reads, _] = mates::split(&columns).map_err(refused)?;
                 open(&first, reads.schema())?.with_mates(open(&second, reads.schema())?)

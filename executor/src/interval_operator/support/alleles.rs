@@ -55,10 +55,14 @@ impl Read<'_> {
         })
     }
 
-    /// Whether it has aligned bases well before and after two offsets.
+    /// Whether it has aligned bases well before and after two offsets, and no gap that was moved across an intron.
     fn has_margins(&self, first: usize, last: usize) -> bool {
+        let near =
+            self.steps.iter().filter(|step| first <= step.offset + MARGIN && step.offset <= last + MARGIN);
+        let has = |letters: &[u8]| near.clone().any(|step| letters.contains(&step.letter));
         let mut aligned = self.steps.iter().filter(|step| step.is_aligned());
-        aligned.clone().next().is_some_and(|step| step.offset + MARGIN <= first + 1)
+        !(has(b"N") && has(b"ID"))
+            && aligned.clone().next().is_some_and(|step| step.offset + MARGIN <= first + 1)
             && aligned.next_back().is_some_and(|step| last + MARGIN <= step.offset + step.taken)
     }
 }
@@ -212,6 +216,8 @@ mod tests {
             ("11M4S", "GGCCGTACACACAGG", Some(Unclear)),
             ("13M", "GGCCGTACACAGG", Some(Unclear)),
             ("4M3D10M", "GGCCCACAGGCCTT", Some(Other)),
+            ("12M9N2D5M", "GGCCGTACACAGGCCTT", Some(Unclear)),
+            ("12M9N5M", "GGCCGTACACAGGCCTT", Some(Allele(0))),
             ("4M9N4M", "GGCCCCTT", None),
         ] {
             assert_eq!(seen("TAC,T,TACAC", cigar, seq), expected, "{cigar} {seq}");
