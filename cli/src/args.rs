@@ -132,6 +132,19 @@ pub(crate) enum GenomdbCommand {
     Adopt(publication::Adopt),
     /// Logs in to a server with single sign-on; `gql --host` then needs no token.
     Login(Login),
+    /// Runs the statements of the R package, which starts this command.
+    #[command(hide = true)]
+    Session(SessionArgs),
+}
+
+/// The arguments of `genomdb session`.
+#[derive(Args, Debug)]
+pub(crate) struct SessionArgs {
+    /// The data directory.
+    #[arg(long, value_name = "DIR")]
+    pub(crate) data: PathBuf,
+    #[command(flatten)]
+    pub(crate) read_only: ReadOnlyFlag,
 }
 
 /// The error of an unknown flag prints the usage, which then shows how a query chooses records and samples.

@@ -10,6 +10,7 @@ pub(crate) mod login;
 pub(crate) mod publication;
 pub mod query;
 pub mod serve;
+pub(crate) mod session;
 pub mod token;
 pub mod view;
 

@@ -220,7 +220,7 @@ pub(crate) fn start_briefly(
     start_with(target, mode, &config)
 }
 
-fn start_with(
+pub(crate) fn start_with(
     target: &ConnectionTarget,
     mode: OpenMode,
     config: &Config,

@@ -29,5 +29,6 @@ pub fn run(arguments: Vec<OsString>) -> ExitCode {
         GenomdbCommand::Pack(arguments) => command::publication::pack(&arguments),
         GenomdbCommand::Adopt(arguments) => command::publication::adopt(&arguments),
         GenomdbCommand::Login(arguments) => command::login::run(&arguments),
+        GenomdbCommand::Session(arguments) => command::session::execute(&arguments),
     }
 }

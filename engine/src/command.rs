@@ -1,6 +1,7 @@
 //! Statements that are not queries: one file for each verb.
 
 pub(crate) mod access;
+pub(crate) mod analyze;
 pub(crate) mod archive;
 pub(crate) mod attach;
 pub(crate) mod change;

@@ -3,6 +3,7 @@
 mod bed;
 mod bytes;
 mod cells;
+mod client_types;
 mod delimited;
 mod dialect;
 mod feather;
@@ -40,6 +41,7 @@ use genomdb_planner::deduplicate_names;
 use parquet::errors::ParquetError;
 
 pub(crate) use bed::is_bedmethyl;
+pub use client_types::ClientTypes;
 pub(crate) use delimited::writer_of_dialect;
 pub(crate) use dialect::Dialect;
 pub(crate) use file_name::extension;

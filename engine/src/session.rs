@@ -261,7 +261,7 @@ impl Session {
             && self.temporary().has(&TableName::new(Some(dataset).filter(|name| !name.is_empty()), table))
         {
             return Err(QueryError::invalid(format!(
-                "`{table}` is temporary, and takes rows only from INSERT"
+                "`{table}` is temporary, and takes rows only from INSERT, or as a temporary table"
             )));
         }
         Ok(())

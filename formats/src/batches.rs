@@ -236,21 +236,38 @@ impl BatchReader {
 
     /// Gives rows the columns and types of the table.
     fn fitted(&self, batch: &RecordBatch) -> Result<RecordBatch, ArrowError> {
-        let columns = self.schema.fields().iter().zip(&self.indexes).map(|(field, index)| {
-            match index.and_then(|index| batch.columns().get(index)) {
-                None => Ok(new_null_array(field.data_type(), batch.num_rows())),
-                Some(column) if column.data_type() == field.data_type() => Ok(Arc::clone(column)),
-                Some(column) => cast_exactly(column, field.data_type())
-                    .map_err(|error| ArrowError::CastError(format!("{}: {error}", field.name()))),
-            }
-        });
-        let options = RecordBatchOptions::new().with_row_count(Some(batch.num_rows()));
-        RecordBatch::try_new_with_options(
-            Arc::clone(&self.schema),
-            columns.collect::<Result<_, _>>()?,
-            &options,
-        )
+        fitted(Arc::clone(&self.schema), &self.indexes, batch)
     }
+}
+
+/// Gives rows the columns of a table, by their names, as a load does. All of them allow NULL.
+#[doc(hidden)]
+pub fn with_columns_of(table: &Schema, batch: &RecordBatch) -> Result<RecordBatch, ArrowError> {
+    let indexes =
+        Vec::from_iter(table.fields().iter().map(|field| batch.schema_ref().index_of(field.name()).ok()));
+    let fields = Vec::from_iter(table.fields().iter().map(|field| Field::clone(field).with_nullable(true)));
+    fitted(Arc::new(Schema::new(fields)), &indexes, batch)
+}
+
+/// Converts the columns of a batch that have some indexes. A column without one is NULL.
+fn fitted(
+    schema: SchemaRef,
+    indexes: &[Option<usize>],
+    batch: &RecordBatch,
+) -> Result<RecordBatch, ArrowError> {
+    let columns = schema.fields().iter().zip(indexes).map(|(field, index)| {
+        match index.and_then(|index| batch.columns().get(index)) {
+            None => Ok(new_null_array(field.data_type(), batch.num_rows())),
+            Some(column) if column.data_type() == field.data_type() => Ok(Arc::clone(column)),
+            Some(column) => cast_exactly(column, field.data_type())
+                .map_err(|error| ArrowError::CastError(format!("{}: {error}", field.name()))),
+        }
+    });
+    let (columns, options) = (
+        columns.collect::<Result<_, _>>()?,
+        RecordBatchOptions::new().with_row_count(Some(batch.num_rows())),
+    );
+    RecordBatch::try_new_with_options(schema, columns, &options)
 }
 
 /// Returns a schema in which the columns that are not read have the type Null.

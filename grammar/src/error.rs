@@ -230,6 +230,7 @@ const STATEMENTS: &[&str] = &[
     "RESET",
     "KILL",
     "VACUUM",
+    "ANALYZE",
     "BEGIN",
     "COMMIT",
     "ROLLBACK",

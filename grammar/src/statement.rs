@@ -70,6 +70,8 @@ pub enum StatementKind {
     Transaction(TransactionControl),
     Kill(ast::Kill),
     Vacuum,
+    /// `ANALYZE t`, which clients send after they have filled a table.
+    Analyze(Option<Name>),
     Undrop(TableOrSource),
     UndropView(Name),
     CreateSnapshot {

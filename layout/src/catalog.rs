@@ -21,7 +21,7 @@ mod token;
 
 pub use attachment::Attachment;
 pub use defaults::{column_default, set_column_default};
-pub use keys::{unique_keys, with_unique_key};
+pub use keys::{primary_key, unique_keys, with_unique_key};
 pub use lease::LeaseEntry;
 pub use lifecycle::{ArchiveRule, Lifecycle, SnapshotEntry};
 pub use link::Link;

@@ -38,6 +38,8 @@ mod transaction;
 mod type_info;
 mod wire_schema;
 
+pub(crate) use self::caller::SIGNED_INTEGERS;
+
 use std::{sync::Arc, time::Duration};
 
 use arrow_flight::flight_service_server::FlightServiceServer;

@@ -40,10 +40,11 @@ class Adbc(unittest.TestCase):
         self.assertTrue(info["vendor_version"])
 
     def test_what_there_is(self):
-        self.assertEqual(sorted(self.connection.adbc_get_table_types()), ["TABLE", "VIEW"])
+        self.assertEqual(sorted(self.connection.adbc_get_table_types()), ["SYSTEM TABLE", "TABLE", "VIEW"])
         objects = self.connection.adbc_get_objects(depth="all").read_all().to_pylist()
         self.assertEqual([catalog["catalog_name"] for catalog in objects], ["genomdb"])
         datasets = {it["db_schema_name"]: it["db_schema_tables"] for it in objects[0]["catalog_db_schemas"]}
+        self.assertIn("queries", [table["table_name"] for table in datasets["system"]])
         tables = {table["table_name"]: table for table in datasets["main"]}
         columns = [column["column_name"] for column in tables["reads"]["table_columns"]]
         self.assertEqual(columns[:3], ["qname", "flag", "chrom"])
@@ -170,6 +171,37 @@ class Adbc(unittest.TestCase):
             self.assertFalse(running.is_alive())
             self.assertEqual(len(raised), 1)
             self.wait_until(lambda: not is_running())
+
+    def test_appended_columns_are_converted_as_in_a_load(self):
+        for name, is_temporary in [("converted", False), ("converted_here", True)]:
+            first = pyarrow.table({"id": ["a"], "n": pyarrow.array([1], pyarrow.int32()), "note": ["x"]})
+            self.cursor.adbc_ingest(name, first, temporary=is_temporary)
+
+            def append(**columns):
+                return self.cursor.adbc_ingest(name, pyarrow.table(columns), "append", temporary=is_temporary)
+
+            self.assertEqual(append(n=[2.0], id=["b"]), 1)
+            self.assertRaisesRegex(adbc_driver_manager.Error, "n: .*fractions", append, n=[2.5])
+            self.assertRaises(adbc_driver_manager.Error, append, other=[1])
+            self.ask(f"ANALYZE {name}")
+            found = self.ask(f"FROM {name} ORDER BY id").to_pydict()
+            self.assertEqual(found, {"id": ["a", "b"], "n": [1, 2], "note": ["x", None]})
+            self.ask(f"DROP TABLE {name}")
+        self.assertRaises(adbc_driver_manager.Error, self.ask, "ANALYZE converted")
+
+    def test_lists_of_regions_and_names_of_parameters(self):
+        query = "SELECT count(*) FROM reads WHERE interval INTERSECTS ANY (?) AND mapq >= ?"
+        self.assertEqual(self.cursor.adbc_prepare(query).names, ["$1", "$2"])
+        self.assertEqual(self.ask(query, (["11", "20:1-99,000,000"], 0))[0].to_pylist(), [3078])
+
+    def test_signed_integers(self):
+        header = {"adbc.flight.sql.rpc.call_header.x-genomdb-signed-integers": "on"}
+        with connect(**header) as connection, connection.cursor() as cursor:
+            cursor.execute("SELECT 255::TINYINT UNSIGNED AS mapq, current_schema() AS dataset")
+            table = cursor.fetch_arrow_table()
+            self.assertEqual(table.to_pylist(), [{"mapq": 255, "dataset": "main"}])
+            self.assertEqual(table["mapq"].type, pyarrow.int16())
+            self.assertEqual(connection.adbc_get_table_schema("reads").field("flag").type, pyarrow.int32())
 
     def wait_until(self, is_so):
         begun = time.monotonic()

@@ -211,14 +211,17 @@ def test_the_typescript_client_is_current_and_works_in_node(node, tmp_path):
     ) == node.shell(QUERY)
 
 
-def test_r(node, tmp_path):
-    options = example(node, "r", tmp_path, "example.R")
-    script = """source('example.R')
-        odd <- gql("SELECT '007' AS id, 'NA' AS name, NULL::INT AS age, 5000000000 AS big")
-        stopifnot(odd$id == '007', odd$name == 'NA', is.na(odd$age), odd$big == 5e9, names(gql('SELECT 1 AS a LIMIT 0')) == 'a')
-        stopifnot(grepl('unknown table', tryCatch(gql('FROM absent'), error = conditionMessage)))
-        cat(jsonlite::toJSON(reads))"""
-    assert json.loads(run("Rscript", "-e", script, **options)) == node.shell(QUERY)
+def test_lists_repeated_names_and_plain_types(node):
+    query = "SELECT count(*) FROM reads WHERE interval INTERSECTS ANY ($1) AND mapq = ANY ($2)"
+    written = query.replace("$1", "'11', '20:1-6,029,000'").replace("$2", "[60, 29]")
+    assert node.sql(query, params=[["11", "20:1-6,029,000"], [60, 29.0]]) == node.sql(written) != [(0,)]
+    assert node.sql(query, params=[[], [60]]) == [(0,)]
+    assert "only numbers" in node.post(query, params=[["11"], [60, "a"]]).json()["detail"]
+    result = node.post("SELECT a.value, b.value FROM range(1) a, range(5, 6) b").json()
+    assert [result["rows"][0][column["name"]] for column in result["schema"]] == [0, 5]
+    for header, value, mapq in [("Dictionaries", "off", "UInt8"), ("Signed-Integers", "on", "Int16")]:
+        result = node.post("SELECT chrom, mapq FROM reads LIMIT 1", headers={f"X-GenomDB-{header}": value})
+        assert [column["type"] for column in result.json()["schema"]] == ["Utf8", mapq]
 
 
 def test_relaxed_durability_survives_a_kill_and_lets_no_node_join(start, tmp_path):

@@ -234,6 +234,12 @@ pub(super) const STATEMENTS: &[Statement] = &[
         syntax: "VACUUM",
     },
     Statement {
+        name: "ANALYZE",
+        purpose: "Does nothing, because the statistics of a table are always current. Clients such as dbplyr send it.",
+        page: "flight.md#r-java-and-others",
+        syntax: "ANALYZE [[TABLE] table]",
+    },
+    Statement {
         name: "ERASE SAMPLE",
         purpose: "Erases samples from all tables and their earlier versions. The result lists the places where copies may remain.",
         page: "../guides/erasure.md",

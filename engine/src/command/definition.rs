@@ -56,11 +56,14 @@ fn columns_and_keys(TableEntry { schema, .. }: &TableEntry) -> Vec<String> {
     };
     let mut lines = Vec::from_iter(schema.fields().iter().enumerate().map(column));
     let keys = unique_keys(schema);
-    // A primary key is stored as a unique one whose columns allow no NULL.
-    let primary = keys.iter().find(|key| key.iter().all(|index| !schema.field(*index).is_nullable()));
+    let primary = genomdb_layout::catalog::primary_key(schema);
     lines.extend(keys.iter().map(|key| {
         let names = Vec::from_iter(key.iter().map(|index| quote_identifier(schema.field(*index).name())));
-        format!("{} ({})", if Some(key) == primary { "PRIMARY KEY" } else { "UNIQUE" }, names.join(", "))
+        format!(
+            "{} ({})",
+            if Some(key) == primary.as_ref() { "PRIMARY KEY" } else { "UNIQUE" },
+            names.join(", ")
+        )
     }));
     lines
 }

@@ -1,5 +1,6 @@
 //! The ingest path: record batches from a client or a query become rows of a table.
 
+mod client_rows;
 pub(crate) mod copied;
 pub(crate) mod plain;
 
@@ -65,7 +66,15 @@ impl Node {
     ) -> Result<u64, QueryError> {
         let scope = session.enter(self, Access::Write, None).await?;
         session.expect_stored(&request.dataset, &request.table)?;
-        let written = scope.node().write_rows(session, request, batches, cancel).await;
+        let written = async {
+            let catalog = scope.node().catalog().await?;
+            let dataset = if request.dataset.is_empty() { DEFAULT_DATASET } else { &request.dataset };
+            let appends = matches!(request.mode, IngestMode::Append | IngestMode::CreateOrAppend);
+            let rows =
+                client_rows::converted(batches, catalog.table(dataset, &request.table).filter(|_| appends));
+            scope.node().write_rows(session, request, rows, cancel).await
+        };
+        let written = written.await;
         scope.end(written, None)
     }
 

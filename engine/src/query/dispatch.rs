@@ -51,6 +51,7 @@ pub(super) fn execute<'a>(context: &'a mut Context<'_>) -> Running<'a> {
         S::ResetVariable(table) => tag.after(drop::variable(context, table)),
         S::Transaction(control) => result(transaction::run(context, *control)),
         S::Kill(own) => result(kill::run(context, own)),
+        S::Analyze(table) => tag.after(crate::command::analyze::run(context, table.as_ref())),
         S::Vacuum => stored(tag.with_warnings(vacuum::run(context))),
         S::Undrop(what) => stored(tag.after(history::undrop(context, what))),
         S::UndropView(name) => stored(tag.after(history::undrop_view(context, name))),

@@ -95,9 +95,11 @@ impl<'s> BoundStatement<'s> {
             }
             S::Describe(ast::Describe { target: DescribeTarget::Table(name), .. })
             | S::Show(ast::Show { what: ShowWhat::Objects { from: Some(name), .. }, .. })
+            | S::Analyze(Some(name))
             | S::ShowCreate(name) => bound.naming(Action::Command, name),
             // KILL checks the owner of its query.
             S::Show(_) | S::ShowGroups | S::Set(_) | S::Reset(_) | S::Transaction(_) | S::Kill(_) => bound,
+            S::Analyze(None) => bound,
             S::Insert(insert) => bound.insert(insert),
             S::Change(change) => Self {
                 action: Action::Change(&change.table),

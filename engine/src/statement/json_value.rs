@@ -4,7 +4,7 @@ use std::sync::Arc;
 
 use arrow::{
     array::RecordBatch,
-    datatypes::{Field, Schema},
+    datatypes::{DataType, Field, Schema},
 };
 use datafusion::scalar::ScalarValue;
 use genomdb_planner::Parameters;
@@ -26,10 +26,26 @@ pub fn sql_value(value: &Value) -> Result<ScalarValue, &'static str> {
             (None, Some(number)) => ScalarValue::Float64(Some(number)),
             (None, None) => return Err("a numeric parameter is out of range"),
         },
-        Value::Array(_) | Value::Object(_) => {
-            return Err("a parameter must be a number, a string, true, false or null");
+        Value::Array(values) => list(values)?,
+        Value::Object(_) => {
+            return Err("a parameter must be a number, a string, true, false, null or a list");
         }
     })
+}
+
+/// Returns a list whose values have one type; integers among fractions become DOUBLE.
+fn list(values: &[Value]) -> Result<ScalarValue, &'static str> {
+    const MIXED: &str = "a list must have only numbers, only strings, or only true and false";
+    let values = values.iter().map(sql_value).collect::<Result<Vec<_>, _>>()?;
+    let mut types = values.iter().map(ScalarValue::data_type).filter(|own| !own.is_null());
+    let common = types.try_fold(DataType::Null, |known, own| match known {
+        _ if own.is_nested() => Err(MIXED),
+        _ if known.is_null() || known == own => Ok(own),
+        _ if known.is_numeric() && own.is_numeric() => Ok(DataType::Float64),
+        _ => Err(MIXED),
+    })?;
+    let values = values.iter().map(|own| own.cast_to(&common)).collect::<Result<Vec<_>, _>>();
+    Ok(ScalarValue::List(ScalarValue::new_list_nullable(&values.map_err(|_| MIXED)?, &common)))
 }
 
 /// Returns the parameters of one run from the JSON text of each. Numbers keep all their characters.

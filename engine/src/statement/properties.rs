@@ -23,6 +23,8 @@ pub enum Effect {
     Write,
     /// Begins or ends a transaction.
     Transaction,
+    /// Checks a name, and returns no rows.
+    Check,
 }
 
 /// The way in which a statement becomes one version of the catalog.
@@ -79,6 +81,7 @@ impl Properties {
             S::Change(change) => Self::write(change_tag(&change.kind), DraftInTurn),
             S::SetVariable(_) => Self::write("SET", Direct),
             S::ResetVariable(_) => Self::write("RESET", Direct),
+            S::Analyze(_) => Self { tag: "ANALYZE", ..Self::without_change(Effect::Check) },
             S::Vacuum => Self::write("VACUUM", Irreversible),
             S::Undrop(TableOrSource { source: None, .. }) => Self::write("UNDROP TABLE", Irreversible),
             S::Undrop(_) => Self::write("UNDROP SOURCE", Irreversible),

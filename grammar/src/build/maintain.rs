@@ -33,6 +33,7 @@ impl Build<'_> {
         let table = kids.clone().find(|kid| kid.as_rule() == Rule::name).map(|name| self.name(name));
         build_kinds!((node.as_rule(), self.table_or_source(node)?, values.next(), table) {
             (Rule::vacuum, ..) => Vacuum,
+            (Rule::analyze, .., table) => Analyze(table),
             (Rule::undrop, Some(what), ..) => Undrop(what),
             (Rule::undrop, .., Some(view)) => UndropView(view),
             (Rule::create_snapshot, _, Some(name), _) => CreateSnapshot { name, if_not_exists },

@@ -20,6 +20,12 @@ pub fn unique_keys(schema: &Schema) -> Vec<Vec<usize>> {
     keys.into_values().collect()
 }
 
+/// Returns the indexes of the columns of the primary key, which is stored as a unique one whose columns allow no NULL.
+#[doc(hidden)]
+pub fn primary_key(schema: &Schema) -> Option<Vec<usize>> {
+    unique_keys(schema).into_iter().find(|key| key.iter().all(|index| !schema.field(*index).is_nullable()))
+}
+
 /// Adds a key of distinct columns.
 pub fn with_unique_key(mut schema: Schema, columns: &[usize]) -> Schema {
     let number = unique_keys(&schema).len();

@@ -65,6 +65,14 @@ fn bind_subquery(value: &mut Expr, query: &mut Subquery, schema: &DFSchema) -> R
 
 fn convert(operands: &mut [&mut Expr], types: &[DataType]) {
     let known = || types.iter().filter(|known| !known.is_null());
+    for operand in operands.iter_mut().filter(|_| known().any(DataType::is_integer)) {
+        // dbplyr writes an infinite number as a string.
+        if let Some(Ok(number)) =
+            string_literal(operand).filter(|own| own.ends_with("Infinity")).map(str::parse::<f64>)
+        {
+            **operand = datafusion::logical_expr::lit(number);
+        }
+    }
     let is_time = |operand: &&mut Expr| string_literal(operand).and_then(parse_time).is_some();
     let is_float =
         |(operand, known): (&&mut Expr, &DataType)| *known != DataType::Float64 || is_constant(operand);

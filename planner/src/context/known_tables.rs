@@ -72,6 +72,10 @@ impl KnownTables for Context<'_> {
         self.table_function(name).map(drop)
     }
 
+    fn literals(&self) -> Option<&crate::Parameters> {
+        self.tables.literals()
+    }
+
     fn parameter_type(&self, name: &str) -> Option<DataType> {
         self.tables.parameter_type(name)
     }

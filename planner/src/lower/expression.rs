@@ -49,6 +49,10 @@ impl Lower<'_> {
             ExprKind::Function(call) if matches!(&call.name.parts[..], [name] if name.is("getvariable")) => {
                 self.variable(call, span)
             }
+            // SQL tools ask for it when they connect.
+            ExprKind::Function(call) if matches!(&call.name.parts[..], [name] if name.is("current_schema")) => {
+                Ok(sql::Expr::Value(self.text_value(crate::DEFAULT_DATASET, span)))
+            }
             ExprKind::Function(call) if let Some(entries) = self.consequences(call, span)? => Ok(entries),
             ExprKind::Function(call) => match self.variants_match(call, span)? {
                 Some(condition) => Ok(condition),

@@ -3,7 +3,8 @@
 use datafusion::sql::sqlparser::ast::{self as sql, BinaryOperator as Op};
 use genomdb_grammar::Span;
 use genomdb_grammar::ast::{
-    Distinct, Expr, ExprKind, Ident, Quantifier, Query, QueryBody, RegionOperator, RegionTarget, SelectItem,
+    Distinct, Expr, ExprKind, Ident, Literal, LiteralKind, Quantifier, Query, QueryBody, RegionOperator,
+    RegionTarget, SelectItem,
 };
 
 use super::{
@@ -213,6 +214,15 @@ impl Lower<'_> {
     }
 
     fn list(&self, predicate: &Predicate<'_>, quantifier: Quantifier, list: &[Expr]) -> Result<sql::Expr> {
+        if let [Expr { kind: ExprKind::Placeholder(name), at }] = list
+            && let Some(values) = self.scope.as_ref().and_then(|scope| scope.parameter_strings(name))
+        {
+            let literal = |kind| Expr { kind: ExprKind::Literal(Literal { kind, at: *at }), at: *at };
+            return match values.is_empty() {
+                true => self.expr(&literal(LiteralKind::Boolean(quantifier == Quantifier::All))),
+                false => self.list(predicate, quantifier, &Vec::from_iter(values.into_iter().map(literal))),
+            };
+        }
         let strings_only = list.iter().all(|expr| self.row_interval_of(expr).is_none());
         if list.is_empty() {
             return Err(LowerError::unsupported("an empty list of regions", predicate.span));

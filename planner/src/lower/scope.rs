@@ -53,6 +53,9 @@ pub(crate) trait KnownTables {
     /// Returns the type of the value of a parameter, if it is known.
     fn parameter_type(&self, name: &str) -> Option<DataType>;
 
+    /// Returns the values of the parameters, if they are known.
+    fn literals(&self) -> Option<&crate::Parameters>;
+
     /// As [`Tables::expect_tags`](crate::Tables::expect_tags).
     fn expect_tags(&self, names: &BTreeSet<String>);
 
@@ -114,6 +117,11 @@ impl<'t> Scope<'t> {
     /// Returns the site of a parameter whose type is known.
     pub(super) fn parameter(&self, name: &str) -> Option<Site> {
         self.tables.parameter_type(name).map(Site::Parameter)
+    }
+
+    /// Returns the elements of a parameter that is a list of strings.
+    pub(super) fn parameter_strings(&self, name: &str) -> Option<Vec<genomdb_grammar::ast::LiteralKind>> {
+        self.tables.literals()?.strings(name)
     }
 
     /// Returns a span if it is one of the statement's text.

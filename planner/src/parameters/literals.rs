@@ -2,7 +2,10 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use arrow::datatypes::{DataType, Field};
+use arrow::{
+    array::AsArray as _,
+    datatypes::{DataType, Field},
+};
 use datafusion::{
     common::{
         DFSchema, Result, ScalarValue,
@@ -22,6 +25,17 @@ impl Parameters {
     /// Returns the field of a number with the characters that its user wrote, such as `1.10`.
     pub fn spelled(field: Field, number: &str) -> Field {
         field.with_metadata([(SPELLING, number)])
+    }
+
+    /// Returns the elements of `$1` or `$name` in the first run, if that is a list of strings.
+    pub(crate) fn strings(&self, name: &str) -> Option<Vec<LiteralKind>> {
+        let column = self.0.iter().find(|batch| batch.num_rows() > 0)?.column(self.index_of(name)?);
+        let strings = DataType::new_list(DataType::Utf8, true);
+        let lists = column.data_type().is_nested().then(|| arrow::compute::cast(column, &strings).ok())??;
+        let values = lists.as_list_opt::<i32>()?.iter().next()??;
+        let literal =
+            |own: Option<&str>| own.map_or(LiteralKind::Null, |own| LiteralKind::String(own.to_owned()));
+        Some(values.as_string::<i32>().iter().map(literal).collect())
     }
 
     /// Returns the literal of `$1` or `$name` in the first run; `None` for a type that no plain literal has.

@@ -9,7 +9,7 @@ use arrow_flight::{
 };
 use datafusion::{error::DataFusionError, physical_plan::stream::RecordBatchStreamAdapter};
 use futures::{StreamExt as _, TryStreamExt as _, stream};
-use genomdb_engine::{IngestMode, IngestRequest, OwnedTask, Session};
+use genomdb_engine::{IngestMode, IngestRequest, OwnedTask, Session, output::ClientTypes};
 use genomdb_planner::DEFAULT_DATASET;
 use tokio::sync::watch;
 use tonic::Status;
@@ -51,9 +51,9 @@ pub(super) fn append(
                 session = session.of_request(name(&message.inner.app_metadata)?);
             }
             let schema = wire_schema::of(batch.schema_ref());
-            let rows = stream::iter([wire_schema::apply(&schema, &batch).map_err(DataFusionError::from)]);
+            let rows = stream::iter([ClientTypes::convert(&schema, &batch).map_err(DataFusionError::from)]);
             let rows = Box::pin(RecordBatchStreamAdapter::new(schema, rows));
-            let count = ingest::commit(&node, &session, request.clone(), rows).await?;
+            let count = ingest::commit(&node, &session, (request.clone(), false), rows).await?;
             if count != batch.num_rows() as u64 {
                 return Err(Status::already_exists("the table has another batch of this name"));
             }

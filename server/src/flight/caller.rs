@@ -3,7 +3,7 @@
 //! The cookie `arrow_flight_session_id`, or a name from the handshake, identifies one connection. A client with neither is
 //! offered a cookie. A token may serve many connections, which therefore share only settings.
 
-use genomdb_engine::{Identity, kv};
+use genomdb_engine::{Identity, kv, output::ClientTypes};
 use tonic::{Request, Response, Status, metadata::MetadataMap};
 use xxhash_rust::xxh3::xxh3_128;
 
@@ -13,6 +13,8 @@ use crate::sessions::{Key, Sessions, random_name};
 const COOKIE: &str = "arrow_flight_session_id";
 /// The header by which a client requests the transaction calls.
 pub(super) const TRANSACTIONS: &str = "x-genomdb-transactions";
+/// The header by which a client requests signed integers.
+pub(crate) const SIGNED_INTEGERS: &str = "x-genomdb-signed-integers";
 /// The start of the user agent of ADBC's driver.
 const ADBC: &str = "ADBC Flight SQL Driver";
 
@@ -27,6 +29,7 @@ pub(super) struct Caller {
     cookie: Option<String>,
     pub(super) wants_transactions: bool,
     pub(super) is_adbc: bool,
+    pub(super) types: ClientTypes,
 }
 
 /// The session of one connection.
@@ -63,6 +66,7 @@ impl Caller {
             offered: offer.as_ref().map(|name| key(COOKIE, name)),
             cookie: offer.map(|name| format!("{COOKIE}={name}")),
             wants_transactions: metadata.get(TRANSACTIONS).is_some_and(|value| value == "on"),
+            types: ClientTypes { signed: metadata.get(SIGNED_INTEGERS).is_some_and(|value| value == "on") },
             is_adbc: metadata
                 .get("user-agent")
                 .is_some_and(|agent| agent.as_bytes().starts_with(ADBC.as_bytes())),

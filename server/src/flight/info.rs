@@ -152,5 +152,7 @@ pub(super) async fn describe(
     let (node, session) = (Arc::clone(&flight.node), flight.session_to_plan(caller, handle).await?);
     let (statement, handle) = (statement.clone(), handle.clone());
     let work = async move { statement::describe(&node, &session, &statement, &handle).await };
-    flight.run(work).await
+    let Described { schema, parameters, prepared } = flight.run(work).await?;
+    let parameters = Arc::unwrap_or_clone(caller.types.schema(&parameters));
+    Ok(Described { schema: caller.types.schema(&schema), parameters, prepared })
 }

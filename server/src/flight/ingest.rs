@@ -16,6 +16,7 @@ use datafusion::{
 use futures::{Stream, StreamExt as _, TryStreamExt as _, stream};
 use genomdb_engine::{
     CancelToken, IngestMode, IngestRequest, LoadError, Node, Outcome, QueryError, QueryErrorKind, Session,
+    output::ClientTypes,
 };
 use genomdb_loader::ColumnMismatch;
 use genomdb_planner::DEFAULT_DATASET;
@@ -30,7 +31,7 @@ pub(super) async fn ingest(
     command: CommandStatementIngest,
     messages: impl Stream<Item = Result<FlightData, Status>> + Send + 'static,
 ) -> Result<i64, Status> {
-    let request = request(&command)?;
+    let request = (request(&command)?, command.temporary);
     let transaction =
         flight.transaction_of(caller, &Handle::default().in_transaction(command.transaction_id));
     let (node, session) = (Arc::clone(&flight.node), flight.session_to_run(caller, None, transaction).await?);
@@ -47,15 +48,19 @@ pub(super) async fn ingest(
 pub(super) async fn commit(
     node: &Node,
     session: &Session,
-    request: IngestRequest,
+    (request, is_temporary): (IngestRequest, bool),
     rows: SendableRecordBatchStream,
 ) -> Result<u64, Status> {
     let text = format!("ingest into {}.{}", request.dataset, request.table);
     let (registration, cancel) =
         (node.queries().begin_for(text.into(), &session.identity()), CancelToken::new());
     let query = registration.query();
-    query.changes(&request.dataset, &request.table);
-    let count = registration.write(&cancel, node.ingest(session, request, rows, &cancel)).await;
+    let count = if is_temporary {
+        node.ingest_temporary(session, request, rows).await
+    } else {
+        query.changes(&request.dataset, &request.table);
+        registration.write(&cancel, node.ingest(session, request, rows, &cancel)).await
+    };
     let count = count.inspect_err(|error| query.fail(error)).map_err(refused)?;
     query.count_written(count);
     query.end(Outcome::Done);
@@ -75,11 +80,6 @@ fn refused(error: QueryError) -> Status {
 }
 
 fn request(command: &CommandStatementIngest) -> Result<IngestRequest, Status> {
-    if command.temporary {
-        return Err(Status::unimplemented(
-            "bulk ingest fills no temporary tables; use CREATE TEMP TABLE and INSERT",
-        ));
-    }
     if let Some(catalog) = command.catalog.as_deref().filter(|name| !name.is_empty() && *name != CATALOG) {
         return Err(Status::invalid_argument(format!("there is no catalog `{catalog}`, only `{CATALOG}`")));
     }
@@ -118,7 +118,7 @@ async fn rows(
     let batches = stream::iter(first.map(Ok)).chain(decoded);
     let batches = batches.map(move |batch| {
         let batch = batch.map_err(|error| DataFusionError::External(Box::new(error)))?;
-        Ok(wire_schema::apply(&wanted, &batch)?)
+        Ok(ClientTypes::convert(&wanted, &batch)?)
     });
     Ok((schema, batches))
 }

@@ -3,19 +3,23 @@
 use std::sync::Arc;
 
 use arrow::{
-    array::{ArrayRef, AsArray as _, RecordBatch, StringArray},
+    array::{Array as _, ArrayRef, AsArray as _, Int32Array, RecordBatch, StringArray},
     datatypes::{DataType, Field, Schema, SchemaRef},
+    util::display::array_value_to_string,
 };
 use arrow_flight::{
     FlightDescriptor, FlightEndpoint, FlightInfo, Ticket,
     error::FlightError,
     sql::{
-        Command, CommandGetTables, ProstMessageExt as _, TicketStatementQuery, metadata::GetTablesBuilder,
+        Command, CommandGetPrimaryKeys, CommandGetTables, ProstMessageExt as _, TicketStatementQuery,
+        metadata::GetTablesBuilder,
     },
 };
+use futures::TryStreamExt as _;
 use genomdb_engine::{Node, Session, Statement};
 use genomdb_grammar::ast::{Name, Query, TableFactor, TableKind};
-use genomdb_layout::catalog::Catalog;
+use genomdb_layout::catalog::primary_key as primary_key_of;
+use genomdb_planner::DEFAULT_DATASET;
 use prost::Message as _;
 use tonic::Status;
 
@@ -23,19 +27,19 @@ use super::{CATALOG, Caller, Flight, handle::Handle, sql_info, statement, status
 
 const TABLE: &str = "TABLE";
 const VIEW: &str = "VIEW";
+const SYSTEM_TABLE: &str = "SYSTEM TABLE";
 
 /// Returns the rows of a catalog call.
 pub(super) async fn run(flight: &Flight, caller: &Caller, command: Command) -> Result<RecordBatch, Status> {
-    let (node, session, wants_transactions) =
-        (Arc::clone(&flight.node), flight.session_to_list(caller), caller.wants_transactions);
-    flight.run(async move { rows(&node, &session, command, wants_transactions).await }).await
+    let (node, session, caller) = (Arc::clone(&flight.node), flight.session_to_list(caller), caller.clone());
+    flight.run(async move { rows(&node, &session, command, &caller).await }).await
 }
 
 async fn rows(
     node: &Node,
     session: &Session,
     command: Command,
-    wants_transactions: bool,
+    caller: &Caller,
 ) -> Result<RecordBatch, Status> {
     match command {
         Command::CommandGetCatalogs(command) => {
@@ -45,26 +49,28 @@ async fn rows(
         }
         Command::CommandGetDbSchemas(command) => {
             let mut builder = command.into_builder();
-            for dataset in &node.catalog_in(session).await.map_err(status::of)?.datasets {
+            for [dataset] in
+                listed(node, session, "SELECT schema_name FROM information_schema.schemata").await?
+            {
                 builder.append(CATALOG, dataset);
             }
             builder.build().map_err(failed)
         }
-        Command::CommandGetTables(command) => tables(node, session, command).await,
+        Command::CommandGetTables(command) => tables(node, session, command, caller).await,
         Command::CommandGetTableTypes(_) => {
-            let types: ArrayRef = Arc::new(StringArray::from(vec![TABLE, VIEW]));
+            let types: ArrayRef = Arc::new(StringArray::from(vec![SYSTEM_TABLE, TABLE, VIEW]));
             let schema = Schema::new(vec![Field::new("table_type", DataType::Utf8, false)]);
             RecordBatch::try_new(Arc::new(schema), vec![types]).map_err(|error| failed(error.into()))
         }
         Command::CommandGetSqlInfo(command) => {
-            let infos = sql_info::all(wants_transactions).map_err(failed)?;
+            let infos = sql_info::all(caller.wants_transactions).map_err(failed)?;
             command.into_builder(&infos).build().map_err(failed)
         }
         Command::CommandGetXdbcTypeInfo(command) => {
             let types = type_info::all().map_err(failed)?;
             command.into_builder(&types).build().map_err(failed)
         }
-        Command::CommandGetPrimaryKeys(_) => Ok(RecordBatch::new_empty(primary_keys())),
+        Command::CommandGetPrimaryKeys(command) => primary_key(node, session, command).await,
         Command::CommandGetExportedKeys(_)
         | Command::CommandGetImportedKeys(_)
         | Command::CommandGetCrossReference(_) => Ok(RecordBatch::new_empty(foreign_keys())),
@@ -74,9 +80,8 @@ async fn rows(
 
 /// Returns every table and view, with a ticket for its rows.
 pub(super) async fn flights(node: &Node, session: &Session) -> Result<Vec<FlightInfo>, Status> {
-    let catalog = node.catalog_in(session).await.map_err(status::of)?;
     let mut flights = Vec::new();
-    for (dataset, name, _) in named(&catalog) {
+    for [dataset, name, _] in named(node, session).await?.iter().filter(|[.., kind]| kind != SYSTEM_TABLE) {
         let Some(schema) = columns(node, session, dataset, name).await else { continue };
         let mut handle = Handle::of(select(Some(dataset), name).to_string());
         statement::reserve(&mut handle);
@@ -98,18 +103,45 @@ pub(super) fn select(dataset: Option<&str>, table: &str) -> Query {
     Query::select_all(TableFactor::of(table, Default::default()), None)
 }
 
-/// Returns the dataset, name and type of all tables and views.
-fn named(catalog: &Catalog) -> impl Iterator<Item = (&str, &str, &'static str)> {
-    let tables = catalog.tables.iter().map(|table| (table.dataset.as_str(), table.name.as_str(), TABLE));
-    tables.chain(catalog.named_queries().map(|view| (view.dataset.as_str(), view.name.as_str(), VIEW)))
+/// Returns the rows of a query of `information_schema`, which lists all that a session can query.
+async fn listed<const N: usize>(
+    node: &Node,
+    session: &Session,
+    text: &str,
+) -> Result<Vec<[String; N]>, Status> {
+    let statement = Statement::parse(text).map_err(status::of)?;
+    let registration = node.queries().begin_for(Arc::clone(statement.script()), &session.identity());
+    let prepared = node.prepare(session, &statement).await.map_err(status::of)?;
+    let rows = prepared.run_as(node, session, None, registration).await.map_err(status::of)?;
+    let batches: Vec<_> = rows.try_collect().await.map_err(|error| status::of(statement.error(error)))?;
+    let row = |batch: &RecordBatch, row| {
+        std::array::from_fn(|column| array_value_to_string(batch.column(column), row).unwrap_or_default())
+    };
+    Ok(batches.iter().flat_map(|batch| (0..batch.num_rows()).map(move |own| row(batch, own))).collect())
 }
 
-async fn tables(node: &Node, session: &Session, command: CommandGetTables) -> Result<RecordBatch, Status> {
-    let catalog = node.catalog_in(session).await.map_err(status::of)?;
+/// Returns the dataset, name and type of all tables and views.
+async fn named(node: &Node, session: &Session) -> Result<Vec<[String; 3]>, Status> {
+    let text = "SELECT table_schema, table_name, table_type FROM information_schema.tables";
+    let mut all = listed(node, session, text).await?;
+    for [dataset, _, kind] in &mut all {
+        let is_system = ["system", "information_schema"].contains(&dataset.as_str());
+        let own = if kind == VIEW { VIEW } else { TABLE };
+        (if is_system { SYSTEM_TABLE } else { own }).clone_into(kind);
+    }
+    Ok(all)
+}
+
+async fn tables(
+    node: &Node,
+    session: &Session,
+    command: CommandGetTables,
+    caller: &Caller,
+) -> Result<RecordBatch, Status> {
     let none = Schema::empty();
     // The tables are filtered first, as the columns of each cost a plan.
     let mut builder = CommandGetTables { include_schema: false, ..command.clone() }.into_builder();
-    for (dataset, name, table_type) in named(&catalog) {
+    for [dataset, name, table_type] in named(node, session).await? {
         builder.append(CATALOG, dataset, name, table_type, &none).map_err(failed)?;
     }
     let found = builder.build().map_err(failed)?;
@@ -124,7 +156,7 @@ async fn tables(node: &Node, session: &Session, command: CommandGetTables) -> Re
     for ((dataset, name), table_type) in datasets.iter().zip(names).zip(types.as_string::<i32>()) {
         let (Some(dataset), Some(name), Some(table_type)) = (dataset, name, table_type) else { continue };
         // A view of a table that is gone has no columns.
-        let schema = columns(node, session, dataset, name).await;
+        let schema = columns(node, session, dataset, name).await.map(|own| caller.types.schema(&own));
         let schema = schema.as_deref().unwrap_or(&none);
         builder.append(CATALOG, dataset, name, table_type, schema).map_err(failed)?;
     }
@@ -136,6 +168,32 @@ async fn columns(node: &Node, session: &Session, dataset: &str, name: &str) -> O
     let statement = Statement::from(select(Some(dataset), name));
     let prepared = node.prepare(session, &statement).await.ok()?;
     Some(wire_schema::of(prepared.schema()))
+}
+
+async fn primary_key(
+    node: &Node,
+    session: &Session,
+    command: CommandGetPrimaryKeys,
+) -> Result<RecordBatch, Status> {
+    let catalog = node.catalog_in(session).await.map_err(status::of)?;
+    let dataset = command.db_schema.as_deref().filter(|own| !own.is_empty()).unwrap_or(DEFAULT_DATASET);
+    let names = catalog.table(dataset, &command.table).into_iter().flat_map(|table| {
+        primary_key_of(&table.schema).into_iter().flatten().map(|index| table.schema.field(index).name())
+    });
+    let names = StringArray::from_iter_values(Vec::from_iter(names));
+    let count = names.len();
+    let same = |value: &str| Arc::new(StringArray::from(vec![value; count])) as ArrayRef;
+    let (key, numbers) =
+        (format!("{}_pkey", command.table), Int32Array::from_iter_values(1..count as i32 + 1));
+    let columns = vec![
+        same(CATALOG),
+        same(dataset),
+        same(&command.table),
+        Arc::new(names),
+        same(&key),
+        Arc::new(numbers),
+    ];
+    RecordBatch::try_new(primary_keys(), columns).map_err(|error| failed(error.into()))
 }
 
 fn primary_keys() -> SchemaRef {

@@ -5,7 +5,7 @@ use std::sync::Arc;
 use arrow::{datatypes::SchemaRef, error::ArrowError};
 use arrow_flight::{FlightData, Ticket};
 use futures::{StreamExt as _, stream};
-use genomdb_engine::{QueryId, RunningQuery};
+use genomdb_engine::{QueryId, RunningQuery, output::ClientTypes};
 use tonic::{Response, Status};
 
 use super::{
@@ -15,7 +15,6 @@ use super::{
     message::MessageEncoder,
     metadata, statement,
     statement::Rows,
-    wire_schema,
 };
 use crate::{reader::Reader, slices::slices, warnings};
 
@@ -48,7 +47,8 @@ pub(super) async fn get(
         }
     };
     let id = run.query.id;
-    let mut response = answer(caller, send(flight, run.schema, run.rows, Some(run.query)));
+    let mut response =
+        answer(caller, send(flight, caller.types.schema(&run.schema), run.rows, Some(run.query)));
     if let Ok(id) = id.to_string().parse() {
         response.metadata_mut().insert(QueryId::HEADER, id);
     }
@@ -91,7 +91,7 @@ async fn write(schema: &SchemaRef, mut rows: Rows, reader: &Reader<Part>) -> Res
             batch = rows.next() => batch,
         };
         let Some(batch) = batch.transpose()? else { return Ok(()) };
-        let batch = wire_schema::apply(schema, &batch).map_err(failed)?;
+        let batch = ClientTypes::convert(schema, &batch).map_err(failed)?;
         messages = slices(batch, MESSAGE_BYTES)
             .iter()
             .map(|slice| encoder.encode(slice))

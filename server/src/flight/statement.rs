@@ -277,7 +277,10 @@ fn runs(parameters: &Parameters, names: &ParameterTypes) -> Result<Vec<Option<Pa
 fn schema_of(names: ParameterTypes) -> Schema {
     let fields = names.into_iter().map(|(name, data_type)| {
         let data_type = data_type.filter(|data_type| !data_type.is_null()).unwrap_or(DataType::Utf8);
-        Field::new(name.trim_start_matches('$'), data_type, true)
+        // DBI takes a name without `$` for that of a named parameter.
+        let name = name.trim_start_matches('$');
+        let sign = if name.parse::<usize>().is_ok() { "$" } else { "" };
+        Field::new([sign, name].concat(), data_type, true)
     });
     wire_schema::of(&Schema::new(fields.collect::<Vec<_>>())).as_ref().clone()
 }

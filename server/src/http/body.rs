@@ -227,9 +227,11 @@ impl Document {
                 Ok(Self::Arrow(Box::new(encoder)))
             }
             ResultFormat::Json | ResultFormat::JsonQuoted => {
-                let fields = schema.fields().iter().map(|field| {
+                let mut keys = Vec::from_iter(schema.fields().iter().map(|field| field.name().clone()));
+                genomdb_planner::deduplicate_names(&mut keys);
+                let fields = schema.fields().iter().zip(keys).map(|(field, key)| {
                     json!({
-                        "name": field.name(),
+                        "name": key,
                         "type": field.data_type().to_string(),
                         "nullable": field.is_nullable(),
                     })

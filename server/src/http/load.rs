@@ -6,6 +6,7 @@
 mod failure;
 mod local_file;
 mod progress;
+mod temporary;
 mod upload;
 
 use std::{sync::Arc, time::Instant};
@@ -53,7 +54,7 @@ pub(super) struct ServerFile {
 }
 
 /// The report of a load.
-#[derive(Debug, Serialize, ToSchema)]
+#[derive(Debug, Default, Serialize, ToSchema)]
 pub(super) struct Report {
     /// The dataset.
     dataset: String,
@@ -164,10 +165,16 @@ async fn load_in(
     headers: HeaderMap,
     body: Body,
 ) -> Result<Response, Problem> {
-    Problem::unless_allowed(session.principal(), Role::Writer)?;
-    let as_lines = as_lines(&headers)?;
     let mut parameters = Parameters::of(&uri)?;
     let table = parameters.text("table")?;
+    if let Some(table) = table
+        .clone()
+        .filter(|own| session.has_temporary(own) && parameters.names().all(|name| name == "force"))
+    {
+        return Ok(Json(temporary::append(&app, &session, table, body).await?).into_response());
+    }
+    Problem::unless_allowed(session.principal(), Role::Writer)?;
+    let as_lines = as_lines(&headers)?;
     let mut request = FileLoad {
         table: table.clone().unwrap_or_default(),
         dataset: parameters.text("dataset")?.unwrap_or_default(),

@@ -42,7 +42,7 @@ pub(super) struct Options {
 pub(super) struct Request {
     /// The statement.
     pub(super) query: String,
-    /// Values of `$1`, `$2`, …: numbers, strings, true, false, null.
+    /// Values of `$1`, `$2`, …: numbers, strings, true, false, null, or lists of these.
     #[serde(default)]
     #[schema(value_type = Vec<Value>)]
     pub(super) params: Vec<Box<RawValue>>,
@@ -70,6 +70,8 @@ impl Request {
         ("timeout_ms" = Option<u64>, Query, description = "Time limit of the query, in milliseconds."),
         ("Accept" = Option<String>, Header, description = "The media type of the response."),
         ("X-GenomDB-Query-Id" = Option<String>, Header, description = "An id for the query that was never used before: 16 hexadecimal digits."),
+        ("X-GenomDB-Dictionaries" = Option<String>, Header, description = "`off`: the result has plain values instead of dictionaries."),
+        ("X-GenomDB-Signed-Integers" = Option<String>, Header, description = "`on`: the result has plain values, and only signed integers."),
         ("Prefer" = Option<String>, Header, description = "`respond-async`: the result is fetched later; with `wait=N`, a result that is complete within \
              N seconds is the response."),
     ),
@@ -98,6 +100,8 @@ pub(super) async fn get(
         ("timeout_ms" = Option<u64>, Query, description = "Time limit of the query, in milliseconds."),
         ("Accept" = Option<String>, Header, description = "The media type of the response."),
         ("X-GenomDB-Query-Id" = Option<String>, Header, description = "An id for the query that was never used before: 16 hexadecimal digits."),
+        ("X-GenomDB-Dictionaries" = Option<String>, Header, description = "`off`: the result has plain values instead of dictionaries."),
+        ("X-GenomDB-Signed-Integers" = Option<String>, Header, description = "`on`: the result has plain values, and only signed integers."),
         ("Prefer" = Option<String>, Header, description = "`respond-async`: the result is fetched later; with `wait=N`, a result that is complete within \
              N seconds is the response."),
         ("Idempotency-Key" = Option<String>, Header, description = "Idempotency key, retained for 30 minutes: a repeated statement that writes takes effect once.", min_length = 1, max_length = 255),

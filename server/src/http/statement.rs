@@ -11,13 +11,13 @@ use axum::{
     http::{HeaderMap, HeaderValue, StatusCode, header},
     response::{IntoResponse as _, Response},
 };
-use datafusion::execution::SendableRecordBatchStream;
-use futures::{StreamExt as _, future::BoxFuture};
+use datafusion::{execution::SendableRecordBatchStream, physical_plan::stream::RecordBatchStreamAdapter};
+use futures::{StreamExt as _, future::BoxFuture, stream};
 use genomdb_engine::{
     Context, Effect, Identity, Node, Outcome, OwnedTask, Parameters, ParseQueryIdError, QueryError, QueryId,
     Registration, RunningQuery, Session, Share, Statement, StatementResult, json_parameters,
     kv::{self, KvError},
-    output::ResultFormat,
+    output::{ClientTypes, ResultFormat},
     replayed_command_tag,
 };
 use serde_json::json;
@@ -32,12 +32,14 @@ use super::{
     query::{QUERY_ID, Request},
     results::{Later, Results, StoredResult},
 };
-use crate::{server_files, warnings};
+use crate::{flight::SIGNED_INTEGERS, server_files, warnings};
 
 /// The time that a query has after its timeout to end by itself. Then the client gets its response, such as
 /// while a long text is still planned. Statements that write are always waited for: they may be done by then.
 const GRACE: Duration = Duration::from_millis(500);
 
+/// The header by which a client requests a result without dictionaries.
+const DICTIONARIES: &str = "x-genomdb-dictionaries";
 /// The header with the number of all rows of a kept result.
 const RESULT_ROWS: &str = "x-genomdb-result-rows";
 /// The header that stands in its place while the query runs.
@@ -112,7 +114,9 @@ impl Submitted {
             registration.set_timeout(timeout);
         }
         let (id, query) = (registration.id(), Arc::clone(registration.query()));
-        let work = Box::pin(once(node, session, named, statement.clone(), parameters, registration));
+        let (work, types) =
+            (once(node, session, named, statement.clone(), parameters, registration), types(headers));
+        let work = Box::pin(async move { Ok(with_types(work.await?, types)) });
         Ok(Self { id, query, statement, format, timeout, began, work })
     }
 
@@ -187,6 +191,25 @@ impl Submitted {
             headers.insert(header::LOCATION, location);
         }
         Ok(response)
+    }
+}
+
+/// Returns the types that a request asks for, if any.
+fn types(headers: &HeaderMap) -> Option<ClientTypes> {
+    let has = |name, value| headers.get(name).is_some_and(|own| own == value);
+    let signed = has(SIGNED_INTEGERS, "on");
+    (signed || has(DICTIONARIES, "off")).then_some(ClientTypes { signed })
+}
+
+fn with_types(begun: Begun, types: Option<ClientTypes>) -> Begun {
+    match (begun, types) {
+        (Begun::Rows(first, rest), Some(types)) => {
+            let (schema, rows) = (types.schema(&rest.schema()), stream::iter(first.map(Ok)).chain(rest));
+            let wanted = Arc::clone(&schema);
+            let rows = rows.map(move |batch| Ok(ClientTypes::convert(&wanted, &batch?)?));
+            Begun::Rows(None, Box::pin(RecordBatchStreamAdapter::new(schema, rows)))
+        }
+        (begun, _) => begun,
     }
 }
 
