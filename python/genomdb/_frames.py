@@ -7,7 +7,7 @@ import sys
 from collections.abc import Iterator
 from typing import TYPE_CHECKING, Any
 
-from . import _columns
+from . import _columns, _pandas
 from ._lazy import pa
 from .errors import DataError, _warn
 
@@ -26,8 +26,11 @@ def _is(value: object, module: str, name: str) -> bool:
     return module in sys.modules and isinstance(value, getattr(sys.modules[module], name))
 
 
-def reader(frame: Any) -> pa.RecordBatchReader:
-    """Streams the rows of a data frame, without the metadata of its library."""
+def reader(frame: Any, keeps_labels: bool = False) -> pa.RecordBatchReader:
+    """Streams the rows of a data frame, without the metadata of its library.
+
+    With `keeps_labels`, an index of pandas without a name becomes a column, unless it only numbers the rows.
+    """
     if not is_frame(frame):
         raise TypeError(f"expected a data frame or Arrow data, not {type(frame).__name__}")
     if _is_one_based(frame):
@@ -37,9 +40,15 @@ def reader(frame: Any) -> pa.RecordBatchReader:
         )
     if _is(frame, "polars", "LazyFrame"):
         frame = frame.collect()
+    if (
+        _is(frame, "pandas", "Series")
+        or _is(frame, "polars", "Series")
+        and frame.dtype.base_type().__name__ != "Struct"
+    ):
+        frame = frame.to_frame()
     try:
         if _is(frame, "pandas", "DataFrame"):
-            frame = _of_pandas(frame)
+            frame = _pandas.to_arrow(frame, keeps_labels)
         rows = pa.RecordBatchReader.from_stream(frame)
     except pa.ArrowException as error:
         raise DataError(f"the data frame cannot be read: {'; '.join(map(str, error.args))}") from error
@@ -83,33 +92,6 @@ def table_of(frame: object) -> pa.Table:
         elif (plain := _columns.for_queries(column)) is not column:
             table = table.set_column(index, field.with_type(plain.type), plain)
     return table
-
-
-def _of_pandas(frame: pandas.DataFrame) -> pa.Table:
-    named = [name for name in frame.index.names if name is not None and name not in frame.columns]
-    frame = frame.reset_index(named) if named else frame.copy(deep=False)
-    if not frame.columns.is_unique:
-        frame = frame.set_axis(_columns.distinct_names(list(map(str, frame.columns))), axis=1)
-    for index, kind in enumerate(frame.dtypes):
-        if kind == "object" and (maps := _maps(frame.iloc[:, index])) is not None:
-            frame.isetitem(index, sys.modules["pandas"].arrays.ArrowExtensionArray(maps))
-    table = pa.Table.from_pandas(frame, preserve_index=False, nthreads=1)
-    # One missing value makes floats of numbered contigs.
-    if (index := table.schema.get_field_index("chrom")) >= 0 and pa.types.is_floating(
-        table.field(index).type
-    ):
-        table = table.set_column(index, "chrom", table.column(index).cast(pa.int64()))
-    return table
-
-
-def _maps(values: pandas.Series[Any]) -> Any:
-    """Lists of pairs are maps if they are the attributes of features, or cannot be lists of lists."""
-    maps = _columns.maps(values)
-    if maps is not None and values.name != "attributes":
-        with contextlib.suppress(pa.ArrowException):
-            pa.array(values)
-            return None
-    return maps
 
 
 def widened(values: Any) -> Any:

@@ -2,8 +2,11 @@
 
 from __future__ import annotations
 
+import math
 from collections.abc import Iterable, Iterator, Mapping, Sequence
+from decimal import Decimal
 from itertools import accumulate
+from numbers import Real
 from typing import Any, TypeAlias
 
 from ._library import native
@@ -25,6 +28,7 @@ def bind(text: str, parameters: Parameters | None) -> str:
 
 def bind_many(text: str, rows: Iterable[Parameters]) -> Iterator[str]:
     """As `bind` for each row; the rows of `INSERT … VALUES (…)` share statements."""
+    rows = _without_gaps(rows)
     tokens = [token for token in native.tokens(text) if token[1] != ";"]
     words = [word.upper() for _, word, _ in tokens]
     first = words.index("VALUES") + 1 if "VALUES" in words else 0
@@ -56,6 +60,24 @@ def bind_many(text: str, rows: Iterable[Parameters]) -> Iterator[str]:
         known, length = known | types, length + len(bound)
     if groups:
         yield head + ",\n".join(groups)
+
+
+def _without_gaps(rows: Iterable[Parameters]) -> Iterator[Parameters]:
+    """pandas marks any missing value as NaN. It stays a number only for a parameter that has other numbers."""
+    named = [(row, _named(row)) for row in rows]
+    numeric = {
+        name
+        for _, values in named
+        for name, value in values.items()
+        if isinstance(value, Real | Decimal) and not isinstance(value, bool) and not _is_nan(value)
+    }
+    for row, values in named:
+        own = {name[1:]: None if name not in numeric and _is_nan(it) else it for name, it in values.items()}
+        yield own if isinstance(row, Mapping) else list(own.values())
+
+
+def _is_nan(value: object) -> bool:
+    return isinstance(value, float) and math.isnan(value)
 
 
 def _named(parameters: Parameters) -> dict[str, Any]:

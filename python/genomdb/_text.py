@@ -19,6 +19,8 @@ def plain(value: Any) -> object:
     pandas = sys.modules.get("pandas")
     if pandas and (value is pandas.NA or value is pandas.NaT):
         return None
+    if pandas and isinstance(value, pandas.Series | pandas.Index | pandas.api.extensions.ExtensionArray):
+        return [None if gap else own for own, gap in zip(value.tolist(), value.isna(), strict=True)]
     if type(value).__module__ == "numpy" and value.dtype.kind in "Mm":
         # With nanoseconds, NumPy gives its times as integers.
         value = value.astype(f"{value.dtype.kind}8[us]")
@@ -65,6 +67,16 @@ def literal(value: object) -> str:
 
 def _signed(number: str) -> str:
     return f"({number})" if number.startswith("-") else number
+
+
+def folded(name: str) -> str:
+    """As in a statement, only quotes keep capitals."""
+    return name[1:-1].replace('""', '"') if name[:1] == '"' == name[-1:] else name.lower()
+
+
+def table_name(table: str, dataset: object) -> str:
+    parts = [str(dataset or "main"), folded(table)]
+    return ".".join('"' + part.replace('"', '""') + '"' for part in parts)
 
 
 def relation(source: Source) -> str:

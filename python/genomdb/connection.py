@@ -11,7 +11,7 @@ from collections.abc import Callable, Iterable, Iterator, Sequence
 from contextlib import contextmanager
 from typing import TYPE_CHECKING, Any, NamedTuple
 
-from . import _caller, _columns, _fork, _frames, _native, _text, arrays, errors
+from . import _caller, _columns, _fork, _frames, _native, _pandas, _text, arrays, errors
 from ._functions import Function
 from ._lazy import pa
 from ._library import native
@@ -228,25 +228,50 @@ class Connection:
             if "://" not in file and not os.path.exists(file):
                 raise errors._create("not_found", f"there is no file `{file}`", None)
             return self._load(file, table, options)
-        rows = _frames.reader(source)
         if table is None:
+            _frames.reader(source)
             raise errors.ProgrammingError("a data frame needs the name of its table")
+        stored = _text.table_name(table, options.get("dataset"))
+        # A table that an earlier load has created without the index keeps its columns.
+        known = self._column_of(f"DESCRIBE {stored}", 0) if _pandas.has_labels(source) else []
+        rows = _frames.reader(source, not known or bool({"index", "level_0", "level_1"} & set(known)))
+        if options.get("replace") and options.get("name") is None:
+            options = {**options, "name": self._frame_to_replace(stored)}
         with tempfile.TemporaryDirectory() as directory:
             file = os.path.join(directory, "frame.arrow")
             with pa.ipc.new_stream(file, rows.schema) as writer:
                 for batch in rows:
                     writer.write_batch(batch)
             try:
-                return self._load(file, table, {"name": f"frame-{os.urandom(4).hex()}", **options})
+                return self._load(
+                    file, table, {**options, "name": options.get("name") or f"frame-{os.urandom(4).hex()}"}
+                )
             except errors.Error as error:
                 error.args = (str(error).replace(file, "the data frame"),)
                 raise
 
+    def _column_of(self, statement: str, index: int) -> list[Any]:
+        """Returns no values if the table of the statement does not exist."""
+        try:
+            return [row[index] for row in self.sql(statement).fetchall()]
+        except errors.ProgrammingError:
+            return []
+
+    def _frame_to_replace(self, table: str) -> str | None:
+        sources = self._column_of(f"SHOW SOURCES FROM {table}", 1)
+        frames = [name for name in sources if name.startswith("frame-")]
+        if len(frames) > 1:
+            raise errors.ProgrammingError(
+                f"the table has the data frames {', '.join(frames)}; choose the one to replace with name=…"
+            )
+        if sources and not frames:
+            errors._warn(
+                "the table has no data frame to replace, so the rows are added; name=… replaces a source"
+            )
+        return next(iter(frames), None)
+
     def _load(self, file: str, table: str | None, options: dict[str, Any]) -> LoadReport:
-        if table is not None:
-            # As in a statement, only quotes keep capitals.
-            table = table[1:-1].replace('""', '"') if table[:1] == '"' == table[-1:] else table.lower()
-        given = {"table": table, **options}
+        given = {"table": None if table is None else _text.folded(table), **options}
         texts = {
             name: str(value).lower() if isinstance(value, bool) else str(value)
             for name, value in given.items()

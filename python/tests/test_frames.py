@@ -155,3 +155,52 @@ def test_a_large_frame_keeps_its_order_and_is_sorted_within_the_memory_limit(chu
         db.sql("SET query.max_memory = '64MiB'")
         assert np.array_equal(db.sql("SELECT k FROM large WHERE k % 2 = 0").df().k, keys[keys % 2 == 0])
         assert db.sql("FROM large ORDER BY k").df().equals(table.sort_by("k").to_pandas())
+
+
+def test_a_frame_replaces_the_earlier_one(db):
+    for depth in [2, 2, 20]:
+        db.load(pd.DataFrame({"sample": ["a"], "depth": [depth]}), "corrected", replace=True)
+    db.load(pd.DataFrame({"sample": ["b"], "depth": [7]}), "corrected")
+    with pytest.raises(genomdb.ProgrammingError, match="name="):
+        db.load(pd.DataFrame({"sample": ["b"], "depth": [8]}), "corrected", replace=True)
+    assert db.sql("FROM corrected ORDER BY 1").fetchall() == [("a", 20), ("b", 7)]
+    db.sql("DROP TABLE corrected")
+
+
+def test_the_labels_of_rows_arrive_or_get_a_warning(local):
+    counts = pd.DataFrame({"liver": [5, 0]}, index=["G1", "G2"])
+    local.load(counts, "labelled")
+    local.load(counts["liver"].iloc[:1], "labelled")
+    assert local.sql("FROM labelled ORDER BY 1").fetchall() == [("G1", 5), ("G1", 5), ("G2", 0)]
+    with pytest.warns(Warning, match="index"):
+        assert local.sql("FROM counts").fetchall() == [(5,), (0,)]
+    local.sql("DROP TABLE labelled")
+
+
+@pytest.mark.parametrize(
+    "values",
+    [
+        [1, "a"],
+        ["a", b"b"],
+        [pd.Timestamp(0).date(), pd.Timestamp(10**12)],
+        [2**70, 1],
+        [1j, 2j],
+        [1.5, True],
+    ],
+)
+def test_a_column_that_cannot_arrive_is_named(local, values):
+    with pytest.raises(genomdb.DataError, match="`odd`"):
+        local.load(pd.DataFrame({"odd": pd.Series(values, dtype=object)}), "never")
+
+
+def test_gaps_are_null(local):
+    frame = pd.DataFrame({"name": ["a", None], "sparse": pd.arrays.SparseArray([0, 3]), "x": [np.nan, 1.5]})
+    assert local.sql("SELECT name, sparse FROM frame").fetchall() == [("a", 0), (None, 3)]
+    assert local.sql("SELECT ?", [frame["name"]]).fetchall() == [(["a", None],)]
+    local.sql("CREATE TEMP TABLE gaps (name TEXT, sparse INT, x DOUBLE)")
+    local.executemany("INSERT INTO gaps VALUES (?, ?, ?)", frame.itertuples(index=False))
+    assert local.sql("SELECT name, isnan(x) FROM gaps ORDER BY sparse").fetchall() == [
+        ("a", True),
+        (None, False),
+    ]
+    local.sql("DROP TABLE gaps")
