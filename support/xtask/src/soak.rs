@@ -4,6 +4,7 @@ use std::{
     env, fs,
     hash::{BuildHasher as _, RandomState},
     path::Path,
+    process::Command,
 };
 
 use clap::Args;
@@ -56,6 +57,12 @@ pub(crate) fn run(args: &SoakArgs) -> Result<(), TaskError> {
             &[],
         ),
         cargo("test --workspace --no-fail-fast --tests --config support/xtask/encrypted-tests.toml", &[]),
+        step(
+            "the R package",
+            Command::new(root.join(".ci/r"))
+                .arg(root.join("target/release/genomdb"))
+                .env("GENOMDB_SOAK", "1"),
+        ),
         run_outside_program(&root),
         check_api::run(),
         simulate_cluster::run(&SimulateClusterArgs::with_self_check(seeds.clone())),

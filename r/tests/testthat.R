@@ -1,0 +1,4 @@
+library(testthat)
+library(genomdb)
+
+test_check("genomdb")

@@ -1,0 +1,42 @@
+# Times the package and its peers in one process, after it has compared their results.
+#
+#     Rscript r/tools/benchmark.R reads.bam cohort.vcf.gz
+
+library(genomdb)
+
+files <- commandArgs(TRUE)
+con <- dbConnect(genomdb(), tempfile())
+invisible(dbExecute(con, "COPY reads FROM ?", params = list(files[1])))
+invisible(dbExecute(con, "COPY variants FROM ?", params = list(files[2])))
+
+compare <- function(name, ours, theirs, are_equal) {
+  stopifnot(are_equal(ours(), theirs()))
+  seconds <- replicate(3, vapply(list(ours, theirs), \(run) system.time(run())[["elapsed"]], 0))
+  seconds <- apply(seconds, 1, stats::median)
+  cat(sprintf("| %s | %.2f s | %.2f s | %.2f |\n", name, seconds[1], seconds[2], seconds[1] / seconds[2]))
+}
+
+compare_reads <- function(name, columns, fields) {
+  compare(
+    name,
+    \() dbGetQuery(con, paste("SELECT", columns, "FROM reads")),
+    \() Rsamtools::scanBam(files[1], param = Rsamtools::ScanBamParam(what = fields))[[1]],
+    \(ours, theirs) identical(sort(paste(ours$flag, ours$pos)[ours$flag %% 8 < 4]), sort(paste(theirs$flag, theirs$pos)[theirs$flag %% 8 < 4]))
+  )
+}
+
+columns <- "flag, chrom, pos, mapq, cigar, tlen"
+fields <- c("flag", "rname", "pos", "mapq", "cigar", "isize")
+compare_reads("reads: positions, flags and CIGARs", columns, fields)
+compare_reads("reads: also names, bases and qualities", paste(columns, ", qname, seq, qual"), c(fields, "qname", "seq", "qual"))
+compare(
+  "genotype matrix",
+  \() genotype_matrix(con),
+  \() VariantAnnotation::readGT(files[2]),
+  function(ours, theirs) {
+    calls <- unique(c(theirs))
+    counts <- ifelse(grepl(".", calls, fixed = TRUE), NA, lengths(lapply(strsplit(calls, "[/|]"), \(own) own[own != "0"])))
+    identical(c(ours), counts[match(theirs, calls)])
+  }
+)
+dbDisconnect(con)
