@@ -296,7 +296,7 @@ pub(crate) fn widened(schema: &Schema, types: impl Iterator<Item = Option<DataTy
     Arc::new(Schema::new_with_metadata(fields, schema.metadata().clone()))
 }
 
-/// Casts values, and fails where an integer would lose the fraction of one.
+/// Casts values, and fails where one would lose its fraction or its time of day, or become TRUE.
 fn cast_exactly(values: &ArrayRef, to: &DataType) -> Result<ArrayRef, ArrowError> {
     let options = CastOptions { safe: false, ..CastOptions::default() };
     let cast = cast_with_options(values, to, &options)?;
@@ -304,10 +304,19 @@ fn cast_exactly(values: &ArrayRef, to: &DataType) -> Result<ArrayRef, ArrowError
         let holder = Schema::new(vec![Field::new("", within.clone(), true)]);
         holder.flattened_fields().iter().any(|field| test(field.data_type()))
     };
-    let may_cut = has(values.data_type(), |from| from.is_numeric() && !from.is_integer())
-        && has(to, |to| to.is_integer() || *to == DataType::Boolean);
-    if may_cut && cast_with_options(&cast, values.data_type(), &options)? != Arc::clone(values) {
-        return Err(ArrowError::CastError(format!("it has fractions, and the column of the table is {to}")));
+    let from = |test| has(values.data_type(), test);
+    let loss = if from(DataType::is_numeric) && has(to, |to| *to == DataType::Boolean) {
+        Some("numbers other than 0 and 1")
+    } else if from(|from| from.is_numeric() && !from.is_integer()) && has(to, DataType::is_integer) {
+        Some("fractions")
+    } else {
+        (from(|from| matches!(from, DataType::Timestamp(..))) && *to == DataType::Date32)
+            .then_some("times of day")
+    };
+    if let Some(loss) = loss
+        && cast_with_options(&cast, values.data_type(), &options)? != Arc::clone(values)
+    {
+        return Err(ArrowError::CastError(format!("it has {loss}, and the column of the table is {to}")));
     }
     Ok(cast)
 }

@@ -41,7 +41,8 @@ with_types <- function(array, schema) {
   check(all(own[differs] == "n"), "the rows of parameters give columns of different types")
   children <- array$children
   children[differs] <- lapply(schema$children[differs], function(child) {
-    nanoarrow::as_nanoarrow_array(nanoarrow::infer_nanoarrow_ptype(child)[rep(NA_integer_, array$length)], schema = child)
+    values <- nanoarrow::infer_nanoarrow_ptype(child)[rep(NA_integer_, array$length)]
+    nanoarrow::as_nanoarrow_array(values, schema = child)
   })
   nanoarrow::nanoarrow_array_modify(nanoarrow::nanoarrow_array_init(schema), list(
     length = array$length, children = children
@@ -59,8 +60,16 @@ slice_array <- function(array, offset, length) {
   nanoarrow::nanoarrow_array_modify(array, changes, validate = FALSE)
 }
 
-write_arrow <- function(frame, file) {
-  columns <- Map(\(values, name) for_column(name, to_arrow(values)), frame, names(frame))
+write_arrow <- function(frame, formats, file) {
+  nulls <- nanoarrow::nanoarrow_array_modify(
+    nanoarrow::nanoarrow_array_init(nanoarrow::na_na()), list(length = nrow(frame), null_count = nrow(frame))
+  )
+  columns <- Map(f = function(values, name, format) {
+    for_column(name, {
+      values <- for_format(values, format)
+      if (is.null(values)) nulls else to_arrow(values)
+    })
+  }, frame, names(frame), formats)
   schema <- nanoarrow::na_struct(lapply(columns, nanoarrow::infer_nanoarrow_schema))
   rows <- list(length = nrow(frame), children = columns)
   nanoarrow::write_nanoarrow(nanoarrow::nanoarrow_array_modify(nanoarrow::nanoarrow_array_init(schema), rows), file)
@@ -76,15 +85,21 @@ to_arrow <- function(values) {
   if (endsWith(type, "[]")) {
     return(list_to_arrow(values))
   }
-  nanoarrow::as_nanoarrow_array(switch(type,
-    TEXT = enc2utf8(as.character(values)),
+  values <- switch(type,
+    TEXT = as_utf8(as.character(values)),
     BYTEA = blob::as_blob(unclass(values)),
     DATE = .Date(floor(as.numeric(values))),
     TIMESTAMPTZ = .POSIXct(as.numeric(as.POSIXct(values)), "UTC"),
     TIME = times_of_day(values),
     BIGINT = structure(unclass(values), class = "integer64"),
     if (is.data.frame(values)) as.data.frame(values) else as.vector(values)
-  ), schema = if (type == "TIME") nanoarrow::na_time64("us"))
+  )
+  nanoarrow::as_nanoarrow_array(values, schema = if (type == "TIME") nanoarrow::na_time64("us"))
+}
+
+as_utf8 <- function(values) {
+  check(all(validEnc(values)), "a string is not valid in its encoding; convert it with iconv()")
+  enc2utf8(values)
 }
 
 times_of_day <- function(values) {
@@ -97,7 +112,8 @@ list_to_arrow <- function(values) {
   values <- unname(unclass(values))
   is_valid <- !vapply(values, is.null, NA)
   filled <- values[vapply(values, NROW, 0) > 0]
-  child <- to_arrow(if (length(filled) == 0) character() else do.call(if (is.data.frame(filled[[1]])) rbind else c, filled))
+  if (length(filled) == 0) filled <- list(character())
+  child <- to_arrow(do.call(if (is.data.frame(filled[[1]])) rbind else c, filled))
   schema <- nanoarrow::na_list(nanoarrow::infer_nanoarrow_schema(child))
   validity <- packBits(c(is_valid, logical(-length(values) %% 8)))
   nanoarrow::nanoarrow_array_modify(nanoarrow::nanoarrow_array_init(schema), list(

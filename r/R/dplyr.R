@@ -19,7 +19,7 @@ sql_escape_string.GenomDBConnection <- sql_escape_string.sql_dialect_genomdb
 db_sql_render.GenomDBConnection <- function(con, sql, ...) {
   text <- as.character(NextMethod())
   found <- gregexpr(token_pattern, text, perl = TRUE)
-  regmatches(text, found) <- lapply(regmatches(text, found), sub, pattern = "^('-?Infinity')$", replacement = "\\1::DOUBLE")
+  regmatches(text, found) <- lapply(regmatches(text, found), \(own) sub("^('-?Infinity')$", "\\1::DOUBLE", own))
   dbplyr::sql(text)
 }
 

@@ -74,7 +74,8 @@ data_type <- function(values) {
 }
 
 list_type <- function(values) {
-  types <- unique(vapply(values[lengths(values) > 0], data_type, ""))
+  typed <- Filter(\(own) !is.logical(own) || !all(is.na(own)), values[lengths(values) > 0])
+  types <- unique(vapply(typed, data_type, ""))
   if (setequal(types, c("INTEGER", "DOUBLE"))) types <- "DOUBLE"
   check(length(types) <= 1, "the elements of a list have several types: ", toString(types))
   paste0(c(types, "TEXT")[1], "[]")

@@ -13,14 +13,19 @@ genotype_matrix <- function(conn, source = "variants", region = NULL, samples = 
     "SELECT chrom, pos, id, ref, array_to_string(alt, ',') AS alt, sample_names(genotypes) AS samples,",
     "dosages(genotypes) AS dosages FROM", from,
     if (!is.null(samples)) paste0("SAMPLES (", toString(literals(as.character(samples))), ")"),
-    if (!is.null(region)) paste0("WHERE interval INTERSECTS ANY (", toString(literals(as.character(region))), ")")
+    if (!is.null(region)) paste0("WHERE interval INTERSECTS ANY (", toString(literals(as_regions(region))), ")")
   ))
   on.exit(dbClearResult(result))
   parts <- lapply(take_arrays(result, Inf), genotype_part)
   groups <- unlist(lapply(parts, `[[`, "groups"), recursive = FALSE)
   samples <- unique(c(as.character(samples), unlist(lapply(groups, \(group) colnames(group$dosages)))))
+  # A region without variants has the samples of the others, so that their matrices can be stacked.
+  if (length(samples) == 0 && !is.null(region)) {
+    joined <- dbGetQuery(conn, paste("SELECT sample_names(genotypes) FROM", from, "LIMIT 1"))[[1]]
+    samples <- as.character(unlist(strsplit(joined[!is.na(joined)], "\t", fixed = TRUE)))
+  }
   variants <- do.call(rbind, c(list(empty_sites()), lapply(parts, `[[`, "sites")))
-  names <- paste(variants$chrom, format(variants$pos, scientific = FALSE, trim = TRUE), variants$ref, variants$alt, sep = ":")
+  names <- paste(variants$chrom, sprintf("%.0f", variants$pos), variants$ref, variants$alt, sep = ":")
   dosages <- matrix(NA_integer_, nrow(variants), length(samples), dimnames = list(names, samples))
   first <- 0
   for (part in parts) {

@@ -60,6 +60,13 @@ plain_column <- function(values) {
   }
 }
 
+as_regions <- function(x) {
+  if (!is(x, "GenomicRanges")) {
+    return(as.character(x))
+  }
+  sprintf("%s:%d-%d", as.character(GenomicRanges::seqnames(x)), GenomicRanges::start(x), GenomicRanges::end(x))
+}
+
 collected <- function(x) {
   if (inherits(x, "tbl_lazy")) x <- dplyr::collect(x)
   check(is.data.frame(x), "`x` must be a data frame, or a table of dplyr")
@@ -71,6 +78,12 @@ overlap_join <- function(x, y, type = c("inner", "left", "semi", "anti"), suffix
   type <- match.arg(type)
   if (!inherits(y, "tbl_lazy")) {
     y <- dplyr::copy_to(dbplyr::remote_con(x), as_rows(y), basename(tempfile("ranges")))
+  }
+  has_intervals <- \(table) all(c("chrom", "start", "end") %in% colnames(table))
+  check(has_intervals(x) && has_intervals(y), "both tables need the columns `chrom`, `start` and `end`")
+  # The strand of `y` must not pass for that of a read, which has only its flag.
+  if ("strand" %in% colnames(y) && !"strand" %in% colnames(x)) {
+    y <- dplyr::rename(y, dplyr::all_of(structure("strand", names = paste0("strand", suffix[2]))))
   }
   join <- getExportedValue("dplyr", paste0(type, "_join"))
   arguments <- list(x, y, sql_on = '"x".interval INTERSECTS "y".interval', x_as = "x", y_as = "y")

@@ -60,11 +60,11 @@ setMethod("dbAppendTable", "GenomDBConnection", function(conn, name, value, ...,
   parts <- name_parts(conn, name)
   value <- as_rows(value)
   check(!anyDuplicated(names(value)), "several columns are named ", names(value)[anyDuplicated(names(value))])
-  value <- with_integers(value, column_formats(conn, parts, names(value)))
+  wanted <- column_formats(conn, parts, names(value))
   if (nrow(value) > 0) {
     file <- tempfile(fileext = ".arrows")
     on.exit(unlink(file))
-    write_arrow(value, file)
+    write_arrow(value, wanted, file)
     conn@state$backend$append(parts, file)
   }
   nrow(value)
@@ -79,17 +79,22 @@ column_formats <- function(connection, parts, names) {
   formats(result@state$schema)
 }
 
-# A double goes into a column of integers only if it is whole.
-with_integers <- function(frame, formats) {
-  for (index in which(tolower(formats) %in% c("c", "s", "i", "l") & vapply(frame, is.double, NA))) {
-    values <- frame[[index]]
-    if (!bit64::is.integer64(values)) {
-      is_whole <- all(values == trunc(values) & abs(values) < 2^63, na.rm = TRUE)
-      check(is_whole, "column `", names(frame)[index], "`: the table has integers, and not all values are whole")
-      frame[[index]] <- bit64::as.integer64(as.vector(values))
-    }
+# Converts values for a column of an Arrow format, unless that would change them. Returns NULL if all are missing.
+for_format <- function(values, format) {
+  type <- data_type(values)
+  if (is.atomic(values) && all(is.na(values))) {
+    return(NULL)
   }
-  frame
+  check(format != "b" || type == "BOOLEAN", "the table has BOOLEAN, and the values are ", type)
+  check(format != "tdD" || type != "TIMESTAMPTZ", "the table has dates, and the values have times; use as.Date()")
+  if (type == "DOUBLE" && tolower(format) %in% c("c", "s", "i", "l")) {
+    check(all(values == trunc(values) & abs(values) < 2^63, na.rm = TRUE), "the table has integers, not fractions")
+    bit64::as.integer64(as.vector(values))
+  } else if (type == "DOUBLE" && format == "u") {
+    replace(sprintf("%.15g", values), is.na(values), NA)
+  } else {
+    values
+  }
 }
 
 write_table <- function(conn, name, value, ..., row.names = FALSE, overwrite = FALSE, append = FALSE,

@@ -24,7 +24,8 @@ as_text <- function(x) {
     return(gql("CAST(%s AS TEXT)", as.character(x)))
   }
   gql(paste(
-    "CASE arrow_typeof(%1$s) WHEN 'Boolean' THEN upper(CAST(%1$s AS TEXT))",
+    "CASE split_part(arrow_typeof(%1$s), '(', 1) WHEN 'Boolean' THEN upper(CAST(%1$s AS TEXT))",
+    "WHEN 'List' THEN regexp_replace(CAST(%1$s AS TEXT), '^.|.$', '', 'g')",
     "WHEN 'Float64' THEN printf('%%.15g', TRY_CAST(CAST(%1$s AS TEXT) AS DOUBLE)) ELSE CAST(%1$s AS TEXT) END"
   ), x)
 }

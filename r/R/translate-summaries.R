@@ -33,6 +33,7 @@ summary_translations <- function(over) {
   }
   list(
     sum = \(x, na.rm = FALSE) unless_missing(total(x), x, over, na.rm),
+    length = \(x) over(gql("count(*)")),
     mean = plain("avg", as_double),
     median = plain("median", as_double),
     min = plain("min"),
@@ -53,7 +54,9 @@ summary_translations <- function(over) {
       unless_missing(without_nan(gql("%s / %s", total(product), total(weight))), product, over)
     },
     n_distinct = \(..., na.rm = FALSE) count_distinct(list(...), over, na.rm),
-    str_flatten = \(string, collapse = "") unless_missing(over(gql("string_agg(%s, %s)", string, collapse)), string, over)
+    str_flatten = function(string, collapse = "") {
+      unless_missing(over(gql("string_agg(%s, %s)", string, collapse)), string, over)
+    }
   )
 }
 
@@ -69,5 +72,20 @@ count_distinct <- function(values, over, na.rm) {
 
 cumulative_translations <- function() {
   cumulative <- \(name) \(x) unless_missing(over_previous(gql(paste0(name, "(%s)"), x)), x, over_previous)
-  list(cumsum = cumulative("sum"), cummean = cumulative("avg"), cummin = cumulative("min"), cummax = cumulative("max"))
+  list(
+    cumsum = cumulative("sum"), cummean = cumulative("avg"), cummin = cumulative("min"), cummax = cumulative("max"),
+    rank = \(x, ...) stop("rank() averages ties, which a database does not; use min_rank()", call. = FALSE),
+    ntile = ntile_like_dplyr
+  )
+}
+
+# Rows with NA form a group of their own, and get no tile.
+ntile_like_dplyr <- function(x, n) {
+  order <- if (missing(x)) dbplyr::win_current_order() else gql("%s", x)
+  is_missing <- dbplyr::sql(if (missing(x)) "false" else paste0("(", sub(" DESC NULLS LAST$", "", order), ") IS NULL"))
+  groups <- dbplyr::win_current_group()
+  groups <- if (dbplyr::is.sql(groups)) as.character(groups) else vapply(groups, quote_name, "")
+  groups <- dbplyr::sql(toString(c(groups, if (!missing(x)) as.character(is_missing))))
+  tile <- dbplyr::win_over(gql("ntile(%s)", as_whole(n)), if (nzchar(groups)) groups, order)
+  gql("CASE WHEN NOT %s THEN %s END", is_missing, tile)
 }

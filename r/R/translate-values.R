@@ -12,7 +12,9 @@ joined <- function(values, separator) {
 
 as_double <- function(x) gql("CAST(%s AS DOUBLE)", x)
 
-as_whole <- function(x) if (is.numeric(x)) dbplyr::sql(sprintf("%.0f", trunc(x))) else gql("CAST(trunc(%s) AS BIGINT)", x)
+as_whole <- function(x) {
+  if (is.numeric(x)) dbplyr::sql(sprintf("%.0f", trunc(x))) else gql("CAST(trunc(%s) AS BIGINT)", x)
+}
 
 # NaN is missing in R, but larger than any number in SQL.
 without_nan <- function(x) gql("nanvl(%s, NULL)", x)
@@ -74,6 +76,11 @@ missing_translations <- function() {
     is_distinct_from = \(x, y) gql("((%s) IS DISTINCT FROM (%s))", x, y),
     is_not_distinct_from = \(x, y) gql("((%s) IS NOT DISTINCT FROM (%s))", x, y),
     xor = \(x, y) gql("((%s) <> (%s))", x, y),
+    lengths = \(x) gql("coalesce(cardinality(%s), 0)", x),
+    `[` = function(x, i) {
+      check(!is.numeric(i), "rows have no numbers here; write x[[1]] for the first element of a list")
+      gql("CASE WHEN %s THEN %s END", i, x)
+    },
     pmin = extreme("least"),
     pmax = extreme("greatest"),
     replace_na = \(data, replace) gql("coalesce(%s, %s)", data, replace),
@@ -84,8 +91,8 @@ missing_translations <- function() {
 # The result is never NA. This form still lets an index find the rows.
 is_in <- function(x, table) {
   if (dbplyr::is.sql(table) || dbplyr::is.ident(table)) {
-    is_list <- startsWith(table, "(")
-    return(gql(paste0("coalesce(%s IN ", if (is_list) "%s" else "(%s)", ", false)"), x, table))
+    check(startsWith(table, "("), "%in% takes constants; use semi_join() for the values of a column")
+    return(gql("coalesce(%s IN %s, false)", x, table))
   }
   known <- unname(table[!is.na(table)])
   found <- if (length(known) > 0) gql("%s IN (%s)", x, as_elements(known)) else dbplyr::sql("false")

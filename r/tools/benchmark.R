@@ -16,26 +16,30 @@ compare <- function(name, ours, theirs, are_equal) {
   cat(sprintf("| %s | %.2f s | %.2f s | %.2f |\n", name, seconds[1], seconds[2], seconds[1] / seconds[2]))
 }
 
+# Rsamtools gives unmapped reads no position.
+mapped <- function(reads) sort((reads$flag + 4096 * reads$pos)[bitwAnd(reads$flag, 4) == 0])
+
 compare_reads <- function(name, columns, fields) {
   compare(
     name,
     \() dbGetQuery(con, paste("SELECT", columns, "FROM reads")),
     \() Rsamtools::scanBam(files[1], param = Rsamtools::ScanBamParam(what = fields))[[1]],
-    \(ours, theirs) identical(sort(paste(ours$flag, ours$pos)[ours$flag %% 8 < 4]), sort(paste(theirs$flag, theirs$pos)[theirs$flag %% 8 < 4]))
+    \(ours, theirs) identical(mapped(ours), mapped(theirs))
   )
 }
 
 columns <- "flag, chrom, pos, mapq, cigar, tlen"
 fields <- c("flag", "rname", "pos", "mapq", "cigar", "isize")
 compare_reads("reads: positions, flags and CIGARs", columns, fields)
-compare_reads("reads: also names, bases and qualities", paste(columns, ", qname, seq, qual"), c(fields, "qname", "seq", "qual"))
+more <- c("qname", "seq", "qual")
+compare_reads("reads: also names, bases and qualities", toString(c(columns, more)), c(fields, more))
 compare(
   "genotype matrix",
   \() genotype_matrix(con),
   \() VariantAnnotation::readGT(files[2]),
   function(ours, theirs) {
     calls <- unique(c(theirs))
-    counts <- ifelse(grepl(".", calls, fixed = TRUE), NA, lengths(lapply(strsplit(calls, "[/|]"), \(own) own[own != "0"])))
+    counts <- vapply(strsplit(calls, "[/|]"), \(own) sum(suppressWarnings(as.integer(own)) > 0), 0L)
     identical(c(ours), counts[match(theirs, calls)])
   }
 )

@@ -189,6 +189,11 @@ class Adbc(unittest.TestCase):
             self.ask(f"DROP TABLE {name}")
         self.assertRaises(adbc_driver_manager.Error, self.ask, "ANALYZE converted")
 
+    def test_no_number_becomes_true(self):
+        self.cursor.adbc_ingest("truths", pyarrow.table({"a": [True]}), temporary=True)
+        with self.assertRaisesRegex(adbc_driver_manager.Error, "other than 0 and 1"):
+            self.cursor.adbc_ingest("truths", pyarrow.table({"a": [54]}), "append", temporary=True)
+
     def test_lists_of_regions_and_names_of_parameters(self):
         query = "SELECT count(*) FROM reads WHERE interval INTERSECTS ANY (?) AND mapq >= ?"
         self.assertEqual(self.cursor.adbc_prepare(query).names, ["$1", "$2"])

@@ -66,15 +66,7 @@ impl Node {
     ) -> Result<u64, QueryError> {
         let scope = session.enter(self, Access::Write, None).await?;
         session.expect_stored(&request.dataset, &request.table)?;
-        let written = async {
-            let catalog = scope.node().catalog().await?;
-            let dataset = if request.dataset.is_empty() { DEFAULT_DATASET } else { &request.dataset };
-            let appends = matches!(request.mode, IngestMode::Append | IngestMode::CreateOrAppend);
-            let rows =
-                client_rows::converted(batches, catalog.table(dataset, &request.table).filter(|_| appends));
-            scope.node().write_rows(session, request, rows, cancel).await
-        };
-        let written = written.await;
+        let written = scope.node().write_rows(session, request, batches, cancel).await;
         scope.end(written, None)
     }
 

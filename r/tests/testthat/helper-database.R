@@ -5,8 +5,8 @@ example <- function(name) file.path(Sys.getenv("GENOMDB_EXAMPLES"), name)
 is_soak <- nzchar(Sys.getenv("GENOMDB_SOAK"))
 
 need <- function(...) {
-  skip_if_not(nzchar(Sys.getenv("GENOMDB_PROGRAM")) && nzchar(Sys.getenv("GENOMDB_EXAMPLES")), "no program")
-  for (name in c(...)) if (is_soak) loadNamespace(name) else skip_if_not_installed(name)
+  testthat::skip_if_not(nzchar(Sys.getenv("GENOMDB_PROGRAM")) && nzchar(Sys.getenv("GENOMDB_EXAMPLES")), "no program")
+  for (name in c(...)) if (is_soak) loadNamespace(name) else testthat::skip_if_not_installed(name)
 }
 
 # Returns a new data directory with the tables `reads`, `variants` and `sheet`.

@@ -8,7 +8,9 @@ test_that("pipelines equal dplyr on the collected rows", {
   )
   remote <- list(
     reads = dplyr::select(dplyr::tbl(con, "reads"), "qname", "flag", "chrom", "pos", "mapq", "cigar", "tlen", "seq"),
-    variants = dplyr::tbl(con, dbplyr::sql("SELECT chrom, pos, id, ref, qual, allele_frequency(genotypes) AS af FROM variants")),
+    variants = dplyr::tbl(con, dbplyr::sql(
+      "SELECT chrom, pos, id, ref, alt, qual, allele_frequency(genotypes) AS af FROM variants"
+    )),
     sheet = dplyr::tbl(con, dbplyr::sql(
       "SELECT *, CASE right(sample, 1) > '4' WHEN true THEN 'female' ELSE 'male' END AS sex FROM sheet"
     )),
@@ -26,11 +28,14 @@ test_that("pipelines equal dplyr on the collected rows", {
     keys <- lapply(found, \(own) if (is.double(own)) signif(as.numeric(own), 9) else own)
     if (grepl("arrange", pipeline)) found else found[do.call(order, unname(keys)), , drop = FALSE]
   }
+  for (call in c("rank(age)", "age %in% visits", "age[1]")) {
+    expect_error(rows(paste0("mutate(ages, a = ", call, ")"), remote, identity), "use|write")
+  }
   pipelines <- grep("^#", readLines(test_path("pipelines.txt")), value = TRUE, invert = TRUE)
   expect_gte(length(pipelines), 100)
   for (pipeline in if (is_soak) pipelines else pipelines[c(TRUE, FALSE, FALSE, FALSE)]) {
     expected <- suppressWarnings(rows(pipeline, local, dplyr::arrange))
-    found <- tryCatch(rows(pipeline, remote, dbplyr::window_order), error = conditionMessage, warning = conditionMessage)
+    found <- tryCatch(rows(pipeline, remote, dbplyr::window_order), error = toString, warning = toString)
     expect_equal(found, expected, ignore_attr = "row.names", tolerance = 1e-12, info = pipeline)
   }
 })

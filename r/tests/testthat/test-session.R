@@ -2,7 +2,9 @@ for (kind in c("directory", "server")) {
   test_that(paste("parameters, streams and conditions work with a", kind), {
     need()
     con <- local_connection(kind)
-    count <- \(condition, ...) dbGetQuery(con, paste("SELECT count(*) FROM reads WHERE", condition), params = list(...))[[1]]
+    count <- function(condition, ...) {
+      dbGetQuery(con, paste("SELECT count(*) FROM reads WHERE", condition), params = list(...))[[1]]
+    }
     expect_equal(count("mapq >= ? AND '?' <> \"qname\" -- ?", 30), 2910)
     expect_equal(count("chrom = $contig", contig = c("11", "20")), c(2249, 829))
     expect_equal(count("chrom IN (?) AND chrom = ANY(?)", c("11", "20"), c("20", "X")), 829)
@@ -28,7 +30,7 @@ for (kind in c("directory", "server")) {
     endless <- dbSendQuery(con, "FROM range(1000000000000)")
     expect_equal(dbFetch(endless, 3)[[1]], 0:2)
     dbClearResult(endless)
-    expect_warning(dbGetQuery(con, "SELECT mapq / (flag + 1) FROM reads"), "integer_division", class = "genomdb_warning")
+    expect_warning(dbGetQuery(con, "SELECT mapq / pos FROM reads"), "integer_division", class = "genomdb_warning")
     expect_error(dbGetQuery(con, "SELECT mapqq FROM reads"), "did you mean `mapq`", class = "genomdb_error")
     expect_error(dbGetQuery(con, "SELECT 1 // (value - 900000) FROM range(1000000)"), "zero", ignore.case = TRUE)
     expect_warning(dbGetQuery(con, "SELECT 9007199254740993"), "precision")
@@ -49,6 +51,8 @@ for (kind in c("directory", "server")) {
       found <- dbReadTable(con, "Frame", check.names = FALSE)
       found$lanes <- as.list(found$lanes)
       expect_identical(found, rbind(frame, frame))
+      expect_error(dbAppendTable(con, "Frame", data.frame(none = 54L)), "column `none`")
+      expect_error(dbAppendTable(con, "Frame", data.frame(day = Sys.time())), "column `day`")
       dbBegin(con)
       expect_equal(dbExecute(con, 'DELETE FROM "Frame" WHERE n = ?', params = list(c(1, -3))), 4)
       dbRollback(con)
@@ -109,4 +113,5 @@ test_that("a genotype matrix has the calls of several files", {
   some <- genotype_matrix(con, region = "22:42,522,000-42,523,000", samples = c("NA12878", "HG00096"))
   expect_equal(some, found[rownames(some), c("NA12878", "HG00096")], ignore_attr = "variants")
   expect_gt(nrow(some), 0)
+  expect_equal(dim(genotype_matrix(con, files[1], "22:1-5")), c(0, 2504))
 })

@@ -34,6 +34,9 @@ pub(super) async fn ingest(
     let request = (request(&command)?, command.temporary);
     let transaction =
         flight.transaction_of(caller, &Handle::default().in_transaction(command.transaction_id));
+    if command.temporary {
+        flight.session_of_connection(caller)?;
+    }
     let (node, session) = (Arc::clone(&flight.node), flight.session_to_run(caller, None, transaction).await?);
     let work = async move {
         let (schema, rows) = rows(messages).await?;
@@ -59,7 +62,7 @@ pub(super) async fn commit(
         node.ingest_temporary(session, request, rows).await
     } else {
         query.changes(&request.dataset, &request.table);
-        registration.write(&cancel, node.ingest(session, request, rows, &cancel)).await
+        registration.write(&cancel, node.ingest_converted(session, request, rows, &cancel)).await
     };
     let count = count.inspect_err(|error| query.fail(error)).map_err(refused)?;
     query.count_written(count);

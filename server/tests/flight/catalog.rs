@@ -31,23 +31,35 @@ async fn catalogs_datasets_and_tables() {
     let info = client.get_db_schemas(CommandGetDbSchemas::default()).await.unwrap();
     let got = get(&mut client, info).await;
     expect![[r#"
-        +--------------+----------------+
-        | catalog_name | db_schema_name |
-        +--------------+----------------+
-        | genomdb      | main           |
-        | genomdb      | other          |
-        +--------------+----------------+"#]]
+        +--------------+--------------------+
+        | catalog_name | db_schema_name     |
+        +--------------+--------------------+
+        | genomdb      | information_schema |
+        | genomdb      | main               |
+        | genomdb      | other              |
+        | genomdb      | system             |
+        +--------------+--------------------+"#]]
     .assert_eq(&got.table());
     let info = client.get_tables(CommandGetTables::default()).await.unwrap();
     let got = get(&mut client, info).await;
     assert_eq!(got.promised, *got.schema);
     expect![[r#"
-        +--------------+----------------+------------+------------+
-        | catalog_name | db_schema_name | table_name | table_type |
-        +--------------+----------------+------------+------------+
-        | genomdb      | main           | good       | VIEW       |
-        | genomdb      | main           | reads      | TABLE      |
-        +--------------+----------------+------------+------------+"#]]
+        +--------------+--------------------+---------------+--------------+
+        | catalog_name | db_schema_name     | table_name    | table_type   |
+        +--------------+--------------------+---------------+--------------+
+        | genomdb      | information_schema | columns       | SYSTEM TABLE |
+        | genomdb      | information_schema | schemata      | SYSTEM TABLE |
+        | genomdb      | information_schema | tables        | SYSTEM TABLE |
+        | genomdb      | main               | good          | VIEW         |
+        | genomdb      | main               | reads         | TABLE        |
+        | genomdb      | system             | audit_log     | SYSTEM TABLE |
+        | genomdb      | system             | audit_samples | SYSTEM TABLE |
+        | genomdb      | system             | keys          | SYSTEM TABLE |
+        | genomdb      | system             | queries       | SYSTEM TABLE |
+        | genomdb      | system             | query_log     | SYSTEM TABLE |
+        | genomdb      | system             | settings      | SYSTEM TABLE |
+        | genomdb      | system             | warnings      | SYSTEM TABLE |
+        +--------------+--------------------+---------------+--------------+"#]]
     .assert_eq(&got.table());
     let info = client.get_table_types().await.unwrap();
     assert_eq!(get(&mut client, info).await.rows(), 2);

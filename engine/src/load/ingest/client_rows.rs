@@ -10,14 +10,11 @@ use genomdb_layout::catalog::{TableEntry, TableKind, column_default};
 use genomdb_planner::{DEFAULT_DATASET, TableName};
 
 use super::{IngestMode, IngestRequest};
-use crate::{Node, QueryError, Session, session::Access, temporary::Gathered};
+use crate::{CancelToken, Node, QueryError, Session, session::Access, temporary::Gathered};
 
 /// Matches columns by name and converts their types. Rows with an unknown column, or without one that has a default,
 /// stay as they are, and the loader refuses them.
-pub(super) fn converted(
-    rows: SendableRecordBatchStream,
-    table: Option<&TableEntry>,
-) -> SendableRecordBatchStream {
+fn converted(rows: SendableRecordBatchStream, table: Option<&TableEntry>) -> SendableRecordBatchStream {
     let given = rows.schema();
     let fits = |schema: &SchemaRef| {
         let mut columns = schema.fields().iter().enumerate();
@@ -44,6 +41,25 @@ impl Session {
 }
 
 impl Node {
+    /// As [`Node::ingest`], but appended rows are converted to the columns of their table.
+    #[doc(hidden)]
+    pub async fn ingest_converted(
+        &self,
+        session: &Session,
+        request: IngestRequest,
+        mut rows: SendableRecordBatchStream,
+        cancel: &CancelToken,
+    ) -> Result<u64, QueryError> {
+        // The ingest reports an error of the catalog.
+        if matches!(request.mode, IngestMode::Append | IngestMode::CreateOrAppend)
+            && let Ok(catalog) = self.catalog_in(session).await
+        {
+            let dataset = if request.dataset.is_empty() { DEFAULT_DATASET } else { &request.dataset };
+            rows = converted(rows, catalog.table(dataset, &request.table));
+        }
+        self.ingest(session, request, rows, cancel).await
+    }
+
     /// As [`Node::ingest`], into a temporary table of the session.
     #[doc(hidden)]
     pub async fn ingest_temporary(

@@ -172,7 +172,7 @@ impl Window {
         let all = 0..self.bases.len();
         let across_introns =
             || (self.exon != all).then(|| self.allele(haplotypes, &all, SPLICED_MIN)).flatten();
-        self.allele(haplotypes, &self.exon, 0).or_else(across_introns).map_or(aligned, Seen::Allele)
+        self.allele(haplotypes, &self.exon, 1).or_else(across_introns).map_or(aligned, Seen::Allele)
     }
 
     /// Returns the allele that some of the bases clearly have, with at least `flank_min` bases of each flank.
