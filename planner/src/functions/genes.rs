@@ -18,7 +18,7 @@ pub(super) static FUNCTIONS: LazyLock<Vec<Function>> = LazyLock::new(|| {
         variadic: false,
         returns: DataType::new_list(DataType::Utf8, true),
         purpose: "Returns the IDs and names that the attributes of a feature give to its gene, by the feature's type.",
-        example: ("gene_names('gene', MAP {'ID': 'g1', 'Name': 'TP53'})", r#"["g1","TP53"]"#),
+        example: ("gene_names('gene', MAP {'ID': 'g1', 'Name': 'TP53'})", "[g1, TP53]"),
         evaluate: |arguments| {
             let (kinds, maps) = (arguments.text(0)?, arguments.array(1)?);
             let (attributes, mut lists) = (Maps::new(&maps)?, ListBuilder::new(StringBuilder::new()));

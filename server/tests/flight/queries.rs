@@ -65,7 +65,7 @@ async fn a_prepared_query_runs_with_values_and_a_row_is_a_run() {
     let mut prepared = client.prepare(text.to_owned(), None).await.unwrap();
     let parameters = prepared.parameter_schema().unwrap();
     let names: Vec<_> = parameters.fields().iter().map(|field| field.name().as_str()).collect();
-    assert_eq!(names, ["1", "2"]);
+    assert_eq!(names, ["$1", "$2"]);
     assert_eq!(parameters.field(1).data_type(), &DataType::Utf8, "a contig is a text");
     let values = |given: Vec<i64>, chroms: Vec<&str>| {
         RecordBatch::try_from_iter([
