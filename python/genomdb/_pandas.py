@@ -56,7 +56,7 @@ def _index_columns(frame: pandas.DataFrame, keeps_labels: bool) -> list[tuple[st
 def _column(name: str, values: pandas.Series[Any]) -> Any:
     try:
         if isinstance(values.dtype, sys.modules["pandas"].SparseDtype):
-            values = values.sparse.to_dense()
+            values = values.astype(values.dtype.subtype)
         if values.dtype == "object":
             if (maps := _maps(name, values)) is not None:
                 return maps
