@@ -136,10 +136,12 @@ def test_fragments_and_gene_counts(here, aligner, seed):
     proper = set(here.shell("samtools view -f 2 -F 0x90c reads.bam | cut -f 1").split())
     found = here.rows("SELECT name, start, end FROM fragments('reads.bam')")
     assert sorted(name for name, *_ in found) == sorted(proper) and len(proper) > 400
-    # An aligner may clip an error near the end of a read.
+    # An aligner may clip an error near the end of a read, or splice the adapter to a match elsewhere.
+    spliced = set(here.shell("samtools view -e 'cigar =~ \"N\"' reads.bam | cut -f 1").split())
     errors = [
         abs(start - int(name.split("-")[1])) + abs(end - int(name.split("-")[2]))
         for name, start, end in found
+        if name not in spliced
     ]
     assert max(errors) <= 12 and errors.count(0) >= 0.96 * len(errors), Counter(errors)
 

@@ -1364,7 +1364,7 @@ export interface components {
         Query: {
             /** @description Format of the response: json, ndjson, csv, tsv, arrow, parquet or table; overrides Accept. */
             format?: string | null;
-            /** @description Values of `$1`, `$2`, …: numbers, strings, true, false, null. */
+            /** @description Values of `$1`, `$2`, …: numbers, strings, true, false, null, or lists of these. */
             params?: unknown[];
             /** @description The statement. */
             query: string;
@@ -6667,6 +6667,10 @@ export interface operations {
                 Accept?: string | null;
                 /** @description An id for the query that was never used before: 16 hexadecimal digits. */
                 "X-GenomDB-Query-Id"?: string | null;
+                /** @description `off`: the result has plain values instead of dictionaries. */
+                "X-GenomDB-Dictionaries"?: string | null;
+                /** @description `on`: the result has plain values, and only signed integers. */
+                "X-GenomDB-Signed-Integers"?: string | null;
                 /** @description `respond-async`: the result is fetched later; with `wait=N`, a result that is complete within N seconds is the response. */
                 Prefer?: string | null;
                 /** @description The id of a session from `/v1/sessions`. */
@@ -6848,6 +6852,10 @@ export interface operations {
                 Accept?: string | null;
                 /** @description An id for the query that was never used before: 16 hexadecimal digits. */
                 "X-GenomDB-Query-Id"?: string | null;
+                /** @description `off`: the result has plain values instead of dictionaries. */
+                "X-GenomDB-Dictionaries"?: string | null;
+                /** @description `on`: the result has plain values, and only signed integers. */
+                "X-GenomDB-Signed-Integers"?: string | null;
                 /** @description `respond-async`: the result is fetched later; with `wait=N`, a result that is complete within N seconds is the response. */
                 Prefer?: string | null;
                 /** @description Idempotency key, retained for 30 minutes: a repeated statement that writes takes effect once. */
