@@ -62,7 +62,7 @@ async fn catalogs_datasets_and_tables() {
         +--------------+--------------------+---------------+--------------+"#]]
     .assert_eq(&got.table());
     let info = client.get_table_types().await.unwrap();
-    assert_eq!(get(&mut client, info).await.rows(), 2);
+    assert_eq!(get(&mut client, info).await.rows(), 3);
 }
 
 #[tokio::test(flavor = "multi_thread")]
