@@ -9,54 +9,68 @@ genotype_matrix <- function(conn, source = "variants", region = NULL, samples = 
     quote_name(name_parts(conn, source))
   }
   check(is.null(samples) || length(samples) > 0 && !anyDuplicated(samples), "`samples` must be different names")
-  result <- dbSendQuery(conn, paste(
-    "SELECT chrom, pos, id, ref, array_to_string(alt, ',') AS alt, sample_names(genotypes) AS samples,",
-    "dosages(genotypes) AS dosages FROM", from,
-    if (!is.null(samples)) paste0("SAMPLES (", toString(literals(as.character(samples))), ")"),
-    if (!is.null(region)) paste0("WHERE interval INTERSECTS ANY (", toString(literals(as_regions(region))), ")")
+  if (!is.null(samples)) from <- paste0(from, " SAMPLES (", toString(literals(as.character(samples))), ")")
+  regions <- toString(literals(as_regions(region)))
+  condition <- if (!is.null(region)) paste0("WHERE interval INTERSECTS ANY (", regions, ")")
+  atomically(conn, read_genotypes(conn, from, condition, samples))
+}
+
+read_genotypes <- function(connection, from, condition, samples) {
+  sets_of <- \(...) dbGetQuery(connection, paste("SELECT", ...))[[1]]
+  known <- sets_of("DISTINCT sample_names(genotypes) FROM", from, condition)
+  # A region without variants has the samples of the others, so that their matrices can be stacked.
+  if (length(known) == 0) known <- sets_of("sample_names(genotypes) FROM", from, "LIMIT 1")
+  # The names of the samples are longer than their dosages, so they are fetched for each row only if they vary.
+  result <- dbSendQuery(connection, paste(
+    "SELECT chrom, pos, id, ref, array_to_string(alt, ',') AS alt, dosages(genotypes) AS dosages",
+    if (length(known) > 1) ", sample_names(genotypes) AS samples", "FROM", from, condition
   ))
   on.exit(dbClearResult(result))
-  parts <- lapply(take_arrays(result, Inf), genotype_part)
-  groups <- unlist(lapply(parts, `[[`, "groups"), recursive = FALSE)
-  samples <- unique(c(as.character(samples), unlist(lapply(groups, \(group) colnames(group$dosages)))))
-  # A region without variants has the samples of the others, so that their matrices can be stacked.
-  if (length(samples) == 0 && !is.null(region)) {
-    joined <- dbGetQuery(conn, paste("SELECT sample_names(genotypes) FROM", from, "LIMIT 1"))[[1]]
-    samples <- as.character(unlist(strsplit(joined[!is.na(joined)], "\t", fixed = TRUE)))
-  }
-  variants <- do.call(rbind, c(list(empty_sites()), lapply(parts, `[[`, "sites")))
+  arrays <- take_arrays(result, Inf)
+  variants <- convert_columns(arrays, result@state$schema, c("chrom", "pos", "id", "ref", "alt"))
+  sets <- rep_len(known, nrow(variants))
+  if (length(known) > 1) known <- sets <- convert_columns(arrays, result@state$schema, "samples")$samples
+  samples <- samples %||% unique(unlist(lapply(unique(known), split_samples)))
+  dosages <- dosage_matrix(lapply(arrays, \(array) array$children$dosages), sets, as.character(samples))
   names <- paste(variants$chrom, sprintf("%.0f", variants$pos), variants$ref, variants$alt, sep = ":")
-  dosages <- matrix(NA_integer_, nrow(variants), length(samples), dimnames = list(names, samples))
-  first <- 0
-  for (part in parts) {
-    for (group in part$groups) dosages[first + group$rows, match(colnames(group$dosages), samples)] <- group$dosages
-    first <- first + nrow(part$sites)
+  dimnames(dosages) <- list(names, as.character(samples))
+  attr(dosages, "variants") <- variants
+  dosages
+}
+
+convert_columns <- function(arrays, schema, names) {
+  list2DF(lapply(structure(names, names = names), function(name) {
+    columns <- lapply(arrays, \(array) array$children[[name]])
+    nanoarrow::convert_array_stream(nanoarrow::basic_array_stream(columns, schema$children[[name]], validate = FALSE))
+  }))
+}
+
+split_samples <- function(set) {
+  if (is.na(set)) character() else strsplit(set, "\t", fixed = TRUE)[[1]]
+}
+
+# Each row has the dosages of one set of samples. Rows from different files have different sets.
+dosage_matrix <- function(lists, sets, samples) {
+  if (length(sets) == 0) {
+    return(matrix(integer(), 0, length(samples)))
   }
-  structure(dosages, variants = variants)
-}
-
-empty_sites <- function() {
-  data.frame(chrom = character(), pos = numeric(), id = character(), ref = character(), alt = character())
-}
-
-# Returns the sites of a batch, and a matrix for each set of samples: rows from different files have different ones.
-genotype_part <- function(array) {
-  columns <- array$children
-  lists <- columns$dosages
-  offsets <- nanoarrow::convert_buffer(lists$buffers[[2]])[lists$offset + seq_len(lists$length)]
-  values <- nanoarrow::convert_array(lists$children[[1]], integer())
-  sets <- nanoarrow::convert_array(columns$samples)
-  groups <- lapply(unique(sets[!is.na(sets) & nzchar(sets)]), function(set) {
+  offsets <- lapply(lists, \(own) nanoarrow::convert_buffer(own$buffers[[2]])[own$offset + 0:own$length + 1])
+  elements <- Map(\(own, ends) slice_array(own$children[[1]], ends[1], ends[length(ends)] - ends[1]), lists, offsets)
+  stream <- nanoarrow::basic_array_stream(elements, validate = FALSE)
+  values <- nanoarrow::convert_array_stream(stream, integer(), size = sum(count_rows(elements)))
+  distinct <- unique(sets)
+  if (length(distinct) == 1 && identical(split_samples(distinct), samples)) {
+    dim(values) <- c(length(samples), length(sets))
+    return(t(values))
+  }
+  firsts <- cumsum(c(0, unlist(lapply(offsets, diff))))
+  dosages <- matrix(NA_integer_, length(sets), length(samples))
+  for (set in distinct) {
     rows <- which(sets == set)
-    names <- strsplit(set, "\t", fixed = TRUE)[[1]]
-    own <- if (length(values) == length(rows) * length(names)) {
-      values
-    } else {
-      values[rep(offsets[rows], each = length(names)) + seq_along(names)]
-    }
-    list(rows = rows, dosages = matrix(own, length(rows), byrow = TRUE, dimnames = list(NULL, names)))
-  })
-  list(sites = list2DF(lapply(columns[names(empty_sites())], nanoarrow::convert_array)), groups = groups)
+    columns <- match(split_samples(set), samples)
+    dosages[rows, columns] <- values[outer(firsts[rows], seq_along(columns), "+")]
+  }
+  dosages
 }
 
 count_matrix <- function(x, columns = NULL, rows = "gene", values = "count") {
