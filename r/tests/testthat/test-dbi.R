@@ -14,6 +14,8 @@ skipped <- c(
   "append_roundtrip_factor", "(arrow_)?bind_factor",
   # Row names are not dropped without a warning.
   "write_table_row_names_default",
+  # DBI converts Arrow with nanoarrow, which warns of the microseconds of times after the year 2255.
+  "arrow_.*_roundtrip_timestamp_extended",
   # A temporary table cannot have the name of a stored one.
   "remove_table_temporary_arg"
 )
