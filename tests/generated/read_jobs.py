@@ -37,7 +37,7 @@ def other(rng: Choices) -> Relation:
     """The forms of a query are compared with each other; `tests/genetics` has the oracles."""
     reads, key = table(rng, [READS]).sql, rng.choice(["", ", by => source", ", by => mapq > 20"])
     genes = f"(SELECT *, type AS gene FROM {table(rng, [GENES]).sql})"
-    mates = f"(SELECT qname, flag, pos, seq FROM {reads} ORDER BY ALL)"
+    mates = f"(SELECT qname, mapq, pos, seq FROM {reads} ORDER BY ALL)"
     calls: list[tuple[str, Terms]] = [
         (f"read_stats({reads}{key})", {"text": ["$.name"], "inexact": ["$.value"]}),
         (f"read_stats({reads}, 'qualities'{key})", {"int": ["$.cycle", "$.quality", "$.count"]}),
@@ -68,7 +68,7 @@ def other(rng: Choices) -> Relation:
             f"signal_by({reads}, slop({table(rng, FEATURE_TABLES).sql}, 40), bins => 3, value => mapq)",
             {"int": ["$.bin", "$.bin_start", "$.covered"]},
         ),
-        (f"read_pairs({mates}, {mates})", {"int": ["$.pos1", "$.flag2"], "text": ["$.qname1", "$.seq2"]}),
+        (f"read_pairs({mates}, {mates})", {"int": ["$.pos1", "$.mapq2"], "text": ["$.qname1", "$.seq2"]}),
     ]
     call, terms = rng.choice(calls)
     return Relation(gql_only(call), terms)
