@@ -194,11 +194,11 @@ def test_a_column_that_cannot_arrive_is_named(local, values):
 
 
 def test_gaps_are_null(local):
-    frame = pd.DataFrame({"name": ["a", None], "sparse": pd.arrays.SparseArray([0, 3]), "x": [np.nan, 1.5]})
-    assert local.sql("SELECT name, sparse FROM frame").fetchall() == [("a", 0), (None, 3)]
-    assert local.sql("SELECT ?", [frame["name"]]).fetchall() == [(["a", None],)]
+    gapped = pd.DataFrame({"name": ["a", None], "sparse": pd.arrays.SparseArray([0, 3]), "x": [np.nan, 1.5]})
+    assert local.sql("SELECT name, sparse FROM gapped").fetchall() == [("a", 0), (None, 3)]
+    assert local.sql("SELECT ?", [gapped["name"]]).fetchall() == [(["a", None],)]
     local.sql("CREATE TEMP TABLE gaps (name TEXT, sparse INT, x DOUBLE)")
-    local.executemany("INSERT INTO gaps VALUES (?, ?, ?)", frame.itertuples(index=False))
+    local.executemany("INSERT INTO gaps VALUES (?, ?, ?)", gapped.itertuples(index=False))
     assert local.sql("SELECT name, isnan(x) FROM gaps ORDER BY sparse").fetchall() == [
         ("a", True),
         (None, False),
