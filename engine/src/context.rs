@@ -5,7 +5,6 @@ use std::{collections::BTreeSet, sync::Arc};
 
 use arrow::array::RecordBatch;
 use datafusion::{common::ParamValues, execution::SendableRecordBatchStream};
-use futures::TryStreamExt as _;
 use genomdb_executor::{Executor, Planned, Prepared, without_unused_values};
 use genomdb_grammar::{
     ast::Query,
@@ -22,7 +21,6 @@ use crate::{
     queries::{Started, admission::Lane, quota},
     runtime::{blocking::off_reactor, heavy::HeavyThreads},
     statement::bind::{self, BoundStatement},
-    temporary::Gathered,
 };
 
 /// A statement that is to run.
@@ -248,23 +246,14 @@ impl<'a> Context<'a> {
         Ok(())
     }
 
-    /// Returns the future rows of a temporary table: the `first` ones, and then those of a stream.
+    /// As [`Session::gather`], unless the statement is stopped.
     pub(crate) async fn gather(
         &self,
         table: &TableName,
         first: Vec<RecordBatch>,
-        mut rows: SendableRecordBatchStream,
+        rows: SendableRecordBatchStream,
     ) -> Result<(Vec<RecordBatch>, u64), QueryError> {
-        let (bytes, bytes_max) =
-            (self.session.temporary().bytes_except(table), self.session.query_options().max_memory);
-        let (mut gathered, mut count) =
-            (Gathered { batches: Vec::new(), bytes, bytes_max, reservations: Vec::new() }, 0);
-        first.into_iter().try_for_each(|batch| gathered.push(batch, None))?;
-        while let Some(batch) = self.registration.unless_stopped(rows.try_next()).await? {
-            count += batch.num_rows() as u64;
-            gathered.push(batch, self.session.budget())?;
-        }
-        Ok((gathered.batches, count))
+        self.registration.unless_stopped(self.session.gather(table, first, rows)).await
     }
 
     /// Loads the records that a query wrote, unless the statement is stopped.

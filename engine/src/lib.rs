@@ -42,6 +42,8 @@ pub use distributed::{DistributionCounts, ENCRYPTED_SUFFIX, QuerySummary, VERSIO
 pub use error::{Busy, ErrorClass, Existence, Interruption, OpenError, QueryError, QueryErrorKind};
 pub use files::file_within;
 #[doc(hidden)]
+pub use genomdb_executor::SYSTEM_DATASET;
+#[doc(hidden)]
 pub use genomdb_executor::duration;
 pub use genomdb_executor::{ByteCount, Config as ExecutorConfig, HostFunction};
 /// Words, spans and carets, for programs that show a text to its writer.

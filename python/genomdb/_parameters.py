@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import math
+from collections import deque
 from collections.abc import Iterable, Iterator, Mapping, Sequence
 from decimal import Decimal
 from itertools import accumulate
@@ -64,16 +65,24 @@ def bind_many(text: str, rows: Iterable[Parameters]) -> Iterator[str]:
 
 def _without_gaps(rows: Iterable[Parameters]) -> Iterator[Parameters]:
     """pandas marks any missing value as NaN. It stays a number only for a parameter that has other numbers."""
-    named = [(row, _named(row)) for row in rows]
-    numeric = {
-        name
-        for _, values in named
-        for name, value in values.items()
-        if isinstance(value, Real | Decimal) and not isinstance(value, bool) and not _is_nan(value)
-    }
-    for row, values in named:
-        own = {name[1:]: None if name not in numeric and _is_nan(it) else it for name, it in values.items()}
-        yield own if isinstance(row, Mapping) else list(own.values())
+    is_numeric: dict[str, bool] = {}
+    # A row with a NaN waits until the parameter has had another value.
+    waiting: deque[Parameters] = deque()
+
+    def take() -> Parameters:
+        row = waiting.popleft()
+        own = {name[1:]: None if _is_nan(it) and not is_numeric.get(name) else it for name, it in _named(row).items()}
+        return own if isinstance(row, Mapping) else list(own.values())
+
+    for row in rows:
+        waiting.append(row)
+        for name, value in _named(row).items():
+            if value is not None and not _is_nan(value):
+                is_numeric[name] = isinstance(value, Real | Decimal) and not isinstance(value, bool)
+        while waiting and all(name in is_numeric for name, it in _named(waiting[0]).items() if _is_nan(it)):
+            yield take()
+    while waiting:
+        yield take()
 
 
 def _is_nan(value: object) -> bool:

@@ -1,5 +1,7 @@
 """Data frames and Python functions in queries."""
 
+import itertools
+
 import numpy as np
 import pandas as pd
 import polars as pl
@@ -9,6 +11,7 @@ import pytest
 from conftest import BAM, run
 
 import genomdb
+from genomdb._parameters import bind_many
 
 KINDS = {
     "pandas": lambda frame: frame,
@@ -204,3 +207,9 @@ def test_gaps_are_null(local):
         (None, False),
     ]
     local.sql("DROP TABLE gaps")
+
+
+def test_rows_of_parameters_are_not_gathered():
+    rows = itertools.chain([(np.nan, np.nan)], itertools.repeat(("a", 1.5), 3), iter(pytest.fail, None))
+    first, second = itertools.islice(bind_many("SELECT ?, ?", rows), 2)
+    assert "NULL" in first and "NaN" in first and "'a'" in second

@@ -9,6 +9,10 @@ string_translations <- function() {
     nchar = \(x) gql("length(%s)", as_text(x)),
     substr = substring_like_r,
     substring = \(text, first, last = 1000000L) substring_like_r(text, first, last),
+    str_sub = \(string, start = 1L, end = -1L) {
+      position <- \(x) gql("CASE WHEN %1$s < 0 THEN length(%2$s) + 1 + %1$s ELSE %1$s END", as_whole(x), string)
+      substring_like_r(string, position(start), position(end))
+    },
     trimws = function(x, which = c("both", "left", "right")) {
       name <- c(both = "btrim", left = "ltrim", right = "rtrim")[[match.arg(which)]]
       gql(paste0(name, "(%s, %s)"), x, " \t\r\n")

@@ -31,6 +31,10 @@ summary_translations <- function(over) {
       unless_missing(value, gql("%s + %s", as_double(x), as_double(y)), over, match.arg(use) != "everything")
     }
   }
+  quantile <- function(x, probs, na.rm = FALSE, names = FALSE) {
+    check(is.numeric(probs) && length(probs) == 1, "`probs` must be one number")
+    unless_missing(over(gql("quantile_cont(%s, %s)", as_double(x), probs)), x, over, na.rm)
+  }
   list(
     sum = \(x, na.rm = FALSE) unless_missing(total(x), x, over, na.rm),
     length = \(x) over(gql("count(*)")),
@@ -44,10 +48,8 @@ summary_translations <- function(over) {
     cov = of_pairs("covar_samp"),
     any = logical("bool_or", TRUE),
     all = logical("bool_and", FALSE),
-    quantile = function(x, probs, na.rm = FALSE, names = FALSE) {
-      check(is.numeric(probs) && length(probs) == 1, "`probs` must be one number")
-      unless_missing(over(gql("quantile_cont(%s, %s)", as_double(x), probs)), x, over, na.rm)
-    },
+    quantile = quantile,
+    IQR = \(x, na.rm = FALSE) gql("(%s - %s)", quantile(x, 0.75, na.rm), quantile(x, 0.25, na.rm)),
     weighted.mean = function(x, w, na.rm = FALSE) {
       weight <- if (na.rm) gql("CASE WHEN (%s) IS NULL THEN 0 ELSE %s END", x, as_double(w)) else as_double(w)
       product <- gql("CASE WHEN %1$s = 0 THEN 0 ELSE %2$s * %1$s END", weight, as_double(x))

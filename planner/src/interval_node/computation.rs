@@ -140,8 +140,8 @@ pub enum Computation {
     JoinAlleles(JoinOptions),
     /// The name and the exonic length of each gene that reads are counted for.
     GeneDetails(CountOptions),
-    /// Puts mates side by side: the number of the row, the name. Without a second input, they alternate in the first,
-    /// which has each other column twice.
+    /// Puts mates side by side: the number of the row, the name, the mate that it states. Without a second input, they
+    /// alternate in the first, which has each other column twice.
     ReadPairs,
 }
 

@@ -59,7 +59,7 @@ pub(super) async fn commit(
         (node.queries().begin_for(text.into(), &session.identity()), CancelToken::new());
     let query = registration.query();
     let count = if is_temporary {
-        node.ingest_temporary(session, request, rows).await
+        registration.write(&cancel, node.ingest_temporary(session, request, rows, &cancel)).await
     } else {
         query.changes(&request.dataset, &request.table);
         registration.write(&cancel, node.ingest_converted(session, request, rows, &cancel)).await

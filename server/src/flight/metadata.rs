@@ -16,7 +16,7 @@ use arrow_flight::{
     },
 };
 use futures::TryStreamExt as _;
-use genomdb_engine::{Node, Session, Statement};
+use genomdb_engine::{Node, SYSTEM_DATASET, Session, Statement};
 use genomdb_grammar::ast::{Name, Query, TableFactor, TableKind};
 use genomdb_layout::catalog::primary_key as primary_key_of;
 use genomdb_planner::DEFAULT_DATASET;
@@ -125,7 +125,7 @@ async fn named(node: &Node, session: &Session) -> Result<Vec<[String; 3]>, Statu
     let text = "SELECT table_schema, table_name, table_type FROM information_schema.tables";
     let mut all = listed(node, session, text).await?;
     for [dataset, _, kind] in &mut all {
-        let is_system = ["system", "information_schema"].contains(&dataset.as_str());
+        let is_system = [SYSTEM_DATASET, "information_schema"].contains(&dataset.as_str());
         let own = if kind == VIEW { VIEW } else { TABLE };
         (if is_system { SYSTEM_TABLE } else { own }).clone_into(kind);
     }

@@ -2,11 +2,12 @@
 
 use std::sync::Arc;
 
-use arrow::datatypes::SchemaRef;
+use arrow::{array::RecordBatch, datatypes::SchemaRef};
 use datafusion::{execution::SendableRecordBatchStream, physical_plan::stream::RecordBatchStreamAdapter};
 use futures::{StreamExt as _, TryStreamExt as _};
 use genomdb_formats::with_columns_of;
 use genomdb_layout::catalog::{TableEntry, TableKind, column_default};
+use genomdb_loader::LoadError;
 use genomdb_planner::{DEFAULT_DATASET, TableName};
 
 use super::{IngestMode, IngestRequest};
@@ -26,7 +27,7 @@ fn converted(rows: SendableRecordBatchStream, table: Option<&TableEntry>) -> Sen
     };
     let schema = table.filter(|own| own.kind == TableKind::Rows).map(|own| Arc::clone(&own.schema));
     let Some(schema) = schema.filter(fits) else { return rows };
-    let wanted = with_columns_of(&schema, &arrow::array::RecordBatch::new_empty(given));
+    let wanted = with_columns_of(&schema, &RecordBatch::new_empty(given));
     let Ok(wanted) = wanted.map(|empty| empty.schema()) else { return rows };
     let rows = rows.map(move |batch| Ok(with_columns_of(&schema, &batch?)?));
     Box::pin(RecordBatchStreamAdapter::new(wanted, rows))
@@ -37,6 +38,24 @@ impl Session {
     #[doc(hidden)]
     pub fn has_temporary(&self, table: &str) -> bool {
         self.temporary().has(&TableName::new(None, table))
+    }
+
+    /// Returns the future rows of a temporary table: the `first` ones, and then those of a stream, which are counted.
+    pub(crate) async fn gather(
+        &self,
+        table: &TableName,
+        first: Vec<RecordBatch>,
+        mut rows: SendableRecordBatchStream,
+    ) -> Result<(Vec<RecordBatch>, u64), QueryError> {
+        let (bytes, bytes_max) = (self.temporary().bytes_except(table), self.query_options().max_memory);
+        let (mut gathered, mut count) =
+            (Gathered { batches: Vec::new(), bytes, bytes_max, reservations: Vec::new() }, 0);
+        first.into_iter().try_for_each(|batch| gathered.push(batch, None))?;
+        while let Some(batch) = rows.try_next().await? {
+            count += batch.num_rows() as u64;
+            gathered.push(batch, self.budget())?;
+        }
+        Ok((gathered.batches, count))
     }
 }
 
@@ -67,10 +86,15 @@ impl Node {
         session: &Session,
         request: IngestRequest,
         rows: SendableRecordBatchStream,
+        cancel: &CancelToken,
     ) -> Result<u64, QueryError> {
         session.expect_kept("a temporary table")?;
         let scope = session.enter(self, Access::WriteTemporary, None).await?;
-        let written = scope.node().write_temporary(session, request, rows).await;
+        let written = tokio::select! {
+            biased;
+            () = cancel.cancelled() => Err(LoadError::Cancelled.into()),
+            written = scope.node().write_temporary(session, request, rows) => written,
+        };
         scope.end(written, None)
     }
 
@@ -94,9 +118,7 @@ impl Node {
             _ => is_taken.then_some("is the name of a view or a stored table"),
         };
         refusal.map_or(Ok(()), |reason| Err(QueryError::invalid(format!("`{table}` {reason}"))))?;
-        let (bytes, bytes_max) = (before.bytes_except(&name), session.query_options().max_memory);
-        let mut gathered = Gathered { batches: Vec::new(), bytes, bytes_max, reservations: Vec::new() };
-        let (mut schema, mut count) = (rows.schema(), 0);
+        let (mut schema, mut first) = (rows.schema(), Vec::new());
         if let Some(known) = known.filter(|_| mode != IngestMode::Replace) {
             (schema, rows) = (Arc::clone(&known.schema), converted(rows, Some(known)));
             if !rows
@@ -108,14 +130,9 @@ impl Node {
             {
                 return Err(QueryError::invalid(format!("the rows do not have the columns of `{table}`")));
             }
-            before.rows(&name).into_iter().try_for_each(|batch| gathered.push(batch, None))?;
+            first = before.rows(&name);
         }
-        while let Some(batch) = rows.try_next().await? {
-            count += batch.num_rows() as u64;
-            gathered.push(batch, session.budget())?;
-        }
-        let Gathered { batches, reservations, .. } = gathered;
-        drop(reservations);
+        let (batches, count) = session.gather(&name, first, rows).await?;
         session.change_temporary(|own| own.put(&name, schema, batches)).map(|()| count)
     }
 }

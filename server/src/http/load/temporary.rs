@@ -6,7 +6,7 @@ use arrow::{error::ArrowError, ipc::reader::StreamReader};
 use axum::body::Body;
 use datafusion::physical_plan::stream::RecordBatchStreamAdapter;
 use futures::{TryStreamExt as _, stream};
-use genomdb_engine::{IngestMode, IngestRequest, Session, milliseconds};
+use genomdb_engine::{CancelToken, IngestMode, IngestRequest, Session, milliseconds};
 use genomdb_planner::DEFAULT_DATASET;
 
 use super::{App, Problem, Report};
@@ -29,7 +29,7 @@ pub(super) async fn append(
     })?;
     let rows = RecordBatchStreamAdapter::new(reader.schema(), stream::iter(reader).err_into());
     let request = IngestRequest { dataset: String::new(), table: table.clone(), mode: IngestMode::Append };
-    let records = app.node.ingest_temporary(session, request, Box::pin(rows)).await;
+    let records = app.node.ingest_temporary(session, request, Box::pin(rows), &CancelToken::new()).await;
     Ok(Report {
         dataset: DEFAULT_DATASET.to_owned(),
         table,
