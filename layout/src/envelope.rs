@@ -33,6 +33,9 @@ pub(crate) const WITH_PIECES_BY_PAGES: u16 = 19;
 /// The first version whose plain tables have typed pages.
 pub(crate) const WITH_TYPED_PAGES: u16 = 20;
 
+/// The first version that has the time until which the groups of a login are known.
+pub(crate) const WITH_GROUP_EXPIRY: u16 = 22;
+
 /// Frames a payload.
 pub(crate) fn seal(payload: &[u8]) -> Vec<u8> {
     seal_as(SHARED, payload)

@@ -25,6 +25,8 @@
 /// | 19 | blocks whose pieces end between pages |
 /// | 20 | typed pages of plain tables |
 /// | 21 | header lines of copied variants; copies whose AC and AN count more samples than they have |
+/// | 22 | the time until which the groups of a login are known |
 ///
-/// Any change of stored bytes raises the version, changes `docs/internals/on-disk-format.md`, and adds a fixture.
-pub const FORMAT_VERSION: u16 = 21;
+/// Any change of stored bytes raises the version, changes `docs/internals/on-disk-format.md`, and adds a fixture. If nodes
+/// must wait for each other to write it, they also report it in `storage/src/rpc/version.rs`.
+pub const FORMAT_VERSION: u16 = 22;

@@ -15,7 +15,13 @@ pub(super) fn put_strings<'a>(out: &mut Vec<u8>, strings: impl IntoIterator<Item
 impl Policy {
     /// Returns the first layout that all nodes share and that can hold this policy.
     pub(crate) fn version(&self) -> u16 {
-        if self.needs_identities() { envelope::WITH_IDENTITIES } else { envelope::SHARED }
+        if self.identities.has_expiries() {
+            envelope::WITH_GROUP_EXPIRY
+        } else if self.needs_identities() {
+            envelope::WITH_IDENTITIES
+        } else {
+            envelope::SHARED
+        }
     }
 
     pub(crate) fn put(&self, out: &mut Vec<u8>, version: u16) {
@@ -36,7 +42,7 @@ impl Policy {
         });
         put_varint(out, self.audit_retention_ms);
         if version >= envelope::WITH_IDENTITIES {
-            self.identities.put(out);
+            self.identities.put(out, version);
             out.push(self.is_production.into());
             self.quotas.values().for_each(|quotas| put_rate(out, quotas.cpu_time));
         }
@@ -58,7 +64,7 @@ impl Policy {
         };
         if version >= envelope::WITH_IDENTITIES {
             (policy.identities, policy.is_production) =
-                (Identities::read(cursor)?, cursor.number(1_u8)? == 1);
+                (Identities::read(cursor, version)?, cursor.number(1_u8)? == 1);
             for quotas in policy.quotas.values_mut() {
                 quotas.cpu_time = read_rate(cursor)?;
             }

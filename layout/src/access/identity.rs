@@ -12,6 +12,7 @@ use crate::{
     LayoutError,
     catalog::codec::{put_list, read_list, read_text},
     cursor::{Cursor, put_bytes, put_varint},
+    envelope::WITH_GROUP_EXPIRY,
 };
 
 const GROUP: &str = "group ";
@@ -55,6 +56,8 @@ pub struct Login {
     pub claims: BTreeSet<String>,
     /// The claim `iat` of the newest token; earlier tokens do not change the groups.
     pub issued_s: u64,
+    /// The claim `exp` of the token that gave the groups; 0 if it is not known.
+    pub expires_s: u64,
 }
 
 /// A set of users with common grants.
@@ -97,7 +100,12 @@ impl Identities {
         self.profiles.extend((profile != Profile::default()).then(|| (user.to_owned(), profile)));
     }
 
-    pub(super) fn put(&self, out: &mut Vec<u8>) {
+    /// Returns whether a login has a field of layout 22.
+    pub fn has_expiries(&self) -> bool {
+        self.profiles.values().flat_map(|profile| &profile.login).any(|login| login.expires_s > 0)
+    }
+
+    pub(super) fn put(&self, out: &mut Vec<u8>, version: u16) {
         put_list(out, &Vec::from_iter(&self.profiles), |out, (name, profile)| {
             put_bytes(out, name.as_bytes());
             put_list(out, profile.id.as_slice(), |out, id| put_varint(out, *id));
@@ -108,6 +116,9 @@ impl Identities {
                 put_bytes(out, login.subject.as_bytes());
                 put_strings(out, &login.claims);
                 put_varint(out, login.issued_s);
+                if version >= WITH_GROUP_EXPIRY {
+                    put_varint(out, login.expires_s);
+                }
             });
         });
         put_list(out, &Vec::from_iter(&self.groups), |out, (name, group)| {
@@ -118,7 +129,7 @@ impl Identities {
         put_strings(out, &self.dropped_subjects);
     }
 
-    pub(super) fn read(cursor: &mut Cursor<'_>) -> Result<Self, LayoutError> {
+    pub(super) fn read(cursor: &mut Cursor<'_>, version: u16) -> Result<Self, LayoutError> {
         let strings = |cursor: &mut Cursor<'_>| read_list(cursor, read_text);
         let login = |cursor: &mut Cursor<'_>| {
             let (issuer, subject) = (read_text(cursor)?, read_text(cursor)?);
@@ -127,6 +138,7 @@ impl Identities {
                 subject,
                 claims: strings(cursor)?.into_iter().collect(),
                 issued_s: cursor.varint()?,
+                expires_s: if version >= WITH_GROUP_EXPIRY { cursor.varint()? } else { 0 },
             })
         };
         let profile = |cursor: &mut Cursor<'_>| {

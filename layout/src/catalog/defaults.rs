@@ -8,17 +8,19 @@ use crate::envelope;
 impl Catalog {
     /// Returns the version as which the catalog is stored. An earlier release would insert NULL instead of a default.
     pub(super) fn layout_version(&self) -> u16 {
-        if !self.people().is_empty() {
-            return envelope::WITH_SAMPLE_IDS;
-        }
-        if !self.lifecycle.attachments.is_empty() || self.tables.iter().any(|table| table.is_linked()) {
-            return envelope::WITH_PUBLICATIONS;
-        }
         let has_default =
             |schema: &Schema| schema.metadata.iter().any(|(entry, _)| entry.ends_with(".default"));
-        let needed =
-            self.tables.iter().any(|table| has_default(&table.schema)).then_some(envelope::WITH_IDENTITIES);
-        self.lifecycle.policy.version().max(needed.unwrap_or_default())
+        let of_tables = if !self.people().is_empty() {
+            envelope::WITH_SAMPLE_IDS
+        } else if !self.lifecycle.attachments.is_empty() || self.tables.iter().any(|table| table.is_linked())
+        {
+            envelope::WITH_PUBLICATIONS
+        } else if self.tables.iter().any(|table| has_default(&table.schema)) {
+            envelope::WITH_IDENTITIES
+        } else {
+            0
+        };
+        self.lifecycle.policy.version().max(of_tables)
     }
 }
 

@@ -68,6 +68,13 @@ pub fn expect_layout_18(database: &Database, feature: &str) -> Result<(), LoadEr
     if all_read_layout_18(database, &read(database)?.catalog) { Ok(()) } else { Err(refusal(feature)) }
 }
 
+/// Returns whether all nodes read the time until which the groups of a login are known. Blocks.
+#[doc(hidden)]
+pub fn all_read_layout_22(database: &Database) -> bool {
+    super::latest_catalog(database).catalog.lifecycle.policy.identities.has_expiries()
+        || shared_layout(database) >= 22
+}
+
 /// Returns the error of a feature that the previous release could not read.
 pub(crate) fn refusal(feature: &str) -> LoadError {
     LoadError::refused(format!(

@@ -20,7 +20,7 @@ pub(crate) struct Version {
 
 impl Version {
     /// The newest layout of tables that this program reads.
-    pub(crate) const LAYOUT: u16 = 20;
+    pub(crate) const LAYOUT: u16 = 22;
 
     /// Returns the version of a node that does not know the request.
     pub(crate) fn unnumbered() -> Self {
