@@ -37,6 +37,7 @@ pub struct DeviceLogin {
     /// The same page with the code filled in.
     pub verification_uri_complete: Option<String>,
     interval: Option<u64>,
+    expires_in: u64,
 }
 
 #[derive(Clone, Deserialize, Serialize)]
@@ -57,6 +58,11 @@ impl Tokens {
 
 fn now_s() -> u64 {
     SystemTime::now().duration_since(UNIX_EPOCH).unwrap_or_default().as_secs()
+}
+
+/// Whether the server or its provider is away, and may be back for the next request.
+fn is_passing(error: &Error) -> bool {
+    error.is_unreachable() || matches!(error, Error::Refused(problem) if problem.status == 503)
 }
 
 pub(crate) struct SavedLogin {
@@ -101,12 +107,15 @@ impl Client {
     ///
     /// If the person refuses, the code expires, or the file cannot be written.
     pub async fn finish_login(&self, login: &DeviceLogin, file: &Path) -> Result<(), Error> {
-        let mut pause_s = login.interval.unwrap_or(5).max(1);
+        let (mut pause_s, end_s) =
+            (login.interval.unwrap_or(5).max(1), now_s().saturating_add(login.expires_in));
         let tokens = loop {
             tokio::time::sleep(Duration::from_secs(pause_s)).await;
             match self.post("/v1/login/token", &json!({ "device_code": login.device_code })).await {
                 Err(Error::Refused(problem)) if problem.code == "authorization_pending" => {}
                 Err(Error::Refused(problem)) if problem.code == "slow_down" => pause_s += 5,
+                // RFC 8628, 3.5.
+                Err(error) if is_passing(&error) && now_s() + 2 * pause_s < end_s => pause_s *= 2,
                 other => break other?,
             }
         };
@@ -136,8 +145,13 @@ impl Client {
                     write(file, &renewed).map_err(unreadable)?;
                     tokens = renewed;
                 }
-                // The server's refusal of the old token explains how to log in.
-                Err(Error::Refused(problem)) if problem.code == "login_refused" => {}
+                Err(Error::Refused(mut problem)) if problem.code == "login_refused" && !tokens.lasts(0) => {
+                    problem.detail =
+                        format!("the login has expired, and cannot be renewed: {}", problem.detail);
+                    (problem.status, problem.code) = (401, "unauthorized".to_owned());
+                    problem.hint = Some("`genomdb login --host URL` logs in".to_owned());
+                    return Err(Error::Refused(problem));
+                }
                 Err(error) if !tokens.lasts(0) => return Err(error),
                 Err(_) => {}
             }

@@ -347,11 +347,14 @@ fn entry(value: &[u8]) -> Result<Stored, Box<dyn std::error::Error + Send + Sync
     Ok(Stored { account: Account::try_from(&entry)?, hash: entry.hash, user })
 }
 
+/// A secret that is given as a name by mistake must not get into a log.
+fn is_reserved(name: &str) -> bool {
+    *name == *Principal::local().name || name.starts_with("gdb_")
+}
+
 pub(crate) fn check_name(name: &str) -> Result<(), AccountError> {
     let is_plain = name.bytes().all(|byte| byte.is_ascii_alphanumeric() || b"._-@".contains(&byte));
-    // A secret that is given as a name by mistake must not get into a log.
-    let is_free = *name != *Principal::local().name && !name.starts_with("gdb_");
-    match is_plain && is_free && (1..=NAME_BYTES_MAX).contains(&name.len()) {
+    match is_plain && !is_reserved(name) && (1..=NAME_BYTES_MAX).contains(&name.len()) {
         true => Ok(()),
         false => Err(AccountError::Name),
     }

@@ -31,7 +31,10 @@ mod session;
 mod statement;
 mod temporary;
 
-pub use accounts::{Account, AccountError, Accounts, REVOKED_WITHIN, login::LoginClaims};
+pub use accounts::{
+    Account, AccountError, Accounts, REVOKED_WITHIN,
+    login::{GroupsClaim, LoginClaims},
+};
 /// The version of Arrow in which results come.
 pub use arrow;
 pub use command::{is_record_format, replayed_command_tag};

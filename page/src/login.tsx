@@ -3,7 +3,7 @@
 import type { VNode } from "preact";
 import { useEffect } from "preact/hooks";
 import { useAction, useLoaded } from "./hooks";
-import { api, setToken } from "./server";
+import { api, renewalFailure, setToken } from "./server";
 import { beginLogin, finishLogin, loginSettings } from "./sso";
 import { Form } from "./ui/form";
 import { Notice } from "./ui/notice";
@@ -30,7 +30,7 @@ export function Login({ onToken }: { onToken: () => void }): VNode {
         Token
         <input name="token" type="password" autocomplete="current-password" placeholder="gdb_…" required />
       </label>
-      <Notice problem={problem ?? providerProblem} />
+      <Notice problem={problem ?? providerProblem ?? renewalFailure} />
       <button type="submit" class={settings ? undefined : "primary"}>
         Log in
       </button>

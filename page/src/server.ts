@@ -10,6 +10,9 @@ const RENEWAL = "genomdb.renewal";
 /** The event of `window` when the server refuses the token. */
 export const REFUSED = "genomdb-refused";
 
+/** The reason why the login was not renewed. */
+export let renewalFailure: Details | undefined;
+
 export type User = Schemas["User"];
 
 export function detailsOf(error: unknown): Details {
@@ -20,6 +23,7 @@ export function detailsOf(error: unknown): Details {
 /** Keeps a token until the tab is closed. A cookie would also go to other servers of the same host. */
 export function setToken(token: string | undefined): void {
   sessionStorage.removeItem(RENEWAL);
+  renewalFailure = undefined;
   if (token) sessionStorage.setItem(TOKEN, token);
   else sessionStorage.removeItem(TOKEN);
 }
@@ -40,7 +44,9 @@ export function renewLogin(): Promise<void> | undefined {
   if (renewing || !refresh_token || Date.now() < dueAt) return renewing;
   sessionStorage.setItem(RENEWAL, JSON.stringify({ refresh_token, dueAt: Date.now() + 5000 }));
   renewing = data(api.POST("/v1/login/token", { body: { refresh_token } }))
-    .then(setLogin, () => {})
+    .then(setLogin, (error) => {
+      if (detailsOf(error).status !== 503) renewalFailure = detailsOf(error);
+    })
     .finally(() => {
       renewing = undefined;
     });

@@ -89,12 +89,12 @@ use tokio::{
 use tower_http::compression::{CompressionLayer, DefaultPredicate, Predicate as _};
 use utoipa_axum::{router::OpenApiRouter, routes};
 
-pub(crate) use self::auth::Secret;
 pub use self::browser::{NoOrigin, Origin};
 pub use self::limits::{Limits, OutOfBounds};
 pub use self::oidc::{Oidc, OidcError, OidcSettings};
 pub use self::tls::{Tls, TlsError};
 use self::{auth::Gate, downloads::Downloads, metrics::Traffic, problem::Problem, results::Results};
+pub(crate) use self::{auth::Secret, listen::Peer};
 use crate::{flight, sessions::Sessions};
 
 /// The longest body with a statement: the longest text, with room for JSON around it.

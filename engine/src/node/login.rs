@@ -2,8 +2,10 @@
 
 use std::sync::Arc;
 
+use genomdb_loader::catalog::upgrade::all_read_layout_22;
+
 use super::Node;
-use crate::{Identity, LoginClaims, QueryError, accounts::policy};
+use crate::{Identity, LoginClaims, QueryError, accounts::policy, runtime::blocking::off_reactor};
 
 impl Node {
     /// Returns the user of a login, with the groups that it claims.
@@ -27,9 +29,12 @@ impl Node {
     async fn store_login(&self, claims: &LoginClaims) -> Result<Identity, QueryError> {
         let tokens =
             Vec::from_iter(self.accounts().list().await?.into_iter().map(|token| token.name.to_lowercase()));
+        let database = self.database().clone();
+        let has_expiry = claims.groups.is_empty()
+            || off_reactor(move || Ok::<_, QueryError>(all_read_layout_22(&database))).await?;
         let entered = self.catalogs().update(|catalog| {
             if !claims.is_stored(&catalog.lifecycle.policy) {
-                claims.enter(Arc::make_mut(&mut catalog.lifecycle.policy), &tokens)?;
+                claims.enter(Arc::make_mut(&mut catalog.lifecycle.policy), &tokens, has_expiry)?;
             }
             claims
                 .identity(&catalog.lifecycle.policy)

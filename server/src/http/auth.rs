@@ -135,7 +135,7 @@ impl Gate {
         let sender = match (Token::parse(&secret), &self.oidc) {
             (Ok(token), _) => self.node.accounts().identify(&token).await?.ok_or(Refused::Unknown)?,
             (Err(_), Some(oidc)) if secret.contains('.') => {
-                self.node.log_in(&oidc.verify(&secret).await?).await?
+                self.node.log_in(&oidc.claims(&secret).await?).await?
             }
             (Err(_), _) => return Err(Refused::Unknown),
         };

@@ -1,21 +1,22 @@
 //! Single sign-on: the tokens of an OpenID provider are accepted like those of the database.
 
+mod claims;
+mod client;
 mod provider;
 pub(super) mod routes;
 mod signatures;
 
-use std::{
-    path::PathBuf,
-    sync::Arc,
-    time::{Duration, UNIX_EPOCH},
-};
+use std::{path::PathBuf, sync::Arc};
 
 use genomdb_engine::LoginClaims;
 use jsonwebtoken::{Validation, errors::ErrorKind};
 use serde::Deserialize;
 use serde_json::Value;
 
-use self::provider::Provider;
+use self::{
+    claims::{Remembered, Verified},
+    provider::Provider,
+};
 
 /// The routes by which a client gets a token.
 pub(super) const PATHS: [&str; 3] = ["/v1/login", "/v1/login/device", "/v1/login/token"];
@@ -33,9 +34,13 @@ pub struct OidcSettings {
     pub client_id: String,
     /// A file with its secret, if the provider has given one.
     pub client_secret_file: Option<PathBuf>,
+    /// The id for the logins of the shell, if the provider needs another client for devices.
+    pub device_client_id: Option<String>,
+    /// A file with the secret of that client.
+    pub device_client_secret_file: Option<PathBuf>,
     /// A further value of `aud` that is accepted: that of access tokens.
     pub audience: Option<String>,
-    /// The scopes of a login; by default `openid profile offline_access`.
+    /// The scopes of a login; by default those of `openid profile offline_access` that the provider supports.
     pub scope: Option<String>,
     /// The claim with a person's groups; by default `groups`. Dots lead into objects.
     pub groups_claim: Option<String>,
@@ -45,14 +50,20 @@ pub struct OidcSettings {
     pub ca_file: Option<PathBuf>,
 }
 
+impl OidcSettings {
+    fn client_ids(&self) -> impl Iterator<Item = &String> {
+        self.device_client_id.iter().chain([&self.client_id])
+    }
+}
+
 /// An error in the [`OidcSettings`].
 #[derive(Debug, thiserror::Error)]
 #[error("oidc: {0}")]
 pub struct OidcError(String);
 
 /// An OpenID provider; clones share its keys.
-#[derive(Clone, Debug)]
-pub struct Oidc(Arc<Provider>);
+#[derive(Clone, derive_more::Debug)]
+pub struct Oidc(Arc<Provider>, #[debug(skip)] Arc<Remembered>);
 
 /// The reason why the token of a login is refused.
 #[derive(Debug, thiserror::Error)]
@@ -71,7 +82,7 @@ impl Oidc {
     /// If a file cannot be read, or the issuer is neither `https` nor on this machine.
     pub fn new(settings: OidcSettings) -> Result<Self, OidcError> {
         signatures::install();
-        Ok(Self(Arc::new(Provider::new(settings).map_err(OidcError)?)))
+        Ok(Self(Arc::new(Provider::new(settings).map_err(OidcError)?), Arc::default()))
     }
 
     /// Reads the provider's keys, now and at intervals, so that one which it withdraws is no longer trusted.
@@ -79,15 +90,20 @@ impl Oidc {
         self.0.keep_current().await;
     }
 
-    pub(super) async fn verify(&self, token: &str) -> Result<LoginClaims, Rejection> {
-        const ALGORITHM: &str = "it is no JWT with a signature by RSA, ECDSA or Ed25519";
+    /// Returns the claims of the person who sends a token.
+    pub(super) async fn claims(&self, token: &str) -> Result<LoginClaims, Rejection> {
+        Ok(self.1.claims(&self.0, self.verify(token).await?, token).await)
+    }
+
+    async fn verify(&self, token: &str) -> Result<Verified, Rejection> {
+        const ALGORITHM: &str = "it is no JWT with a signature by RSA, ES256, ES384 or Ed25519";
         let header =
             jsonwebtoken::decode_header(token).ok().filter(|header| signatures::is_accepted(header.alg));
         let (header, settings) = (header.ok_or(Rejection::Invalid(ALGORITHM))?, &self.0.settings);
         let mut validation = Validation::new(header.alg);
         validation.set_required_spec_claims(&["iss", "aud", "sub", "exp"]);
         validation.set_issuer(&[&settings.issuer]);
-        validation.set_audience(&Vec::from_iter(settings.audience.iter().chain([&settings.client_id])));
+        validation.set_audience(&Vec::from_iter(settings.audience.iter().chain(settings.client_ids())));
         (validation.validate_nbf, validation.leeway) = (true, CLOCK_AHEAD_S);
         // The leeway is not for `exp`.
         validation.reject_tokens_expiring_in_less_than = CLOCK_AHEAD_S;
@@ -97,40 +113,17 @@ impl Oidc {
             let keys = self.0.keys(may_be_old).await.map_err(Rejection::NoKeys)?;
             let fitting = keys.iter().filter(|key| key.fits(&header));
             for decoded in fitting.map(|key| jsonwebtoken::decode::<Value>(token, &key.key, &validation)) {
-                match decoded.as_ref().map_err(|error| error.kind()) {
+                match decoded.map_err(|error| error.into_kind()) {
                     Ok(decoded) => {
-                        return self
-                            .claims(&decoded.claims)
+                        return Verified::new(settings, decoded.claims, header.typ.as_deref())
                             .ok_or(Rejection::Invalid("a claim has a wrong type"));
                     }
                     Err(ErrorKind::InvalidSignature) => reason = "its signature is wrong",
-                    Err(kind) => return Err(Rejection::Invalid(fault(kind))),
+                    Err(kind) => return Err(Rejection::Invalid(fault(&kind))),
                 }
             }
         }
         Err(Rejection::Invalid(reason))
-    }
-
-    fn claims(&self, all: &Value) -> Option<LoginClaims> {
-        let settings = &self.0.settings;
-        let claim = |name: &str| {
-            all.get(name).or_else(|| name.split('.').try_fold(all, |object, part| object.get(part)))
-        };
-        let seconds = |name| claim(name)?.as_f64().map(|seconds| seconds as u64);
-        let subject = claim("sub")?.as_str().filter(|subject| (1..=255).contains(&subject.len()))?;
-        let expires = UNIX_EPOCH.checked_add(Duration::from_secs(seconds("exp")?))?;
-        let mut claims = LoginClaims::new(settings.issuer.clone(), subject.to_owned(), expires);
-        claims.issued_s = seconds("iat").unwrap_or(0);
-        if let Some(name) =
-            claim(settings.name_claim.as_deref().unwrap_or("preferred_username")).and_then(Value::as_str)
-        {
-            name.clone_into(&mut claims.name);
-        }
-        if let Some(groups) = claim(settings.groups_claim.as_deref().unwrap_or("groups")) {
-            let list = groups.as_array().map_or(std::slice::from_ref(groups), Vec::as_slice);
-            claims.groups = list.iter().filter_map(Value::as_str).map(str::to_owned).collect();
-        }
-        Some(claims)
     }
 }
 

@@ -1,19 +1,19 @@
 //! The requests to an OpenID provider. While it is down, the last keys stay in use.
 
 use std::{
-    path::Path,
+    path::{Path, PathBuf},
     sync::Arc,
     time::{Duration, Instant},
 };
 
 use jsonwebtoken::{DecodingKey, Header, jwk::Jwk};
 use parking_lot::Mutex;
-use reqwest::{Certificate, Client, RequestBuilder, header, redirect};
+use reqwest::{Certificate, Client, RequestBuilder, StatusCode, header, redirect};
 use serde::{Deserialize, de::DeserializeOwned};
 use serde_json::Value;
-use url::{Host, Url, form_urlencoded};
+use url::{Host, Url};
 
-use super::OidcSettings;
+use super::{OidcSettings, client::Registration};
 
 const TIMEOUT: Duration = Duration::from_secs(5);
 /// The time between two reads of the keys, and the shortest one for tokens whose key is unknown: anybody can send those.
@@ -27,7 +27,9 @@ const RELAYED_MAX: usize = 32;
 #[debug("Provider {{ settings: {settings:?}, .. }}")]
 pub(super) struct Provider {
     pub(super) settings: OidcSettings,
-    secret: Option<String>,
+    pub(super) browser: Registration,
+    /// The client for devices, if that is another one.
+    pub(super) device: Option<Registration>,
     client: Client,
     known: Mutex<Option<Arc<Known>>>,
     /// The start and the outcome of the last read; held during a read.
@@ -36,18 +38,22 @@ pub(super) struct Provider {
 }
 
 pub(super) struct Known {
-    pub(super) endpoints: Endpoints,
+    pub(super) discovery: Discovery,
     keys: Arc<[Key]>,
 }
 
 /// The parts of the discovery document that are used.
 #[derive(Deserialize)]
-pub(super) struct Endpoints {
+pub(super) struct Discovery {
     issuer: String,
     jwks_uri: String,
     pub(super) authorization_endpoint: Option<String>,
     pub(super) token_endpoint: Option<String>,
     pub(super) device_authorization_endpoint: Option<String>,
+    userinfo_endpoint: Option<String>,
+    token_endpoint_auth_methods_supported: Option<Vec<String>>,
+    pub(super) scopes_supported: Option<Vec<String>>,
+    pub(super) code_challenge_methods_supported: Option<Vec<String>>,
 }
 
 pub(super) struct Key {
@@ -101,8 +107,15 @@ impl Provider {
             std::fs::read_to_string(path)
                 .map_err(|error| format!("cannot read `{}`: {error}", path.display()))
         };
-        let secret =
-            settings.client_secret_file.as_deref().map(read).transpose()?.map(|text| text.trim().to_owned());
+        let register = |id: &String, file: &Option<PathBuf>| {
+            let secret = file.as_deref().map(read).transpose()?.map(|text| text.trim().to_owned());
+            Ok::<_, String>(Registration { id: id.clone(), secret })
+        };
+        let browser = register(&settings.client_id, &settings.client_secret_file)?;
+        let device = match (&settings.device_client_id, &settings.device_client_secret_file) {
+            (None, Some(_)) => return Err("`device_client_secret_file` needs `device_client_id`".to_owned()),
+            (id, file) => id.as_ref().map(|id| register(id, file)).transpose()?,
+        };
         #[expect(deprecated, reason = "the alternative is a second cryptographic library beside ring")]
         let _installed_before = tokio_rustls::rustls::crypto::ring::default_provider().install_default();
         let mut client = Client::builder().redirect(redirect::Policy::none()).timeout(TIMEOUT);
@@ -116,7 +129,8 @@ impl Provider {
             (client.build().map_err(|error| cause(&error))?, tokio::sync::Semaphore::new(RELAYED_MAX));
         Ok(Self {
             settings,
-            secret,
+            browser,
+            device,
             client,
             known: Mutex::default(),
             read: tokio::sync::Mutex::default(),
@@ -166,35 +180,51 @@ impl Provider {
         }
         let issuer = &self.settings.issuer;
         let document = format!("{}/.well-known/openid-configuration", issuer.trim_end_matches('/'));
-        let endpoints: Endpoints = json(self.client.get(document)).await?;
-        if endpoints.issuer != *issuer {
-            return Err(format!("the provider names the issuer `{}`, not `{issuer}`", endpoints.issuer));
+        let discovery: Discovery = json(self.client.get(document)).await?;
+        if discovery.issuer != *issuer {
+            return Err(format!("the provider names the issuer `{}`, not `{issuer}`", discovery.issuer));
         }
-        endpoints.authorization_endpoint.as_deref().map(protected).transpose()?;
-        let Keys { keys } = json(self.client.get(protected(&endpoints.jwks_uri)?)).await?;
-        Ok(Known { endpoints, keys: keys.iter().filter_map(Key::of).collect() })
+        discovery.authorization_endpoint.as_deref().map(protected).transpose()?;
+        let Keys { keys } = json(self.client.get(protected(&discovery.jwks_uri)?)).await?;
+        Ok(Known { discovery, keys: keys.iter().filter_map(Key::of).collect() })
     }
 
-    /// Posts a form in the name of the database; returns the response, which may be an error of OAuth.
-    pub(super) async fn post(&self, endpoint: &str, fields: &[(&str, &str)]) -> Result<Value, String> {
+    /// Posts a form in the name of a client; returns the response, which may be an error of OAuth. If the provider accepts
+    /// no way of authentication, that is its error for the first.
+    pub(super) async fn post(
+        &self,
+        client: &Registration,
+        endpoint: &str,
+        fields: &[(&str, &str)],
+    ) -> Result<Value, String> {
         let _turn = self.relayed.try_acquire().map_err(|_| "too many logins are under way")?;
-        let form = form_urlencoded::Serializer::new(String::new())
-            .extend_pairs(fields)
-            .append_pair("client_id", &self.settings.client_id)
-            .finish();
-        let mut request = self
-            .client
-            .post(protected(endpoint)?)
-            .header(header::CONTENT_TYPE, "application/x-www-form-urlencoded");
-        if let Some(secret) = &self.secret {
-            let encoded = |text: &str| form_urlencoded::byte_serialize(text.as_bytes()).collect::<String>();
-            request = request.basic_auth(encoded(&self.settings.client_id), Some(encoded(secret)));
+        let (known, mut first) = (self.known(true).await?, None);
+        for method in client.methods(known.discovery.token_endpoint_auth_methods_supported.as_deref()) {
+            let response: Value =
+                json(client.post(self.client.post(protected(endpoint)?), method, fields)).await?;
+            let error = response.get("error").and_then(Value::as_str);
+            if !matches!(error, Some("invalid_client" | "unauthorized_client" | "invalid_request")) {
+                return Ok(response);
+            }
+            first.get_or_insert(response);
         }
-        json(request.body(form)).await
+        Ok(first.unwrap_or_default())
+    }
+
+    /// Returns the claims at the UserInfo endpoint; `None` if there is none, or it does not take the token.
+    pub(super) async fn user_info(&self, access_token: &str) -> Result<Option<Value>, String> {
+        let known = self.known(true).await?;
+        let Some(endpoint) = &known.discovery.userinfo_endpoint else { return Ok(None) };
+        let (url, status, body) =
+            send(self.client.get(protected(endpoint)?).bearer_auth(access_token)).await?;
+        match status.is_server_error() || status == StatusCode::TOO_MANY_REQUESTS {
+            true => Err(unexpected(&url, status)),
+            false => Ok(serde_json::from_slice(&body).ok().filter(|_| status.is_success())),
+        }
     }
 }
 
-async fn json<T: DeserializeOwned>(request: RequestBuilder) -> Result<T, String> {
+async fn send(request: RequestBuilder) -> Result<(Url, StatusCode, Vec<u8>), String> {
     let mut response =
         request.header(header::ACCEPT, "application/json").send().await.map_err(|error| cause(&error))?;
     let mut body = Vec::new();
@@ -203,8 +233,17 @@ async fn json<T: DeserializeOwned>(request: RequestBuilder) -> Result<T, String>
     {
         body.extend_from_slice(&chunk);
     }
-    let parsed = serde_json::from_slice(&body).ok().filter(|_| !response.status().is_server_error());
-    parsed.ok_or_else(|| {
-        format!("`{}` gives an unexpected answer, with status {}", response.url(), response.status())
-    })
+    Ok((response.url().clone(), response.status(), body))
+}
+
+fn unexpected(url: &Url, status: StatusCode) -> String {
+    format!("`{url}` gives an unexpected answer, with status {status}")
+}
+
+async fn json<T: DeserializeOwned>(request: RequestBuilder) -> Result<T, String> {
+    let (url, status, body) = send(request).await?;
+    let parsed = serde_json::from_slice::<Value>(&body).ok();
+    let parsed =
+        parsed.filter(|own| status.is_success() || status.is_client_error() && own.get("error").is_some());
+    parsed.and_then(|own| serde_json::from_value(own).ok()).ok_or_else(|| unexpected(&url, status))
 }
