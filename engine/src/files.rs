@@ -1,12 +1,14 @@
 //! Files that statements name: who may read which, and those that are open.
 
 mod bucket;
+mod client;
 mod credentials;
 mod download;
 mod linked;
 mod listing;
 mod objects;
 mod pipes;
+mod refusal;
 mod remote_url;
 mod request;
 #[cfg(feature = "distributed")]
@@ -14,6 +16,7 @@ pub(crate) mod sent;
 mod store;
 mod transport;
 mod upload;
+mod variables;
 mod web_client;
 
 use std::{
@@ -175,7 +178,7 @@ impl DataFiles {
             path.is_ok_and(|path| folders.any(|directory| path.starts_with(directory)))
         };
         let is_allowed = match is_url(address) {
-            true => self.allows_url(&format!("{address}/publication")),
+            true => self.allows_url(&format!("{}/publication", address.split('?').next().unwrap_or(address))),
             false => self.allowed.as_ref().is_none_or(is_within),
         };
         is_allowed.then_some(()).ok_or_else(|| {

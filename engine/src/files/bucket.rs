@@ -14,8 +14,9 @@ use object_store::{ObjectStore, ObjectStoreExt as _, path::Path};
 use parking_lot::Mutex;
 
 use super::{
+    client::Purpose,
     remote_url::{RemoteUrl, Service},
-    store::{Purpose, Store, explained},
+    store::Store,
     transport::attributes_of,
 };
 
@@ -54,7 +55,7 @@ impl Bucket {
     }
 
     fn path(&self, name: &str) -> Path {
-        self.first.url.path.parts().chain(name.split('/').map(Into::into)).collect()
+        self.first.path().parts().chain(name.split('/').map(Into::into)).collect()
     }
 
     fn request<T: Send + 'static, F>(
@@ -67,9 +68,10 @@ impl Bucket {
     {
         let known = self.stores.lock().get(&purpose).cloned();
         let mut store = known.map_or_else(|| self.first.for_purpose(purpose), Ok)?;
-        let response = store.first_request(|store| send(store.client))?;
+        let response =
+            store.first_request(|store| send(store.client))?.map_err(|error| store.explained(&error));
         self.stores.lock().insert(purpose, store);
-        response.map_err(explained)
+        response
     }
 }
 

@@ -12,7 +12,7 @@ use reqwest::{Client, Response, StatusCode};
 use tokio::sync::Mutex;
 use url::Url;
 
-use super::store::{innermost, not_found};
+use super::refusal::{innermost, not_found};
 
 /// The largest file whose length the server does not state; it is copied whole before it is read.
 const UNSTATED_BYTES_MAX: u64 = 64 << 30;

@@ -9,7 +9,7 @@ use genomdb_layout::{block::Field, catalog::TableEntry, rows::KeepBlocks};
 use genomdb_loader::{FileLocation, LinkedTable, LoadError};
 use genomdb_planner::Warnings;
 
-use super::{DataFiles, RemoteUrl, is_url, redacted, with_warnings};
+use super::{DataFiles, RemoteUrl, escaped, is_url, redacted, remote_url::Service, with_warnings};
 
 impl DataFiles {
     /// Returns the files that an address to be linked names, each with its own address. Blocks.
@@ -20,11 +20,8 @@ impl DataFiles {
             if is_url(address) { address.to_owned() } else { absolute().map_err(|error| refused(&error))? };
         match self.find(&address).map_err(|error| refused(&crate::QueryError::from(error)))?.as_slice() {
             [] => Err(LoadError::NoFile { name: redacted(&address) }),
-            // The address of a location lacks the signature or the version that a URL may have.
-            [place] if place.address() == redacted(&address) || is_of_version(&address) => {
-                Ok(vec![(address, place.clone())])
-            }
-            places => Ok(places.iter().map(|place| (place.address(), place.clone())).collect()),
+            [place] if is_exact(&address) => Ok(vec![(address, place.clone())]),
+            places => Ok(places.iter().map(|place| (address_of(place), place.clone())).collect()),
         }
     }
 
@@ -41,9 +38,21 @@ impl DataFiles {
     }
 }
 
-/// Whether an address names one version of one object.
-fn is_of_version(address: &str) -> bool {
-    RemoteUrl::parse(address).is_ok_and(|url| url.version().is_some() && !url.path.as_ref().contains('*'))
+/// Whether an address names one file, and has parts that the name of the file lacks: a password, a signature, a version,
+/// or escapes that a web server may tell from their characters.
+fn is_exact(address: &str) -> bool {
+    is_url(address)
+        && RemoteUrl::parse(address).is_ok_and(|url| {
+            (url.service == Service::Web || url.version().is_some() || redacted(address) != address)
+                && !url.path.as_ref().contains('*')
+        })
+}
+
+/// Returns the address under which a file is found again.
+fn address_of(place: &FileLocation) -> String {
+    let shown = place.address();
+    let is_decoded = is_url(&shown) && !RemoteUrl::parse(&shown).is_ok_and(|url| url.to_string() == shown);
+    if is_decoded { escaped(&shown) } else { shown }
 }
 
 #[derive(Debug)]

@@ -5,7 +5,7 @@ use std::io;
 use glob::{MatchOptions, Pattern};
 use object_store::{ObjectMeta, path::Path};
 
-use super::store::{Store, explained};
+use super::store::Store;
 
 /// The segment of a pattern that matches any number of directories.
 const ANY_DEPTH: &str = "**";
@@ -24,7 +24,7 @@ pub(super) fn matches(store: &mut Store) -> io::Result<Vec<ObjectMeta>> {
             let directory = directory.clone();
             async move { store.client.list_with_delimiter(Some(&directory)).await }
         });
-        let listing = listing?.map_err(explained)?;
+        let listing = listing?.map_err(|error| store.explained(&error))?;
         let is_match = |object: &ObjectMeta| pattern.matches_with(object.location.as_ref(), options);
         found.extend(listing.objects.into_iter().filter(is_match));
         pending.extend(listing.common_prefixes.into_iter().filter(|below| may_hold(below, &segments)));

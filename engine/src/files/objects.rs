@@ -1,17 +1,24 @@
 //! Remote files: objects of S3, Google Cloud Storage and Azure, and files of web servers.
 
-use std::{io, ops::Range, sync::Arc, time::SystemTime};
+use std::{
+    io,
+    ops::Range,
+    sync::Arc,
+    time::{Duration, SystemTime},
+};
 
 use bytes::Bytes;
 use genomdb_loader::{Fetch, FileLocation, RemoteFile};
 use object_store::{Error, GetOptions, ObjectMeta, path::Path};
 
 use super::{
+    client::Purpose,
     download::Download,
     listing,
+    refusal::status,
     remote_url::{RemoteUrl, Service},
     request::Request,
-    store::{Purpose, Store, explained},
+    store::Store,
     web_client::AllowList,
 };
 
@@ -62,7 +69,14 @@ impl Object {
         let response = store.first_request(|store| {
             let options = options.clone();
             async move {
-                let response = store.client.get_opts(&store.path(), options).await?;
+                let response = match store.client.get_opts(&store.path(), options.clone()).await {
+                    // The response to HEAD has no body, in which the store could give its reason.
+                    Err(error) if options.head && matches!(status(&error), Some(400 | 401 | 403)) => {
+                        let options = options.with_head(false).with_range(Some(0..1));
+                        store.client.get_opts(&store.path(), options).await?
+                    }
+                    response => response?,
+                };
                 let meta = response.meta.clone();
                 // The connection is reused only when its response has been read.
                 if store.url.service == Service::Web {
@@ -77,7 +91,7 @@ impl Object {
                 let download = Request::begin(Download::begin(client.clone(), store.url.url.clone()))?;
                 Content::Download(Arc::new(download.wait()??))
             }
-            (Err(error), _) => return Err(explained(error)),
+            (Err(error), _) => return Err(store.explained(&error)),
         };
         Ok(Self::new(store, content))
     }
@@ -88,8 +102,10 @@ impl Object {
             Content::Download(download) => return download.read(range).await,
         };
         let options = GetOptions::new().with_range(Some(range)).with_version(self.store.url.version());
+        let explained = |error| self.store.explained(&error);
         let response = self.store.client.get_opts(&self.store.path(), options).await.map_err(explained)?;
-        if !is_same_version(opened, &response.meta) {
+        let is_of_mirror = self.store.url.service == Service::Web && has_same_time(opened, &response.meta);
+        if opened.size != response.meta.size || !(is_same_version(opened, &response.meta) || is_of_mirror) {
             return Err(io::Error::other("the file was replaced while it was read"));
         }
         response.bytes().await.map_err(explained)
@@ -110,11 +126,18 @@ fn entity_tag(meta: &ObjectMeta) -> Option<&str> {
 
 /// Compares responses instead of sending `If-Match`, which some servers ignore and weak ETags never pass.
 fn is_same_version(first: &ObjectMeta, later: &ObjectMeta) -> bool {
-    first.size == later.size
-        && match entity_tag(first).zip(entity_tag(later)) {
-            Some((first, later)) => first == later,
-            None => first.last_modified.timestamp() == later.last_modified.timestamp(),
-        }
+    match entity_tag(first).zip(entity_tag(later)) {
+        Some((first, later)) => first == later,
+        None => first.last_modified.timestamp() == later.last_modified.timestamp(),
+    }
+}
+
+/// Mirrors may give one file different ETags. A time that is a minute old identifies a version too (RFC 9110 § 8.8.2.2).
+fn has_same_time(first: &ObjectMeta, later: &ObjectMeta) -> bool {
+    let time = SystemTime::from(first.last_modified);
+    first.last_modified == later.last_modified
+        && time != SystemTime::UNIX_EPOCH
+        && time.elapsed().is_ok_and(|age| age > Duration::from_mins(1))
 }
 
 impl RemoteFile for Object {

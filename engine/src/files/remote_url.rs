@@ -93,6 +93,11 @@ impl RemoteUrl {
         Ok(Self { url, service, path, bucket })
     }
 
+    /// Whether the URL of an object names the host of its cloud, and not only a bucket.
+    pub(super) fn names_host(&self) -> bool {
+        self.service != Service::Web && self.url.scheme() == "https"
+    }
+
     /// Returns the version of an object that the URL requests.
     pub(super) fn version(&self) -> Option<String> {
         let mut pairs = self.url.query_pairs().filter(|_| self.service != Service::Web);

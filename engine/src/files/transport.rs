@@ -7,15 +7,15 @@ use std::sync::{
 
 use async_trait::async_trait;
 use object_store::{
-    Attribute, Attributes, ClientOptions,
+    Attribute, Attributes, Certificate, ClientOptions,
     client::{
         HttpClient, HttpConnector, HttpError, HttpErrorKind, HttpRequest, HttpResponse, HttpService,
         ReqwestConnector,
     },
 };
 use reqwest::{
-    StatusCode,
-    header::{CACHE_CONTROL, HeaderValue},
+    Method, StatusCode,
+    header::{AUTHORIZATION, CACHE_CONTROL, HeaderValue},
 };
 
 /// Failed connections in a row after which a host counts as absent. A busy host is retried for much longer.
@@ -48,6 +48,19 @@ pub(super) struct Connector {
     pub(super) findings: Arc<Findings>,
     /// Whether caches must ask the origin for an object that may have been replaced.
     pub(super) revalidates: bool,
+    /// Authorities to trust besides those of the machine.
+    pub(super) roots: Vec<Certificate>,
+    /// The project that pays Google for signed requests.
+    pub(super) billed_project: Option<HeaderValue>,
+}
+
+/// The way in which a bucket is reached.
+#[derive(Debug, PartialEq, Eq)]
+pub(super) enum Access {
+    /// With the credentials and the endpoint of the environment.
+    AsConfigured,
+    /// Without credentials, and at the host of its URL if that has one.
+    Public,
 }
 
 /// The properties of a bucket that its responses have shown.
@@ -55,7 +68,9 @@ pub(super) struct Connector {
 pub(super) struct Findings {
     /// Its region, if S3 refused a request and named it.
     pub(super) region: OnceLock<String>,
+    pub(super) access: OnceLock<Access>,
     pub(super) needs_checksums: AtomicBool,
+    pub(super) lacks_bulk_deletion: AtomicBool,
     pub(super) keeps_versions: AtomicBool,
     pub(super) has_offline_files: AtomicBool,
 }
@@ -63,7 +78,10 @@ pub(super) struct Findings {
 impl Findings {
     /// Counts those that a client must be built for.
     pub(super) fn demands(&self) -> usize {
-        usize::from(self.region.get().is_some()) + usize::from(self.needs_checksums.load(Ordering::Relaxed))
+        let flags =
+            [&self.needs_checksums, &self.lacks_bulk_deletion].map(|flag| flag.load(Ordering::Relaxed));
+        let others = [self.region.get().is_some(), self.access.get() == Some(&Access::Public)];
+        flags.into_iter().chain(others).map(usize::from).sum()
     }
 }
 
@@ -71,7 +89,9 @@ impl HttpConnector for Connector {
     fn connect(&self, options: &ClientOptions) -> object_store::Result<HttpClient> {
         let client = match &self.web {
             Some(client) => HttpClient::new(client.clone()),
-            None => ReqwestConnector::default().connect(options)?,
+            None => ReqwestConnector::default().connect(
+                &self.roots.iter().cloned().fold(options.clone(), ClientOptions::with_root_certificate),
+            )?,
         };
         Ok(HttpClient::new(Transport { client, connector: self.clone(), failures: AtomicUsize::new(0) }))
     }
@@ -91,6 +111,13 @@ impl HttpService for Transport {
         if self.connector.revalidates && request.method().is_safe() && may_be_replaced(request.uri().path()) {
             request.headers_mut().insert(CACHE_CONTROL, HeaderValue::from_static(NO_CACHE));
         }
+        if let Some(project) =
+            self.connector.billed_project.clone().filter(|_| request.headers().contains_key(AUTHORIZATION))
+        {
+            request.headers_mut().insert("x-goog-user-project", project);
+        }
+        let is_bulk_deletion =
+            request.method() == Method::POST && matches!(request.uri().query(), Some("delete" | "delete="));
         let (mut pairs, findings) =
             (request.uri().query().unwrap_or_default().split('&'), &self.connector.findings);
         let is_listing =
@@ -108,6 +135,14 @@ impl HttpService for Transport {
         {
             findings.region.get_or_init(|| region.to_owned());
         }
+        if is_bulk_deletion && matches!(response.status().as_u16(), 400 | 405 | 501) {
+            findings.lacks_bulk_deletion.store(true, Ordering::Relaxed);
+        }
+        // `object_store` would retry this like any error of the server.
+        if response.status() == StatusCode::NOT_IMPLEMENTED {
+            let error = std::io::Error::other("the server responded 501 Not Implemented");
+            return Err(HttpError::new(HttpErrorKind::Unknown, error));
+        }
         if VERSION_HEADERS.iter().any(|name| response.headers().get(*name).is_some_and(|id| id != "null")) {
             findings.keeps_versions.store(true, Ordering::Relaxed);
         }
@@ -115,7 +150,7 @@ impl HttpService for Transport {
             return Ok(response);
         }
         let (head, body) = response.into_parts();
-        let listing = without_empty_directories(&String::from_utf8_lossy(&body.bytes().await?));
+        let listing = without_false_entries(&String::from_utf8_lossy(&body.bytes().await?));
         if OFFLINE_MARKS.iter().any(|mark| listing.contains(mark)) {
             findings.has_offline_files.store(true, Ordering::Relaxed);
         }
@@ -123,12 +158,16 @@ impl HttpService for Transport {
     }
 }
 
-/// Removes directories without a name, as in `runs//x`, from a listing: `object_store` fails the whole listing for one.
-fn without_empty_directories(listing: &str) -> String {
-    ["CommonPrefixes", "BlobPrefix"].iter().fold(listing.to_owned(), |listing, element| {
+/// Removes two kinds of entries from a listing. For a directory without a name, as in `runs//x`, `object_store` would fail
+/// the whole listing. It would take the marker of a directory, whose name ends with a slash, for a file.
+fn without_false_entries(listing: &str) -> String {
+    let (unnamed, marker): (&[&str], &[&str]) = (&["//<", ">/<"], &["/</Key>", "/</Name>"]);
+    let kinds =
+        [("CommonPrefixes", unnamed), ("BlobPrefix", unnamed), ("Contents", marker), ("Blob", marker)];
+    kinds.iter().fold(listing.to_owned(), |listing, (element, signs)| {
         let (open, close) = (format!("<{element}>"), format!("</{element}>"));
         let kept = listing.split_inclusive(&close).map(|part| match part.rsplit_once(&open) {
-            Some((before, directory)) if directory.contains("//<") || directory.contains(">/<") => before,
+            Some((before, entry)) if signs.iter().any(|sign| entry.contains(sign)) => before,
             _ => part,
         });
         kept.collect()

@@ -15,10 +15,8 @@ use parking_lot::Mutex;
 use tracing::warn;
 
 use super::{
-    remote_url::RemoteUrl,
-    request::Request,
-    store::{Purpose, Store, explained, s3_endpoint},
-    transport::attributes_of,
+    client::Purpose, remote_url::RemoteUrl, request::Request, store::Store, transport::attributes_of,
+    variables::Variables,
 };
 
 /// The bytes of a part.
@@ -73,7 +71,7 @@ impl Upload {
         if url.url.query().is_some() {
             return invalid("a URL with a query cannot be written; write %3F for a `?` in the name");
         }
-        let has_equal_parts = is_r2(address) || s3_endpoint().is_some_and(|endpoint| is_r2(&endpoint));
+        let has_equal_parts = is_r2(address) || Variables::of_process().s3_endpoint().is_some_and(is_r2);
         let parts = Parts {
             store: Store::open(url, Purpose::Write, &None)?,
             has_equal_parts,
@@ -163,7 +161,7 @@ impl Parts {
             Err(Error::NotImplemented { .. }) => State::TakesWhole,
             Err(error) => {
                 self.state = State::Ended;
-                return Err(refused(error));
+                return Err(refused(&self.store, &error));
             }
         };
         Ok(())
@@ -192,7 +190,7 @@ impl Parts {
     /// Waits for the part that is on its way the longest.
     fn arrived(&mut self) -> io::Result<()> {
         let Some(part) = self.on_their_way.pop_front() else { return Ok(()) };
-        let arrived = part.wait().and_then(|sent| sent.map_err(refused));
+        let arrived = part.wait().and_then(|sent| sent.map_err(|error| refused(&self.store, &error)));
         if arrived.is_err() {
             self.give_up();
         }
@@ -216,7 +214,7 @@ impl Parts {
             let (store, path) = (Arc::clone(&self.store.client), self.store.path());
             let whole = PutPayload::from(mem::take(&mut self.next));
             let put = Request::begin(async move { store.put(&path, whole).await })?;
-            return put.wait()?.map(drop).map_err(refused);
+            return put.wait()?.map(drop).map_err(|error| refused(&self.store, &error));
         };
         let (store, path, size) = (Arc::clone(&self.store.client), self.store.path(), self.sent_bytes);
         let complete = Request::begin(async move {
@@ -234,7 +232,7 @@ impl Parts {
         let (upload, completed) = complete?.wait()?;
         completed.map_err(|error| {
             self.state = State::TakesParts(upload);
-            refused(error)
+            refused(&self.store, &error)
         })
     }
 
@@ -279,12 +277,12 @@ async fn unless<T>(cancel: CancelToken, work: impl Future<Output = Result<T>>) -
 }
 
 /// Says in short why a store does not take a file.
-fn refused(error: Error) -> io::Error {
+fn refused(store: &Store, error: &Error) -> io::Error {
     match error {
         Error::NotFound { .. } => {
             io::Error::new(io::ErrorKind::NotFound, "there is no such bucket or directory")
         }
-        error => explained(error),
+        error => store.explained(error),
     }
 }
 

@@ -59,7 +59,7 @@ pub(super) fn new(
     };
     // Plain HTTP works on a machine without certificates.
     let client = build(true).or_else(|error| if url.scheme() == "http" { build(false) } else { Err(error) });
-    client.map_err(|error| io::Error::other(super::store::innermost(&error)))
+    client.map_err(|error| io::Error::other(super::refusal::innermost(&error)))
 }
 
 /// Returns the header for the user name and password in a URL.
