@@ -3,6 +3,7 @@
 use std::{
     collections::BTreeMap,
     hash::{BuildHasher as _, RandomState},
+    net::SocketAddr,
     sync::Arc,
     time::{Duration, Instant},
 };
@@ -35,6 +36,8 @@ struct SessionEntry {
     session: Arc<Session>,
     used: Instant,
     idle_max: Duration,
+    /// Up to two of the connections that have changed a session which they share.
+    changed_by: Vec<Option<SocketAddr>>,
 }
 
 #[derive(Debug, thiserror::Error)]
@@ -75,8 +78,27 @@ impl Sessions {
         }
         Ok(all
             .entry(key)
-            .or_insert_with(|| SessionEntry { session: Arc::new(new), used: Instant::now(), idle_max })
+            .or_insert_with(|| SessionEntry {
+                session: Arc::new(new),
+                used: Instant::now(),
+                idle_max,
+                changed_by: Vec::new(),
+            })
             .touch())
+    }
+
+    /// Notes that a connection changes a session which others may share.
+    pub(crate) fn note_change(&self, key: Key, connection: Option<SocketAddr>) {
+        if let Some(SessionEntry { changed_by, .. }) = self.kept.lock().get_mut(&key)
+            && changed_by.len() < 2
+            && !changed_by.contains(&connection)
+        {
+            changed_by.push(connection);
+        }
+    }
+
+    pub(crate) fn was_changed_only_by(&self, key: Key, connection: Option<SocketAddr>) -> bool {
+        self.kept.lock().get(&key).is_some_and(|kept| kept.changed_by == [connection])
     }
 
     /// Ends a session, and rolls back its transaction; returns whether there was one.

@@ -126,3 +126,21 @@ def test_keys_in_the_shell_and_in_sql(node, tmp_path):
     assert gql(*node.flags(), "-c", "\\scan raw")[1] == "key\tvalue\nraw\ufffd\t\\xff\n"
     assert node.sql("SELECT count(*) FROM system.keys WHERE key LIKE 'open/a_'") == [(2,)]
     assert node.sql("SELECT n FROM system.keys k JOIN range(5) r(n) ON k.value = n::TEXT") == [(2,)]
+
+
+def test_a_connection_without_a_session_resets_only_its_own_settings(node):
+    def connect():
+        options = {"adbc.flight.sql.authorization_header": node.authorization("closer")["authorization"]}
+        return dbapi.connect(f"grpc://{node.host}", db_kwargs=options, autocommit=True)
+
+    node.token("closer", "admin")
+    setting = "SELECT value FROM system.settings WHERE name = 'query.timeout'"
+    with connect() as first:
+        default = fetch(first, setting)
+        fetch(first, "SET query.timeout = '100s'")
+        chosen = fetch(first, setting)
+        with connect() as second:
+            assert fetch(second, setting) == chosen != default
+        assert fetch(first, setting) == chosen
+    with connect() as third:
+        assert fetch(third, setting) == default

@@ -3,11 +3,16 @@
 //! The cookie `arrow_flight_session_id`, or a name from the handshake, identifies one connection. A client with neither is
 //! offered a cookie. A token may serve many connections, which therefore share only settings.
 
+use std::net::SocketAddr;
+
 use genomdb_engine::{Identity, kv, output::ClientTypes};
 use tonic::{Request, Response, Status, metadata::MetadataMap};
 use xxhash_rust::xxh3::xxh3_128;
 
-use crate::sessions::{Key, Sessions, random_name};
+use crate::{
+    http::Peer,
+    sessions::{Key, Sessions, random_name},
+};
 
 /// The cookie that names a session.
 const COOKIE: &str = "arrow_flight_session_id";
@@ -24,6 +29,8 @@ pub(super) struct Caller {
     pub(super) sender: Identity,
     pub(super) own: Option<OwnSession>,
     token: Option<Key>,
+    /// The other end of the connection.
+    pub(super) connection: Option<SocketAddr>,
     /// The session of the cookie that the response sets.
     pub(super) offered: Option<Key>,
     cookie: Option<String>,
@@ -62,6 +69,7 @@ impl Caller {
         let offer = own.is_none().then(random_name);
         Ok(Self {
             own,
+            connection: request.extensions().get::<Peer>().map(|peer| peer.address),
             token: bearer(metadata).filter(|name| !is_from_handshake(name)).map(|token| key("bearer", token)),
             offered: offer.as_ref().map(|name| key(COOKIE, name)),
             cookie: offer.map(|name| format!("{COOKIE}={name}")),

@@ -34,7 +34,9 @@ impl Flight {
     pub(super) fn session_for_settings(&self, caller: &Caller) -> Result<Arc<Session>, Status> {
         match caller.sessions() {
             [Some(own), _] if let Some(session) = self.sessions.find(own, &caller.sender) => Ok(session),
-            [_, Some(token)] => self.keep(token, self.node.session_of(&caller.sender)),
+            [_, Some(token)] => self
+                .keep(token, self.node.session_of(&caller.sender))
+                .inspect(|_| self.sessions.note_change(token, caller.connection)),
             [own, None] => self.own_session(own.or(caller.offered), caller),
         }
     }

@@ -141,14 +141,16 @@ pub(super) fn get(flight: &Flight, caller: &Caller) -> Bytes {
     GetResult { options }.encode_to_vec().into()
 }
 
-/// Closes the session of the caller.
+/// Closes the session of the caller. The settings of its token stay if another connection has chosen any.
 pub(super) async fn close(flight: &Flight, caller: &mut Caller) -> Bytes {
     let session = flight.session(caller);
     let of_begin = caller.own.as_ref().filter(|_| session.in_transaction()).map(|own| own.mark.clone());
     if let Some(mark) = of_begin.or_else(|| caller.mark_of(&session.open_transaction_id()?)) {
         let _expires = mark.keep_for(flight.node.storage(), None).await;
     }
-    for key in caller.sessions().into_iter().flatten() {
+    let [own, of_token] = caller.sessions();
+    let of_token = of_token.filter(|key| flight.sessions.was_changed_only_by(*key, caller.connection));
+    for key in own.into_iter().chain(of_token) {
         if flight.sessions.close(key).await {
             break;
         }
