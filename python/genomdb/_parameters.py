@@ -71,7 +71,10 @@ def _without_gaps(rows: Iterable[Parameters]) -> Iterator[Parameters]:
 
     def take() -> Parameters:
         row = waiting.popleft()
-        own = {name[1:]: None if _is_nan(it) and not is_numeric.get(name) else it for name, it in _named(row).items()}
+        own = {
+            name[1:]: None if _is_nan(it) and not is_numeric.get(name) else it
+            for name, it in _named(row).items()
+        }
         return own if isinstance(row, Mapping) else list(own.values())
 
     for row in rows:

@@ -120,3 +120,12 @@ def test_a_haploid_call_on_contig_23(here):
     here.write("w.tsv", COLUMNS, "X 1 G A 1")
     assert "DS 2 does not fit a call of ploidy 1" in here.refusal("FROM polygenic_score('v.vcf', 'w.tsv')")
     assert scores(here, weights="'w.tsv', dosages => false") == [1]
+
+
+def test_weights_as_pandas_and_people_write_them(here):
+    here.vcf("v.vcf", "a b", "1 1 A G . GT 0/1 1/1")
+    here.write("w.tsv", COLUMNS, "1.0 1.0 G A 2")
+    assert scores(here) == [2, 4]
+    here.write("w.tsv", COLUMNS, "1 1 G A 2", "1 7 G A 0.5*")
+    error = here.refusal("FROM polygenic_score('v.vcf', 'w.tsv')")
+    assert "the column `weight` of the weights has `0.5*` for the variant 1:7" in error

@@ -2,11 +2,14 @@
 
 use std::sync::Arc;
 
-use arrow::{array::StringArray, datatypes::DataType};
+use arrow::{
+    array::{Array as _, StringArray},
+    datatypes::DataType,
+};
 use datafusion::{
-    common::{Result, plan_err},
-    logical_expr::{Expr, ExprSchemable as _, LogicalPlan, LogicalPlanBuilder, cast, lit, when},
-    prelude::{coalesce, lower},
+    common::{Result, exec_err, plan_err},
+    logical_expr::{Expr, ExprSchemable as _, LogicalPlan, LogicalPlanBuilder, cast, lit, try_cast, when},
+    prelude::{coalesce, concat_ws, lower},
 };
 use genomdb_genome::variant::Inheritance;
 
@@ -65,20 +68,55 @@ pub enum WeightModel {
     Unsupported,
 }
 
+const ID: [&str; 3] = ["id", "rsID", "hm_rsID"];
+const CHROM: [&str; 3] = ["chrom", "hm_chr", "chr_name"];
+const POS: [&str; 3] = ["pos", "hm_pos", "chr_position"];
+
 /// A table of weights. The later names of each column are those of the PGS Catalog.
 struct Weights(LogicalPlan);
 
 impl Weights {
-    fn find(&self, names: &[&str], data_type: DataType) -> Option<Expr> {
+    fn column(&self, names: &[&str]) -> Option<Expr> {
         let columns = self.0.schema().columns();
         let found = names
             .iter()
             .find_map(|name| columns.iter().find(|column| column.name.eq_ignore_ascii_case(name)))?;
-        Some(cast(Expr::Column(found.clone()), data_type))
+        Some(Expr::Column(found.clone()))
+    }
+
+    fn find(&self, names: &[&str], data_type: DataType) -> Option<Expr> {
+        Some(cast(self.column(names)?, data_type))
     }
 
     fn text(&self, names: &[&str]) -> Option<Expr> {
         self.find(names, DataType::Utf8)
+    }
+
+    /// The error for a weight that is no number names its column and its variant.
+    fn weight(&self) -> Option<Expr> {
+        let column = self.column(&["weight", "effect_weight"])?;
+        if column.get_type(self.0.schema()).is_ok_and(|own| own.is_numeric()) {
+            return Some(cast(column, DataType::Float64));
+        }
+        let (name, text) = (column.qualified_name().1, cast(column, DataType::Utf8));
+        let keys = [ID, CHROM, POS].into_iter().filter_map(|names| self.text(&names));
+        let checked = try_cast(text.clone(), DataType::Float64);
+        let function = Internal::new("weight_number", move |batch| {
+            let (numbers, texts, keys) = (batch.column(0)?, batch.strings(1)?, batch.strings(2)?);
+            match (0..numbers.len()).find(|row| numbers.is_null(*row) && texts.is_valid(*row)) {
+                Some(row) => exec_err!(
+                    "the column `{name}` of the weights has `{}` for the variant {}, which is not a number",
+                    texts.value(row),
+                    keys.value(row)
+                ),
+                None => Ok(Arc::clone(numbers)),
+            }
+        });
+        Some(function.call([
+            checked,
+            text,
+            concat_ws(lit(":"), keys.chain([cast(Expr::default(), DataType::Utf8)]).collect()),
+        ]))
     }
 
     fn other_allele(&self) -> Result<Option<Expr>> {
@@ -105,14 +143,11 @@ impl Weights {
 
     /// Returns the rows for the kernel, and whether they have positions.
     fn rows(self, arguments: &Arguments, variants: &Variants) -> Result<(LogicalPlan, bool)> {
-        let (other, id) = (self.other_allele()?, self.text(&["id", "rsID", "hm_rsID"]));
-        let position = self
-            .text(&["chrom", "hm_chr", "chr_name"])
-            .zip(self.find(&["pos", "hm_pos", "chr_position"], DataType::Int64));
+        let (other, id) = (self.other_allele()?, self.text(&ID));
+        let position = self.text(&CHROM).zip(self.find(&POS, DataType::Int64));
         let position =
             position.filter(|_| other.is_some() || id.is_none() || self.text(&["hm_pos"]).is_some());
-        let (weight, is_by_position) =
-            (self.find(&["weight", "effect_weight"], DataType::Float64), position.is_some());
+        let (weight, is_by_position) = (self.weight(), position.is_some());
         let (Some(effect), Some(weight), true) =
             (self.text(&["effect_allele"]), weight, is_by_position || id.is_some())
         else {
@@ -142,7 +177,8 @@ fn as_named_in(arguments: &Arguments, variants: &Variants, chrom: Expr) -> Expr 
     let function = Internal::new("contig_name", move |batch| {
         let (names, mut last) = (batch.strings(0)?, ("", ""));
         let names = names.iter().map(|name| {
-            let name = name?;
+            // pandas writes a column of integers that has gaps as 20.0.
+            let name = name?.strip_suffix(".0").filter(|number| number.parse::<u8>().is_ok()).or(name)?;
             if last.0 != name {
                 let (listed, inheritance) = (&contigs.table().contigs, karyotype.of_contig(name));
                 // PLINK's 23 is X.
