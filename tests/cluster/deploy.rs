@@ -43,6 +43,15 @@ fn five_containers() {
 }
 
 #[test]
+#[ignore = "soak"]
+fn pods_of_a_real_kubelet() {
+    check(
+        "test_pods.py",
+        &["helm", "kubelet", "containerd", "coredns", "podman", "mmdebstrap", "unshare", "ip"],
+    );
+}
+
+#[test]
 fn start_under_a_supervisor() {
     check("test_start.py", &[]);
 }

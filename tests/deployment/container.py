@@ -90,8 +90,8 @@ class Container:
         mounted = "|".join(map(re.escape, self.mounts))
         return re.sub(rf"(?<![\w/])({mounted})(?![\w-])", lambda match: str(self.mounts[match[1]]), text)
 
-    def start(self, args=CMD, **options):
-        return running(*ENTRYPOINT, *map(self.translate, args), env=self.env, **options)
+    def start(self, args=CMD, entrypoint=ENTRYPOINT, **options):
+        return running(*map(self.translate, [*entrypoint, *args]), env=self.env, **options)
 
     def exec(self, *command, code=0):
         return run(*map(self.translate, command), env=self.env, code=code)

@@ -22,12 +22,13 @@ def https(address, context, method, path, body=None, headers=None):
 
 
 class ControlPlane:
-    def __init__(self, stack, directory):
+    def __init__(self, stack, directory, controllers="statefulset,job,disruption", **api_flags):
         def start(program, **flags):
             log = stack.enter_context((directory / f"{program}.log").open("w"))
             flags = [f"--{name.replace('_', '-')}={value}" for name, value in flags.items()]
             return stack.enter_context(running(program, *flags, stdout=log, stderr=log))
 
+        self.start = start
         self.directory, self.network, self.token = directory, Network(), secrets.token_hex()
         self.address = self.network.address("api", 6443)
         self.kubeconfig = directory / "kubeconfig"
@@ -47,7 +48,6 @@ class ControlPlane:
             "kube-apiserver",
             etcd_servers=etcd,
             bind_address="127.0.0.1",
-            advertise_address="127.0.0.1",
             secure_port=self.address.split(":")[1],
             endpoint_reconciler_type="none",
             tls_cert_file=cert,
@@ -57,6 +57,7 @@ class ControlPlane:
             service_account_key_file=key,
             service_account_signing_key_file=key,
             disable_admission_plugins="ServiceAccount",
+            **{"advertise_address": "127.0.0.1"} | api_flags,
         )
         until(lambda: server.poll() is not None or self.request("GET", "/readyz")[0] == 200)
         assert server.poll() is None, (directory / "kube-apiserver.log").read_text()
@@ -65,7 +66,7 @@ class ControlPlane:
             kubeconfig=self.kubeconfig,
             secure_port=0,
             leader_elect="false",
-            controllers="statefulset,job,disruption",
+            controllers=controllers,
         )
 
     def write_credentials(self):

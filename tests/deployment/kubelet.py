@@ -7,7 +7,7 @@ import threading
 import time
 from concurrent.futures import ThreadPoolExecutor
 
-from container import Container, Network
+from container import ENTRYPOINT, Container, Network
 from control_plane import https
 
 POLL_S = 0.2
@@ -66,7 +66,7 @@ class Kubelet:
         name, container = pod["metadata"]["name"], self.prepare(pod, spec)
         args = [re.sub(r"\$\((\w+)\)", lambda match: container.env[match[1]], arg) for arg in spec["args"]]
         print(time.strftime("%T"), name, *args[:2], flush=True)
-        with container.start(args) as process:
+        with container.start(args, spec.get("command", ENTRYPOINT)) as process:
             while process.poll() is None and not self.ended.wait(POLL_S):
                 if "deletionTimestamp" in self.pods[pod["metadata"]["uid"]]["metadata"]:
                     with self.routing:
@@ -107,6 +107,13 @@ class Kubelet:
         return container
 
     def contents(self, volume):
+        for kind, field in ("configMap", "name"), ("secret", "secretName"):
+            source = volume.get(kind, {})
+            if (
+                source.get("optional")
+                and self.plane.request("GET", f"{self.api}/{kind.lower()}s/{source[field]}")[0] == 404
+            ):
+                return {}
         if "configMap" in volume:
             return self.plane.call("GET", f"{self.api}/configmaps/{volume['configMap']['name']}")["data"]
         if "secret" in volume:

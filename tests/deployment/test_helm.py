@@ -12,6 +12,7 @@ import pytest
 from container import DEPLOY, PATIENCE_S, ROOT, run, until
 from control_plane import ControlPlane, https
 from kubelet import Kubelet
+from sync import render, sync
 
 CHART = DEPLOY / "helm/genomdb"
 HA = f"--values={CHART}/values-ha.yaml"
@@ -37,11 +38,14 @@ class Release:
     def __init__(self, kubelet):
         self.kubelet = kubelet
 
-    def client(self, program, *args):
-        return self.kubelet.plane.client(program, f"--namespace={self.kubelet.namespace}", *args)
+    def client(self, program, *args, code=0):
+        return self.kubelet.plane.client(program, f"--namespace={self.kubelet.namespace}", *args, code=code)
 
     def install(self, *args):
         self.client("helm", "install", "genomdb", CHART, QUICK, TIMEOUT, *args)
+        self.connect()
+
+    def connect(self):
         self.tls = ssl.create_default_context(cadata=self.kubelet.secret("genomdb-client-tls")["ca.crt"])
         self.headers = {"Authorization": f"Bearer {self.kubelet.secret('genomdb-admin')['token']}"}
         self.wait()
@@ -109,6 +113,46 @@ def test_lint_and_invalid_values(plane):
         ("backup.keep=0", "keep"),
     ]:
         assert message in plane.client("helm", "template", CHART, f"--set={values}", code=1)
+
+
+def test_labels_the_user_and_the_network_are_values():
+    values = "podLabels.use=true,commonLabels.team=lab,userId=auto,ipFamily=IPv6,service.sessionAffinity=None"
+    objects = render("1000g", "default", f"--set={values},backup.schedule=@daily,backup.claim=backups")
+    assert all(own["metadata"]["labels"]["team"] == "lab" for own in objects)
+    assert all(own["metadata"]["name"].startswith("genomdb-1000g") for own in objects)
+    specs = [own["spec"] for own in objects if own["kind"] in ("StatefulSet", "Job", "CronJob")]
+    pods = [spec.get("jobTemplate", {"spec": spec})["spec"]["template"] for spec in specs]
+    assert [pod["metadata"]["labels"]["use"] for pod in pods] == ["true"] * 5
+    for text in "runAsUser", '"fsGroup"', "0.0.0.0", "127.0.0.1", "ClientIP":
+        assert text not in json.dumps(objects)
+
+
+def test_the_output_of_helm_template_is_applied_without_hooks(release, tmp_path):
+    def apply(*values, code=0):
+        (tmp_path / "all.json").write_text("\n".join(map(json.dumps, render("genomdb", namespace, *values))))
+        return release.client("kubectl", "apply", f"--filename={tmp_path}/all.json", code=code)
+
+    namespace, values = release.kubelet.namespace, (QUICK, "--set=hooks=false")
+    apply(*values)
+    release.client("kubectl", "wait", "job", "--all", "--for=condition=complete", TIMEOUT)
+    release.connect()
+    assert release.post("/v1/query", "SELECT 1")[0] == 200
+    assert apply(*values, code=1).count("field is immutable") == 2
+    own = "adminTokenSecret=genomdb-admin,tls.clusterSecret=genomdb-cluster-tls,tls.clientSecret=genomdb-client-tls"
+    apply(*values, HA, f"--set={own}")
+    release.client("kubectl", "wait", "job", "--all", "--for=condition=complete", TIMEOUT)
+    assert release.members() == [1, 2, 3]
+
+
+def test_every_sync_runs_all_hooks(release, tmp_path):
+    for nodes, members in (4, [1, 2, 3, 4]), (4, [1, 2, 3, 4]), (3, [1, 2, 3]):
+        sync(
+            release.client,
+            render("genomdb", release.kubelet.namespace, HA, QUICK, f"--set=nodes={nodes}"),
+            tmp_path,
+        )
+        assert release.members() == members
+        release.exec("cluster", "settings", "--moves-per-minute=600")
 
 
 def test_a_release_for_production_with_a_dot_in_its_name(plane):

@@ -40,6 +40,14 @@ backup:
 service:
   type: ClusterIP
   annotations: {}
+  # ClientIP keeps a client at the node that has its session and its results. Some load balancers accept only None.
+  sessionAffinity: ClientIP
+# The address family of the pods and the services: IPv4 or IPv6.
+ipFamily: IPv4
+
+# Whether the jobs are hooks of Helm, which Argo CD runs too. Set this to false for `helm template | kubectl apply`;
+# no job then drains the nodes that a smaller `nodes` stops.
+hooks: true
 
 # Further settings of `genomdb serve --config`, such as `queries` or `allow_load_from`.
 config: {}
@@ -52,6 +60,12 @@ extraVolumeMounts: []
 serviceAccountName: ""
 nodeSelector: {}
 tolerations: []
+podLabels: {}
+# The user and the group of the containers, or `auto` if the platform assigns them, as OpenShift does.
+userId: 7400
+
+# Labels of all objects and pods.
+commonLabels: {}
 
 podAnnotations: {}
 resources:

@@ -1,12 +1,17 @@
-{{/* The fields of every pod. `volumes` comes last, so that the caller can append to it. */}}
+{{/* The fields of every pod. `volumes` comes last, so that the caller can append to it.
+With `mayBeFirst`, the pod starts although the secrets do not exist yet. */}}
 {{- define "genomdb.pod" -}}
 automountServiceAccountToken: false
 enableServiceLinks: false
 securityContext:
   runAsNonRoot: true
-  runAsUser: 7400
-  runAsGroup: 7400
-  fsGroup: 7400
+  {{- /* `helm upgrade --reuse-values` does not add the defaults of new values. */}}
+  {{- $user := .Values.userId | default 7400 }}
+  {{- if ne (toString $user) "auto" }}
+  runAsUser: {{ int64 $user }}
+  runAsGroup: {{ int64 $user }}
+  fsGroup: {{ int64 $user }}
+  {{- end }}
   fsGroupChangePolicy: OnRootMismatch
   seccompProfile: {type: RuntimeDefault}
 {{- range $field, $value := pick .Values "imagePullSecrets" "serviceAccountName" "nodeSelector" "tolerations" }}
@@ -20,13 +25,16 @@ volumes:
     secret:
       secretName: {{ include "genomdb.clusterSecret" . }}
       defaultMode: 0440
+      {{- if .mayBeFirst }}
+      optional: true
+      {{- end }}
       items:
         - {key: ca.crt, path: ca.pem}
         - {key: tls.crt, path: cert.pem}
         - {key: tls.key, path: key.pem}
   {{- with .Values.encryptionKeySecret }}
   - name: encryption
-    secret: {secretName: {{ quote . }}, defaultMode: 0440}
+    secret: {secretName: {{ quote . }}, defaultMode: 0440{{ if $.mayBeFirst }}, optional: true{{ end }}}
   {{- end }}
   {{- range .Values.extraVolumes }}
   - {{ toJson . }}

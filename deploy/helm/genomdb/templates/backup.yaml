@@ -16,7 +16,7 @@ spec:
     spec:
       template:
         metadata:
-          labels: {{- include "genomdb.labels" . | nindent 12 }}
+          labels: {{- include "genomdb.podLabels" . | nindent 12 }}
         spec:
           restartPolicy: Never
           {{- include "genomdb.pod" . | nindent 10 }}

@@ -1,4 +1,5 @@
-{{- /* A secret is generated only if it does not exist, so upgrades keep it. */}}
+{{- /* A secret is generated only if it does not exist, so upgrades keep it. `helm template` cannot see that, and
+generates another. Those that the nodes depend on are immutable, so that such a change is refused. */}}
 {{- $name := include "genomdb.name" . }}
 {{- $namespace := .Release.Namespace }}
 {{- $certificates := dict }}
@@ -18,6 +19,9 @@ type: kubernetes.io/tls
 metadata:
   name: {{ $secret }}
   labels: {{- include "genomdb.labels" $ | nindent 4 }}
+{{- if eq $secret (include "genomdb.clusterSecret" $) }}
+immutable: true
+{{- end }}
 data:
   {{- with lookup "v1" "Secret" $namespace $secret }}
   {{- toYaml .data | nindent 2 }}
@@ -39,6 +43,7 @@ metadata:
   annotations:
     # The volumes, on which the token is registered, also outlive the release.
     helm.sh/resource-policy: keep
+immutable: true
 data:
   {{- with lookup "v1" "Secret" $namespace (include "genomdb.tokenSecret" .) }}
   {{- toYaml .data | nindent 2 }}

@@ -7,7 +7,10 @@ metadata:
 spec:
   type: {{ .Values.service.type }}
   # Stored results, downloads and Flight sessions belong to one node.
-  sessionAffinity: ClientIP
+  sessionAffinity: {{ .Values.service.sessionAffinity | default "ClientIP" }}
+  {{- if include "genomdb.isIPv6" . }}
+  ipFamilies: [IPv6]
+  {{- end }}
   selector: {{- include "genomdb.nodeLabels" . | nindent 4 }}
   ports:
     - {name: https, port: 7480, targetPort: https}
@@ -19,6 +22,9 @@ metadata:
   labels: {{- include "genomdb.labels" . | nindent 4 }}
 spec:
   clusterIP: None
+  {{- if include "genomdb.isIPv6" . }}
+  ipFamilies: [IPv6]
+  {{- end }}
   # Nodes must find each other to become ready.
   publishNotReadyAddresses: true
   selector: {{- include "genomdb.nodeLabels" . | nindent 4 }}

@@ -1,3 +1,5 @@
+{{- $isIPv6 := not (empty (include "genomdb.isIPv6" .)) }}
+{{- $any := ternary "[::]" "0.0.0.0" $isIPv6 -}}
 apiVersion: apps/v1
 kind: StatefulSet
 metadata:
@@ -14,7 +16,8 @@ spec:
   # The template does not depend on the number of nodes, so scaling restarts no pod.
   template:
     metadata:
-      labels: {{- include "genomdb.nodeLabels" . | nindent 8 }}
+      labels: {{- include "genomdb.podLabels" . | nindent 8 }}
+        app.kubernetes.io/component: node
       annotations:
         checksum/config: {{ toJson .Values.config | sha256sum | quote }}
         {{- range $key, $value := .Values.podAnnotations }}
@@ -47,10 +50,10 @@ spec:
             - serve
             - --config=/etc/genomdb/config/genomdb.yaml
             - --data=/data/node
-            - --listen=0.0.0.0:7400
+            - --listen={{ $any }}:7400
             - --advertise=$(POD_NAME){{ include "genomdb.addressSuffix" . }}
             - --label=zone=$(POD_ZONE)
-            - --http=0.0.0.0:7480
+            - --http={{ $any }}:7480
             - --auth=on
             {{- if .Values.production }}
             {{- $_ := required "production needs encryptionKeySecret" .Values.encryptionKeySecret }}
@@ -64,7 +67,7 @@ spec:
             - name: POD_ZONE
               valueFrom: {fieldRef: {fieldPath: "metadata.labels['topology.kubernetes.io/zone']"}}
             # For commands under `kubectl exec`.
-            - {name: GENOMDB_CONNECT, value: "127.0.0.1:7400"}
+            - {name: GENOMDB_CONNECT, value: "{{ ternary "[::1]" "127.0.0.1" $isIPv6 }}:7400"}
             {{- include "genomdb.env" . | nindent 12 }}
           {{- include "genomdb.container" . | nindent 10 }}
             - {name: data, mountPath: /data}
