@@ -25,9 +25,11 @@ pub fn redacted(name: &str) -> String {
     let is_secret = |query: &str| is_web || query.contains('=') && !query.starts_with("versionId=");
     let rest = rest.split_once('?').filter(|(_, query)| is_secret(query)).map_or(rest, |(rest, _)| rest);
     let authority = rest.split('/').next().unwrap_or(rest);
-    // The secret key of a bucket may contain `/`. A name before `@` without a password is a container in Azure.
-    let credentials =
-        if is_web { authority.rfind('@') } else { rest.rfind('@').filter(|_| authority.contains(':')) };
+    // A password may contain `/`, and then looks like an invalid port. A name before `@` without a password is a container in Azure.
+    let after_colon = authority.rsplit_once(':').map(|(_, after)| after);
+    let has_password = after_colon
+        .is_some_and(|after| !is_web || !after.contains(['@', ']']) && after.parse::<u16>().is_err());
+    let credentials = if has_password { rest.rfind('@') } else { authority.rfind('@').filter(|_| is_web) };
     format!("{scheme}://{}", credentials.and_then(|at| rest.get(at + 1..)).unwrap_or(rest))
 }
 
@@ -41,6 +43,7 @@ mod tests {
             ("https://me:p@ss@h.example/a%2Bb/my%20r.bam?sig=1", "https://h.example/a%2Bb/my%20r.bam"),
             ("https://token@h.example:8443/a@b.bam", "https://h.example:8443/a@b.bam"),
             ("s3://key:se/cret@bucket/db", "s3://bucket/db"),
+            ("https://me:se/cret@h.example/a.bam", "https://h.example/a.bam"),
             ("az://container/db?sv=1&sig=2", "az://container/db"),
         ] {
             assert_eq!(redacted(name), expected);

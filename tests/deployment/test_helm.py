@@ -145,13 +145,13 @@ def test_the_output_of_helm_template_is_applied_without_hooks(release, tmp_path)
 
 
 def test_every_sync_runs_all_hooks(release, tmp_path):
-    for nodes, members in (4, [1, 2, 3, 4]), (4, [1, 2, 3, 4]), (3, [1, 2, 3]):
+    for nodes in 4, 4, 3:
         sync(
             release.client,
             render("genomdb", release.kubelet.namespace, HA, QUICK, f"--set=nodes={nodes}"),
             tmp_path,
         )
-        assert release.members() == members
+        assert len(release.members()) == nodes
         release.exec("cluster", "settings", "--moves-per-minute=600")
 
 

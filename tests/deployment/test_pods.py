@@ -185,7 +185,8 @@ def test_four_pods_load_a_bam_and_become_three(images, stack, tmp_path, family, 
     in_pod("genomdb", "load", "/tmp/reads.bam")
     deploy(3)
     nodes = json.loads(in_pod("genomdb", "cluster", "status", "--json"))["nodes"]
-    assert [(node["id"], node["state"]) for node in nodes] == [(1, "active"), (2, "active"), (3, "active")]
+    states = {node["address"].split(".")[0]: node["state"] for node in nodes}
+    assert states == {f"genomdb-{number}": "active" for number in range(3)}
     token = base64.b64decode(
         client("kubectl", "get", "secret/genomdb-admin", "--output=jsonpath={.data.token}")
     )

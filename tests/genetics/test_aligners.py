@@ -116,8 +116,6 @@ def test_the_reads_that_span_an_allele_support_it(here, aligner, seed):
         *missed,
         sep="\n",
     )
-    # HISAT2 aligns so few reads of a long allele that a single one may be more than a tenth.
-    missed = [row for row in missed if not row[0] - 1 <= row[-1][1] <= row[1] + 1]
     assert len(found) == SITES and len(missed) <= 0.02 * SITES
     assert sum(row[3][0] for row in found if row[0] % 3 == 0) <= 0.01 * most.total()
 

@@ -134,6 +134,11 @@ impl World {
                 row.flag = !row.flag;
                 row.clone()
             });
+            if statements == 1 && !is_upsert && step.value.is_multiple_of(3) {
+                self.append(&name, &rows)?;
+                inserted.push(rows);
+                continue;
+            }
             let values = rows.iter().chain(&taken).map(|row| {
                 let extra = if has_extra { format!(", {}", row.extra) } else { String::new() };
                 let flag = if row.flag && has_default { "DEFAULT".to_owned() } else { row.flag.to_string() };
@@ -158,6 +163,27 @@ impl World {
             .sources
             .extend(inserted.into_iter().map(|rows| Source { name: names.next().flatten(), rows }));
         Ok(())
+    }
+
+    /// Sends rows as Flight SQL does, with the columns in reverse order and with the types of a data frame.
+    fn append(&mut self, name: &str, rows: &[Row]) -> Outcome {
+        let extra = if self.table(name).has_extra { "extra, " } else { "" };
+        let values = rows.iter().map(|row| {
+            format!(
+                "({}, '{}', '{}', {}, {}::DOUBLE)",
+                row.extra,
+                row.name(),
+                row.day(),
+                u8::from(row.flag),
+                row.id
+            )
+        });
+        let values = Vec::from_iter(values).join(", ");
+        let query = format!(
+            "SELECT {extra}label, day, flag, id FROM (VALUES {values}) v (extra, label, day, flag, id)"
+        );
+        self.log.push(format!("-- append to {name}: {query}"));
+        self.database.append(name, &query)
     }
 
     /// Returns a condition on the rows of a plain table, in GQL and for the model.

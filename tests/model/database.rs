@@ -12,8 +12,8 @@ use arrow::{array::AsArray as _, compute::cast, datatypes::DataType, util::displ
 use bytes::Bytes;
 use futures::TryStreamExt as _;
 use genomdb_engine::{
-    CancelToken, Config, Context, Identity, Keyring, Node, Principal, REVOKED_WITHIN, Session, Statement,
-    StatementResult, backup::Watch,
+    CancelToken, Config, Context, Identity, IngestMode, IngestRequest, Keyring, Node, Principal,
+    REVOKED_WITHIN, Session, Statement, StatementResult, backup::Watch,
 };
 use genomdb_layout::{access::AuditEntry, key::client_key};
 use genomdb_storage::{ClusterNode, KeyRange, NodeConfig, NodeId, ScanLimit};
@@ -161,6 +161,23 @@ impl Database {
         let node = self.node();
         let session = sender.map_or_else(|| self.session(node), |sender| node.session_of(sender));
         Ok(reply(node, &session, text)?)
+    }
+
+    /// Appends the rows of a query as a client does, whose columns may have another order and other types.
+    pub(crate) fn append(&self, table: &str, query: &str) -> Outcome {
+        let (node, statement) = (self.node(), Statement::parse(query)?);
+        let session = self.session(node);
+        block_on(async {
+            let registration = node.queries().begin_for(query.into(), &session.identity());
+            let StatementResult::Rows(rows) =
+                Context::new(node, &session, &statement, registration).run().await?
+            else {
+                return Err("the query has no rows".into());
+            };
+            let request =
+                IngestRequest { dataset: String::new(), table: table.to_owned(), mode: IngestMode::Append };
+            Ok(node.ingest_converted(&session, request, rows, &CancelToken::new()).await.map(drop)?)
+        })
     }
 
     /// Runs two statements at the same time, each in a session of its own.

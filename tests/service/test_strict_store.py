@@ -137,7 +137,7 @@ def test_a_public_file_is_read_whatever_the_credentials(store, genomdb, tmp_path
     error = genomdb(
         "query", "FROM 'gs://lab/a.csv'", fails=True, GOOGLE_APPLICATION_CREDENTIALS="federated.json"
     )
-    assert "the credentials cannot be used" in error and "GCS_OAUTH_TOKEN" in error
+    assert "GOOGLE_APPLICATION_CREDENTIALS cannot be used" in error and "GCS_OAUTH_TOKEN" in error
 
 
 def test_an_error_has_the_reason_of_the_store(store, genomdb):
@@ -156,7 +156,7 @@ def test_an_error_has_the_reason_of_the_store(store, genomdb):
 def test_the_variables_of_google_and_azure(store, genomdb):
     store.put("lab/a.csv", CSV)
     store.before = store.get
-    assert rows(genomdb, "'gs://lab/a.csv'", GCS_OAUTH_TOKEN="t", GCS_REQUESTER_PAYS_PROJECT="mine") == 2
+    assert rows(genomdb, "'gs://lab/a.csv'", GCS_OAUTH_TOKEN="t\n", GCS_REQUESTER_PAYS_PROJECT="mine") == 2
     sent = {(own.headers["authorization"], own.headers["x-goog-user-project"]) for own in store.requests}
     assert sent == {("Bearer t", "mine")}
     for variables in [

@@ -61,21 +61,27 @@ impl Recipe<'_> {
     pub(super) fn build(mut self) -> io::Result<Arc<dyn ObjectStore>> {
         self.try_build()?.or_else(|error| {
             if self.credentials != Credentials::None {
-                let hint = match self.url.service {
-                    Service::Google => {
-                        "; if GOOGLE_APPLICATION_CREDENTIALS or the login of gcloud is a federation or an \
-                         impersonation, set GCS_OAUTH_TOKEN to the output of `gcloud auth print-access-token` instead"
-                    }
-                    _ => "",
-                };
-                self.credentials = Credentials::Unusable(format!("the credentials cannot be used: {}{hint}", innermost(&error)));
+                self.credentials = Credentials::Unusable(self.why_unusable(&innermost(&error)));
             }
-            self.variables.remove(Credentials::variables());
+            self.variables.remove(Credentials::variables(self.url.service));
             self.try_build()?.map_err(|error| match innermost(&error) {
-                cause if cause == "Account must be specified" => invalid("set AZURE_STORAGE_ACCOUNT to the name of the storage account"),
+                cause if cause == "Account must be specified" => {
+                    invalid("set AZURE_STORAGE_ACCOUNT to the name of the storage account")
+                }
                 cause => io::Error::other(cause),
             })
         })
+    }
+
+    fn why_unusable(&self, cause: &str) -> String {
+        let given = Credentials::variables(self.url.service).find(|name| self.variables.get(name).is_some());
+        let hint = match cause.contains("unknown variant") {
+            true => {
+                "; for a federation or an impersonation, set GCS_OAUTH_TOKEN to the output of `gcloud auth print-access-token` instead"
+            }
+            false => "",
+        };
+        format!("the credentials of {} cannot be used: {cause}{hint}", given.unwrap_or("the machine"))
     }
 
     fn try_build(&self) -> io::Result<object_store::Result<Arc<dyn ObjectStore>>> {

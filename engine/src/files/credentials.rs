@@ -81,8 +81,11 @@ impl Credentials {
     }
 
     /// Returns the names of the variables that hold credentials.
-    pub(super) fn variables() -> impl Iterator<Item = &'static str> {
-        IN_ENVIRONMENT.iter().flat_map(|(_, names)| names.iter().copied())
+    pub(super) fn variables(service: Service) -> impl Iterator<Item = &'static str> {
+        IN_ENVIRONMENT
+            .iter()
+            .filter(move |(own, _)| *own == service)
+            .flat_map(|(_, names)| names.iter().copied())
     }
 
     /// Returns a provider that fails, if `object_store` must not look for credentials. It signs writes to Google in spite

@@ -46,7 +46,11 @@ impl Variables {
     }
 
     pub(super) fn new(variables: impl IntoIterator<Item = (String, String)>) -> Self {
-        let mut all = Self(variables.into_iter().filter(|(_, value)| !value.is_empty()).collect());
+        // A secret of Kubernetes often ends with the line feed of its file.
+        let variables = variables
+            .into_iter()
+            .map(|(name, value)| (name, value.trim_end_matches(['\r', '\n']).to_owned()));
+        let mut all = Self(variables.filter(|(_, value)| !value.is_empty()).collect());
         let has_google_key = all.0.keys().any(|name| {
             name.starts_with("GOOGLE_SERVICE_ACCOUNT") || name == "GOOGLE_APPLICATION_CREDENTIALS"
         });

@@ -34,7 +34,7 @@ spec:
                 {{- end }}
           containers:
             - name: prune
-              args: [backup, prune, {{ quote $target }}, --keep={{ $backup.keep }}]
+              args: [backup, prune, {{ quote $target }}, --keep={{ int $backup.keep }}]
               {{- include "genomdb.jobContainer" . | nindent 14 }}
                 {{- if $backup.claim }}
                 - {name: backup, mountPath: /backup}

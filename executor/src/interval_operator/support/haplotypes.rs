@@ -16,7 +16,8 @@ const NEAR: usize = 4;
 const SUPPORT: i64 = 8;
 /// A comparison of fewer bases is ignored.
 const COMPARED_MIN: usize = 12;
-/// The bases of each flank that must be compared across an intron.
+/// The bases of each flank that must be compared across an intron, unless both of its sides have [`COMPARED_MIN`] bases
+/// without an error.
 const SPLICED_MIN: usize = 8;
 /// One in so many compared bases may differ.
 const FLANK_BASES_PER_ERROR: usize = 16;
@@ -68,6 +69,8 @@ pub(super) struct Window {
     has_gap: bool,
     /// The bases of the exon that has all of the variant, if any.
     exon: Range<usize>,
+    /// The first base after an intron, if there is exactly one; otherwise 0.
+    junction: usize,
 }
 
 /// Returns the operations of a read that reach into the flanks of a variant.
@@ -155,7 +158,10 @@ impl Window {
         let bases = (first..last).map(|offset| base(read, offset as usize)).collect();
         let has_gap = steps.iter().any(|step| matches!(step.letter, b'I' | b'D'));
         let within = |offset: usize| (offset as isize).min(last).saturating_sub(first).max(0) as usize;
-        Some(Self { bases, offsets, has_gap, exon: within(exon.start)..within(exon.end) })
+        let mut introns = steps.iter().filter(|step| step.letter == b'N');
+        let junction =
+            introns.next().filter(|_| introns.next().is_none()).map_or(0, |own| within(own.offset));
+        Some(Self { bases, offsets, has_gap, exon: within(exon.start)..within(exon.end), junction })
     }
 
     pub(super) const fn bytes(&self) -> usize {
@@ -171,18 +177,15 @@ impl Window {
         // An aligner may invent an intron instead of a gap. But a few bases of another exon could be equal by chance.
         let all = 0..self.bases.len();
         let across_introns =
-            || (self.exon != all).then(|| self.allele(haplotypes, &all, SPLICED_MIN)).flatten();
-        self.allele(haplotypes, &self.exon, 1).or_else(across_introns).map_or(aligned, Seen::Allele)
+            || (self.exon != all).then(|| self.allele(haplotypes, &all, Some(self.junction))).flatten();
+        self.allele(haplotypes, &self.exon, None).or_else(across_introns).map_or(aligned, Seen::Allele)
     }
 
-    /// Returns the allele that some of the bases clearly have, with at least `flank_min` bases of each flank.
-    fn allele(&self, haplotypes: &[Vec<u8>], range: &Range<usize>, flank_min: usize) -> Option<usize> {
+    /// Returns the allele that some of the bases clearly have. They have a `junction` if they are spliced.
+    fn allele(&self, haplotypes: &[Vec<u8>], range: &Range<usize>, junction: Option<usize>) -> Option<usize> {
         let bases = self.bases.get(range.clone())?;
         let fits = Vec::from_iter(self.offsets.iter().filter_map(|(index, offset)| {
-            Some((
-                *index,
-                Fit::new(bases, haplotypes.get(*index)?, offset - range.start as isize, flank_min)?,
-            ))
+            Some((*index, Fit::new(bases, haplotypes.get(*index)?, offset - range.start as isize, junction)?))
         }));
         let (allele, best) = fits.iter().min_by_key(|(_, fit)| (fit.errors, !fit.is_whole))?;
         // Each error makes it likelier that the read has a third allele.
@@ -200,7 +203,7 @@ struct Fit {
 
 impl Fit {
     /// Compares bases with a haplotype whose allele begins at an offset; `None` if few are known in both.
-    fn new(bases: &[u8], haplotype: &[u8], offset: isize, flank_min: usize) -> Option<Self> {
+    fn new(bases: &[u8], haplotype: &[u8], offset: isize, junction: Option<usize>) -> Option<Self> {
         let pairs = |indexes: Range<usize>| {
             let own = move |index: usize| bases.get(index.checked_add_signed(offset - FLANK as isize)?);
             indexes
@@ -210,14 +213,22 @@ impl Fit {
         let errors = |indexes| pairs(indexes).filter(|(own, wanted)| own != wanted).count();
         let (end, compared, all) =
             (haplotype.len() - FLANK, pairs(0..haplotype.len()).count(), errors(0..haplotype.len()));
+        let have = |parts: [Range<usize>; 2], count| {
+            parts.into_iter().all(|part| pairs(part).take(count).count() == count)
+        };
+        let flanks = || [0..FLANK, end..end + FLANK];
+        let crosses = |junction: usize| {
+            let middle = (junction + FLANK).saturating_add_signed(-offset).min(haplotype.len());
+            have(flanks(), SPLICED_MIN)
+                || all == 0 && have([0..middle, middle..haplotype.len()], COMPARED_MIN)
+        };
         let is_whole = offset > 0
             && offset.unsigned_abs() + end - FLANK < bases.len()
             && all <= compared / FLANK_BASES_PER_ERROR
             && errors(FLANK..end) <= (end - FLANK) / BASES_PER_ERROR
             && errors(FLANK - NEAR..FLANK) + errors(end..end + NEAR) == 0
-            && [0..FLANK, end..end + FLANK]
-                .into_iter()
-                .all(|flank| pairs(flank).take(flank_min).count() == flank_min);
+            && have(flanks(), 1)
+            && junction.is_none_or(crosses);
         (compared >= COMPARED_MIN).then_some(Self { errors: all, is_whole })
     }
 }
@@ -278,6 +289,16 @@ mod tests {
         let expected = [Seen::Allele(1), Seen::Unclear, Seen::Allele(0)];
         check("ATTCGCC,ATGG", &[invented.clone(), real, whole], &expected);
         check("ATTCGCC,ATGG", &[invented], &[Seen::Unclear]);
+    }
+
+    #[test]
+    fn an_invented_intron_is_crossed_if_many_bases_agree_on_both_of_its_sides() {
+        let spliced = |cigar, bases: &str| (0, cigar, format!("{BEFORE}A{bases}"));
+        let whole = (0, "65M", format!("{BEFORE}A{AFTER}"));
+        let invented = spliced("33M900N7M6S", "CTGGCATAGAGTC");
+        let (short, other) = (spliced("35M900N9M", "CTGGCATAGAG"), spliced("33M900N13M", "CTGGCTTAGAGTC"));
+        let expected = [Seen::Allele(1), Seen::Unclear, Seen::Unclear, Seen::Allele(0)];
+        check("A,ACTGGCATAGA", &[invented, short, other, whole], &expected);
     }
 
     #[test]

@@ -217,9 +217,14 @@ impl Provider {
         let Some(endpoint) = &known.discovery.userinfo_endpoint else { return Ok(None) };
         let (url, status, body) =
             send(self.client.get(protected(endpoint)?).bearer_auth(access_token)).await?;
-        match status.is_server_error() || status == StatusCode::TOO_MANY_REQUESTS {
-            true => Err(unexpected(&url, status)),
-            false => Ok(serde_json::from_slice(&body).ok().filter(|_| status.is_success())),
+        match status {
+            _ if status.is_success() => {
+                serde_json::from_slice(&body).map_err(|_| format!("`{url}` does not respond in plain JSON"))
+            }
+            _ if status.is_server_error() || status == StatusCode::TOO_MANY_REQUESTS => {
+                Err(unexpected(&url, status))
+            }
+            _ => Ok(None),
         }
     }
 }
