@@ -6,6 +6,7 @@ ARG BINARIES=build
 FROM node:26-bookworm-slim AS page
 WORKDIR /page
 COPY page .
+COPY docs /docs
 RUN npm ci --omit=dev --ignore-scripts && npm run build
 
 FROM rust:1.100-bookworm AS build

@@ -72,6 +72,11 @@ fn build(copy: &Path) -> io::Result<PathBuf> {
         println!("cargo::rerun-if-changed={}", source.display());
         replace(&copy.join(name), &source)?;
     }
+    // The page has the manual. In daily work, a change of that should not build the programs again.
+    if env::var("PROFILE").is_ok_and(|profile| profile == "release") {
+        println!("cargo::rerun-if-changed=../docs");
+    }
+    replace(&copy.with_file_name("docs"), Path::new("../docs"))?;
     let (lock, installed) = (fs::read(copy.join("package-lock.json"))?, copy.join("node_modules/.installed"));
     if fs::read(&installed).ok().as_ref() != Some(&lock) {
         // Without a network, npm would try for minutes.

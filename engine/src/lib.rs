@@ -49,6 +49,8 @@ pub use genomdb_executor::SYSTEM_DATASET;
 #[doc(hidden)]
 pub use genomdb_executor::duration;
 pub use genomdb_executor::{ByteCount, Config as ExecutorConfig, HostFunction};
+#[doc(hidden)]
+pub use genomdb_genome::{Locus, contig_spellings};
 /// Words, spans and carets, for programs that show a text to its writer.
 pub use genomdb_grammar as grammar;
 pub use genomdb_loader::{CancelToken, FileLoad, LoadError, LoadReport, Phase as LoadPhase, Progress};

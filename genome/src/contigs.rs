@@ -105,10 +105,7 @@ impl Contigs {
         if self.id(name).is_some() {
             return None;
         }
-        let key = [alias_key(name)];
-        let keys = if key == [MITOCHONDRION[0]] { MITOCHONDRION.as_slice() } else { &key };
-        let spellings = keys.iter().flat_map(|key| PREFIXES.map(|prefix| [prefix, key].concat()));
-        let mut found = spellings.filter_map(|spelling| self.id(&spelling));
+        let mut found = contig_spellings(name).into_iter().filter_map(|spelling| self.id(&spelling));
         self.get(found.next().filter(|_| found.next().is_none())?)
     }
 
@@ -149,6 +146,15 @@ const PREFIXES: [&str; 4] = ["chr", "Chr", "CHR", ""];
 
 /// The names of the mitochondrial genome at UCSC, Ensembl, SGD, TAIR, WormBase and FlyBase, without a prefix.
 const MITOCHONDRION: [&str; 7] = ["MT", "M", "Mito", "mt", "Mt", "MtDNA", "mitochondrion_genome"];
+
+/// Returns the name of a contig, followed by its usual aliases.
+#[doc(hidden)]
+pub fn contig_spellings(name: &str) -> Vec<String> {
+    let key = [alias_key(name)];
+    let keys = if key == [MITOCHONDRION[0]] { MITOCHONDRION.as_slice() } else { &key };
+    let aliases = keys.iter().flat_map(|key| PREFIXES.map(|prefix| [prefix, key].concat()));
+    std::iter::once(name.to_owned()).chain(aliases.filter(|alias| alias != name)).collect()
+}
 
 /// Returns the part of a contig's name that its usual aliases share.
 ///

@@ -21,6 +21,7 @@ mod header_line;
 mod interval;
 mod karyotype;
 mod line;
+mod locus;
 pub mod masked;
 pub mod notes;
 mod other_names;
@@ -33,12 +34,14 @@ pub mod schema;
 pub mod variant;
 
 pub use arena::{Arena, Head};
-pub use contigs::{Contig, ContigId, Contigs, ContigsError, alias_key};
+pub use contigs::{Contig, ContigId, Contigs, ContigsError, alias_key, contig_spellings};
 pub use decimal::{decimal_word, put_decimal, put_integer};
 pub use header_line::header_lines;
 pub use interval::{Interval, InvertedInterval};
 pub use karyotype::{Karyotype, ParseKaryotypeError};
 pub use line::{Line, LineHead, Lines};
+#[doc(hidden)]
+pub use locus::Locus;
 pub use other_names::other_names;
 pub use position::{OutOfRange, Position};
 pub use region::{ParseRegionError, Region};

@@ -1,9 +1,10 @@
-// Builds the page into dist/: index.html, and files with a digest of their bytes in their names.
+// Builds the page into dist/: index.html, the manual, and files with a digest of their bytes in their names.
 
 import { createHash } from "node:crypto";
 import { readdirSync, readFileSync, rmSync, writeFileSync } from "node:fs";
 import { build } from "esbuild";
 import { patchedIgv } from "./igv.js";
+import { writeManual } from "./manual.js";
 
 rmSync("dist", { recursive: true, force: true });
 const { metafile } = await build({
@@ -13,7 +14,7 @@ const { metafile } = await build({
   chunkNames: "[name]-[hash]",
   loader: { ".svg": "copy" },
   format: "esm",
-  target: "es2023",
+  target: "es2024",
   bundle: true,
   splitting: true,
   minify: true,
@@ -31,6 +32,8 @@ writeFileSync(
   "dist/index.html",
   html.replace(/"\.\/(\w+)\.\w+"/g, (_, stem) => `"page/${built(stem)}"`),
 );
+
+writeManual(`<link rel="stylesheet" href="${built("style")}"><link rel="icon" href="${built("icon")}">`);
 
 /**
  * Returns the name of the file that was built from an entry point.

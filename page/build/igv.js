@@ -1,5 +1,5 @@
-// Changes to igv.js while it is bundled: names from users' files stay text, no style is inline, and no other
-// server is asked.
+// Changes to igv.js while it is bundled: names from users' files stay text, no style is inline, no other
+// server is asked, and nothing that differs looks the same.
 
 import { readFileSync } from "node:fs";
 import { resolve } from "node:path";
@@ -17,6 +17,13 @@ const PATCHES = [
   ['alternateBases.replace("<", "&lt;")', "alternateBases"],
   // A click on a mismatch would send the variant to NCBI; no option turns that off.
   ["await ClinVar.getClinVarURL(hgvsNotation)", "null"],
+  // The genotype 1/2 would look like 1/1.
+  [
+    "context.fillStyle = this.homvarColor;",
+    "context.fillStyle = new Set(call.genotype).size > 1 ? this.config.mixedvarColor : this.homvarColor;",
+  ],
+  // A peak that is narrower than a pixel would fade.
+  ["const width = rectEnd - x;", "const width = Math.max(rectEnd - x, 1);"],
   // Style elements for the whole document, which do not reach into igv's shadow root anyway.
   ["document.documentElement.firstElementChild.appendChild(style);", ""],
   ['if (!stylesheetExists("circular-view.css"))', "if (false)"],

@@ -106,6 +106,9 @@ function Header({ user, view }: { user: User | undefined; view: View }): VNode {
             </button>
           </>
         )}
+        <a href="page/manual.guides.web-ui.html" target="_blank" rel="noopener">
+          Manual
+        </a>
         <Theme />
       </div>
     </header>

@@ -28,6 +28,16 @@ export function subquery(query: string): string {
   return `(${query}\n)`;
 }
 
+/**
+ * Takes the LIMIT off a query whose rows have no order, so that it only cuts them short. A filter, a profile and an
+ * order then apply to all of them, and `clause` cuts their result.
+ */
+export function withoutLimit(query: string): { all: string; clause: string; limit?: number } {
+  const [, all, limit] = /^(.*\S)\s+LIMIT\s+(\d+)\s*$/is.exec(query) ?? [];
+  if (!all || /--.*$|\bORDER\s+BY\b|\bOFFSET\b/i.test(all)) return { all: query, clause: "" };
+  return { all, clause: ` LIMIT ${limit}`, limit: Number(limit) };
+}
+
 /** Returns a query as a table whose columns are `c0`, `c1`, …: their own names may repeat. */
 export function numbered(query: string, columns: number): string {
   return `${subquery(query)} AS result (${Array.from({ length: columns }, (_, index) => `c${index}`)})`;

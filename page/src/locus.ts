@@ -3,6 +3,7 @@
 import { hasColumns } from "./catalog";
 import { number } from "./format";
 import type { Column, Row } from "./rows";
+import { api, data, type Schemas } from "./server";
 
 export interface Locus {
   chr: string;
@@ -14,13 +15,9 @@ export function locusText({ chr, start, end }: Locus): string {
   return `${chr}:${number(start + 1)}-${number(end)}`;
 }
 
-/** Reads `chr1:1,000-2,000`, or `chr1:1000` for the bases around one. The name may have colons. */
-export function parseLocus(text: string): Locus | undefined {
-  const [, chr, first, last] = /^(.+):\s*(\d[\d,_]*)(?:\s*[-–]\s*(\d[\d,_]*))?$/s.exec(text) ?? [];
-  if (!chr || !first) return undefined;
-  const read = (digits: string): number => Number(digits.replace(/\D/g, ""));
-  const locus = { chr, start: Math.max(read(first) - 1, 0), end: read(last ?? first) };
-  return last ? locus : withMargin(locus);
+/** Asks the server what a typed text means. */
+export function readingsOf(text: string): Promise<Schemas["Readings"]> {
+  return data(api.GET("/v1/locus", { params: { query: { text } } }));
 }
 
 export function withMargin({ chr, start, end }: Locus): Locus {
@@ -38,9 +35,16 @@ export function rowLocus({ chrom, start, end, pos }: Row): Locus | undefined {
   return { chr: chrom, start: first, end: Math.max(Number(end) || 0, first + 1) };
 }
 
-/** Returns the names that a contig may have in another file, its own first: `chr1` is `1`, and `chrM` is `MT`. */
-export function spellings(chr: string): string[] {
-  const bare = chr.replace(/^chr/, "");
-  const names = bare === "M" || bare === "MT" ? ["M", "MT"] : [bare];
-  return [...new Set([chr, ...names.flatMap((name) => [name, `chr${name}`])])];
+/** Returns the parameters of the genome browser that show a locus with a margin, and mark it. */
+export function marked(locus: Locus): { locus: string; mark: string } {
+  return { locus: locusText(withMargin(locus)), mark: locusText(locus) };
+}
+
+const knownSpellings = new Map<string, string[]>();
+
+/** Returns the names that a contig may have in another file, its own first. */
+export async function spellings(chr: string): Promise<string[]> {
+  const names = knownSpellings.get(chr) ?? (await readingsOf(chr)).spellings;
+  knownSpellings.set(chr, names);
+  return names;
 }

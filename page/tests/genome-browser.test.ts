@@ -223,7 +223,7 @@ test("igv.js as it is published reads the header and the reads of the file", asy
 
 test("lines of GFF3 and blocks of BED become exons", () => {
   const line = (type: string | null, start: number, end: number, attributes: string) => ({
-    row: { type, attributes },
+    row: { type, attributes, gene: type === "gene" ? "G" : null },
     feature: { chr: "1", start, end },
   });
   const models = geneModels([

@@ -62,7 +62,7 @@ test("values are shown as the server has them", async ({ page, node }) => {
     page,
     `SELECT 9007199254740993, 'NaN'::double, 1.10::decimal(30, 2), '', NULL::int, E'"a",\\nb', [1, 2]`,
   );
-  await expect(cells(page, 0)).toHaveText(["9007199254740993", "NaN", "1.10", "", "NULL", '"a",↵b', "[1,2]"]);
+  await expect(cells(page, 0)).toHaveText(["9007199254740993", "NaN", "1.10", "", "NULL", '"a",↵b', "1, 2"]);
   await run(page, "VALUES (NULL), (5), (NULL)");
   await expect(page.locator(".grid td")).toHaveText(["NULL", "5", "NULL"]);
   await run(page, "SELECT * FROM reads WHERE false");
@@ -201,7 +201,7 @@ test("a download that fails after its first rows shows the error", async ({ page
   await expect(page.getByRole("status")).toContainText(/^70,000 rows/);
   await button(page, "Download").click();
   await button(page, "BED").click();
-  await expect(page.getByRole("alert")).toContainText(/download of result.bed failed.*negative position/);
+  await expect(page.getByRole("alert")).toContainText(/download of \S+.bed failed.*negative position/);
   await page.screenshot({ path: "test-results/views/failed-download.png" });
 });
 

@@ -64,9 +64,9 @@ test("the variants of a real gene have the frequencies and carriers of bcftools"
     .entries()) {
     const frequency = Number(((calls.join().split("1").length - 1) / (2 * calls.length)).toFixed(6));
     const carriers = calls.filter((call) => call.includes("1")).length;
-    await expect(cells(page, row).nth(1)).toHaveText(`${pos}`);
+    await expect(cells(page, row).nth(2)).toHaveText(`${pos}`);
     const shown = await cells(page, row).allTextContents();
-    expect(shown.slice(5, 7).map(Number)).toEqual([frequency, carriers]);
+    expect(shown.slice(6, 8).map(Number)).toEqual([frequency, carriers]);
   }
   await expect(editor(page)).toContainText(region);
   await shot(page, "gene");
@@ -93,11 +93,11 @@ test("the variants of a gene have the consequences that VEP wrote", async ({ pag
   await expect(page.getByRole("status")).toContainText(`${variants.length} rows`);
   for (let row = 0; row < 8; row += 1) {
     await expect(cells(page, row).last()).toContainText("_");
-    const [, pos, , , alt, shown] = await cells(page, row).allTextContents();
+    const [, , pos, , , alt, shown] = await cells(page, row).allTextContents();
     const [, , csq = ""] = variants.find((own) => own[0] === pos && own[1] === alt) ?? [];
     const entries = csq.split(",").map((entry) => entry.split("|"));
     const effects = entries.map(([, effect, , gene]) =>
-      gene && gene !== "SOD1" ? `${effect} of ${gene.toUpperCase()}` : effect,
+      gene && gene !== "SOD1" ? `${effect} of ${gene}` : effect,
     );
     expect(shown).toBe([...new Set(effects)].join(", "));
   }
@@ -110,8 +110,8 @@ test("a click on a carrier shows its reads", async ({ page, node }) => {
   await page.getByRole("grid").getByRole("link", { name: "NA12878" }).click();
   await expect(locusField(page)).toHaveValue("chr11:5,012,950-5,013,050");
   const reads = node.run("samtools", "view", "-c", "-F4", BAM, "11:5012950-5013050").trim();
-  await expect(tracks(page).getByRole("link")).toHaveText(`${reads} mapped reads`);
-  await expect(tracks(page)).toContainText("WHERE sample = 'NA12878'");
+  await expect(tracks(page).getByRole("link").last()).toHaveText(`${reads} mapped reads`);
+  await expect(page.locator(".igv-track-label").last()).toHaveText("NA12878 · reads");
 });
 
 test("the SNP of the example is drawn without a reference", async ({ page, node }) => {

@@ -48,6 +48,7 @@ mod kv;
 mod limits;
 mod listen;
 mod load;
+mod locus;
 mod metrics;
 mod oidc;
 mod on_behalf;
@@ -283,6 +284,14 @@ struct App {
 #[derive(Clone, Copy, Debug)]
 struct Unpacked;
 
+/// Tells nginx not to hold back the lines of a response either.
+async fn unbuffered(mut response: axum::response::Response) -> axum::response::Response {
+    if response.extensions().get::<Unpacked>().is_some() {
+        response.headers_mut().insert("x-accel-buffering", header::HeaderValue::from_static("no"));
+    }
+    response
+}
+
 /// Returns whether a response may be compressed. One with an ETag may not: that is a digest of the stored
 /// bytes.
 fn may_be_packed(_: StatusCode, _: Version, headers: &HeaderMap, extensions: &Extensions) -> bool {
@@ -306,6 +315,7 @@ fn router(app: App, gate: Gate) -> Router {
         .layer(DefaultBodyLimit::max(BODY_BYTES_MAX))
         .layer(middleware::from_fn(request_body::refuse_part))
         .layer(middleware::map_response(problem::instead_of_text))
+        .layer(middleware::map_response(unbuffered))
         // For clients that take gzip; gRPC has a compression of its own.
         .layer(CompressionLayer::new().compress_when(DefaultPredicate::new().and(may_be_packed)))
         .layer(middleware::from_fn_with_state(app.clone(), admission::admit))
@@ -330,6 +340,7 @@ fn routes() -> OpenApiRouter<App> {
         .routes(routes!(downloads::download))
         .routes(routes!(editor::complete))
         .routes(routes!(editor::check_script))
+        .routes(routes!(locus::read_locus))
         .routes(routes!(graphql::graphql))
         .routes(routes!(user::user))
         .routes(routes!(oidc::routes::login_settings))

@@ -167,6 +167,8 @@ impl World {
 
     /// Sends rows as Flight SQL does, with the columns in reverse order and with the types of a data frame.
     fn append(&mut self, name: &str, rows: &[Row]) -> Outcome {
+        let columns = self.database.run(&format!("DESCRIBE {name}"))?;
+        let label = columns.get(3).and_then(|row| row.split(',').next()).ok_or("no fourth column")?;
         let extra = if self.table(name).has_extra { "extra, " } else { "" };
         let values = rows.iter().map(|row| {
             format!(
@@ -180,7 +182,7 @@ impl World {
         });
         let values = Vec::from_iter(values).join(", ");
         let query = format!(
-            "SELECT {extra}label, day, flag, id FROM (VALUES {values}) v (extra, label, day, flag, id)"
+            "SELECT {extra}label AS {label}, day, flag, id FROM (VALUES {values}) v (extra, label, day, flag, id)"
         );
         self.log.push(format!("-- append to {name}: {query}"));
         self.database.append(name, &query)

@@ -127,6 +127,7 @@ def http_requests(node):
         "GET /htsget/{records}/service-info": [({"records": "reads"}, {})],
         "GET /htsget/{records}/{id}": [(path, {}) for path in htsget],
         "POST /htsget/{records}/{id}": [(path, {"json": {"class": "header"}}) for path in htsget],
+        "GET /v1/locus": [({}, {"params": {"text": "c:1-9"}})],
         "POST /v1/check": bodies({"query": "FROM sekret_reads"}),
         "POST /v1/complete": bodies(
             {"query": "SELECT * FROM "}, {"query": "SELECT 1 WHERE interval INTERSECTS '"}

@@ -4,6 +4,7 @@ mod canvas;
 mod chart;
 mod picture;
 mod text;
+mod track;
 
 use std::path::Path;
 

@@ -1,6 +1,6 @@
 //! A result as a box that fits on a screen; the rest is left out and counted.
 
-use std::{collections::VecDeque, io::Write};
+use std::{cmp::Reverse, collections::VecDeque, io::Write};
 
 use arrow::{
     array::RecordBatch,
@@ -25,6 +25,9 @@ pub struct Screen {
 const CELL_WIDTH_MIN: usize = 8;
 /// The sign for characters, rows or columns that are left out.
 const LEFT_OUT: &str = "…";
+
+/// The columns that name a variant on its contig.
+const VARIANT: [&str; 3] = ["pos", "ref", "alt"];
 
 /// Writes one result as a box, and keeps only the rows that will be shown.
 pub struct ScreenWriter<W: Write> {
@@ -52,14 +55,17 @@ impl<W: Write> ScreenWriter<W> {
         self.first.iter().chain(&self.last)
     }
 
-    fn footer(&self) -> String {
-        let count = vertical::count(self.rows);
-        match self.is_elided() {
-            false => count,
+    fn footer(&self, hidden_columns: usize) -> String {
+        let rows = match self.is_elided() {
+            false => vertical::count(self.rows),
             true => {
                 let shown = self.first.len() + self.last.len();
                 format!("{LEFT_OUT} {} rows, {shown} shown; \\pset maxrows 0 shows all", self.rows)
             }
+        };
+        match (hidden_columns, self.schema.fields().len()) {
+            (0, _) => rows,
+            (hidden, all) => format!("{rows}\n{LEFT_OUT} {hidden} of {all} columns hidden; \\x shows all"),
         }
     }
 
@@ -120,15 +126,18 @@ impl<W: Write + Send> ResultWriter for ScreenWriter<W> {
     fn finish(mut self: Box<Self>) -> Result<(), OutputError> {
         let layout = Layout::new(&self.schema, self.shown());
         let is_wide = layout.width() > self.screen.width_max;
+        let mut hidden_columns = 0;
         if is_wide && self.screen.vertical_when_wide {
             self.draw_vertical()?;
         } else {
             // A plan has lines of its own; cut, they would say nothing.
             let is_text = self.shown().flatten().any(|cell| cell.contains('\n'));
             let layout = if is_wide && !is_text { layout.fitted(self.screen.width_max) } else { layout };
+            hidden_columns =
+                self.schema.fields().len() - layout.columns.iter().filter_map(|own| own.index).count();
             self.draw_box(layout)?;
         }
-        let footer = self.footer();
+        let footer = self.footer(hidden_columns);
         writeln!(self.output, "{footer}")?;
         Ok(self.output.flush()?)
     }
@@ -146,6 +155,29 @@ struct Column {
     /// A column of numbers is never narrower than they are.
     width_min: usize,
     is_number: bool,
+    need: Need,
+}
+
+/// The order in which columns are left out.
+#[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
+enum Need {
+    /// Other columns have the same information.
+    Redundant,
+    Usual,
+    /// The column says which variant the row is.
+    Variant,
+}
+
+impl Need {
+    fn of(name: &str, schema: &SchemaRef) -> Self {
+        let has = |name: &str| schema.index_of(name).is_ok();
+        match name {
+            _ if !VARIANT.into_iter().all(has) => Self::Usual,
+            "start" | "end" => Self::Redundant,
+            _ if VARIANT.contains(&name) || name == "chrom" => Self::Variant,
+            _ => Self::Usual,
+        }
+    }
 }
 
 impl Layout {
@@ -156,6 +188,7 @@ impl Layout {
                 index: Some(index),
                 width: field.name().width().max(1),
                 width_min: CELL_WIDTH_MIN,
+                need: Need::of(field.name(), schema),
                 is_number: match field.data_type() {
                     DataType::Dictionary(_, values) => values.is_numeric(),
                     other => other.is_numeric(),
@@ -198,17 +231,24 @@ impl Layout {
                 (column.width, over) = (widest - 1, over.saturating_sub(1));
             }
         }
-        if self.width() > width_max && self.columns.len() > 2 {
-            let left_out = Column { index: None, width: LEFT_OUT.width(), width_min: 0, is_number: false };
-            let middle = self.columns.len() / 2;
-            self.columns.insert(middle, left_out);
-            while self.width() > width_max && self.columns.len() > 3 {
-                let at = self.columns.iter().position(|column| column.index.is_none()).unwrap_or_default();
-                // Columns are taken from the longer side, so that the first and the last stay.
-                let gone = if at > self.columns.len() - 1 - at { at - 1 } else { at + 1 };
-                self.columns.remove(gone);
-            }
+        if self.width() <= width_max || self.columns.len() <= 2 {
+            return self;
         }
+        let (all, sign_width) = (self.columns.len(), LEFT_OUT.width());
+        // The first and the last column stay longest.
+        let rank = |column: &Column| {
+            let index = column.index.unwrap_or_default();
+            (column.need, Reverse(index.min(all - 1 - index)), index)
+        };
+        let mut gap = all;
+        while self.width() + sign_width + 3 > width_max && self.columns.len() > 2 {
+            let least = self.columns.iter().enumerate().min_by_key(|(_, column)| rank(column));
+            gap = least.map_or(0, |(at, _)| at);
+            self.columns.remove(gap);
+        }
+        let sign =
+            Column { index: None, width: sign_width, width_min: 0, is_number: false, need: Need::Usual };
+        self.columns.insert(gap, sign);
         self
     }
 

@@ -112,18 +112,20 @@ impl<'a> Ancestry<'a> {
     }
 }
 
-/// Returns the IDs and names that a feature's own attributes give to its gene.
+/// Returns the names and then the IDs that a feature's own attributes give to its gene; the first is the one to show.
 #[doc(hidden)]
 pub fn gene_names<'a>(
     kind: &str,
     attributes: impl Iterator<Item = (&'a str, &'a str)>,
 ) -> impl Iterator<Item = &'a str> {
-    let own: &[&str] = if is_gene(kind) { &["ID", "Name"] } else { &[] };
-    attributes
-        .filter(move |(key, value)| {
-            !value.is_empty() && [&GENE_IDS[..], &GENE_NAMES, own].iter().any(|keys| keys.contains(key))
-        })
-        .map(|(_, value)| value)
+    let [usual, others @ ..] = GENE_NAMES;
+    let own = |key| is_gene(kind).then_some(key);
+    let keys = || [usual].into_iter().chain(own("Name")).chain(others).chain(GENE_IDS).chain(own("ID"));
+    let given = attributes.filter(|(_, value)| !value.is_empty());
+    let mut found =
+        Vec::from_iter(given.filter_map(|(key, value)| Some((keys().position(|own| own == key)?, value))));
+    found.sort_by_key(|(rank, _)| *rank);
+    found.into_iter().map(|(_, value)| value)
 }
 
 #[cfg(test)]

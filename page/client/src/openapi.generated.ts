@@ -611,6 +611,23 @@ export interface paths {
         patch?: never;
         trace?: never;
     };
+    "/v1/locus": {
+        parameters: {
+            query?: never;
+            header?: never;
+            path?: never;
+            cookie?: never;
+        };
+        /** Reads a region, a position, cells of a BED or a VCF, or the ID of a variant such as `1-10500-A-G`. */
+        get: operations["read_locus"];
+        put?: never;
+        post?: never;
+        delete?: never;
+        options?: never;
+        head?: never;
+        patch?: never;
+        trace?: never;
+    };
     "/v1/login": {
         parameters: {
             query?: never;
@@ -923,6 +940,16 @@ export interface components {
             names: components["schemas"]["Completion"][];
             /** @description Start of the text that a name replaces, as a byte offset. */
             offset: number;
+        };
+        /** @description An interval, 0-based and half-open. */
+        Coordinates: {
+            chrom: string;
+            /** Format: int64 */
+            end: number;
+            /** @description Whether the text names a position or a variant, and not a range. */
+            is_site: boolean;
+            /** Format: int64 */
+            start: number;
         };
         /** @description A counter. */
         Counter: {
@@ -1466,6 +1493,14 @@ export interface components {
         Ranges: {
             /** @description The ranges, ordered by their keys. */
             ranges: components["schemas"]["Range"][];
+        };
+        /** @description The two ways to read a text. */
+        Readings: {
+            locus?: components["schemas"]["Coordinates"] | null;
+            /** @description The reason why its coordinates are no interval. */
+            mistake?: string | null;
+            /** @description The text as the name of a contig, followed by the aliases that other files may have for it. */
+            spellings: string[];
         };
         /** @description One replica of a range. */
         Replica: {
@@ -5982,6 +6017,123 @@ export interface operations {
             /** @description The disk is full. */
             507: {
                 headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/problem+json": components["schemas"]["Problem"];
+                };
+            };
+        };
+    };
+    read_locus: {
+        parameters: {
+            query: {
+                /** @description What a person has typed or pasted. */
+                text: string;
+            };
+            header?: never;
+            path?: never;
+            cookie?: never;
+        };
+        requestBody?: never;
+        responses: {
+            /** @description Its meanings. */
+            200: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/json": components["schemas"]["Readings"];
+                };
+            };
+            /** @description The request is invalid. */
+            400: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/problem+json": components["schemas"]["Problem"];
+                };
+            };
+            /** @description The request has no valid token. */
+            401: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/problem+json": components["schemas"]["Problem"];
+                };
+            };
+            /** @description The request is not allowed. */
+            403: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/problem+json": components["schemas"]["Problem"];
+                };
+            };
+            /** @description The named object does not exist. */
+            404: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/problem+json": components["schemas"]["Problem"];
+                };
+            };
+            /** @description The request conflicts with the present state. */
+            409: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/problem+json": components["schemas"]["Problem"];
+                };
+            };
+            /** @description The request is too large. */
+            413: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/problem+json": components["schemas"]["Problem"];
+                };
+            };
+            /** @description The media type of the request is not supported. */
+            415: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/problem+json": components["schemas"]["Problem"];
+                };
+            };
+            /** @description A quota is used up, too many queries are queued, or the running ones hold all memory; try again. */
+            429: {
+                headers: {
+                    /** @description Seconds to wait. */
+                    "Retry-After"?: number;
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/problem+json": components["schemas"]["Problem"];
+                };
+            };
+            /** @description Internal Server Error */
+            500: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/problem+json": components["schemas"]["Problem"];
+                };
+            };
+            /** @description The cluster does not respond, or has no capacity left; try again. */
+            503: {
+                headers: {
+                    /** @description Seconds to wait. */
+                    "Retry-After"?: number;
                     [name: string]: unknown;
                 };
                 content: {

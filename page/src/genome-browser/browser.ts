@@ -2,26 +2,32 @@
 
 import { columnsOf, recordsOf } from "../catalog";
 import { visible } from "../control-characters";
-import { count, number } from "../format";
 import { type Locus, locusText } from "../locus";
 import type { Column } from "../rows";
 import { detailsOf } from "../server";
 import type { Field } from "../ui/dialog";
-import { contigsOf, fetchBases, referenceContig } from "./contigs";
+import { type Contig, contigsOf, fetchBases, referenceContig } from "./contigs";
 import { expireReads, recordTrack } from "./htsget";
-import { type Igv, type IgvTrack, singleReads } from "./igv";
+import type { Igv, IgvTrack } from "./igv";
 import { bounds, intervalTrack, within } from "./intervals";
+import type { Scene } from "./scene";
+import { content, lacksBases } from "./summary";
 import type { Track } from "./tracks";
 
 /** The length of a contig whose tables know none. */
 const LENGTH_MAX = 2 ** 31 - 1;
 const SAMPLE_NAMES_PX_MAX = 200;
+/** The heights of a track of reads: alone, and at least if several share the window. */
+const [READS_PX, READS_PX_MIN] = [380, 100];
 
 /** The content of a track in words, with the query for its rows. */
 export interface Summary {
   track: Track;
   words: string;
   query: string;
+  hasGenotypes: boolean;
+  /** Whether it has reads whose mismatches cannot be drawn. */
+  lacksBases: boolean;
 }
 
 export interface Listeners {
@@ -42,7 +48,7 @@ export class GenomeBrowser {
   private readonly drawn = new Map<string, Drawn>();
   /** Ends the requests of each track that is wanted. */
   private readonly requests = new Map<string, AbortController>();
-  private tracks: Track[] = [];
+  private scene: Scene = { shown: [], all: [] };
   /** igv.js cannot take a change while it carries out another. */
   private queue: Promise<unknown> = Promise.resolve();
   private isChanging = false;
@@ -50,16 +56,20 @@ export class GenomeBrowser {
 
   constructor(
     private readonly igv: Igv,
+    private readonly host: HTMLElement,
     private readonly listeners: Listeners,
   ) {
     igv.sampleNameViewportWidth = 0;
     igv.genome.sequence = {
-      getSequence: (chr, start, end) => fetchBases(this.tracks, chr, start, end),
+      getSequence: async (chr, start, end) => fetchBases(await this.reference(chr), start, end),
       getSequenceRecord: async (chr) => {
-        const lengths = (await contigsOf(this.tracks, chr)).map(({ length }) => length ?? 0);
+        const lengths = (await contigsOf(this.scene.shown, chr)).map(({ length }) => length ?? 0);
         return { bpLength: Math.max(0, ...lengths) || LENGTH_MAX };
       },
     };
+    // The contig of a mate has not been shown yet.
+    const known = igv.genome.getChromosome.bind(igv.genome);
+    igv.genome.getChromosome = (name) => known(name) ?? { name, order: 0, bpLength: LENGTH_MAX };
     // The dialogs of igv.js would read names, tags and errors as HTML.
     igv.alert.present = (error) => listeners.onMessage(detailsOf(error).detail);
     igv.on("trackclick", (track, entries = []) => {
@@ -71,7 +81,7 @@ export class GenomeBrowser {
     });
     igv.on("featuresloaded", () => {
       for (const { igvTrack } of this.drawn.values()) expireReads(igvTrack);
-      if (!this.isChanging) this.report();
+      if (!this.isChanging) this.report().catch(igv.alert.present);
     });
     igv.on("locuschange", () => {
       clearTimeout(this.settling);
@@ -80,22 +90,31 @@ export class GenomeBrowser {
   }
 
   /** Shows tracks at a locus, unless `signal` has aborted the request before its turn. */
-  show(tracks: Track[], locus: Locus, signal: AbortSignal): Promise<void> {
+  show(scene: Scene, locus: Locus, signal: AbortSignal): Promise<void> {
     // A slow track that is no longer wanted must not hold up the queue.
-    for (const [known, requests] of this.requests) if (!tracks.map(key).includes(known)) requests.abort();
+    for (const [known, requests] of this.requests)
+      if (!scene.shown.map(key).includes(known)) requests.abort();
     const shown = this.queue.then(async () => {
       if (signal.aborted) return;
       this.isChanging = true;
-      await this.change(tracks, locus).finally(() => {
+      await this.change(scene, locus).finally(() => {
         this.isChanging = false;
       });
-      this.report();
+      await this.report();
     });
     this.queue = shown.catch(() => {});
     return shown;
   }
 
-  private async change(tracks: Track[], locus: Locus): Promise<void> {
+  private reference(chr: string): Promise<Contig | undefined> {
+    return referenceContig(this.scene.shown, this.scene.all, chr);
+  }
+
+  private async change(scene: Scene, locus: Locus): Promise<void> {
+    const [tracks, hasSameMark] = [
+      scene.shown,
+      JSON.stringify(scene.mark) === JSON.stringify(this.scene.mark),
+    ];
     const gone = [...this.requests].filter(([, { signal }]) => signal.aborted);
     for (const [known] of gone) {
       const drawn = this.drawn.get(known);
@@ -104,9 +123,9 @@ export class GenomeBrowser {
       this.requests.delete(known);
     }
     const added = tracks.filter((track) => !this.drawn.has(key(track)));
-    this.tracks = tracks;
+    this.scene = scene;
     this.listeners.onMessage(undefined);
-    if (!gone.length && !added.length && locusText(locus) === locusText(this.locus())) return;
+    if (!gone.length && !added.length && hasSameMark && locusText(locus) === locusText(this.locus())) return;
     await Promise.all(
       added.map(async (track) => {
         const requests = new AbortController();
@@ -129,7 +148,37 @@ export class GenomeBrowser {
     // Other tracks may give the contig another length.
     this.igv.genome.chromosomes.delete(locus.chr);
     await this.igv.genome.loadChromosome(locus.chr);
+    this.igv.clearROIs();
+    const reads = [...this.drawn.values()]
+      .map(({ igvTrack }) => igvTrack)
+      .filter(({ type }) => type === "alignment");
+    // The reads that differ at the mark come first, so that a low track shows them.
+    const sort = scene.mark && {
+      chr: scene.mark.chr,
+      position: scene.mark.start,
+      option: "BASE",
+      direction: true,
+    };
+    for (const track of reads) track.sortObject = sort;
     await this.igv.updateLoci([locus]);
+    if (gone.length || added.length) this.fitReads(reads);
+    if (scene.mark)
+      await this.igv.loadROI([{ color: "rgba(230,159,0,0.18)", features: [{ ...scene.mark }] }]);
+  }
+
+  /** Shares the rest of the window among several tracks of reads. */
+  private fitReads(reads: IgvTrack[]): void {
+    const below = innerHeight - this.host.getBoundingClientRect().bottom - 32;
+    const room = reads.reduce((sum, { height }) => sum + height, below);
+    const isShared = reads.length > 1;
+    const px = isShared
+      ? Math.min(Math.max(Math.floor(room / reads.length), READS_PX_MIN), READS_PX)
+      : READS_PX;
+    for (const track of reads.filter(({ height }) => height !== px)) {
+      track.coverageTrackHeight = isShared ? 36 : 50;
+      if (track.alignmentTrack) track.alignmentTrack.alignmentRowHeight = isShared ? 6 : 10;
+      track.trackView?.setTrackHeight(px, true);
+    }
   }
 
   /** Gives the names of samples their room beside the tracks; igv.js itself would move the view for it. */
@@ -143,7 +192,8 @@ export class GenomeBrowser {
   }
 
   private async create(track: Track, columns: Column[], signal: AbortSignal): Promise<IgvTrack> {
-    const common = { name: visible(track.label), removable: false, searchable: false };
+    const name = [...new Set([track.sample ?? [], track.label].flat())].join(" · ");
+    const common = { name: visible(name), removable: false, searchable: false };
     if (track.table?.kind === "sequences")
       return this.igv.createTrack({ type: "sequence", removable: false });
     bounds(columns);
@@ -152,11 +202,11 @@ export class GenomeBrowser {
       try {
         return await recordTrack(
           this.igv,
-          track,
+          { track, columns },
           records,
           common,
           signal,
-          async (chr) => !!(await referenceContig(this.tracks, chr))?.md5,
+          async (chr) => !!(await this.reference(chr))?.md5,
         );
       } catch (error) {
         // Some rows make no file, as those of VCFs with different samples. They still have coordinates.
@@ -171,40 +221,22 @@ export class GenomeBrowser {
     return { chr, start: Math.round(start), end: Math.round(end) };
   }
 
-  private report(): void {
-    const locus = this.locus();
+  private async report(): Promise<void> {
+    const [locus, basesPerPixel] = [this.locus(), this.igv.referenceFrameList[0]?.bpPerPixel ?? 1];
     const summaries = [...this.drawn.values()]
       .filter(({ track }) => track.table?.kind !== "sequences")
-      .map(({ track, columns, igvTrack }) => ({
+      .map(async ({ track, columns, igvTrack }) => ({
         track,
-        words: content(igvTrack, locus),
-        query: `SELECT * ${within(track, columns, locus)}`,
+        words: content(igvTrack, locus, basesPerPixel),
+        hasGenotypes: !!igvTrack.getSamples?.().names.length,
+        lacksBases: lacksBases(igvTrack),
+        query: `SELECT * ${await within(track, columns, locus)}`,
       }));
-    this.listeners.onSight(locus, summaries);
+    this.listeners.onSight(locus, await Promise.all(summaries));
   }
 }
 
 /** Tells tracks apart; that of a table which has changed is another one. */
 function key(track: Track): string {
   return `${track.id} ${track.table?.records}`;
-}
-
-/** Counts what igv.js holds of a region. */
-function content({ trackView, visibilityWindow, type }: IgvTrack, locus: Locus): string {
-  if (visibilityWindow > 0 && locus.end - locus.start > visibilityWindow)
-    return `zoom in to ${number(visibilityWindow)} bases`;
-  const features = trackView?.viewports[0]?.featureCache?.features;
-  if (!features) return "not loaded";
-  // igv.js holds only the means of pixels.
-  if (type === "wig") return "a graph";
-  const overlaps = ({ start, end }: { start: number; end: number }): boolean =>
-    start < locus.end && locus.start < end;
-  if (Array.isArray(features))
-    return count(features.filter(overlaps).length, type === "variant" ? type : "feature");
-  const words = count(
-    singleReads(features).filter(({ start, lengthOnRef }) => overlaps({ start, end: start + lengthOnRef }))
-      .length,
-    "mapped read",
-  );
-  return features.downsampledIntervals.some(overlaps) ? `a sample of ${words}` : words;
 }

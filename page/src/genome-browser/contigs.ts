@@ -27,7 +27,13 @@ export async function contigOf({ table }: Pick<Track, "table">, chr: string): Pr
     }));
     known.set(table, new Map(contigs.map((contig) => [contig.name, contig])));
   }
-  return spellings(chr).flatMap((name) => known.get(table)?.get(name) ?? [])[0];
+  return (await spellings(chr)).flatMap((name) => known.get(table)?.get(name) ?? [])[0];
+}
+
+/** Returns the names under which the rows of a track may have a contig. */
+export async function namesIn(track: Track, chr: string): Promise<string[]> {
+  const contig = await contigOf(track, chr);
+  return contig ? [contig.name] : spellings(chr);
 }
 
 export async function contigsOf(tracks: Track[], chr: string): Promise<Contig[]> {
@@ -41,20 +47,31 @@ export function disagree(contigs: Contig[]): boolean {
   return new Set(contigs.flatMap(({ length }) => length ?? [])).size > 1;
 }
 
-/** Returns a contig of the first reference among the tracks that has it. */
-export async function referenceContig(tracks: Track[], chr: string): Promise<Contig | undefined> {
-  const references = tracks.filter(({ table }) => table?.kind === "sequences");
-  return (await contigsOf(references, chr))[0];
+/** Returns a contig of the first reference that is `shown`, or else of the first in `all` that fits the other tracks. */
+export async function referenceContig(
+  shown: Track[],
+  all: Track[],
+  chr: string,
+): Promise<Contig | undefined> {
+  const ofKind = (tracks: Track[], kind: string): Promise<Contig[]> =>
+    contigsOf(
+      tracks.filter(({ table, isPart }) => table?.kind === kind && (tracks === shown || !isPart)),
+      chr,
+    );
+  const [chosen] = await ofKind(shown, "sequences");
+  if (chosen) return chosen;
+  // The reads of a query may be those of any table.
+  const hasQuery = shown.some(({ table }) => !table || table.kind === "view");
+  const others = [...(await contigsOf(shown, chr)), ...(hasQuery ? await ofKind(all, "alignments") : [])];
+  return (await ofKind(all, "sequences")).find((contig) => !disagree([contig, ...others]));
 }
 
-/** Returns bases of that contig. */
 export async function fetchBases(
-  tracks: Track[],
-  chr: string,
+  contig: Contig | undefined,
   start: number,
   end: number,
 ): Promise<string | null> {
-  const { md5, length = 0 } = (await referenceContig(tracks, chr)) ?? {};
+  const { md5, length = 0 } = contig ?? {};
   if (!md5 || start >= length) return null;
   const range = `start=${Math.max(Math.floor(start), 0)}&end=${Math.min(Math.ceil(end), length)}`;
   return (await request(`refget/sequence/${md5}?${range}`)).text();

@@ -58,7 +58,7 @@ export function geneModels(rows: RowFeature[]): Feature[] {
 
 function lineOf({ row, feature }: RowFeature): Line {
   const attributes: Attributes = JSON.parse(row.attributes ?? "{}");
-  const { ID, Name, gene_name, gene_id, transcript_id } = attributes;
+  const { ID, Name, gene_id, transcript_id } = attributes;
   const type = row.type ?? "";
   // An exon of several transcripts has the key several times, of which `JSON.parse` keeps one.
   const named = [...(row.attributes ?? "").matchAll(/[{,]"Parent":("(?:[^"\\]|\\.)*")/g)].map(
@@ -73,7 +73,7 @@ function lineOf({ row, feature }: RowFeature): Line {
         : [undefined, transcript_id];
   // Two files of one table may have the same ids.
   const inFile = (id: string): string => `${row.source}\t${id}`;
-  const name = feature.name ?? gene_name ?? Name ?? gene_id ?? ID;
+  const name = feature.name ?? row.gene ?? Name ?? ID;
   return {
     type,
     attributes,

@@ -2,18 +2,21 @@
 
 import type { VNode } from "preact";
 import { useRef, useState } from "preact/hooks";
+import { visible } from "../control-characters";
 import { count } from "../format";
-import { useAction, useLoaded } from "../hooks";
+import { useLoaded } from "../hooks";
 import { type Locus, locusText } from "../locus";
 import { amend, go, queryLink, type ViewProps } from "../route";
+import { useSearch } from "../ui/choices";
 import { type Field, FieldsDialog } from "../ui/dialog";
 import { Form } from "../ui/form";
 import { Notice } from "../ui/notice";
 import { Share } from "../ui/share";
 import { GenomeBrowser, type Summary } from "./browser";
+import { Legend } from "./genotype-colours";
 import { createIgv } from "./igv";
 import { sceneOf } from "./scene";
-import { find } from "./search";
+import { type Found, find } from "./search";
 import { listTracks, type Track } from "./tracks";
 
 export function GenomeBrowserView({ tables, params, isActive }: ViewProps): VNode {
@@ -21,12 +24,14 @@ export function GenomeBrowserView({ tables, params, isActive }: ViewProps): VNod
   const [sight, setSight] = useState<{ locus: Locus; summaries: Summary[] }>();
   const [record, setRecord] = useState<{ title: string; fields: Field[] }>();
   const [message, setMessage] = useState<string>();
-  const [unfound, act] = useAction();
+  const [unfound, search] = useSearch(({ locus, mark }: Found) =>
+    go("look", { locus: locusText(locus), mark: mark && locusText(mark) }),
+  );
   const tracks = useLoaded(() => listTracks(tables ?? []), !!tables && JSON.stringify(tables));
   const all = tracks.value;
   const browser = useLoaded(async () => {
     if (!host.current) return undefined;
-    return new GenomeBrowser(await createIgv(host.current), {
+    return new GenomeBrowser(await createIgv(host.current), host.current, {
       onSight: (locus, summaries) => setSight({ locus, summaries }),
       onMove: (locus) => amend("look", { locus: locusText(locus) }),
       onRecord: (title, fields) => setRecord({ title, fields }),
@@ -39,21 +44,23 @@ export function GenomeBrowserView({ tables, params, isActive }: ViewProps): VNod
   );
   const { locus, shown = [], warning } = scene.value ?? {};
   const drawn = useLoaded(async (signal) => {
-    if (locus) await browser.value?.show(shown, locus, signal);
+    if (locus && scene.value) await browser.value?.show(scene.value, locus, signal);
     return scene.value;
   }, !!browser.value && scene.value);
 
-  const moveTo = (locus: Locus): void => go("look", { locus: locusText(locus) });
+  const unmarked =
+    sight?.summaries.filter(({ lacksBases }) => lacksBases).map(({ track }) => track.label) ?? [];
   return (
     <>
       <div class="work">
         <Controls
           locus={sight?.locus}
-          onMove={(locus) => act(() => moveTo(locus))}
-          onFind={(text) => act(async () => moveTo(await find(text, shown, all ?? [])))}
+          onMove={(locus) => search(() => ({ locus, mark: scene.value?.mark }))}
+          onFind={(text) => search(() => find(text, shown, all ?? []))}
         />
         {!sight && !warning && !scene.problem && <p class="muted">Loading…</p>}
-        <Notice problem={unfound ?? tracks.problem ?? browser.problem ?? scene.problem ?? drawn.problem} />
+        {unfound}
+        <Notice problem={tracks.problem ?? browser.problem ?? scene.problem ?? drawn.problem} />
         {[warning, message].map(
           (text) =>
             text && (
@@ -61,6 +68,12 @@ export function GenomeBrowserView({ tables, params, isActive }: ViewProps): VNod
                 {text}
               </p>
             ),
+        )}
+        {unmarked.length > 0 && (
+          <p class="notice warn" role="note">
+            Mismatches cannot be shown for {visible(unmarked.join(", "))}: no stored reference fits this
+            contig, and the tag MD does not give its bases. Load the reference genome to see them.
+          </p>
         )}
         <div
           class={`card genome ${locus && sight ? "" : "blank"}`}
@@ -132,7 +145,6 @@ function Controls({ locus, onMove, onFind }: ControlsProps): VNode {
 
 function TrackList({ all, shown, summaries }: { all: Track[]; shown: Track[]; summaries: Summary[] }): VNode {
   const isShown = (track: Track): boolean => shown.some(({ id }) => id === track.id);
-  const has = (kind: string): boolean => shown.some(({ table }) => table?.kind === kind);
   const toggle = (track: Track): void => {
     const ids = all.filter((other) => isShown(other) !== (other === track)).map(({ id }) => id);
     // An empty id tells “no tracks” from “no choice”.
@@ -145,11 +157,11 @@ function TrackList({ all, shown, summaries }: { all: Track[]; shown: Track[]; su
         {[...shown.filter(({ table }) => !table), ...all].map((track) => {
           const summary = isShown(track) && summaries.find((summary) => summary.track.id === track.id);
           return (
-            <div key={track.id} class={track.source ? "track inner" : "track"}>
+            <div key={track.id} class={track.isPart ? "track inner" : "track"}>
               <label class="entry">
                 <input type="checkbox" checked={isShown(track)} onChange={() => toggle(track)} />
                 <span class="grow cut">{track.label}</span>
-                {!track.source && <small class="muted">{track.table?.kind}</small>}
+                <small class="muted">{track.isPart ? track.source && track.sample : track.table?.kind}</small>
               </label>
               {!track.table && <code class="wrap muted query">{track.query}</code>}
               {summary && (
@@ -161,11 +173,7 @@ function TrackList({ all, shown, summaries }: { all: Track[]; shown: Track[]; su
           );
         })}
       </section>
-      {has("alignments") && !has("sequences") && (
-        <small class="muted">
-          Without a reference among the tracks, mismatches are drawn only if all reads have the tag MD.
-        </small>
-      )}
+      {summaries.some(({ hasGenotypes }) => hasGenotypes) && <Legend />}
     </div>
   );
 }

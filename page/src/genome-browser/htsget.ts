@@ -2,10 +2,15 @@
 //
 // The requests of igv.js itself cannot name a contig with `#` or `+`, and fail on a contig that a table lacks.
 
+import { hasColumns } from "../catalog";
 import { subquery } from "../gql";
-import { spellings } from "../locus";
+import type { Locus } from "../locus";
+import { type Column, queryRows } from "../rows";
 import { detailsOf, request } from "../server";
-import { type HtsgetReader, type Igv, type IgvTrack, singleReads } from "./igv";
+import { namesIn } from "./contigs";
+import { GENOTYPE_COLOURS } from "./genotype-colours";
+import { type HtsgetReader, type Igv, type IgvTrack, singleReads, type Variant } from "./igv";
+import { within } from "./intervals";
 import { referenceOf } from "./mismatches";
 import type { Track } from "./tracks";
 
@@ -24,21 +29,22 @@ const MARGIN = 0.1;
 
 /** Makes igv.js fetch reads again at the next move: it believes that it has all that it asked for. */
 export function expireReads({ type, trackView }: IgvTrack): void {
-  const cache = trackView?.viewports[0]?.featureCache;
-  if (cache && type === "alignment") cache.bpEnd = cache.bpStart;
+  for (const { featureCache: cache } of trackView?.viewports ?? [])
+    if (cache && type === "alignment") cache.bpEnd = cache.bpStart;
 }
 
-function inView(
-  { referenceFrameList: [view] }: Igv,
-  start: number,
-  end: number,
-): { start: number; end: number } {
-  const margin = view ? (view.end - view.start) * MARGIN : 0;
-  // The view may have moved on since igv.js asked.
-  const isWithin = view && start <= view.start && view.start < end;
-  return isWithin
-    ? { start: Math.max(start, view.start - margin), end: Math.min(end, view.end + margin) }
-    : { start, end };
+function inView({ referenceFrameList }: Igv, asked: Locus): Locus {
+  // The view may have moved on since igv.js asked, and two panels may be near each other.
+  const [view, other] = referenceFrameList.filter(
+    ({ chr, start }) => chr === asked.chr && asked.start <= start && start < asked.end,
+  );
+  if (!view || other) return asked;
+  const margin = (view.end - view.start) * MARGIN;
+  return {
+    ...asked,
+    start: Math.max(asked.start, view.start - margin),
+    end: Math.min(asked.end, view.end + margin),
+  };
 }
 
 /** The most bases times samples in view: igv.js keeps an object for each call. */
@@ -55,15 +61,41 @@ function variants(header: Uint8Array): object {
     format: "vcf",
     visibilityWindow: Math.min(Math.ceil(CALL_BASES_MAX / samples), VARIANT_BASES_MAX),
     expandQuery: false,
+    color: "rgb(11,110,105)",
+    ...GENOTYPE_COLOURS,
     displayMode: samples > NAMED_SAMPLES_MAX ? "SQUISHED" : "EXPANDED",
     expandedCallHeight: 13,
     height: Math.min(50 + 15 * samples, 290),
   };
 }
 
+/** Gives variants the extents that the server has for them; igv.js would guess these from the alleles, END and CHR2. */
+async function setExtents(variants: Variant[], rowsOf: string, signal: AbortSignal): Promise<void> {
+  const rows = await queryRows(
+    `SELECT pos, id, ref, array_to_string(alt, ',') AS alts, start, "end" ${rowsOf} ORDER BY "end"`,
+    signal,
+  );
+  const extents = Map.groupBy(rows, ({ pos, id, ref, alts }) => `${pos} ${id ?? "."} ${ref} ${alts || "."}`);
+  for (const variant of variants.toSorted((a, b) => a.end - b.end)) {
+    const { pos, names, referenceBases, alternateBases } = variant;
+    const row = extents.get(`${pos} ${names} ${referenceBases} ${alternateBases}`)?.shift();
+    if (row)
+      Object.assign(variant, {
+        start: Number(row.start),
+        end: Math.max(Number(row.end), Number(row.start) + 1),
+      });
+  }
+}
+
+/** Coloured by frequency, a variant with several frequencies or a missing one would not be drawn. */
+function withOneFrequency(variant: Variant): Variant {
+  const sum = `${variant.alleleFreq()}`.split(",").reduce((sum, own) => sum + (Number(own) || 0), 0);
+  return Object.assign(variant, { alleleFreq: () => sum || undefined });
+}
+
 export async function recordTrack(
   igv: Igv,
-  track: Track,
+  { track, columns }: { track: Track; columns: Column[] },
   records: "reads" | "variants",
   common: object,
   signal: AbortSignal,
@@ -85,8 +117,9 @@ export async function recordTrack(
   const transport: HtsgetReader = {
     readHeaderData: async () => header,
     async readData(chr, first, last) {
-      const { start, end } = records === "reads" ? inView(igv, first, last) : { start: first, end: last };
-      for (const referenceName of spellings(chr)) {
+      const asked = { chr, start: first, end: last };
+      const { start, end } = records === "reads" ? inView(igv, asked) : asked;
+      for (const referenceName of await namesIn(track, chr)) {
         try {
           return await fetchFile({
             regions: [{ referenceName, start: Math.floor(start), end: Math.ceil(end) }],
@@ -110,7 +143,7 @@ export async function recordTrack(
     bamReader.readAlignments = async (chr, start, end) => {
       // The first call reads the header.
       const first = await read(chr, start, end);
-      const own = spellings(chr).find((name) => bamReader.chrNames.has(name)) ?? chr;
+      const own = (await namesIn(track, chr)).find((name) => bamReader.chrNames.has(name)) ?? chr;
       const found = own === chr ? first : await read(own, start, end);
       // A sample of the reads may leave gaps.
       if (found.downsampledIntervals.length || (await hasReference(chr))) return found;
@@ -121,10 +154,14 @@ export async function recordTrack(
   }
   if (reader) {
     const read = Object.assign(reader, transport).readFeatures.bind(reader);
-    reader.readFeatures = async (chr, start, end) =>
-      (await read(chr, start, end))
-        .filter((one) => spellings(chr).includes(one.chr))
-        .map((one) => Object.assign(one, { chr }));
+    reader.readFeatures = async (chr, start, end) => {
+      const found = (await read(chr, start, end)).filter(({ _f }) => !_f);
+      if (found.length && hasColumns(columns, "id", "start", "end"))
+        await setExtents(found, await within(track, columns, { chr, start, end }), signal);
+      return found
+        .map((one) => Object.assign(withOneFrequency(one), { chr }))
+        .sort((a, b) => a.start - b.start);
+    };
   }
   return made;
 }

@@ -20,6 +20,16 @@ export interface Feature extends Locus {
   popupData?: () => Field[];
 }
 
+export interface Variant extends Feature {
+  pos: number;
+  names: string;
+  referenceBases: string;
+  alternateBases: string;
+  alleleFreq(): string | number | undefined;
+  /** The record itself, if this is the other end of a structural variant. */
+  _f?: Variant;
+}
+
 export interface Alignment {
   start: number;
   lengthOnRef: number;
@@ -67,28 +77,36 @@ export interface IgvTrack {
   type: string;
   featureSource: {
     bamReader?: HtsgetReader & { chrNames: Set<string>; readAlignments: Read<Alignments> };
-    reader?: HtsgetReader & { readFeatures: Read<Feature[]> };
+    reader?: HtsgetReader & { readFeatures: Read<Variant[]> };
   };
-  trackView?: { viewports: { featureCache?: Cache }[] };
+  trackView?: { viewports: { featureCache?: Cache }[]; setTrackHeight(px: number, force: true): void };
+  height: number;
+  /** These are of tracks of reads. */
+  coverageTrackHeight?: number;
+  alignmentTrack?: { alignmentRowHeight: number };
+  sortObject?: object;
   visibilityWindow: number;
   getSamples?(): { names: string[] };
 }
 
 export interface Igv {
   alert: { present(error: Error | string): void };
-  referenceFrameList: Locus[];
+  referenceFrameList: (Locus & { bpPerPixel: number })[];
   genome: {
     chromosomes: Map<string, unknown>;
     sequence: {
       getSequenceRecord(chr: string): Promise<{ bpLength: number }>;
       getSequence: Read<string | null>;
     };
+    getChromosome(chr: string): object | undefined;
     loadChromosome(chr: string): Promise<unknown>;
   };
   createTrack(config: object): Promise<IgvTrack>;
   addTrack(track: IgvTrack): Promise<void>;
   removeTrack(track: IgvTrack): void;
   reorderTracks(): void;
+  loadROI(sets: object[]): Promise<void>;
+  clearROIs(): void;
   sampleNameViewportWidth: number;
   layoutChange(): Promise<void>;
   updateLoci(loci: Locus[]): Promise<void>;
@@ -122,5 +140,7 @@ export async function createIgv(host: HTMLElement): Promise<Igv> {
   const calm = new CSSStyleSheet();
   calm.replaceSync(".igv-loading-spinner-container > div { animation-delay: 0.5s !important }");
   host.shadowRoot?.adoptedStyleSheets.push(calm);
+  // Tests compare what igv.js holds with the rows of queries.
+  Object.assign(host, { igv: created });
   return created;
 }

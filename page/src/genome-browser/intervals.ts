@@ -3,10 +3,12 @@
 import { hasColumns, recordsOf } from "../catalog";
 import { number } from "../format";
 import { identifier, literal, subquery } from "../gql";
-import { hasCoordinates, type Locus, rowLocus, spellings } from "../locus";
+import { hasCoordinates, type Locus, rowLocus } from "../locus";
 import { type Column, isNumber, queryRows } from "../rows";
+import { namesIn } from "./contigs";
 import { geneModels, type RowFeature } from "./genes";
 import type { Feature, Igv, IgvTrack, Read } from "./igv";
+import { GENE_NAMES } from "./names";
 import type { Track } from "./tracks";
 
 const ROWS_MAX = 200_000;
@@ -22,10 +24,10 @@ export function bounds(columns: Column[]): { start: string; end: string } {
 }
 
 /** Returns the clauses from FROM on that select the rows of a track in a region. */
-export function within(track: Track, columns: Column[], locus: Locus): string {
+export async function within(track: Track, columns: Column[], locus: Locus): Promise<string> {
   const { start, end } = bounds(columns);
-  const from = track.table && !track.source ? track.table.written : subquery(track.query);
-  const contigs = spellings(locus.chr).map(literal).join(", ");
+  const from = track.table && !track.isPart ? track.table.written : subquery(track.query);
+  const contigs = (await namesIn(track, locus.chr)).map(literal).join(", ");
   // Sheets may have contigs as numbers.
   const chrom = columns.some((column) => column.name === "chrom" && isNumber(column))
     ? "chrom::text"
@@ -42,10 +44,13 @@ export async function intervalTrack(
 ): Promise<IgvTrack> {
   const value = await graphed(track, columns);
   const long = LONG.filter((name) => hasColumns(columns, name));
-  const items = long.length ? `* EXCLUDE (${long.map(identifier)})` : "*";
+  const areFeatures = recordsOf(columns) === "features";
+  const items =
+    (long.length ? `* EXCLUDE (${long.map(identifier)})` : "*") +
+    (areFeatures ? `, ${GENE_NAMES}[1] AS gene` : "");
   const readFeatures: Read<Feature[]> = async (chr, start, end) => {
     const rows = await queryRows(
-      `SELECT ${items} ${within(track, columns, { chr, start, end })} LIMIT ${ROWS_MAX + 1}`,
+      `SELECT ${items} ${await within(track, columns, { chr, start, end })} LIMIT ${ROWS_MAX + 1}`,
       signal,
     );
     if (rows.length > ROWS_MAX)
@@ -64,12 +69,11 @@ export async function intervalTrack(
       return [{ row, feature }];
     });
     rowFeatures.sort((a, b) => a.feature.start - b.feature.start);
-    return recordsOf(columns) === "features"
-      ? geneModels(rowFeatures)
-      : rowFeatures.map(({ feature }) => feature);
+    return areFeatures ? geneModels(rowFeatures) : rowFeatures.map(({ feature }) => feature);
   };
+  // A graph draws each value, so that a pixel shows the highest and the lowest one, and not their mean.
   const style = value
-    ? { type: "wig", format: "wig", name: `${track.label}: ${value}`, height: 80 }
+    ? { type: "wig", format: "wig", windowFunction: "none", name: `${track.label}: ${value}`, height: 80 }
     : { type: "annotation", autoHeight: true, minHeight: 70, maxHeight: 240, margin: 28 };
   return igv.createTrack({
     ...common,

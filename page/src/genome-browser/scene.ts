@@ -7,7 +7,10 @@ import { resultTrack, type Track } from "./tracks";
 
 export interface Scene {
   shown: Track[];
+  /** The tracks that a reference may be taken from. */
+  all: Track[];
   locus?: Locus;
+  mark?: Locus;
   /** The reason why the picture may mislead, or why there is none. */
   warning?: string;
 }
@@ -18,15 +21,21 @@ export async function sceneOf(params: URLSearchParams, all: Track[], signal: Abo
   const chosen = all.filter(({ id }) => ids.includes(id));
   const text = params.get("locus");
   const reads = all.filter(({ table }) => table?.kind === "alignments");
-  const locus = text
-    ? await find(text, chosen, all)
-    : await firstLocus([...results, ...chosen.toReversed(), ...reads, ...all.toReversed()], signal);
+  const markText = params.get("mark");
+  const [found, marked] = await Promise.all([
+    text ? find(text, chosen, all) : undefined,
+    markText ? find(markText, [], []) : undefined,
+  ]);
+  const locus =
+    found?.locus ??
+    (await firstLocus([...results, ...chosen.toReversed(), ...reads, ...all.toReversed()], signal));
   if (!locus)
     return {
       shown: [],
+      all,
       warning: "No table has rows with genomic coordinates yet. Load reads, variants or features.",
     };
-  const tables = ids.length ? chosen : await usualTracks(all, locus.chr);
+  const tables = ids.length ? chosen : await usualTracks(all, locus.chr, params.get("sample"));
   const isReference = ({ table }: Track): boolean => table?.kind === "sequences";
   const shown = [...tables.filter(isReference), ...results, ...tables.filter((track) => !isReference(track))];
 
@@ -39,5 +48,11 @@ export async function sceneOf(params: URLSearchParams, all: Track[], signal: Abo
       `These tracks are of different assemblies: their contigs ${locus.chr} differ in length.`,
     !contigs.length && knowContigs && `None of the chosen tracks has a contig ${locus.chr}.`,
   ];
-  return { shown, locus, warning: warnings.filter(Boolean).join(" ") };
+  return {
+    shown,
+    all,
+    locus,
+    mark: marked?.locus ?? found?.mark,
+    warning: warnings.filter(Boolean).join(" "),
+  };
 }

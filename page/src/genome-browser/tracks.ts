@@ -12,12 +12,16 @@ export interface Track {
   query: string;
   table?: Table;
   source?: string;
+  /** Whether it has only a file or a sample of its table. */
+  isPart?: boolean;
+  /** The sample, if the track has all of its reads in the table, and no others. */
+  sample?: string;
 }
 
 /** The kinds of tables in the order of their tracks, from the top. */
 const KINDS = ["sequences", "features", "rows", "view", "variants", "alignments"];
 
-/** Lists the tables that have coordinates, each followed by its files if it has several. */
+/** Lists the tables that have coordinates, each followed by its samples of reads and its files, if it has several. */
 export async function listTracks(tables: Table[]): Promise<Track[]> {
   const rowFeatures = await withContigColumn();
   for (const { label, written } of tables.filter(({ kind }) => kind === "view"))
@@ -36,17 +40,40 @@ async function withContigColumn(): Promise<Set<unknown>> {
 }
 
 async function tracksOf(table: Table): Promise<Track[]> {
-  const whole = { id: table.written, label: table.label, query: `SELECT * FROM ${table.written}`, table };
-  if (table.sources < 2 || table.kind === "rows") return [whole];
-  const sources = (await queryRows(`SHOW SOURCES FROM ${table.written}`)).map(({ source }) => source ?? "");
-  const file = (source: string): Track => ({
-    id: `${whole.id}/${source}`,
-    label: source,
-    query: `${whole.query} WHERE source = ${literal(source)}`,
+  const whole: Track = {
+    id: table.written,
+    label: table.label,
+    query: `SELECT * FROM ${table.written}`,
     table,
-    source,
+  };
+  const part = (column: "source" | "sample", name: string): Track => ({
+    id: `${whole.id}${column === "source" ? "/" : "#"}${name}`,
+    label: name,
+    query: `${whole.query} WHERE ${column} = ${literal(name)}`,
+    table,
+    isPart: true,
+    [column]: name,
   });
-  return [whole, ...sources.map(file)];
+  const sources =
+    table.sources < 2 || table.kind === "rows" ? [] : await queryRows(`SHOW SOURCES FROM ${table.written}`);
+  const files = new Map(sources.map(({ source }) => [source, part("source", source ?? "")]));
+  if (table.kind !== "alignments") return [whole, ...files.values()];
+
+  const pairs = await queryRows(
+    `SELECT DISTINCT sample, source FROM samples(${table.written}) ORDER BY sample`,
+  );
+  const [bySample, bySource] = [
+    Map.groupBy(pairs, (own) => own.sample),
+    Map.groupBy(pairs, (own) => own.source),
+  ];
+  const samples = [...bySample].flatMap(([sample, [first, ...others]]) => {
+    const isAlone = !others.length && bySource.get(first?.source)?.length === 1;
+    const same =
+      bySample.size === 1 && bySource.size === table.sources ? whole : isAlone && files.get(first?.source);
+    if (same) same.sample = sample ?? undefined;
+    return same || !sample ? [] : [part("sample", sample)];
+  });
+  return [whole, ...samples, ...files.values()];
 }
 
 export function resultTrack(query: string): Track {

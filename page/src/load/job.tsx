@@ -1,6 +1,7 @@
 // The load of one file: its progress, and then its report or its error.
 
 import type { VNode } from "preact";
+import { useEffect, useRef } from "preact/hooks";
 import { count, duration, number, size } from "../format";
 import { tableName } from "../gql";
 import { queryLink } from "../route";
@@ -35,8 +36,13 @@ export function JobCard({
   const { file, sent, report, problem } = job;
   const maySkip = problem?.hint?.includes("on_bad_record");
   const [state, level] = stateOf(job);
+  const card = useRef<HTMLElement>(null);
+  // The question holds up all other files.
+  useEffect(() => {
+    if (job.decide) card.current?.scrollIntoView({ block: "nearest" });
+  }, [job.decide]);
   return (
-    <article class="card" aria-label={file.name}>
+    <article ref={card} class="card" aria-label={file.name}>
       <div class="bar">
         <h2 class="grow">
           {file.name} <small class="muted">{size(file.size)}</small>

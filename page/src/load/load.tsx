@@ -99,9 +99,11 @@ export function LoadView({ user, refreshTables, isActive }: ViewProps): VNode {
           <input type="checkbox" name="as_reference" value="true" /> Store a FASTA as a reference
         </label>
       </form>
-      {jobs.map((job) => (
-        <JobCard key={job.number} job={job} onRetry={(more) => add(job.file, { ...options(), ...more })} />
-      ))}
+      {jobs
+        .toSorted((a, b) => Number(!a.decide) - Number(!b.decide))
+        .map((job) => (
+          <JobCard key={job.number} job={job} onRetry={(more) => add(job.file, { ...options(), ...more })} />
+        ))}
     </div>
   );
 }

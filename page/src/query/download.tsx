@@ -33,6 +33,22 @@ const OF_RECORDS: Record<Records, string[]> = {
 
 const OF_COLUMNS = { BED: ["chrom", "start", "end"], FASTA: ["seq"], FASTQ: ["seq", "qual"] };
 
+/** Returns the name of the file without its extension: the gene, if the query names one, and its first table or file. */
+function stemOf(statement: string): string {
+  const gene = /'([^']+)' AS gene\b/.exec(statement)?.[1];
+  const [, functions = "", table] =
+    /\bFROM\s+((?:\w+\(+\s*(?:FROM\s+)?)*)["']?([^\s"'(),;]+)/i.exec(statement) ?? [];
+  const name = table?.split(/[?#]/)[0]?.split("/").at(-1);
+  const parts = gene ? [gene, name] : [name, /\w+/.exec(functions)?.[0]];
+  return (
+    parts
+      .filter(Boolean)
+      .join("-")
+      .replace(/[^\p{L}\d_-]+/gu, "_")
+      .slice(0, 100) || "result"
+  );
+}
+
 export function Download({ result, columns }: { result: StatementResult; columns: Column[] }): VNode {
   const [isOpen, setOpen] = useState(false);
   const [problem, act] = useAction();
@@ -40,10 +56,11 @@ export function Download({ result, columns }: { result: StatementResult; columns
   const fitting = Object.entries(OF_COLUMNS).filter(([, needed]) => hasColumns(columns, ...needed));
   const files = [...(records ? OF_RECORDS[records] : []), ...fitting.map(([label]) => label)];
   const button = (label: string, extension: string, options: object): VNode => {
+    const name = `${stemOf(result.sort?.query ?? result.statement)}.${extension}`;
     const download = async (): Promise<void> => {
       const lines = linesOf(
         await request("v1/downloads", {
-          body: { name: `result.${extension}`, ...options },
+          body: { name, ...options },
           headers: { Accept: "application/x-ndjson", ...sessionHeaders() },
         }),
       );
@@ -51,7 +68,7 @@ export function Download({ result, columns }: { result: StatementResult; columns
         const { path, error }: { path?: string; error?: string } = JSON.parse(line);
         // The browser itself would only say that the network failed.
         setOpen(!path);
-        if (!path) throw new Error(`The download of result.${extension} failed: ${error}`);
+        if (!path) throw new Error(`The download of ${name} failed: ${error}`);
         Object.assign(document.createElement("a"), { href: `.${path}`, download: "" }).click();
       }
     };

@@ -5,53 +5,78 @@ import {
   autocompletion,
   type CompletionContext,
   type CompletionResult,
+  moveCompletionSelection,
+  selectedCompletion,
 } from "@codemirror/autocomplete";
 import { defaultKeymap, history, historyKeymap } from "@codemirror/commands";
 import { bracketMatching } from "@codemirror/language";
 import { type Diagnostic, linter, setDiagnostics } from "@codemirror/lint";
+import { EditorState, type Extension } from "@codemirror/state";
 import { EditorView, highlightSpecialChars, keymap, lineNumbers, placeholder } from "@codemirror/view";
 import { visible } from "../control-characters";
 import { byteLength, indexAt } from "../gql";
 import { api, type Details, data } from "../server";
 import { colours } from "./colours";
+import type { Draft } from "./drafts";
 import { check } from "./run";
 import { sessionHeaders } from "./session";
+
+interface Listeners {
+  onRun: (editor: Editor) => void;
+  /** `text` is given if it has changed. */
+  onUpdate: (hasSelection: boolean, text?: string) => void;
+}
 
 export class Editor {
   private readonly view: EditorView;
   /** The error of the last run, which a check without a run may not find. */
   private failed?: { text: string; problem: Details };
 
-  constructor(host: HTMLElement, onRun: (editor: Editor) => void, onSelect: (hasSelection: boolean) => void) {
+  private readonly extensions: Extension;
+  /** The states of the tabs that are not shown, with their selections and histories. */
+  private readonly hidden = new Map<string, EditorState>();
+  private tab = "";
+
+  constructor(host: HTMLElement, { onRun, onUpdate }: Listeners) {
     const run = (): boolean => {
       onRun(this);
       return true;
     };
-    this.view = new EditorView({
-      // In a shadow root CodeMirror needs no style element, which the page's policy forbids.
-      parent: host.attachShadow({ mode: "open" }),
-      extensions: [
-        keymap.of([
-          { key: "Mod-Enter", run },
-          { key: "Ctrl-Enter", run },
-          { key: "Tab", run: acceptCompletion },
-          ...defaultKeymap,
-          ...historyKeymap,
-        ]),
-        history(),
-        lineNumbers(),
-        bracketMatching(),
-        highlightSpecialChars(),
-        placeholder("SELECT … FROM reads WHERE interval INTERSECTS 'chr1:1,000-2,000'"),
-        autocompletion({ override: [complete], icons: false }),
-        linter(() => this.errors(), { delay: 500 }),
-        EditorView.domEventHandlers({ beforeinput: typeOver }),
-        EditorView.updateListener.of(({ state }) => onSelect(!state.selection.main.empty)),
-        EditorView.lineWrapping,
-        EditorView.contentAttributes.of({ "aria-label": "GQL", tabindex: "0" }),
-        colours,
-      ],
-    });
+    this.extensions = [
+      keymap.of([
+        { key: "Mod-Enter", run },
+        { key: "Ctrl-Enter", run },
+        { key: "Tab", run: acceptFirst },
+        ...defaultKeymap,
+        ...historyKeymap,
+      ]),
+      history(),
+      lineNumbers(),
+      bracketMatching(),
+      highlightSpecialChars(),
+      placeholder("SELECT … FROM reads WHERE interval INTERSECTS 'chr1:1,000-2,000'"),
+      // Enter begins a new line, unless the user has chosen a name with the arrow keys.
+      autocompletion({ override: [complete], icons: false, selectOnOpen: false }),
+      linter(() => this.errors(), { delay: 500 }),
+      EditorView.domEventHandlers({ beforeinput: typeOver }),
+      EditorView.updateListener.of(({ state, docChanged }) =>
+        onUpdate(!state.selection.main.empty, docChanged ? state.doc.toString() : undefined),
+      ),
+      EditorView.lineWrapping,
+      EditorView.contentAttributes.of({ "aria-label": "GQL", tabindex: "0" }),
+      colours,
+    ];
+    // In a shadow root CodeMirror needs no style element, which the page's policy forbids.
+    this.view = new EditorView({ parent: host.attachShadow({ mode: "open" }) });
+  }
+
+  /** Shows a tab as it was left, or else with its stored text. */
+  show({ id, text }: Draft): void {
+    if (id === this.tab) return;
+    this.hidden.set(this.tab, this.view.state);
+    this.tab = id;
+    this.view.setState(this.hidden.get(id) ?? EditorState.create({ doc: text, extensions: this.extensions }));
+    this.view.dispatch({});
   }
 
   text(): string {
@@ -85,6 +110,11 @@ export class Editor {
   }
 }
 
+function acceptFirst(view: EditorView): boolean {
+  if (!selectedCompletion(view.state)) moveCompletionSelection(true)(view);
+  return acceptCompletion(view);
+}
+
 /** Types over a selection. Chromium would keep its colour by an inline style, which the page's policy forbids. */
 function typeOver({ inputType, data }: InputEvent, view: EditorView): boolean {
   if (inputType !== "insertText" || !data || view.state.selection.main.empty) return false;
@@ -109,7 +139,7 @@ async function complete(context: CompletionContext): Promise<CompletionResult | 
   if (!found) return null;
   const from = indexAt(query, found.offset);
   const typed = query.slice(from, context.pos);
-  // After a whole word, Enter begins a new line, and must not make `mapq` of `map`.
+  // A whole word needs no list.
   if (!context.explicit && found.names.some(({ name }) => name === typed)) return null;
   const options = found.names.map(({ name, about }) => ({
     label: name,

@@ -14,7 +14,7 @@ export interface Shown extends Column {
 const WITH_FIELDS = ["info", "tags", "format"];
 
 /** Divides `"a": x, "b": y` of a JSON object or of a struct's type. The values stay text, so that no number is rounded. */
-function members(text: string): Map<string, string> {
+export function members(text: string): Map<string, string> {
   const found = new Map<string, string>();
   let [depth, begin] = [0, 0];
   for (const { 0: token, index } of `${text},`.matchAll(/"(?:[^"\\]|\\.)*"|[()[\]{},]/g)) {

@@ -1,12 +1,14 @@
 // The table of a result. Only the rows in sight are in the page, and only some around them in memory.
 
 import type { ComponentChildren, VNode } from "preact";
-import { useRef, useState } from "preact/hooks";
+import { useEffect, useRef, useState } from "preact/hooks";
 import { number } from "../format";
 import { useLoaded } from "../hooks";
 import { type Cell, type Column, isNumber } from "../rows";
 import { Form } from "../ui/form";
 import { Notice } from "../ui/notice";
+import { flagBits, isFlag, numbering, plain, sqlType, withFlagNames } from "./cells";
+import { CopyRows, selectedText } from "./copying";
 import { heading, type Shown, shownCells } from "./fields";
 import { briefly, isGenotypes } from "./genotypes";
 import { isSortedBy, rowsOf, type StatementResult } from "./run";
@@ -18,6 +20,8 @@ const STEP_ROWS = 40;
 const WIDTH_MAX = 44;
 const CELL_LENGTH_MAX = 400;
 const MARKS_LENGTH = 5;
+
+type TextOf = (column: Column | undefined, cell: Cell | undefined) => string;
 
 interface Props {
   result: StatementResult;
@@ -45,7 +49,10 @@ export function Grid({ result, columns, help, render, onChoose, ...actions }: Pr
     `${offset}+${limit}`,
   );
   const cellsOf = (row: number): Cell[] | undefined => held?.lines[row - held.offset];
-  const widths = useWidths(columns, held?.lines ?? []);
+  const bits = useLoaded(flagBits, columns.some(isFlag)).value ?? [];
+  const textOf: TextOf = (column, cell) =>
+    cell && column && isFlag(column) ? withFlagNames(cell, bits) : shown(column, cell);
+  const widths = useWidths(columns, held?.lines ?? [], textOf);
 
   const moveTo = (target: number): void => {
     const row = Math.max(Math.min(target, result.rows - 1), 0);
@@ -74,6 +81,21 @@ export function Grid({ result, columns, help, render, onChoose, ...actions }: Pr
     event.preventDefault();
   };
 
+  useEffect(() => {
+    const copy = (event: ClipboardEvent): void => {
+      const isOwn = [document.activeElement, getSelection()?.anchorNode].some((node) =>
+        frame.current?.contains(node ?? null),
+      );
+      const text =
+        isOwn && !document.activeElement?.matches("input, .editor") && selectedText(columns, cellsOf, active);
+      if (!text) return;
+      event.clipboardData?.setData("text/plain", text);
+      event.preventDefault();
+    };
+    addEventListener("copy", copy);
+    return () => removeEventListener("copy", copy);
+  });
+
   const inSight = Array.from({ length: Math.min(fitting, result.rows - first) }, (_, index) => first + index);
   const template = [number(result.rows).length, ...widths]
     .map((width) => `calc(${width + 0.5}ch + 24px)`)
@@ -100,7 +122,7 @@ export function Grid({ result, columns, help, render, onChoose, ...actions }: Pr
                   row={row}
                   cells={cellsOf(row)}
                   columns={columns}
-                  render={render}
+                  render={(index, cells) => render(index, cells) ?? textOf(columns[index], cells[index])}
                   isActive={row === active}
                   onChoose={choose}
                 />
@@ -111,6 +133,7 @@ export function Grid({ result, columns, help, render, onChoose, ...actions }: Pr
       </div>
       <Form class="bar foot" onSubmit={({ row = "" }) => moveTo(Number(row.replace(/\D/g, "")) - 1)}>
         <small class="grow muted">{help}</small>
+        <CopyRows result={result} columns={columns} />
         <input
           name="row"
           inputMode="numeric"
@@ -125,10 +148,14 @@ export function Grid({ result, columns, help, render, onChoose, ...actions }: Pr
 }
 
 /** Returns the widths of the columns in characters. They only grow, so that columns hold still while rows pass. */
-function useWidths(columns: Column[], lines: Cell[][]): number[] {
-  const widths = useRef(columns.map(({ name }) => heading(name).length + MARKS_LENGTH));
+function useWidths(columns: Column[], lines: Cell[][], textOf: TextOf): number[] {
+  const widths = useRef(
+    columns.map(
+      (column) => heading(column.name).length + MARKS_LENGTH + (numbering(column, columns)?.[0].length ?? 0),
+    ),
+  );
   widths.current = widths.current.map((width, index) => {
-    const longest = Math.max(width, ...lines.map((cells) => shown(columns[index], cells[index]).length));
+    const longest = Math.max(width, ...lines.map((cells) => textOf(columns[index], cells[index]).length));
     return Math.min(longest, index === columns.length - 1 ? CELL_LENGTH_MAX : WIDTH_MAX);
   });
   return widths.current;
@@ -136,7 +163,8 @@ function useWidths(columns: Column[], lines: Cell[][]): number[] {
 
 /** Returns the text of a cell, in one line. */
 function shown(column: Column | undefined, cell: Cell | undefined): string {
-  const text = cell && column && isGenotypes(column) ? briefly(cell) : (cell ?? "NULL");
+  const text =
+    !cell || !column ? (cell ?? "NULL") : isGenotypes(column) ? briefly(cell) : plain(column, cell);
   return (text.length > CELL_LENGTH_MAX ? `${text.slice(0, CELL_LENGTH_MAX)}…` : text)
     .replaceAll("\n", "↵")
     .replaceAll("\t", "⇥");
@@ -158,8 +186,8 @@ function Headings({
           <th
             key={index}
             scope="col"
-            class={isNumber(column) ? "number" : ""}
-            title={column.type}
+            class={isNumber(column) && !isFlag(column) ? "number" : ""}
+            title={[sqlType(column.type), numbering(column, columns)?.[1] ?? []].flat().join("\n")}
             aria-sort={isSortedBy(sort, column) ? order : undefined}
           >
             {isQuery && !/Map|Struct/.test(column.type) ? (
@@ -167,6 +195,7 @@ function Headings({
                 <button type="button" class="sort" onClick={() => onSort(column)}>
                   {heading(column.name)}
                 </button>
+                {numbering(column, columns) && <small class="muted">{numbering(column, columns)?.[0]}</small>}
                 {column.expression && (
                   <button
                     type="button"
@@ -209,9 +238,9 @@ function Line({ row, cells, columns, render, isActive, onChoose }: LineProps): V
       {columns.map((column, index) => (
         <td
           key={index}
-          class={`${isNumber(column) ? "number" : ""} ${cells?.[index] === null ? "null" : ""} ${isGenotypes(column) ? "calls" : ""}`}
+          class={`${isNumber(column) && !isFlag(column) ? "number" : ""} ${cells?.[index] === null ? "null" : ""} ${isGenotypes(column) ? "calls" : ""}`}
         >
-          {cells && (render(index, cells) ?? shown(column, cells[index]))}
+          {cells && render(index, cells)}
         </td>
       ))}
     </tr>

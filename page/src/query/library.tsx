@@ -8,6 +8,7 @@ import { useLoaded, useStored } from "../hooks";
 import { queryLink } from "../route";
 import type { User } from "../server";
 import { Notice } from "../ui/notice";
+import { sqlType } from "./cells";
 import { GeneSearch } from "./gene";
 
 /** The limits of the history; a browser keeps about 5 million characters for a site. */
@@ -123,7 +124,7 @@ function TableEntry({ table }: { table: Table }): VNode {
         {columns.value?.map(({ name, type }) => (
           <p key={name} class="column">
             <code class="grow cut">{name}</code>
-            <small class="muted cut">{type}</small>
+            <small class="muted cut">{sqlType(type)}</small>
           </p>
         ))}
       </div>

@@ -36,6 +36,8 @@ export function Plot({ result, columns, params }: Props): VNode {
   const across = kind === "bars" ? names : numbers;
   const x = across.find((name) => name === params.get("x")) ?? across[0];
   const y = kind === "histogram" ? x : (numbers.find((name) => name === params.get("y")) ?? numbers.at(-1));
+  const colour = names.find((name) => name === params.get("colour"));
+  const group = colour === undefined ? undefined : names.indexOf(colour);
 
   const { value: left, problem } = useLoaded(
     async (signal) => {
@@ -43,14 +45,14 @@ export function Plot({ result, columns, params }: Props): VNode {
       const [{ draw }, { points, left }] = await Promise.all([
         import("./chart"),
         kind === "histogram"
-          ? histogram(result, names.indexOf(x), signal)
-          : seriesOf(result, kind, names.indexOf(x), names.indexOf(y), signal),
+          ? histogram(result, names.indexOf(x), group, signal)
+          : seriesOf(result, kind, [names.indexOf(x), names.indexOf(y), group], signal),
       ]);
       if (canvas.current && !signal.aborted)
         draw(canvas.current, { kind, x, y: kind === "histogram" ? "rows" : y, points }, signal);
       return left;
     },
-    result.isComplete && JSON.stringify([kind, x, y]),
+    result.isComplete && JSON.stringify([kind, x, y, colour]),
   );
 
   const choice = (label: string, name: string, value: string | undefined, all: readonly string[]): VNode => (
@@ -59,7 +61,7 @@ export function Plot({ result, columns, params }: Props): VNode {
       <select value={value} onChange={(event) => amend("ask", { [name]: event.currentTarget.value })}>
         {all.map((one, index) => (
           <option key={index} value={one}>
-            {one}
+            {one || "none"}
           </option>
         ))}
       </select>
@@ -71,6 +73,14 @@ export function Plot({ result, columns, params }: Props): VNode {
         {choice("Kind", "plot", kind, kinds)}
         {choice("X", "x", x, across)}
         {kind !== "histogram" && choice("Y", "y", y, numbers)}
+        {choice("Colour", "colour", colour ?? "", ["", ...names])}
+        <button
+          type="button"
+          disabled={!!problem || left === undefined}
+          onClick={() => save(canvas.current, kind === "histogram" ? `${x}` : `${y} by ${x}`)}
+        >
+          Save as PNG
+        </button>
         {!problem && !!left && (
           <span class="muted">Not drawn: {count(left, "row")} without a finite number</span>
         )}
@@ -87,11 +97,21 @@ export function Plot({ result, columns, params }: Props): VNode {
   );
 }
 
+/** Saves a plot on white ground; its own is transparent. */
+function save(plot: HTMLCanvasElement | null, name: string): void {
+  const copy = Object.assign(document.createElement("canvas"), { width: plot?.width, height: plot?.height });
+  const context = copy.getContext("2d");
+  if (!plot || !context) return;
+  context.fillStyle = "white";
+  context.fillRect(0, 0, copy.width, copy.height);
+  context.drawImage(plot, 0, 0);
+  Object.assign(document.createElement("a"), { href: copy.toDataURL(), download: `${name}.png` }).click();
+}
+
 async function seriesOf(
   result: StatementResult,
   kind: Kind,
-  x: number,
-  y: number,
+  [x, y, group]: [number, number, number | undefined],
   signal: AbortSignal,
 ): Promise<Series> {
   const most = kind === "bars" ? BARS_MAX : ROWS_MAX;
@@ -100,10 +120,14 @@ async function seriesOf(
       `this kind of plot takes ${number(most)} rows; choose a histogram, summarise them with GROUP BY, or choose some with TABLESAMPLE`,
     );
   }
-  const pairs: [Cell, Cell][] = [];
+  const pairs: [Cell, Cell, string?][] = [];
   for (let offset = 0; offset < result.rows; offset += ROWS_AT_ONCE) {
     for (const cells of await rowsOf(result, offset, ROWS_AT_ONCE, signal))
-      pairs.push([cells[x] ?? null, cells[y] ?? null]);
+      pairs.push([
+        cells[x] ?? null,
+        cells[y] ?? null,
+        group === undefined ? undefined : (cells[group] ?? "NULL"),
+      ]);
   }
   return series(kind, pairs);
 }

@@ -3,7 +3,7 @@
 import type { VNode } from "preact";
 import { useState } from "preact/hooks";
 import { count, number } from "../format";
-import { literal, subquery } from "../gql";
+import { literal, subquery, withoutLimit } from "../gql";
 import { useAction, useLoaded } from "../hooks";
 import { queryLink } from "../route";
 import { isNumber, queryRows, type Row } from "../rows";
@@ -11,6 +11,7 @@ import { Dialog, type Field, Fields } from "../ui/dialog";
 import { Form } from "../ui/form";
 import { Listing } from "../ui/listing";
 import { Notice } from "../ui/notice";
+import { elementType } from "./cells";
 import { heading, type Shown } from "./fields";
 import { sessionHeaders } from "./session";
 
@@ -24,7 +25,7 @@ const WITHOUT_VALUE: Record<string, string> = {
 
 /** Returns whether a column has lists, and whether its values or their elements are numbers. */
 function kindOf({ name, type }: Shown): { isList: boolean; isNumeric: boolean } {
-  const element = /^(?:Large)?List\((?:non-null )?(.*)/s.exec(type)?.[1];
+  const element = elementType(type);
   return { isList: !!element, isNumeric: isNumber({ name, type: element ?? type }) };
 }
 
@@ -73,10 +74,11 @@ export function Profile({ query, column, onClose }: Props): VNode {
   ];
   const [test, setTest] = useState(tests[0] ?? "");
   const [problem, act] = useAction();
-  const loaded = useLoaded((signal) => profile(query, column, signal), true);
+  const { all, clause } = withoutLimit(query);
+  const loaded = useLoaded((signal) => profile(all, column, signal), true);
   const [statistics, common] = loaded.value ?? [];
   const filter = (value: string): void => {
-    location.hash = queryLink(`SELECT * FROM (\n${query}\n) WHERE ${condition(column, test, value)}`);
+    location.hash = queryLink(`SELECT * FROM (\n${all}\n) WHERE ${condition(column, test, value)}${clause}`);
     onClose();
   };
   return (
@@ -99,8 +101,11 @@ export function Profile({ query, column, onClose }: Props): VNode {
         </button>
       </Form>
       <Notice problem={problem ?? loaded.problem} />
+      {/\bLIMIT\s+\d/i.test(all) && (
+        <p class="notice warn">The filter and these counts see only the rows that the query's LIMIT keeps.</p>
+      )}
       {statistics ? (
-        <Fields fields={listed(statistics)} />
+        <Fields fields={listed(statistics, clause ? "without the LIMIT" : "of this result")} />
       ) : (
         !loaded.problem && <p class="muted">Counting…</p>
       )}
@@ -119,11 +124,11 @@ export function Profile({ query, column, onClose }: Props): VNode {
   );
 }
 
-function listed({ all_rows, filled, different, ...range }: Row): Field[] {
+function listed({ all_rows, filled, different, ...range }: Row, scope: string): Field[] {
   return [
     {
       name: "with a value",
-      value: `${number(Number(filled))} of the ${count(Number(all_rows), "row")} of this result`,
+      value: `${number(Number(filled))} of the ${count(Number(all_rows), "row")} ${scope}`,
     },
     { name: "distinct values", value: number(Number(different)) },
     ...Object.entries(range).flatMap(([name, value]) => (value === null ? [] : [{ name, value }])),

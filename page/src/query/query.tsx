@@ -3,62 +3,34 @@
 import type { VNode } from "preact";
 import { useEffect, useRef, useState } from "preact/hooks";
 import { useAction, useLoaded } from "../hooks";
-import { go, queryLink, type ViewProps } from "../route";
-import { type Details, detailsOf } from "../server";
+import { amend, go, queryLink, type ViewProps } from "../route";
 import { Dialog } from "../ui/dialog";
 import { Form } from "../ui/form";
 import { Notice } from "../ui/notice";
+import { hasUnrunText, useDrafts } from "./drafts";
 import type { Editor } from "./editor";
 import { Examples } from "./examples";
 import type { Shown } from "./fields";
 import { Library, useStoredQueries } from "./library";
 import { Result } from "./result";
-import { check, isSortedBy, Run, type StatementResult } from "./run";
-import { endSession, inTransaction, noteProblem } from "./session";
-
-interface Outcome {
-  isRunning?: boolean;
-  result?: StatementResult;
-  problem?: Details;
-  note?: string;
-}
+import { check, isSortedBy, type StatementResult } from "./run";
+import { useRuns, type Work } from "./runs";
+import { inTransaction } from "./session";
+import { Tabs } from "./tabs";
 
 export function QueryView({ user, tables, refreshTables, params }: ViewProps): VNode {
   const host = useRef<HTMLDivElement>(null);
-  const current = useRef<{ script: string; run: Run }>(null);
-  const [{ isRunning, result, problem, note }, setOutcome] = useState<Outcome>({});
   const [hasSelection, setHasSelection] = useState(false);
-  const queries = useStoredQueries(user);
-
-  /** Begins a run in place of the last one. `work` gets the function that shows its outcome. */
-  const begin = async (
-    script: string,
-    work: (run: Run, show: (change: Outcome) => void) => Promise<void>,
-    onProblem?: (problem: Details) => void,
-  ): Promise<void> => {
-    const show = (change: Outcome): void => {
-      if (current.current?.run === run) setOutcome((before) => ({ ...before, ...change }));
-    };
-    const run = new Run((result) => show({ result }));
-    current.current?.run.discard();
-    current.current = { script, run };
-    setOutcome({ isRunning: true });
-    try {
-      await work(run, show);
-    } catch (error) {
-      const problem = detailsOf(error);
-      noteProblem(problem);
-      show({ result: undefined, ...(problem.code === "cancelled" ? { note: "Stopped." } : { problem }) });
-      onProblem?.(problem);
-    } finally {
-      show({ isRunning: false });
-    }
-  };
+  const [queries, drafts, runs] = [useStoredQueries(user), useDrafts(user), useRuns()];
+  const current = (): ReturnType<typeof runs.of> => runs.of(drafts.active().id);
+  const { isRunning, result, problem, note } = current()?.outcome ?? {};
 
   /** Runs the selected text, or all. A script that the user has not typed, as that of a link, must not change anything without confirmation. */
-  const start = (editor: Editor, isTyped: boolean): Promise<void> => {
-    const { script, mark } = editor.chosen();
-    const work = async (run: Run, show: (change: Outcome) => void): Promise<void> => {
+  const start = (editor: Editor, linked?: string): Promise<void> => {
+    const [chosen, isTyped] = [editor.chosen(), linked === undefined];
+    const script = linked ?? chosen.script;
+    drafts.change({ ran: script });
+    const work: Work = async (run, show) => {
       if (isTyped) go("ask", { q: script });
       const checked = await check(script);
       const changes = checked.statements.some(({ kind }) => kind === "change");
@@ -66,13 +38,13 @@ export function QueryView({ user, tables, refreshTables, params }: ViewProps): V
       if (checked.statements.length && !checked.problem) queries.remember(script);
       await run.all(script, checked).finally(() => changes && refreshTables());
     };
-    return begin(script, work, mark);
+    return runs.begin(drafts.active().id, script, work, script === chosen.script ? chosen.mark : undefined);
   };
 
   /** Goes from the query's own order to ascending, to descending, and back. */
   const sortBy = ({ sort, statement }: StatementResult, column: Shown): Promise<void> => {
     const [query, isSame] = [sort?.query ?? statement, isSortedBy(sort, column)];
-    return begin(current.current?.script ?? query, (run) =>
+    return runs.begin(drafts.active().id, current()?.script ?? query, (run) =>
       isSame && sort?.isDescending
         ? run.one(query, true)
         : run.sorted({ query, column, isDescending: isSame }),
@@ -81,16 +53,28 @@ export function QueryView({ user, tables, refreshTables, params }: ViewProps): V
 
   const { value: editor, problem: unloaded } = useLoaded(async () => {
     const { Editor } = await import("./editor");
-    return host.current && new Editor(host.current, (editor) => start(editor, true), setHasSelection);
+    const onUpdate = (hasSelection: boolean, text?: string): void => {
+      setHasSelection(hasSelection);
+      if (text !== undefined) drafts.change({ text });
+    };
+    const editor = host.current && new Editor(host.current, { onRun: (editor) => start(editor), onUpdate });
+    editor?.show(drafts.active());
+    return editor;
   }, true);
   const linked = params.get("q");
   useEffect(() => {
     if (!editor || linked === null) return;
     const open = (): void => {
-      editor.setText(linked);
-      start(editor, false);
+      // A link never replaces text that was not run. After a reload, the tab has the query already.
+      const { ran, text } = drafts.active();
+      if (ran !== linked || !text.includes(linked)) {
+        if (hasUnrunText(drafts.active())) drafts.add();
+        editor.show(drafts.active());
+        editor.setText(linked);
+      }
+      start(editor, linked);
     };
-    if (linked !== current.current?.script) open();
+    if (linked !== current()?.script) open();
     // A link to the query that is shown changes no address, and still runs it again.
     const clicked = ({ target }: MouseEvent): void => {
       if ((target as Element).closest("main a")?.getAttribute("href") === queryLink(linked)) open();
@@ -98,26 +82,24 @@ export function QueryView({ user, tables, refreshTables, params }: ViewProps): V
     addEventListener("click", clicked);
     return () => removeEventListener("click", clicked);
   }, [editor, linked]);
-  useEffect(() => {
-    const leave = (): void => {
-      current.current?.run.discard();
-      endSession();
-    };
-    addEventListener("pagehide", leave);
-    return () => removeEventListener("pagehide", leave);
-  }, []);
+  const switchTab = (change: () => void): void => {
+    change();
+    editor?.show(drafts.active());
+    amend("ask", { q: current()?.script });
+  };
 
   return (
     <>
       <div class="work">
         <section class="card question" aria-label="Query">
+          <Tabs drafts={drafts} onSwitch={switchTab} onClose={runs.discard} />
           <div ref={host} class="editor" />
           <div class="bar">
             <button
               type="button"
               class="primary"
               disabled={!editor}
-              onClick={() => (isRunning ? current.current?.run.stop() : editor && start(editor, true))}
+              onClick={() => (isRunning ? current()?.run.stop() : editor && start(editor))}
             >
               {isRunning ? "Stop" : hasSelection ? "Run selection" : "Run"}
             </button>

@@ -3,13 +3,15 @@
 import type { VNode } from "preact";
 import { useState } from "preact/hooks";
 import { count, duration, number, size } from "../format";
+import { withoutLimit } from "../gql";
 import { useLoaded } from "../hooks";
-import { hasCoordinates, locusText, rowLocus, withMargin } from "../locus";
+import { hasCoordinates, marked, rowLocus } from "../locus";
 import { amend, go, link } from "../route";
 import { type Cell, type Column, named } from "../rows";
 import { type Field, FieldsDialog } from "../ui/dialog";
 import { Share } from "../ui/share";
-import { Carriers, isCarriers, readTables } from "./carriers";
+import { Carriers, isCarriers, samplesWithReads } from "./carriers";
+import { plain } from "./cells";
 import { Download } from "./download";
 import { heading, type Shown, shownColumns } from "./fields";
 import { Genotypes, isGenotypes } from "./genotypes";
@@ -36,6 +38,9 @@ export function Result({ result, params, onSort }: Props & { params: URLSearchPa
         <p class="grow" role="status" aria-busy={!isComplete}>
           <strong>{isComplete ? (message ?? rows) : state}</strong>
           <span class="muted">
+            {isComplete &&
+              withoutLimit(result.sort?.query ?? result.statement).limit === result.rows &&
+              " · the first ones, by LIMIT"}
             {` · ${duration(progress.elapsed_ms)}`}
             {progress.bytes_read > 0 && ` · ${size(progress.bytes_read)} read`}
           </span>
@@ -57,7 +62,11 @@ export function Result({ result, params, onSort }: Props & { params: URLSearchPa
             {result.isQuery && hasCoordinates(columns) && (
               <a
                 class="button"
-                href={link("look", { query: result.sort?.query ?? result.statement, locus: undefined })}
+                href={link("look", {
+                  query: result.sort?.query ?? result.statement,
+                  locus: undefined,
+                  mark: undefined,
+                })}
               >
                 In the genome
               </a>
@@ -88,24 +97,23 @@ export function Result({ result, params, onSort }: Props & { params: URLSearchPa
 
 function Rows({ result, columns, onSort }: Props & { columns: Shown[] }): VNode {
   const [profiled, setProfiled] = useState<Shown>();
-  const tables = useLoaded(readTables, columns.some(isCarriers)).value;
+  const withReads = useLoaded(samplesWithReads, columns.some(isCarriers)).value;
   const [opened, setOpened] = useState<{ row: number; cells: Cell[] }>();
   const names = columns.map(({ name }) => name);
   const choose = (row: number, cells: Cell[], wantsValues: boolean): void => {
     const locus = wantsValues ? undefined : rowLocus(named(names, cells));
-    if (locus)
-      go("look", { query: result.sort?.query ?? result.statement, locus: locusText(withMargin(locus)) });
+    if (locus) go("look", { query: result.sort?.query ?? result.statement, ...marked(locus) });
     else setOpened({ row, cells });
   };
   const carriers = (index: number, cells: Cell[], limit?: number): VNode | undefined => {
     const [column, text] = [columns[index], cells[index]];
     const locus = column && isCarriers(column) && rowLocus(named(names, cells));
-    return locus && text && tables ? <Carriers {...{ text, locus, tables, limit }} /> : undefined;
+    return locus && text && withReads ? <Carriers {...{ text, locus, withReads, limit }} /> : undefined;
   };
   const fields = columns.map((column, index) => ({
     ...column,
     name: heading(column.name),
-    value: opened?.cells[index],
+    value: opened?.cells[index] && plain(column, opened.cells[index]),
     content: opened && carriers(index, opened.cells),
   }));
   const isTable = (field: Column & Field): boolean => isGenotypes(field) && !!field.value;

@@ -1,6 +1,6 @@
 // Runs statements. Their rows stay on the server, and the page fetches those that it shows.
 
-import { indexAt, subquery } from "../gql";
+import { indexAt, subquery, withoutLimit } from "../gql";
 import { type Cell, type Column, parseLines } from "../rows";
 import { api, type Details, data, detailsOf, Problem, request, type Schemas } from "../server";
 import type { Shown } from "./fields";
@@ -68,7 +68,8 @@ export class Run {
   async sorted(sort: Sort): Promise<void> {
     const { index, field, expression } = sort.column;
     const order = `${field === undefined ? index + 1 : expression} ${sort.isDescending ? "DESC" : "ASC"} NULLS LAST`;
-    await this.one(`SELECT * FROM ${subquery(sort.query)} ORDER BY ${order}`, true, sort);
+    const { all, clause } = withoutLimit(sort.query);
+    await this.one(`SELECT * FROM ${subquery(all)} ORDER BY ${order}${clause}`, true, sort);
   }
 
   /** Stops the statement that runs. Its outcome still comes: a change may have been made by then. */

@@ -17,8 +17,8 @@ pub(super) static FUNCTIONS: LazyLock<Vec<Function>> = LazyLock::new(|| {
         forms: &[&[Parameter::Text, Parameter::Attributes]],
         variadic: false,
         returns: DataType::new_list(DataType::Utf8, true),
-        purpose: "Returns the IDs and names that the attributes of a feature give to its gene, by the feature's type.",
-        example: ("gene_names('gene', MAP {'ID': 'g1', 'Name': 'TP53'})", "[g1, TP53]"),
+        purpose: "Returns the names, and then the IDs, that the attributes of a feature give to its gene, by the feature's type.",
+        example: ("gene_names('gene', MAP {'ID': 'g1', 'Name': 'TP53'})", "[TP53, g1]"),
         evaluate: |arguments| {
             let (kinds, maps) = (arguments.text(0)?, arguments.array(1)?);
             let (attributes, mut lists) = (Maps::new(&maps)?, ListBuilder::new(StringBuilder::new()));

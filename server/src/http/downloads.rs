@@ -122,6 +122,8 @@ pub(super) async fn begin_download(
 ) -> Result<Response, Problem> {
     let DownloadRequest { name, format, query, result } = request_body::json(&headers, &body)?;
     let is_followed = headers.get(header::ACCEPT).is_some_and(|accept| accept == LINES);
+    // Without the mark, Excel reads UTF-8 in the code page of the machine.
+    let mark = (format.as_deref() == Some("spreadsheet")).then(|| Ok(Bytes::from("\u{feff}")));
     // `Accept` is about the response to this request, not about the file.
     let no_headers = HeaderMap::new();
     let (query, mut answer) = match (query, result) {
@@ -142,6 +144,10 @@ pub(super) async fn begin_download(
     let headers = answer.headers_mut();
     headers.extend(HeaderValue::from_str(&saved).map(|saved| (header::CONTENT_DISPOSITION, saved)));
     headers.insert(header::CACHE_CONTROL, HeaderValue::from_static("no-store"));
+    if mark.is_some() {
+        headers.remove(header::CONTENT_LENGTH);
+        answer = answer.map(|body| Body::from_stream(stream::iter(mark).chain(body.into_data_stream())));
+    }
     let (failed, mut failure) = mpsc::channel(1);
     let report = move |error: axum::Error| {
         let _nobody_follows = failed.try_send(json!({ "error": error.to_string() }));

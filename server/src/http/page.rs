@@ -9,7 +9,7 @@ use axum::{
 
 use super::App;
 
-/// The path and the bytes of each file. All but `/` have a digest of their bytes in their path.
+/// The path and the bytes of each file. All but `/` and the manual have a digest of their bytes in their path.
 const FILES: &[(&str, &[u8])] = include!(concat!(env!("OUT_DIR"), "/page.rs"));
 
 /// Scripts, styles and requests of this server only: none inline, none made of text, and no frame around the page.
@@ -29,15 +29,17 @@ pub(super) fn router() -> Router<App> {
 
 fn file(path: &str, bytes: &'static [u8]) -> Response {
     let media_type = match path.rsplit_once('.') {
-        None => "text/html; charset=utf-8",
+        None | Some((_, "html")) => "text/html; charset=utf-8",
         Some((_, "js")) => "text/javascript; charset=utf-8",
         Some((_, "css")) => "text/css; charset=utf-8",
         Some((_, "svg")) => "image/svg+xml",
+        Some((_, "png")) => "image/png",
         Some(_) => "text/plain; charset=utf-8",
     };
+    let may_change = path == "/" || path.starts_with("/page/manual.");
     let headers = [
         (header::CONTENT_TYPE, media_type),
-        (header::CACHE_CONTROL, if path == "/" { "no-cache" } else { "max-age=31536000, immutable" }),
+        (header::CACHE_CONTROL, if may_change { "no-cache" } else { "max-age=31536000, immutable" }),
         (header::CONTENT_SECURITY_POLICY, POLICY),
         (header::REFERRER_POLICY, "no-referrer"),
     ];

@@ -8,6 +8,7 @@ use arrow::{
     datatypes::{DataType, Float64Type, SchemaRef},
 };
 
+use super::track::{self, Steps};
 use crate::shell::meta::{PlotRequest, Shape};
 
 /// The rough number of bins of a histogram, unless each whole number has its own.
@@ -35,9 +36,8 @@ pub(super) enum Data {
     Histogram(Vec<Bin>),
     /// A number for each label, and how many were left out.
     Bars(Vec<(String, f64)>, usize),
-    /// Positions and heights, in order: each height lasts up to the next position. The last position is the
-    /// end.
-    Track(Vec<(f64, f64)>),
+    /// Heights along a contig.
+    Track(Steps),
 }
 
 /// The count of numbers from `from` on, before `to`.
@@ -126,6 +126,20 @@ impl Columns<'_> {
         let different: BTreeSet<&String> = labels.iter().collect();
         let are_labels = different.len() == labels.len() && (1..=BARS_MAX).contains(&labels.len());
         Ok(if are_labels { Shape::Bars } else { Shape::Histogram })
+    }
+
+    /// Returns the column with the heights of intervals, if all columns besides the coordinates are numbers, as in a
+    /// bedGraph or the result of `depth`.
+    fn value_of_intervals(&self) -> Option<&str> {
+        let names = self.schema.fields().iter().map(|field| field.name().as_str());
+        let others = Vec::from_iter(names.filter(|name| !["chrom", "start", "end", "pos"].contains(name)));
+        let is_only = |name: &&str| *name == "depth" || others.iter().all(|other| self.is_number(other));
+        others
+            .iter()
+            .copied()
+            .filter(|name| self.is_number(name))
+            .filter(is_only)
+            .min_by_key(|name| *name != "depth")
     }
 
     fn strings(&self, name: &str) -> Result<Vec<String>, String> {
@@ -221,32 +235,42 @@ fn bars(result: &Columns<'_>, columns: &[String]) -> Result<Chart, String> {
 fn track(result: &Columns<'_>, columns: &[String]) -> Result<Chart, String> {
     one_contig(result)?;
     let has = |name: &str| result.is_number(name);
-    let (first, second) = match columns {
-        [first, second, ..] => (result.find(first)?, result.find(second)?),
-        [first] => {
-            let first = result.find(first)?;
-            let second = result.numeric().find(|name| *name != first);
-            let second = second.ok_or("a track needs a position and a number")?.to_owned();
-            (first, second)
-        }
-        [] if has("start") && has("end") => ("start".to_owned(), "end".to_owned()),
-        [] => {
-            let position = POSITIONS.into_iter().find(|name| has(name)).or_else(|| result.numeric().next());
-            let position = position.ok_or("a track needs a position and a number")?;
-            let number = result.numeric().find(|name| *name != position);
-            (position.to_owned(), number.ok_or("a track needs a position and a number")?.to_owned())
+    let missing = "a track needs a position and a number";
+    let named = columns.iter().map(|name| result.find(name)).collect::<Result<Vec<_>, _>>()?;
+    let is_of_intervals = has("start") && has("end") && named.first().is_none_or(|first| first == "start");
+    let first = match named.first() {
+        Some(first) => first.as_str(),
+        None if is_of_intervals => "start",
+        None => {
+            POSITIONS.into_iter().find(|name| has(name)).or_else(|| result.numeric().next()).ok_or(missing)?
         }
     };
-    let pairs = result.numbers(&first)?.into_iter().zip(result.numbers(&second)?);
-    let pairs: Vec<(f64, f64)> = pairs.filter_map(|(first, second)| Some((first?, second?))).collect();
-    let (y, steps) = match second.eq_ignore_ascii_case("end") {
-        true => ("depth".to_owned(), depth(pairs)),
-        false => (second.clone(), heights(pairs)),
+    let second = match named.get(1) {
+        Some(second) => second.as_str(),
+        None if is_of_intervals => result.value_of_intervals().unwrap_or("end"),
+        None => result.numeric().find(|name| *name != first).ok_or(missing)?,
+    };
+    let is_count = second.eq_ignore_ascii_case("end");
+    let pairs = result
+        .numbers(first)?
+        .into_iter()
+        .zip(result.numbers(second)?)
+        .map(|(first, second)| first.zip(second));
+    let steps = if is_count {
+        track::of_intervals(pairs.flatten().map(|(start, end)| (start, end, 1.0)))
+    } else if is_of_intervals {
+        let rows = pairs.zip(result.numbers("end")?).filter_map(|(pair, end)| pair.zip(end));
+        track::of_intervals(rows.map(|((start, value), end)| (start, end, value)))
+    } else {
+        track::of_points(pairs.flatten().collect())
     };
     if steps.len() < 2 {
         return Err("there are no positions to draw".to_owned());
     }
-    Ok(Chart { title: format!("{y} along {first}"), x: first, y, data: Data::Track(steps) })
+    let y = if is_count { "depth" } else { second };
+    let below = if steps.iter().any(|(_, height)| *height < -1e-9) { ", without values below 0" } else { "" };
+    let title = format!("{y} along {first}{below}");
+    Ok(Chart { title, x: first.to_owned(), y: y.to_owned(), data: Data::Track(steps) })
 }
 
 /// Fails if there are several contigs: their positions would be drawn over each other.
@@ -263,57 +287,6 @@ fn one_contig(result: &Columns<'_>) -> Result<(), String> {
             Err(format!("there are positions of several contigs ({first}, {second}); choose one"))
         }
     }
-}
-
-/// Counts the half-open intervals over each bin of positions.
-fn depth(intervals: Vec<(f64, f64)>) -> Vec<(f64, f64)> {
-    let intervals = intervals.into_iter().filter(|(start, end)| start < end);
-    let mut events: Vec<(f64, f64)> =
-        intervals.flat_map(|(start, end)| [(start, 1.0), (end, -1.0)]).collect();
-    events.sort_by(|(a, _), (b, _)| a.total_cmp(b));
-    let mut steps: Vec<(f64, f64)> = Vec::new();
-    let mut height = 0.0;
-    for (position, change) in events {
-        height += change;
-        match steps.last_mut() {
-            Some(last) if last.0 == position => last.1 = height,
-            _ => steps.push((position, height)),
-        }
-    }
-    steps
-}
-
-/// Turns points into the steps of a track; the last is one position long.
-fn heights(mut points: Vec<(f64, f64)>) -> Vec<(f64, f64)> {
-    points.sort_by(|(a, _), (b, _)| a.total_cmp(b));
-    if let Some((last, _)) = points.last() {
-        points.push((last + 1.0, 0.0));
-    }
-    points
-}
-
-/// Returns the mean height over each of `count` bins of one length.
-pub(super) fn means(steps: &[(f64, f64)], count: usize) -> Vec<f64> {
-    let (Some((begin, _)), Some((end, _))) = (steps.first(), steps.last()) else { return Vec::new() };
-    if count == 0 || begin >= end {
-        return Vec::new();
-    }
-    let width = (end - begin) / count as f64;
-    let mut sums = vec![0.0; count];
-    let bin_index =
-        |position: f64| ((position - begin) / width).floor().clamp(0.0, (count - 1) as f64) as usize;
-    for pair in steps.windows(2) {
-        let [(from, height), (to, _)] = pair else { continue };
-        // Rounding can put an edge into the next bin; the overlap there is 0.
-        for index in bin_index(*from)..=bin_index(*to) {
-            let left = begin + index as f64 * width;
-            let overlap = to.min(left + width) - from.max(left);
-            if let Some(sum) = sums.get_mut(index) {
-                *sum += height * overlap.max(0.0);
-            }
-        }
-    }
-    sums.iter().map(|sum| sum / width).collect()
 }
 
 #[cfg(test)]
@@ -379,9 +352,9 @@ mod tests {
         let all = [("start", numbers(&[10, 12, 12])), ("end", numbers(&[20, 15, 12]))];
         let track = chart(&all, Shape::Track, &[]).unwrap();
         assert_eq!(track.data, Data::Track(vec![(10.0, 1.0), (12.0, 2.0), (15.0, 1.0), (20.0, 0.0)]));
-        assert_eq!(means(&[(10.0, 1.0), (12.0, 2.0), (15.0, 1.0), (20.0, 0.0)], 2), [1.6, 1.0]);
-        let level = means(&[(100.0, 3.0), (200.0, 3.0), (501.0, 0.0)], 37);
-        assert!(level.len() == 37 && level.iter().all(|mean| (mean - 3.0).abs() < 1e-9), "{level:?}");
+        let with_depth = [all[0].clone(), ("end", numbers(&[12, 15, 12])), ("depth", numbers(&[40, 7, 9]))];
+        let track = chart(&with_depth, None, &[]).unwrap();
+        assert_eq!(track.data, Data::Track(vec![(10.0, 40.0), (12.0, 7.0), (15.0, 0.0)]));
         let points = [("pos", numbers(&[5, 3])), ("depth", numbers(&[1, 4]))];
         let track = chart(&points, Shape::Track, &[]).unwrap();
         assert_eq!(track.data, Data::Track(vec![(3.0, 4.0), (5.0, 1.0), (6.0, 0.0)]));

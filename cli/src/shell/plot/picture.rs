@@ -12,8 +12,9 @@ use plotters::{
 
 use super::{
     canvas::Canvas,
-    chart::{Chart, Data, means},
+    chart::{Chart, Data},
     text::number,
+    track::{maxima, note},
 };
 
 /// The size of a picture in pixels.
@@ -114,7 +115,7 @@ fn draw_track<B: DrawingBackend>(
     let begin = steps.first().map_or(0.0, |(at, _)| *at);
     let end = steps.last().map_or(1.0, |(at, _)| *at);
     let width = (end - begin) / TRACK_BINS as f64;
-    let heights = means(steps, TRACK_BINS);
+    let heights = maxima(steps, TRACK_BINS);
     let most = heights.iter().copied().fold(0.0, f64::max);
     // A bin is level: it begins and ends at its height.
     let outline = heights.iter().enumerate().flat_map(|(index, height)| {
@@ -122,7 +123,7 @@ fn draw_track<B: DrawingBackend>(
         [(from, *height), (from + width, *height)]
     });
     let mut context = ChartBuilder::on(area)
-        .caption(&chart.title, ("sans-serif", 22))
+        .caption(chart.title.clone() + &note(steps, TRACK_BINS), ("sans-serif", 22))
         .margin(12)
         .x_label_area_size(44)
         .y_label_area_size(72)

@@ -2,7 +2,10 @@
 
 use unicode_width::UnicodeWidthStr as _;
 
-use super::chart::{Chart, Data, means};
+use super::{
+    chart::{Chart, Data},
+    track::{maxima, note},
+};
 
 /// The height of a track in lines.
 const TRACK_LINES: usize = 10;
@@ -29,7 +32,7 @@ pub(super) fn draw(chart: &Chart, width: usize) -> String {
             }
             lines
         }
-        Data::Track(steps) => track(steps, width),
+        Data::Track(steps) => return format!("{}{}", chart.title, track(steps, width).trim_end()),
     };
     format!("{}\n{}", chart.title, body.trim_end())
 }
@@ -63,18 +66,17 @@ fn bar(share: f64, room: usize) -> String {
     bar
 }
 
-/// Draws heights along positions, the tallest as tall as the chart.
+/// Draws the rest of the title, and heights along positions, the tallest as tall as the chart.
 fn track(steps: &[(f64, f64)], width: usize) -> String {
     let (Some((begin, _)), Some((end, _))) = (steps.first(), steps.last()) else { return String::new() };
-    let tallest = |heights: &[f64]| heights.iter().copied().fold(0.0, f64::max);
-    let scale_width = number(round(tallest(&means(steps, width)))).len().max(1);
-    let heights = means(steps, width - scale_width - 2);
-    let most = tallest(&heights);
+    let most = steps.iter().map(|(_, height)| *height).fold(0.0, f64::max);
+    let scale_width = number(most).len();
+    let heights = maxima(steps, width.saturating_sub(scale_width + 2));
     let [_, up] = EIGHTHS;
-    let mut text = String::new();
+    let mut text = note(steps, heights.len()) + "\n";
     for line in (0..TRACK_LINES).rev() {
         let scale = match line {
-            _ if line + 1 == TRACK_LINES => number(round(most)),
+            _ if line + 1 == TRACK_LINES => number(most),
             0 => "0".to_owned(),
             _ => String::new(),
         };
@@ -92,11 +94,6 @@ fn track(steps: &[(f64, f64)], width: usize) -> String {
     let gap = width.saturating_sub(scale_width + 2 + first.len() + last.len());
     text.push_str(&format!("{}{first}{}{last}\n", " ".repeat(scale_width + 2), " ".repeat(gap)));
     text
-}
-
-/// Rounds a mean to one decimal place.
-fn round(value: f64) -> f64 {
-    (value * 10.0).round() / 10.0
 }
 
 /// Formats a number with three decimal places at most.
@@ -145,9 +142,8 @@ mod tests {
         assert_eq!(lines.len(), TRACK_LINES + 2);
         assert!(lines[1].starts_with("4 │") && lines[10].starts_with("0 │"), "{drawn}");
         assert!(lines[11].starts_with("   100") && lines[11].ends_with("500"), "{drawn}");
-        // The tallest step takes a quarter of the width, but its first and last column also cover lower
-        // steps.
-        assert_eq!(lines[1].matches('█').count(), 8, "only the tallest reaches the top: {drawn}");
+        assert_eq!(lines[0], "t (maximum of each 11 positions)");
+        assert_eq!(lines[1].matches('█').count(), 10, "only the tallest reaches the top: {drawn}");
     }
 
     #[test]

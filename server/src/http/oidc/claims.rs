@@ -100,11 +100,11 @@ impl Verified {
     }
 }
 
-type Answer = Arc<OnceCell<LoginClaims>>;
+type Completed = Arc<OnceCell<LoginClaims>>;
 
 /// The completed claims of access tokens, by the digests of the tokens.
 #[derive(Default)]
-pub(super) struct Remembered(Mutex<HashMap<Vec<u8>, (SystemTime, Answer)>>);
+pub(super) struct Remembered(Mutex<HashMap<Vec<u8>, (SystemTime, Completed)>>);
 
 impl Remembered {
     /// Returns the claims of a token that a request carries.
@@ -113,17 +113,19 @@ impl Remembered {
             return verified.claims;
         }
         let (key, now) = (digest(&SHA256, token.as_bytes()).as_ref().to_vec(), SystemTime::now());
-        let answer = {
+        let completed = {
             let mut all = self.0.lock();
             if all.get(&key).is_none_or(|(end, _)| *end <= now) {
                 let is_full = all.len() >= REMEMBERED_MAX;
                 all.retain(|_, (end, _)| !is_full && now < *end);
             }
-            Arc::clone(&all.entry(key.clone()).or_insert_with(|| (now + REMEMBERED_FOR, Answer::default())).1)
+            Arc::clone(
+                &all.entry(key.clone()).or_insert_with(|| (now + REMEMBERED_FOR, Completed::default())).1,
+            )
         };
         let ask =
             async || verified.completed(provider, token).await.unwrap_or_else(|| verified.claims.clone());
-        let claims = answer.get_or_init(ask).await.clone();
+        let claims = completed.get_or_init(ask).await.clone();
         // A provider that has failed is asked again sooner.
         if claims.groups_claim != GroupsClaim::Given
             && let Some((end, _)) = self.0.lock().get_mut(&key)
