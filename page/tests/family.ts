@@ -66,6 +66,7 @@ export function loadFamily(node: Node) {
     }),
   ];
   node.genomdb("load", ...files);
-  node.genomdb("load", "--as-reference", "--into", "genome", node.write("genome.fa", `>chr7\n${bases}\n`));
+  node.write("genome.fa", `>chr7\n${bases}\n`);
+  node.genomdb("query", "CREATE REFERENCE genome FROM 'genome.fa'");
   return node;
 }

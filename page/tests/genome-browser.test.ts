@@ -129,7 +129,10 @@ test("a row leads to its locus, with the result as a track", async ({ page, node
   const result = tracks(page).getByRole("link").first();
   await expect(result).toHaveText(mapped(node, region, "-f16", "-e", "pos > 5012500"));
   for (const [query, words] of [
-    ["SELECT * FROM depth(reads, region => '20:6,028,001-6,028,020', per_base => true)", "a graph"],
+    [
+      "SELECT * FROM depth(reads, region => '20:6,028,001-6,028,020', per_base => true)",
+      /^a summary: the peak/,
+    ],
     ["SELECT * FROM variants WHERE pos > 5014000", "1 variant"],
     ["SELECT 11 AS chrom, value AS pos, 'x' AS name FROM range(100, 103)", "3 features"],
   ] as const) {

@@ -59,7 +59,7 @@ test("a FASTA is offered as the reference, and a failed load can be tried again"
   await drop(page, node, "GRCx.fa");
   await expect(page.getByLabel("Name of the reference")).toHaveValue("grcx");
   await button(page, "Try again").click();
-  await expect(page.getByRole("status")).toHaveText(["waiting", "needs a choice", "not loaded"]);
+  await expect(page.getByRole("status")).toHaveText(["needs a choice", "waiting", "not loaded"]);
   await page.screenshot({ path: "test-results/views/reference.png" });
   await button(page, "Store as a reference").click();
   await expect(page.getByRole("status")).toHaveText(["loaded", "loaded", "not loaded"]);

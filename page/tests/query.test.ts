@@ -226,7 +226,7 @@ test("a histogram counts any number of rows once, and tells of the others", asyn
   const counted = page.waitForResponse((response) => !!response.request().postData()?.includes("GROUP BY"));
   await button(page, "Plot").click();
   const bins = (await (await counted).text()).trim().split("\n").slice(1).sort();
-  expect(bins).toEqual([",4", "0.0,70000", "10.0,70000", "3.0,2", "50.0,1"]);
+  expect(bins).toEqual([",,4", "0.0,,70000", "10.0,,70000", "3.0,,2", "50.0,,1"]);
   await expect(page.getByText("Not drawn: 4 rows")).toBeVisible();
   await expect(page.getByRole("alert")).toHaveCount(0);
   await page.screenshot({ path: "test-results/views/histogram.png" });

@@ -40,13 +40,13 @@ test("drafts outlast a reload, a link and another window, and each tab has its r
 
   await page.goto(`${url}#ask?q=SELECT+3`);
   await expect(cells(page, 0)).toHaveText(["3"]);
-  await button(page, "Tab 1").click();
+  await page.locator(".tab > button").first().click();
   await expect(cells(page, 0)).toHaveText(["2"]);
   await expect(editor(page)).toContainText("unfinished");
 
   const other = await page.context().newPage();
   await other.goto(url);
-  await button(other, "Tab 1").click();
+  await other.locator(".tab > button").first().click();
   for (const [own, text] of [
     [other, "of the other"],
     [page, "of the first"],

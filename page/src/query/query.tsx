@@ -67,7 +67,7 @@ export function QueryView({ user, tables, refreshTables, params }: ViewProps): V
     const open = (): void => {
       // A link never replaces text that was not run. After a reload, the tab has the query already.
       const { ran, text } = drafts.active();
-      if (ran !== linked || !text.includes(linked)) {
+      if (ran !== linked || (current() && !text.includes(linked))) {
         if (hasUnrunText(drafts.active())) drafts.add();
         editor.show(drafts.active());
         editor.setText(linked);

@@ -34,7 +34,6 @@ export function Tabs({ drafts, onSwitch, onClose }: Props): VNode {
           <button
             type="button"
             class="tab-button"
-            aria-label={`Tab ${index + 1}`}
             aria-pressed={draft === drafts.active()}
             onClick={() => onSwitch(() => drafts.choose(draft.id))}
           >

@@ -146,7 +146,8 @@ pub(super) async fn begin_download(
     headers.insert(header::CACHE_CONTROL, HeaderValue::from_static("no-store"));
     if mark.is_some() {
         headers.remove(header::CONTENT_LENGTH);
-        answer = answer.map(|body| Body::from_stream(stream::iter(mark).chain(body.into_data_stream())));
+        answer =
+            answer.map(|body| Body::from_stream(stream::iter(mark).chain(body.into_data_stream()).fuse()));
     }
     let (failed, mut failure) = mpsc::channel(1);
     let report = move |error: axum::Error| {
