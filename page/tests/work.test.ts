@@ -100,8 +100,8 @@ test("cells read as in a file, and copy as tab-separated text", async ({ page, n
   await expect(page.getByRole("columnheader")).toHaveText([
     "#",
     "chrom",
-    "startfrom 0",
-    "posfrom 1",
+    "start0-based",
+    "pos1-based",
     "flag",
     "alt",
   ]);

@@ -322,6 +322,7 @@ fn a_screen_shows_what_fits() {
         │ 1 │ … │    1 │
         └───┴───┴──────┘
         (1 row)
+        … 1 of 3 columns hidden; \x shows all
     "#]]
     .assert_eq(&screen(1, 40, tiny));
     let vertical = super::Screen { vertical_when_wide: true, ..small };
@@ -373,4 +374,19 @@ fn a_number_is_never_cut() {
         shown.contains("│ 28851260.5 │ [1, …    │ 9223372036854775807 │") && shown.contains("round(x,1)"),
         "{shown}"
     );
+}
+
+#[test]
+fn a_narrow_screen_keeps_the_alleles() {
+    let names = ["chrom", "start", "end", "pos", "id", "ref", "alt", "qual", "filter", "info", "source"];
+    let cell = |name| (name, Arc::new(StringArray::from(vec!["1234567"])) as ArrayRef);
+    let (batch, mut text) = (RecordBatch::try_from_iter(names.map(cell)).unwrap(), Vec::new());
+    let screen = super::Screen { rows_max: 9, width_max: 60, vertical_when_wide: false };
+    let mut writer: Box<dyn super::ResultWriter> =
+        Box::new(super::ScreenWriter::new(&batch.schema(), &mut text, screen));
+    writer.write(&batch).unwrap();
+    writer.finish().unwrap();
+    let text = String::from_utf8(text).unwrap();
+    assert!(text.contains("│ chrom   │ pos     │ ref     │ alt     │ … │ source  │"), "{text}");
+    assert!(text.ends_with("… 6 of 11 columns hidden; \\x shows all\n"), "{text}");
 }

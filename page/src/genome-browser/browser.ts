@@ -163,7 +163,7 @@ export class GenomeBrowser {
     await this.igv.updateLoci([locus]);
     if (gone.length || added.length) this.fitReads(reads);
     if (scene.mark)
-      await this.igv.loadROI([{ color: "rgba(230,159,0,0.18)", features: [{ ...scene.mark }] }]);
+      await this.igv.loadROI([{ color: "rgba(150,80,200,0.14)", features: [{ ...scene.mark }] }]);
   }
 
   /** Shares the rest of the window among several tracks of reads. */

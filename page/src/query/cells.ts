@@ -23,9 +23,9 @@ const SQL_TYPES: Record<string, string> = {
 
 /** The numbering of the columns of coordinates: in short, and in full. */
 const NUMBERINGS: Record<string, [string, string]> = {
-  start: ["from 0", "The first base of a contig is 0, as in BED."],
-  end: ["from 0", "The first base of a contig is 0, and the base at the end is not included, as in BED."],
-  pos: ["from 1", "The first base of a contig is 1, as in SAM and VCF."],
+  start: ["0-based", "The first base of a contig is 0, as in BED."],
+  end: ["0-based", "The first base of a contig is 0, and the base at the end is not included, as in BED."],
+  pos: ["1-based", "The first base of a contig is 1, as in SAM and VCF."],
 };
 
 /** Returns the type of the elements of a list. */
