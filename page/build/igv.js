@@ -13,8 +13,15 @@ const PATCHES = [
   ["trackLabelElement.innerHTML = label", "trackLabelElement.textContent = label"],
   [" div.innerHTML = label", " div.textContent = label"],
   ["textDiv.innerHTML =", "textDiv.textContent ="],
+  ["const margin = '&nbsp';", "const margin = ' ';"],
   // The page shows the fields of a variant as text, so they need no escapes.
-  ['alternateBases.replace("<", "&lt;")', "alternateBases"],
+  ['.replace("<", "&lt;")', ""],
+  // A record with CHR2 and END would be drawn a second time, at END.
+  ["allFeatures.push(svComplement(variant));", ""],
+  // Reads are sorted at a mark even without a reference.
+  ["idx < alignmentContainer.sequence.length", "idx < alignmentContainer.sequence?.length"],
+  // In the depth, N and reads without bases would look like the reference.
+  ["{fillStyle: nucleotideColors[refBase]}", "{fillStyle: nucleotideColors.N}"],
   // A click on a mismatch would send the variant to NCBI; no option turns that off.
   ["await ClinVar.getClinVarURL(hgvsNotation)", "null"],
   // The genotype 1/2 would look like 1/1.

@@ -45,6 +45,9 @@ test("from a gene to the reads of a trio, on one screen", async ({ page, fresh }
   await expect(page.locator(".genome")).toHaveAttribute("aria-busy", "false");
   await page.screenshot({ path: "test-results/views/trio.png" });
   await expect(page.locator(".genome")).toBeInViewport({ ratio: 1 });
+  const hidden = `document.querySelector(".genome > div").igv.trackViews
+    .filter((view) => view.track.type === "alignment" && view.maxViewportContentHeight() > view.track.height + 15).length`;
+  expect(await page.evaluate(hidden)).toBe(0);
   await expect(page.getByLabel("Colours of genotypes")).toContainText("1/2");
   expect(Object.keys(await colours(page, "variant"))).toEqual(
     expect.arrayContaining(["#0b2a6b", "#e69f00", "#56a0e6"]),
@@ -68,12 +71,14 @@ test("reads without a reference have a note, and a mate on another contig opens"
   const read = (own: string, flag: number, other: string) =>
     samLine("p", own, "1001").replace("\t0\t", `\t${flag}\t`).replace("*\t0\t0", `${other}\t1001\t0`).trim();
   load(node, "a.sam", ["@SQ SN:a LN:9000", "@SQ SN:b LN:9000", read("a", 97, "b"), read("b", 145, "a")]);
-  await open(page, await node.start(), { locus: "a:1001-1100" });
+  await open(page, await node.start(), { locus: "a:1001-1100", mark: "a:1002" });
+  await expect(tracks(page).getByRole("link")).toHaveText("1 mapped read");
   await expect(page.getByRole("note")).toContainText("Mismatches cannot be shown for reads");
   const panels = page.locator(".igv-viewport[data-track-type=alignment]");
   await panels.click({ button: "right", position: { x: 400, y: 60 } });
   await page.getByText("View mate in split screen").click();
   await expect(panels).toHaveCount(2);
+  await expect(page.getByText("&nbsp")).toHaveCount(0);
   await expect.poll(async () => Object.keys(await colours(page, "alignment", 1)).length).toBeGreaterThan(1);
 });
 
@@ -97,6 +102,34 @@ test("every variant and every peak is drawn", async ({ page, fresh }) => {
       return [...data].some((value, at) => at % 4 === 0 && value < 150 && (data[at + 3] ?? 0) > 100);
     });
   expect(top).toBe(true);
+});
+
+test("overlapping variants hide no sample, and copies of a transcript stay apart", async ({
+  page,
+  fresh,
+}) => {
+  const node = fresh();
+  const calls = [
+    "100 . A <DEL> . . END=400 GT 0/0 0/0 1/1",
+    "200 . A C . . . GT 0/1 0/1 0/0",
+    "250 . A C . . . GT . 0/1 0/0",
+  ];
+  load(node, "a.vcf", [
+    `${VCF.replace("\n", "\n##contig=<ID=c,length=900>\n")} FORMAT x y z`,
+    ...calls.map((call) => `c ${call}`),
+  ]);
+  const exon = (start: number, gene: string) =>
+    `c\t.\texon\t${start}\t${start + 20}\t.\t+\t.\tgene_id "${gene}"; transcript_id "t";\n`;
+  node.genomdb("load", node.write("a.gtf", exon(10, "A") + exon(100, "A") + exon(300, "B")));
+  await open(page, await node.start(), { locus: "c:1-500" });
+  await expect(tracks(page).getByRole("link")).toHaveText(["2 features", "3 variants"]);
+  const view = await page.locator(".igv-viewport[data-track-type=variant]").boundingBox();
+  expect(view?.height).toBeGreaterThan(6 * 15 + 30);
+  await jump(page, "c:2000");
+  await expect(page.getByRole("alert")).toContainText("c has only 900 bases");
+
+  await page.goto(`${node.url}#ask?q=SELECT genotypes FROM variants WHERE pos = 250`);
+  await expect(cells(page, 0)).toHaveText(["x=. y=0/1 z=0/0"]);
 });
 
 test("an exact name wins, several matches are offered, and pasted places are found", async ({
@@ -169,13 +202,14 @@ function loadRandomRecords(node: Node, random: (limit: number) => number) {
       `A <*> . . END=${end}`,
       `A <INS> . . SVLEN=500`,
       `A <DUP> . . END=${end};CHR2=${contig}`,
+      `A <TRA> . . END=${1 + random(9000)};CHR2=other`,
     ];
-    return `${contig} ${pos} v${id} ${pick([...kinds, ...long, "A A]1:77] . . SVTYPE=BND"])}`;
+    return `${contig} ${pos} v${id} ${pick([...kinds, ...long, "A A]1:77] . . SVTYPE=BND"])} GT ${pick(["0/0", "./.", "0"])}`;
   });
   load(node, "a.vcf", [
-    VCF.replace(
+    `${VCF} FORMAT one`.replace(
       "#CHROM",
-      "##INFO=<ID=SVLEN,Number=.,Type=Integer>\n##INFO=<ID=END,Number=1,Type=Integer>\n#CHROM",
+      "##FORMAT=<ID=GT,Number=1,Type=String>\n##INFO=<ID=SVLEN,Number=.,Type=Integer>\n##INFO=<ID=END,Number=1,Type=Integer>\n#CHROM",
     ),
     ...variants,
   ]);

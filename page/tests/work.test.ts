@@ -82,6 +82,9 @@ test("a filter, a profile and an order apply to the table, and not to its first 
   await expect(page.getByRole("columnheader").last()).toHaveAttribute("aria-sort", "ascending");
   await button(page, "score").click();
   await expect(cells(page, 0)).toHaveText(["30"]);
+  await page.context().grantPermissions(["clipboard-read", "clipboard-write"]);
+  await button(page, "Copy link").click();
+  await expect.poll(() => page.evaluate(() => navigator.clipboard.readText())).toContain("DESC");
   await button(page, "Values of score").click();
   await expect(page.getByRole("dialog")).toContainText("3,000 of the 3,000 rows");
   await page.getByLabel("Value", { exact: true }).fill("8");

@@ -2,11 +2,13 @@
 
 import { columnsOf, recordsOf } from "../catalog";
 import { visible } from "../control-characters";
+import { count } from "../format";
 import { type Locus, locusText } from "../locus";
 import type { Column } from "../rows";
 import { detailsOf } from "../server";
 import type { Field } from "../ui/dialog";
 import { type Contig, contigsOf, fetchBases, referenceContig } from "./contigs";
+import { fitReads } from "./heights";
 import { expireReads, recordTrack } from "./htsget";
 import type { Igv, IgvTrack } from "./igv";
 import { bounds, intervalTrack, within } from "./intervals";
@@ -17,8 +19,6 @@ import type { Track } from "./tracks";
 /** The length of a contig whose tables know none. */
 const LENGTH_MAX = 2 ** 31 - 1;
 const SAMPLE_NAMES_PX_MAX = 200;
-/** The heights of a track of reads: alone, and at least if several share the window. */
-const [READS_PX, READS_PX_MIN] = [380, 100];
 
 /** The content of a track in words, with the query for its rows. */
 export interface Summary {
@@ -26,6 +26,7 @@ export interface Summary {
   words: string;
   query: string;
   hasGenotypes: boolean;
+  hasReads: boolean;
   /** Whether it has reads whose mismatches cannot be drawn. */
   lacksBases: boolean;
 }
@@ -73,9 +74,14 @@ export class GenomeBrowser {
     // The dialogs of igv.js would read names, tags and errors as HTML.
     igv.alert.present = (error) => listeners.onMessage(detailsOf(error).detail);
     igv.on("trackclick", (track, entries = []) => {
-      const fields = entries.flatMap(({ name, value }) =>
-        name ? [{ name, value: value == null ? null : String(value) }] : [],
-      );
+      const fields = entries.flatMap((entry) => {
+        // The counts of a base begin with its position; other strings are markup.
+        if (typeof entry === "string")
+          return /:[\d,]+$/.test(entry) ? [{ name: "Position", value: entry }] : [];
+        return entry.name
+          ? [{ name: entry.name, value: entry.value == null ? null : String(entry.value) }]
+          : [];
+      });
       if (fields.length) listeners.onRecord(track.name, fields);
       return false;
     });
@@ -147,7 +153,8 @@ export class GenomeBrowser {
     await this.fitSampleNames();
     // Other tracks may give the contig another length.
     this.igv.genome.chromosomes.delete(locus.chr);
-    await this.igv.genome.loadChromosome(locus.chr);
+    const { bpLength } = await this.igv.genome.loadChromosome(locus.chr);
+    if (locus.start >= bpLength) throw new Error(`${locus.chr} has only ${count(bpLength, "base")}`);
     this.igv.clearROIs();
     const reads = [...this.drawn.values()]
       .map(({ igvTrack }) => igvTrack)
@@ -161,24 +168,9 @@ export class GenomeBrowser {
     };
     for (const track of reads) track.sortObject = sort;
     await this.igv.updateLoci([locus]);
-    if (gone.length || added.length) this.fitReads(reads);
+    if (gone.length || added.length || !hasSameMark) fitReads(reads, this.host);
     if (scene.mark)
       await this.igv.loadROI([{ color: "rgba(150,80,200,0.14)", features: [{ ...scene.mark }] }]);
-  }
-
-  /** Shares the rest of the window among several tracks of reads. */
-  private fitReads(reads: IgvTrack[]): void {
-    const below = innerHeight - this.host.getBoundingClientRect().bottom - 32;
-    const room = reads.reduce((sum, { height }) => sum + height, below);
-    const isShared = reads.length > 1;
-    const px = isShared
-      ? Math.min(Math.max(Math.floor(room / reads.length), READS_PX_MIN), READS_PX)
-      : READS_PX;
-    for (const track of reads.filter(({ height }) => height !== px)) {
-      track.coverageTrackHeight = isShared ? 36 : 50;
-      if (track.alignmentTrack) track.alignmentTrack.alignmentRowHeight = isShared ? 6 : 10;
-      track.trackView?.setTrackHeight(px, true);
-    }
   }
 
   /** Gives the names of samples their room beside the tracks; igv.js itself would move the view for it. */
@@ -229,6 +221,7 @@ export class GenomeBrowser {
         track,
         words: content(igvTrack, locus, basesPerPixel),
         hasGenotypes: !!igvTrack.getSamples?.().names.length,
+        hasReads: igvTrack.type === "alignment",
         lacksBases: lacksBases(igvTrack),
         query: `SELECT * ${await within(track, columns, locus)}`,
       }));

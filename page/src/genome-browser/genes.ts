@@ -64,13 +64,15 @@ function lineOf({ row, feature }: RowFeature): Line {
   const named = [...(row.attributes ?? "").matchAll(/[{,]"Parent":("(?:[^"\\]|\\.)*")/g)].map(
     ([, text = ""]): string => JSON.parse(text),
   );
+  // UCSC gives the copies of a transcript one id.
+  const transcript = transcript_id && `${gene_id}\t${row.strand}\t${transcript_id}`;
   const [id, parent] = ID
     ? [ID]
     : type === "gene"
       ? [`gene ${gene_id}`]
       : type === "transcript"
-        ? [transcript_id, `gene ${gene_id}`]
-        : [undefined, transcript_id];
+        ? [transcript, `gene ${gene_id}`]
+        : [undefined, transcript];
   // Two files of one table may have the same ids.
   const inFile = (id: string): string => `${row.source}\t${id}`;
   const name = feature.name ?? row.gene ?? Name ?? ID;

@@ -13,8 +13,8 @@ import { Form } from "../ui/form";
 import { Notice } from "../ui/notice";
 import { Share } from "../ui/share";
 import { GenomeBrowser, type Summary } from "./browser";
-import { Legend } from "./genotype-colours";
 import { createIgv } from "./igv";
+import { BaseLegend, GenotypeLegend } from "./legends";
 import { sceneOf } from "./scene";
 import { type Found, find } from "./search";
 import { listTracks, type Track } from "./tracks";
@@ -173,7 +173,8 @@ function TrackList({ all, shown, summaries }: { all: Track[]; shown: Track[]; su
           );
         })}
       </section>
-      {summaries.some(({ hasGenotypes }) => hasGenotypes) && <Legend />}
+      {summaries.some(({ hasGenotypes }) => hasGenotypes) && <GenotypeLegend />}
+      {summaries.some(({ hasReads }) => hasReads) && <BaseLegend />}
     </div>
   );
 }

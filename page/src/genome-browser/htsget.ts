@@ -8,9 +8,9 @@ import type { Locus } from "../locus";
 import { type Column, queryRows } from "../rows";
 import { detailsOf, request } from "../server";
 import { namesIn } from "./contigs";
-import { GENOTYPE_COLOURS } from "./genotype-colours";
 import { type HtsgetReader, type Igv, type IgvTrack, singleReads, type Variant } from "./igv";
 import { within } from "./intervals";
+import { GENOTYPE_COLOURS } from "./legends";
 import { referenceOf } from "./mismatches";
 import type { Track } from "./tracks";
 
@@ -50,6 +50,7 @@ function inView({ referenceFrameList }: Igv, asked: Locus): Locus {
 /** The most bases times samples in view: igv.js keeps an object for each call. */
 const CALL_BASES_MAX = 20_000_000;
 const VARIANT_BASES_MAX = 1_000_000;
+const VARIANTS_PX_MAX = 290;
 /** More samples get rows that are too low for their names. */
 const NAMED_SAMPLES_MAX = 200;
 
@@ -65,7 +66,10 @@ function variants(header: Uint8Array): object {
     ...GENOTYPE_COLOURS,
     displayMode: samples > NAMED_SAMPLES_MAX ? "SQUISHED" : "EXPANDED",
     expandedCallHeight: 13,
-    height: Math.min(50 + 15 * samples, 290),
+    // Variants that overlap take a row each, for every sample.
+    autoHeight: true,
+    minHeight: Math.min(50 + 15 * samples, VARIANTS_PX_MAX),
+    maxHeight: VARIANTS_PX_MAX,
   };
 }
 
@@ -155,7 +159,7 @@ export async function recordTrack(
   if (reader) {
     const read = Object.assign(reader, transport).readFeatures.bind(reader);
     reader.readFeatures = async (chr, start, end) => {
-      const found = (await read(chr, start, end)).filter(({ _f }) => !_f);
+      const found = await read(chr, start, end);
       if (found.length && hasColumns(columns, "id", "start", "end"))
         await setExtents(found, await within(track, columns, { chr, start, end }), signal);
       return found

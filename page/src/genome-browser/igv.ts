@@ -26,8 +26,6 @@ export interface Variant extends Feature {
   referenceBases: string;
   alternateBases: string;
   alleleFreq(): string | number | undefined;
-  /** The record itself, if this is the other end of a structural variant. */
-  _f?: Variant;
 }
 
 export interface Alignment {
@@ -48,6 +46,7 @@ export interface Alignments {
   sequence?: string;
   coverageMap: { refSeq?: string };
   allAlignments(): Alignment[];
+  packedGroups?: Map<string, { rows: unknown[] }>;
   downsampledIntervals: { start: number; end: number }[];
 }
 
@@ -79,7 +78,12 @@ export interface IgvTrack {
     bamReader?: HtsgetReader & { chrNames: Set<string>; readAlignments: Read<Alignments> };
     reader?: HtsgetReader & { readFeatures: Read<Variant[]> };
   };
-  trackView?: { viewports: { featureCache?: Cache }[]; setTrackHeight(px: number, force: true): void };
+  trackView?: {
+    viewports: { featureCache?: Cache }[];
+    setTrackHeight(px: number, force: true): void;
+    checkContentHeight(): void;
+    repaintViews(): void;
+  };
   height: number;
   /** These are of tracks of reads. */
   coverageTrackHeight?: number;
@@ -99,7 +103,7 @@ export interface Igv {
       getSequence: Read<string | null>;
     };
     getChromosome(chr: string): object | undefined;
-    loadChromosome(chr: string): Promise<unknown>;
+    loadChromosome(chr: string): Promise<{ bpLength: number }>;
   };
   createTrack(config: object): Promise<IgvTrack>;
   addTrack(track: IgvTrack): Promise<void>;
@@ -113,7 +117,7 @@ export interface Igv {
   on(event: "locuschange" | "featuresloaded", listener: () => void): void;
   on(
     event: "trackclick",
-    listener: (track: IgvTrack, fields?: { name?: string; value?: unknown }[]) => false,
+    listener: (track: IgvTrack, fields?: (string | { name?: string; value?: unknown })[]) => false,
   ): void;
 }
 

@@ -42,6 +42,8 @@ async function findGene(text: string, variants: Table, tables: Table[]): Promise
   if (first && others.length && others.every(({ name }) => name === first.name))
     choices.push(["All of them", { variants, symbol: first.symbol, matches }]);
   if (!first) {
+    if (/\S[\s,;]+\S/.test(text))
+      throw new Error(`no gene is named “${text}”; search for one gene at a time`);
     const [, symbol] = await entryFields(variants);
     if (!symbol)
       throw new Error(`no table of features has “${text}”, and ${variants.label} has no CSQ, ANN or BCSQ`);

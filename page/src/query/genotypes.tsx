@@ -9,8 +9,8 @@ import { Listing } from "../ui/listing";
 type Call = Record<string, unknown> | null;
 type Sample = [name: string, call: Call];
 
-/** A sample's name and GT in the JSON of the server, where GT is the first field. */
-const CALL = /("(?:[^"\\]|\\.)*"):\{"GT":(?:"([^"]*)"|null)/g;
+/** A sample's name and its whole call in the JSON of the server, where GT is the first field. */
+const CALL = /("(?:[^"\\]|\\.)*"):(?:null|\{(?:"GT":"([^"]*)")?(?:"(?:[^"\\]|\\.)*"|[^"}])*(?:\}|".*|$))/g;
 /** The characters of JSON that are read for a cell. */
 const BRIEF_LENGTH = 4000;
 

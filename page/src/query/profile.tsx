@@ -30,9 +30,10 @@ function kindOf({ name, type }: Shown): { isList: boolean; isNumeric: boolean } 
 }
 
 /** Returns a condition on a column. A list passes if one of its elements does, and `<>` if none is equal. */
-function condition(column: Shown, test: string, text: string): string {
+function condition(column: Shown, test: string, typed: string): string {
   const [{ isList, isNumeric }, own] = [kindOf(column), column.expression];
   if (test in WITHOUT_VALUE) return `${own} ${WITHOUT_VALUE[test]}`;
+  const text = isNumeric && /^-?[1-9]\d{0,2}(,\d{3})+$/.test(typed) ? typed.replaceAll(",", "") : typed;
   if (isNumeric && !/^[-+]?(\d+\.?\d*|\.\d+)(e[-+]?\d+)?$/i.test(text))
     throw new Error(`“${text}” is no number`);
   const value = isNumeric ? text : literal(text);

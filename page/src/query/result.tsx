@@ -6,7 +6,7 @@ import { count, duration, number, size } from "../format";
 import { withoutLimit } from "../gql";
 import { useLoaded } from "../hooks";
 import { hasCoordinates, marked, rowLocus } from "../locus";
-import { amend, go, link } from "../route";
+import { amend, go, link, queryLink } from "../route";
 import { type Cell, type Column, named } from "../rows";
 import { type Field, FieldsDialog } from "../ui/dialog";
 import { Share } from "../ui/share";
@@ -25,6 +25,11 @@ const CARRIERS_IN_CELL = 30;
 interface Props {
   result: StatementResult;
   onSort: (column: Shown) => void;
+}
+
+/** Returns the simplest query for the rows of a result. Under a LIMIT, their order decides which they are. */
+function queryOfRows({ sort, statement }: StatementResult): string {
+  return sort && !withoutLimit(sort.query).clause ? sort.query : statement;
 }
 
 export function Result({ result, params, onSort }: Props & { params: URLSearchParams }): VNode {
@@ -63,7 +68,7 @@ export function Result({ result, params, onSort }: Props & { params: URLSearchPa
               <a
                 class="button"
                 href={link("look", {
-                  query: result.sort?.query ?? result.statement,
+                  query: queryOfRows(result),
                   locus: undefined,
                   mark: undefined,
                 })}
@@ -72,7 +77,7 @@ export function Result({ result, params, onSort }: Props & { params: URLSearchPa
               </a>
             )}
             <Download result={result} columns={columns} />
-            <Share />
+            <Share hash={result.sort && !isPlot ? queryLink(result.statement) : undefined} />
           </>
         )}
       </div>
@@ -102,7 +107,7 @@ function Rows({ result, columns, onSort }: Props & { columns: Shown[] }): VNode 
   const names = columns.map(({ name }) => name);
   const choose = (row: number, cells: Cell[], wantsValues: boolean): void => {
     const locus = wantsValues ? undefined : rowLocus(named(names, cells));
-    if (locus) go("look", { query: result.sort?.query ?? result.statement, ...marked(locus) });
+    if (locus) go("look", { query: queryOfRows(result), ...marked(locus) });
     else setOpened({ row, cells });
   };
   const carriers = (index: number, cells: Cell[], limit?: number): VNode | undefined => {

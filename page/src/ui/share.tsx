@@ -4,13 +4,14 @@ import type { VNode } from "preact";
 import { useState } from "preact/hooks";
 import { Dialog } from "./dialog";
 
-export function Share(): VNode {
+export function Share({ hash }: { hash?: string }): VNode {
+  const address = (): string => new URL(hash ?? location.hash, location.href).href;
   const [copied, setCopied] = useState<string>();
   const [isShown, setShown] = useState(false);
   const copy = async (): Promise<void> => {
     try {
-      await navigator.clipboard.writeText(location.href);
-      setCopied(location.href);
+      await navigator.clipboard.writeText(address());
+      setCopied(address());
     } catch {
       // Browsers keep the clipboard from pages of other machines without TLS.
       setShown(true);
@@ -19,11 +20,11 @@ export function Share(): VNode {
   return (
     <>
       <button type="button" aria-live="polite" onClick={copy}>
-        {copied === location.href ? "Copied" : "Copy link"}
+        {copied === address() ? "Copied" : "Copy link"}
       </button>
       {isShown && (
         <Dialog title="Copy this link" onClose={() => setShown(false)}>
-          <input aria-label="Link" value={location.href} readOnly />
+          <input aria-label="Link" value={address()} readOnly />
         </Dialog>
       )}
     </>

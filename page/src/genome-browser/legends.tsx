@@ -1,4 +1,4 @@
-// The colours of genotypes in a track of variants, and their legend.
+// The colours of genotypes and of bases, and their legends.
 
 import type { VNode } from "preact";
 
@@ -16,7 +16,7 @@ export const GENOTYPE_COLOURS = {
   noGenotypeColor: COLOURS.at(-1)?.[1],
 };
 
-export function Legend(): VNode {
+export function GenotypeLegend(): VNode {
   return (
     <section aria-label="Colours of genotypes">
       <h2>Genotypes</h2>
@@ -25,6 +25,24 @@ export function Legend(): VNode {
           <span class="swatch" style={{ background }} /> {meaning}
         </p>
       ))}
+    </section>
+  );
+}
+
+/** The colours that igv.js gives to bases. */
+const BASES = { A: "#00c800", C: "#0000c8", G: "#d17105", T: "#ff0000" };
+
+export function BaseLegend(): VNode {
+  return (
+    <section aria-label="Colours of bases">
+      <h2>Mismatches</h2>
+      <p class="legend">
+        {Object.entries(BASES).map(([base, background]) => [
+          <span key={base} class="swatch" style={{ background }} />,
+          ` ${base} `,
+        ])}
+      </p>
+      <small class="muted">Click the depth above the reads to count the bases.</small>
     </section>
   );
 }
