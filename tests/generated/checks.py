@@ -133,8 +133,9 @@ def _frame(method: str, trial: Trial) -> None:
 def _interfaces(trial: Trial) -> None:
     """With parameters, through any interface, format and reader, a query has its embedded result with literals."""
     expected = trial.interfaces.embedded(to_gql(trial.query.sql))
-    sql, values = with_parameters(trial.rng, to_gql(trial.query.sql))
     interface, format_, reader = trial.interfaces.choose(trial.rng)
+    takes_lists = not interface.startswith("shell")
+    sql, values = with_parameters(trial.rng, to_gql(trial.query.sql), takes_lists)
     trial.check = interface
     trial.statements.append(f"{sql} -- {values} as {format_} in {reader}")
     try:

@@ -15,7 +15,7 @@ _SYNTAX = re.compile(
 )
 
 
-def with_parameters(rng: random.Random, sql: str) -> tuple[str, list[Value]]:
+def with_parameters(rng: random.Random, sql: str, takes_lists: bool) -> tuple[str, list[Value]]:
     """Returns the query with `$1`, `$2`, …, and their values."""
     values: list[Value] = []
     share = rng.choice([0.2, 0.5, 1])
@@ -26,7 +26,7 @@ def with_parameters(rng: random.Random, sql: str) -> tuple[str, list[Value]]:
 
     def replace(token: re.Match[str]) -> str:
         if token[0].startswith("IN ("):
-            if "PIVOT" in sql or rng.random() < 0.5:
+            if not takes_lists or "PIVOT" in sql or rng.random() < 0.5:
                 return "IN " + _TOKEN.sub(lambda own: parameter(_value(own[0])), token[0][3:])
             return f"= ANY ({parameter([_value(own) for own in _TOKEN.findall(token[0][3:])])})"
         value = _value(token[0])
