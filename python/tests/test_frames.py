@@ -212,4 +212,4 @@ def test_gaps_are_null(local):
 def test_rows_of_parameters_are_not_gathered():
     rows = itertools.chain([(np.nan, np.nan)], itertools.repeat(("a", 1.5), 3), iter(pytest.fail, None))
     first, second = itertools.islice(bind_many("SELECT ?, ?", rows), 2)
-    assert "NULL" in first and "NaN" in first and "'a'" in second
+    assert "NULL" in first and "'nan'" in first and "'a'" in second
