@@ -18,13 +18,13 @@ use crate::{Identity, Principal, QueryError, Role, identity::Credential, runtime
 /// The longest name that a provider may give a user.
 const NAME_BYTES_MAX: usize = 255;
 
-/// What a token says about the groups of its person.
+/// The state of the groups claim in a token.
 #[doc(hidden)]
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub enum GroupsClaim {
-    /// It lists them.
+    /// The token lists the groups.
     Given,
-    /// It says nothing.
+    /// The token has no groups claim.
     Absent,
     /// The person may have groups, which cannot be learnt for this reason.
     Withheld(String),
