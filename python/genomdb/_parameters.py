@@ -67,22 +67,22 @@ def _without_gaps(rows: Iterable[Parameters]) -> Iterator[Parameters]:
     """pandas marks any missing value as NaN. It stays a number only for a parameter that has other numbers."""
     is_numeric: dict[str, bool] = {}
     # A row with a NaN waits until the parameter has had another value.
-    waiting: deque[Parameters] = deque()
+    waiting: deque[tuple[Parameters, dict[str, Any]]] = deque()
 
     def take() -> Parameters:
-        row = waiting.popleft()
+        row, values = waiting.popleft()
         own = {
-            name[1:]: None if _is_nan(it) and not is_numeric.get(name) else it
-            for name, it in _named(row).items()
+            name[1:]: None if _is_nan(it) and not is_numeric.get(name) else it for name, it in values.items()
         }
         return own if isinstance(row, Mapping) else list(own.values())
 
     for row in rows:
-        waiting.append(row)
-        for name, value in _named(row).items():
+        values = _named(row)
+        waiting.append((row, values))
+        for name, value in values.items():
             if value is not None and not _is_nan(value):
                 is_numeric[name] = isinstance(value, Real | Decimal) and not isinstance(value, bool)
-        while waiting and all(name in is_numeric for name, it in _named(waiting[0]).items() if _is_nan(it)):
+        while waiting and all(name in is_numeric for name, it in waiting[0][1].items() if _is_nan(it)):
             yield take()
     while waiting:
         yield take()
